@@ -19,7 +19,7 @@ from typing import Any
 
 ROOT = Path(__file__).parent
 TARGET = ROOT / "server" / "kcli_protocol" / "precompiled_codecs.py"
-# The requests of commands about topics, settings and groups. Consumers and producers send those of the pipeline.
+# The requests of commands about topics, configs and groups. Consumers and producers send those of the pipeline.
 REQUESTS = (
     "Metadata", "DescribeTopicPartitions", "DescribeConfigs", "ListPartitionReassignments", "DescribeCluster",
     "FindCoordinator", "ListGroups", "DescribeGroups", "ConsumerGroupDescribe", "OffsetFetch", "ListOffsets",

@@ -4,11 +4,11 @@ PYTEST_DONT_REWRITE: pytest imports this package before `kcli.pytest_plugin` can
 """
 
 __version__ = "0.5.0"
-KAFKA_VERSION = "4.4.0"  # whose tools, words and protocol these are
+KAFKA_VERSION = "4.4.0"  # the release whose tools, messages and protocol kcli matches
 
 
 def version_line() -> str:
-    """What `kcli --version` prints. Scripts count its words, so new ones belong at the end."""
+    """Return the output of `kcli --version`. Scripts parse it by word position, so new words belong at the end."""
     from importlib.util import find_spec  # not for every start
 
     build = "compiled" if find_spec("kcli_protocol.compiled__mypyc") else "pure Python"  # see hatch_build.py

@@ -21,7 +21,7 @@ def main() -> NoReturn:
     if is_script and not called.startswith("kafka-"):
         called = f"{called.removesuffix('.sh')}.sh"  # connect-internal-topics is also the name of kcli's own command
     args = [called, *sys.argv[1:]] if is_script else sys.argv[1:]
-    if args == ["--version"]:  # answered without importing the parser
+    if args == ["--version"]:  # handled without importing the parser
         from kcli import version_line
 
         try:
@@ -53,7 +53,7 @@ def main() -> NoReturn:
 def _open_standard_streams() -> None:
     """Open /dev/null for standard streams that the caller has closed.
 
-    Otherwise the next file or connection would get their numbers, and what is printed.
+    Otherwise the next file or connection would get their descriptors, and receive the printed output.
     """
     if None not in (sys.stdin, sys.stdout, sys.stderr):
         return
@@ -76,7 +76,7 @@ class _LenientFile(io.FileIO):
 
 
 def _lenient_standard_error() -> io.TextIOWrapper:
-    """Standard error that accepts everything, even on a full disk and after its terminal was closed.
+    """Return a standard error stream that ignores write errors, as on a full disk or a closed terminal.
 
     Python's own would raise an error in the middle of a command, or exit with code 120.
     """
@@ -86,7 +86,9 @@ def _lenient_standard_error() -> io.TextIOWrapper:
 
 
 def _keep_original_bytes(error: UnicodeError) -> tuple[str | bytes, int]:
-    """Print what the terminal's encoding lacks: file names in their original bytes, other characters as escapes."""
+    """Encode characters that the output encoding lacks: undecodable file names as their original bytes, others
+    escaped.
+    """
     assert isinstance(error, UnicodeEncodeError)
     text = error.object[error.start : error.end]
     return b"".join(_encode(character) for character in text), error.end

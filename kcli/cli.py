@@ -94,7 +94,7 @@ SECTIONS = {
     },
 }
 COMMANDS = {name: summary for section in SECTIONS.values() for name, summary in section.items()}
-# `kcli --help` describes these, and names as many others as fit.
+# `kcli --help` describes these, and lists as many others as fit.
 DAILY = (
     "topics",
     "produce",
@@ -160,7 +160,7 @@ class Commands(click.Group):
         return help_text.program_overview(str(self.help), COMMANDS, DAILY)
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> "list[CompletionItem]":
-        """The names come from the table, because click would import every command for its description."""
+        """Complete command names from the table, because click would import every command for its description."""
         from click.shell_completion import CompletionItem
 
         summaries = {**COMMANDS, **{alias: f"The same as {command}." for alias, command in ALIASES.items()}}
@@ -192,7 +192,7 @@ def _show_version(ctx: click.Context, param: click.Parameter, value: bool) -> No
 
 @click.group(
     cls=Commands,
-    # color: otherwise click removes from a pipe what looks like a colour, even if it is part of a name.
+    # color: otherwise click strips what looks like a color code from piped output, even if it is part of a name.
     context_settings={"help_option_names": ["-h", "--help"], "color": True},
     epilog="Every command has examples: kcli topics --help. The cluster is taken from --bootstrap-server, "
     "--context, $KCLI_BOOTSTRAP_SERVER or $KCLI_CONTEXT, the current context, or localhost:9092, in that order.",
@@ -266,7 +266,7 @@ def _run_and_report(args: Sequence[str], obj: Any) -> int:
 
 
 def _explain_leading_option(args: Sequence[str]) -> str | None:
-    """Advice for `kcli --context prod topics list`, the order of other programs."""
+    """Return advice for an option that precedes the command, as in `kcli --context prod topics list`; else None."""
     command = next((word for word in args[1:] if word in COMMANDS or word in ALIASES), None)
     if command is None or not args[0].startswith("-"):
         return None
@@ -287,7 +287,7 @@ def _unusable_input(error: ValueError | MemoryError, args: Sequence[str]) -> Fai
 
 
 def _normalize(args: Sequence[str]) -> list[str]:
-    """Write `help topics` and `version` as options; `run-class`, Confluent's scripts and guesses as commands."""
+    """Rewrite `help topics` and `version` as options, and `run-class`, Confluent's scripts and guesses as commands."""
     if args[:1] == ["help"]:
         return _normalize([*args[1:], "--help"])
     if args and command_name(args[0]) == "run-class":
@@ -298,11 +298,11 @@ def _normalize(args: Sequence[str]) -> list[str]:
         return ["--version"]
     if not args or kafka_scripts.is_script_call() or "_KCLI_COMPLETE" in os.environ:
         return list(args)
-    return guesses.in_own_words(args, {*COMMANDS, *ALIASES}, _parses)
+    return guesses.translate_guesses(args, {*COMMANDS, *ALIASES}, _parses)
 
 
 def _parses(words: Sequence[str]) -> bool:
-    """Whether the command that the first word names knows all other words."""
+    """Whether the command in `words[0]` recognizes all the remaining arguments."""
     from kcli.command_line.jopt_simple import KafkaCommand  # not for --help
 
     command = _import_command(words[0])
@@ -319,7 +319,7 @@ def _current_folder_exists() -> bool:
 
 
 def _flush_output() -> None:
-    """Write what is still buffered. If nobody reads it any more, the exit code does not change."""
+    """Flush standard output. If its reader has gone away, the exit code does not change."""
     try:
         sys.stdout.flush()
     except OSError:
@@ -349,7 +349,7 @@ def _invoke(args: list[str], obj: Any) -> int:
         # Only a shell's completion needs this.
         from kcli.command_line import completion
 
-        print_result(completion.answer_shell(cli, obj))
+        print_result(completion.respond_to_shell(cli, obj))
         return SUCCESS
     try:
         with cli.make_context("kcli", args, obj=obj) as context:
@@ -383,7 +383,7 @@ def _report(failure: Failure, debug: bool) -> int:
     if isinstance(failure, Refused) and failure.name.endswith(AUTHORIZATION_FAILED) and request_trace.tracer is None:
         advice = advice or "Add --explain to see which ACL is missing."
     if advice == NO_BROKER:
-        from kcli.cluster import default_cluster  # only if no broker answers
+        from kcli.cluster import default_cluster  # only if no broker responds
 
         advice = default_cluster.bootstrap_advice(failure.message) or advice
     if advice:

@@ -1,8 +1,8 @@
 """Exit codes, and the exceptions whose messages are for the user.
 
-A `Failure` is a user's mistake or a refusal: its message is printed as one line, its advice as a second. Any other
+A `Failure` is a user's mistake or a rejection: its message is printed as one line, its advice as a second. Any other
 exception is a bug, and is reported as one. Kafka's messages for its error codes are in `kcli_protocol.errors`, which is
-imported only when a broker has refused something.
+imported only when a broker has rejected something.
 """
 
 from collections.abc import Collection, Sequence
@@ -22,9 +22,9 @@ NO_BROKER = "Start one with 'kcli cluster up', or specify yours with --bootstrap
 
 
 class Failure(Exception):
-    """A user's mistake or a broker's refusal: `message` says what is wrong, `advice` what to do about it.
+    """A user's mistake or a broker's rejection: `message` says what is wrong, `advice` what to do about it.
 
-    command  the words of a kcli command line that completes the advice; the options for the cluster are added to it
+    command  the arguments of a kcli command that is suggested after the advice; the cluster options are added to it
     """
 
     framed = True  # a tool may put a prefix before the message ("Error while executing topic command : ...")
@@ -51,13 +51,13 @@ class Failure(Exception):
 
 
 class Usage(Failure):
-    """A command line that makes no sense: reported on standard error, with a reference to the help."""
+    """An invalid command line. It is reported on standard error, with a reference to the help."""
 
     framed = False
 
 
 class Setup(Failure):
-    """Settings, files or addresses with which a command cannot start."""
+    """A problem with configs, files or addresses that keeps a command from starting."""
 
     framed = False
 
@@ -67,7 +67,7 @@ class UnreadableFile(Setup):
 
 
 class ClusterChanged(Setup):
-    """Another cluster answers than the one that the client first connected to. It is never retried."""
+    """The address now leads to a different cluster than the one that the client first connected to. Never retried."""
 
     def __init__(self, address: str, pinned_id: str, other_id: str) -> None:
         super().__init__(
@@ -77,7 +77,7 @@ class ClusterChanged(Setup):
 
 
 class NotAuthenticated(Setup):
-    """The handshake of TLS or SASL has failed. `exception` and `reason` are what Kafka's clients report."""
+    """The TLS or SASL handshake failed. `exception` and `reason` are what Kafka's clients report."""
 
     def __init__(self, message: str, advice: str | None = None, *, exception: str, reason: str) -> None:
         super().__init__(message, advice)
@@ -85,12 +85,12 @@ class NotAuthenticated(Setup):
         self.reason = reason
 
 
-class LoginUnavailable(Setup):
-    """The server that issues tokens has a problem that may pass. A command that runs for long tries again."""
+class AuthenticationUnavailable(Setup):
+    """The server that issues authentication tokens has a possibly transient problem. Long-running commands retry."""
 
 
 class Unreachable(Failure):
-    """No broker answers, or not in time, or what answers is not a broker."""
+    """No broker responds in time, or the server that responds is not a broker."""
 
     framed = False
     waited_ms: int | None = None  # set if a command has waited for its first broker
@@ -99,24 +99,25 @@ class Unreachable(Failure):
 class HungUp(Unreachable):
     """A connection that was closed before its first response: during the TLS or SASL handshake, or the version check.
 
-    A load balancer without a live broker does so, and a broker that stops. Retrying, or another address, may help.
+    This happens with a load balancer that has no live broker, or a stopping broker. A retry or another address may
+    help.
     """
 
 
 def unsupported_groups(kind: str) -> Setup:
-    """The failure where brokers do not support groups of this kind: share or streams."""
+    """Return the error for a cluster that does not support groups of this kind: share or streams."""
     return Setup(f"This cluster does not support {kind} groups.", "They require Apache Kafka 4.2 or later.")
 
 
 def too_old_for_topologies() -> Setup:
-    """The failure where brokers do not keep the topologies of applications."""
+    """Return the error for a cluster that does not store Kafka Streams topologies."""
     return Setup("This cluster does not store Streams topologies.", "That requires Apache Kafka 4.4 or later.")
 
 
 def wrong_advertised_address(failure: Unreachable, broker: int, reported_by: str) -> Unreachable:
-    """The failure where a broker cannot be reached at its advertised address.
+    """Return the error for a broker that cannot be reached at its advertised address.
 
-    reported_by  the address of the broker that reported it
+    reported_by  the address of the broker that reported the advertised address
     """
     return Unreachable(
         f"{failure.message} (the address of broker {broker}, as the broker at {reported_by} reports it)",
@@ -141,7 +142,7 @@ class Refused(Failure):
 
 
 def causes(error: BaseException) -> list[BaseException]:
-    """An error, its cause, the cause of that, and so on."""
+    """Return an exception and its chain of causes, outermost first."""
     chain = [error]
     # `raise error from error` makes an error its own cause.
     while (cause := chain[-1].__cause__) is not None and cause not in chain:
@@ -150,13 +151,13 @@ def causes(error: BaseException) -> list[BaseException]:
 
 
 def few_of(names: Collection[object], separator: str = ", ", most: int = FEW) -> str:
-    """Name a few of what may be thousands, and count the rest: "a, b, c, d, e and 17 more"."""
+    """Join the first `most` names, and count the rest: "a, b, c, d, e and 17 more"."""
     shown = separator.join(str(name) for name in islice(names, most))
     return f"{shown} and {len(names) - most} more" if len(names) > most else shown
 
 
 def few_lines(lines: Sequence[str], most: int) -> list[str]:
-    """The first lines, and one that counts the rest: "and 17 more"."""
+    """Return the first `most` lines, followed by a line that counts the rest: "and 17 more"."""
     return [*lines[:most], f"and {len(lines) - most} more"] if len(lines) > most else [*lines]
 
 
@@ -167,7 +168,7 @@ def error_message(code: int) -> str:
 
 
 def exception_class(code: int) -> str:
-    """The Java exception that Kafka's tools name for `code`: some of their output contains it."""
+    """Return the full name of the Java exception class for an error code, as Kafka's tools print it."""
     error = error_code(code)
     name = error.exception if error else "UnknownServerException"
     # INVALID_RECORD (87) is in the package above the others.
@@ -175,7 +176,7 @@ def exception_class(code: int) -> str:
 
 
 def error_code(code: int) -> "ErrorCode | None":
-    """The code with its name and message; None if it is unknown, of another release of Kafka, or means no error."""
+    """Return the ErrorCode for a number, or None if it is 0 (no error) or unknown to this release."""
     from kcli_protocol.errors import ErrorCode
 
     try:

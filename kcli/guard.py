@@ -1,7 +1,7 @@
-"""The guard of this process, which is asked before a cluster is changed.
+"""The guard of this process, which must approve every change to a cluster.
 
-The clients ask it before they send a request that does more than read, and the journal before it writes an entry.
-`kcli.command_line.protection` implements it. A program that uses kcli as a library has none.
+Clients call the guard before they send a request that is not read-only, and the journal calls it before it writes an
+entry. `kcli.command_line.protection` implements it. A program that uses kcli as a library has no guard.
 """
 
 from typing import Any, Protocol
@@ -15,16 +15,16 @@ class ChangeRefused(Setup):
 
 class Guard(Protocol):
     def approve_change(self, connection: Any, registry: Any) -> None:
-        """See the function of this name."""
+        """Approve a change or raise ChangeRefused; see the module-level `approve_change`."""
 
 
 current: Guard | None = None
 
 
 def approve_change(connection: Any = None, registry: Any = None) -> None:
-    """Return if a cluster may be changed. This may ask the user, once in a command. Raises ChangeRefused.
+    """Get approval to change a cluster. This may prompt the user, once per command. Raises ChangeRefused.
 
-    connection  the Connection to the cluster; None: that of the running command
+    connection  the Connection to the cluster; None for the running command's cluster
     registry    the RegistryIdentity of a schema registry, if that is what would change
     """
     if current is not None:

@@ -28,7 +28,7 @@ _progress_lock = threading.RLock()
 def print_result(text: str, *, nl: bool = True, text_only: bool = False, alarms: Sequence[str] = ()) -> None:
     """Print a result, or a part of it, on standard output.
 
-    text_only  print nothing if --output asks for JSON or YAML
+    text_only  print nothing if --output is JSON or YAML
     alarms     words that a terminal shows in red, unless the user has turned colors off
     """
     if text_only and not is_text_output():
@@ -71,7 +71,7 @@ def format_message(text: str) -> str:
     text = _escape_control_characters(text)
     if len(text) <= columns or not _wraps_messages or _is_dumb_terminal():
         return text
-    # Scripts do not wait for this import.
+    # Imported late, to keep startup fast for scripts.
     from kcli.text.wrapping import wrap_notice
 
     return wrap_notice(text, columns)
@@ -98,7 +98,7 @@ def show_progress(line: str) -> None:
 
 
 def line_width() -> int:
-    """How long a line on standard error may be so that the next one can replace it."""
+    """Return the maximum length of a line on standard error that can still be overwritten in place."""
     try:
         columns = os.get_terminal_size(sys.stderr.fileno()).columns
     except (OSError, ValueError):
@@ -135,17 +135,17 @@ def terminal_columns(*, err: bool = False) -> int | None:
 
 
 def table_layout(output: str) -> AbstractContextManager[None]:
-    """Within this, kcli's own tables fit the terminal, if one shows the text of a command with this --output."""
+    """Return a context in which kcli's own tables fit the terminal, if stdout is a terminal and `output` is "text"."""
     if not sys.stdout.isatty():
         return nullcontext()
-    # A script does not wait for this import.
+    # Imported late, to keep startup fast for scripts.
     from kcli.text import tables
 
     return tables.on_terminal(terminal_columns() if output == "text" else None)
 
 
 def _is_dumb_terminal() -> bool:
-    """Such output is shown by another program, which wraps it: an editor, or the monitor's page."""
+    """Whether TERM is "dumb": another program, such as an editor or the monitor's page, shows and wraps the output."""
     return os.environ.get("TERM") == "dumb"
 
 

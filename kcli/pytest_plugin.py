@@ -29,7 +29,7 @@ PACKAGES = frozenset({"kcli", "kcli_protocol", "kcli_schemas", "kcli_security", 
 
 
 class _PlainImports:
-    """Finds kcli's modules before pytest does, which would rewrite all that come with a plugin: that takes a second."""
+    """An import finder that keeps pytest from rewriting the assertions in kcli's modules, which takes a second."""
 
     @staticmethod
     def find_spec(name: str, path: Sequence[str] | None, target: object = None) -> ModuleSpec | None:

@@ -23,14 +23,14 @@ class Report(NamedTuple):
 
 
 def printable(text: str) -> str:
-    """Text from others, with control characters and invisible ones as escapes."""
+    """Escape the control characters and invisible characters in untrusted text."""
     return "".join(
         character if character.isprintable() else character.encode("unicode_escape").decode() for character in text
     )
 
 
 def printable_json(text: str) -> str:
-    """The same JSON, with control characters and invisible ones as its own escapes."""
+    """Replace the control characters and invisible characters in a JSON document with JSON escapes."""
     if text.replace("\n", "").isprintable():
         return text
     import json

@@ -4,7 +4,7 @@ The nodes exit with the process that started them, even if that process is kille
 
 In pytest, the fixture `kcli_cluster` creates them (see `kcli.pytest_plugin`). Elsewhere, use the context manager:
 
-    with Cluster(folder, brokers=3) as cluster:
+    with Cluster(directory, brokers=3) as cluster:
         cluster.producer().send("orders", b"book").get()
         cluster.kill(0)
         cluster.restart(0)
@@ -116,7 +116,7 @@ class Cluster:
 
     @property
     def schema_registry_url(self) -> str:
-        """The URL of the first broker's schema registry. `schema_registry_urls` has that of each broker."""
+        """The URL of the first broker's schema registry. `schema_registry_urls` has the URLs of all brokers."""
         if not self.schema_registry_urls:
             raise Failure("The cluster has no schema registry: start it with schema_registry=True.")
         return next(iter(self.schema_registry_urls.values()))
@@ -139,9 +139,9 @@ class Cluster:
     def producer(
         self, *, user: str = security_settings.ADMIN, password: str | None = None, **options: Any
     ) -> "KafkaProducer":
-        """Return a producer of kafka-python, which `close` and `reset` close. `options` are its keyword arguments.
+        """Return a kafka-python producer, created with the keyword arguments `options`. `close` and `reset` close it.
 
-        `user` and `password` are those of `client_config`.
+        `user` and `password` are as in `client_config`.
         """
         return self._clients.producer(self.client_config(user, password), options)
 
@@ -214,7 +214,7 @@ class Cluster:
         request  the name of an API, or several; by default all. `FaultOptions` describes the other arguments
         """
         fault = Fault(self._cluster, request, **options)
-        # A warning would fail the tests of those who turn warnings into errors.
+        # A Python warning would fail test suites that turn warnings into errors.
         if notice := untrue_error_notice(fault.rule, "for_real=True"):
             print_message(notice)
         return fault
@@ -266,7 +266,7 @@ class Cluster:
     def wait_until_consumed(self, group: str, topics: Topics = (), *, timeout: float = TIMEOUT_S) -> None:
         """Wait until a group has committed (a share group: acknowledged) all records that its topics have now.
 
-        topics   by default, those for which it has committed offsets, and those that are assigned to its members
+        topics   by default, the topics for which the group has committed offsets or which are assigned to its members
         timeout  in seconds; on timeout, the Failure lists the partitions that still have lag
         """
         waiting.wait_until_consumed(self._cluster, group, _names([topics]), checked_timeout(timeout))

@@ -1,7 +1,8 @@
-"""On a terminal, a command that has waited for two seconds says what it waits for.
+"""Shows what a command is waiting for, once it has waited for two seconds on a terminal.
 
-Code that can block names its reason: `with Wait("a connection to broker 1")`. Waits can be nested, and the line shows
-the innermost one that has lasted long enough. Only the main thread's waits count: other threads work in the background.
+Code that can block states its reason: `with Wait("a connection to broker 1")`. Waits can be nested, and the status line
+shows the innermost wait that has lasted long enough. Only the main thread's waits count: other threads work in the
+background.
 """
 
 import sys
@@ -17,7 +18,9 @@ REFRESH_S = 0.25
 
 
 class Wait:
-    """A wait as a `with` block. A loop can instead call `begin` in each round, and `end` whenever it makes progress.
+    """A context manager that shows "Waiting for ..." on a terminal if its block takes long.
+
+    A loop can instead call `begin` in each round, and `end` whenever it makes progress.
 
     subject  completes "Waiting for"
     """
@@ -42,7 +45,10 @@ class Wait:
 
 
 class _WaitingLine:
-    """A thread keeps the line current while the main thread is blocked, and ends when nothing is waited for."""
+    """The "Waiting for ..." status line.
+
+    A thread refreshes it while the main thread is blocked, until all waits end.
+    """
 
     def __init__(self) -> None:
         self._condition = threading.Condition()
@@ -54,7 +60,7 @@ class _WaitingLine:
         with self._condition:
             self._start_times_s.setdefault(wait, time.monotonic())
             if not self._has_thread:
-                # If the system allows no further thread, the command only lacks this line.
+                # If no thread can be started, the command runs without the status line.
                 with suppress(RuntimeError):
                     threading.Thread(target=self._refresh, daemon=True).start()
                     self._has_thread = True

@@ -1,4 +1,4 @@
-"""What every test may use: `--rewrite` for golden texts, and a broker of our own."""
+"""Options and fixtures for all tests: `--rewrite` for golden files, and a shared broker."""
 
 import gc
 import inspect
@@ -37,7 +37,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "slow: computes for about a second or more, so `make quick` leaves it out")
-    # Let signals do what they do at a terminal: a shell ignores them for what it starts in the background.
+    # Restore the default signal handling: a shell makes background commands ignore these signals.
     for name, usual in ((signal.SIGINT, signal.default_int_handler), (signal.SIGHUP, signal.SIG_DFL)):
         if signal.getsignal(name) is signal.SIG_IGN:
             signal.signal(name, usual)
@@ -45,13 +45,13 @@ def pytest_configure(config: pytest.Config) -> None:
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_auto_num_workers(config: pytest.Config) -> int:
-    """More workers than cores: a third of the tests' time is spent waiting for servers, except in `make quick`."""
+    """Use more workers than cores: tests spend a third of their time waiting for servers, except in `make quick`."""
     cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
     return cores + (1 if config.pluginmanager.has_plugin("tests.support.quick") else 2)
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Let the workers begin with the long files, which have a timeout of their own, so that none ends long after."""
+    """Run the long test files, those with a timeout marker, first, so that no worker finishes long after the others."""
     if hasattr(config, "workerinput"):
         long_files = {item.path for item in items if item.get_closest_marker("timeout")}
         items.sort(key=lambda item: item.path not in long_files)
@@ -73,7 +73,7 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> bool | None:
 
 @pytest.fixture(scope="session", autouse=True)
 def own_state_folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
-    """Commands that tests run write their journals here, and not among those of the user."""
+    """Make the commands that tests run write their journals to a temporary directory, not to the user's."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
         yield
@@ -95,7 +95,7 @@ def rewrite(request: pytest.FixtureRequest) -> bool:
 
 @pytest.fixture(scope="session")
 def calls() -> Iterator[Calls]:
-    """kcli, ready to be called many times."""
+    """A runner for calling kcli many times."""
     with Calls() as ready:
         yield ready
 
@@ -107,7 +107,7 @@ def broker_kind(request: pytest.FixtureRequest) -> type[Node]:
 
 @pytest.fixture(scope="session")
 def broker(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node]) -> Iterator[Node]:
-    """One broker process for all tests that only need one; each takes topics of its own."""
+    """One broker process for all tests that need only one; each test uses separate topics."""
     # It is idle for most of the session, and would then write two empty metadata records each second.
     with broker_kind(tmp_path_factory.mktemp("broker"), {"metadata.max.idle.interval.ms": "5000"}) as running:
         yield running

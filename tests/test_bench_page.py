@@ -14,7 +14,7 @@ TOOL = Row("JSON input", "µs", ([8.0], [2.0]), table=Table.TOOL_CPU)
 
 
 def run_with(**rows: list[Row] | None) -> Run:
-    """A run as it is read from its file."""
+    """Build a benchmark run, round-tripped through JSON as if read from its file."""
     return Run.from_json(Run("2026-01-02", "2 cores", "Python 3.11", 3, 1.0, rows).to_json())
 
 
@@ -27,7 +27,7 @@ def test_a_table_has_medians_ratios_and_their_spread() -> None:
     ]
 
 
-def test_a_table_of_cpu_time_has_both_builds() -> None:
+def test_cpu_time_table_shows_pure_python_and_compiled_builds() -> None:
     assert blocks(run_with(cpu=[SPREAD, PLAIN]))["broker_cpu"].splitlines() == [
         "| Load | kcli | Apache Kafka | Ratio | kcli, compiled | Ratio, compiled |",
         "|---|---|---|---|---|---|",
@@ -36,7 +36,7 @@ def test_a_table_of_cpu_time_has_both_builds() -> None:
     ]
 
 
-def test_the_readme_has_the_headlines_and_the_worst_load_of_the_broker() -> None:
+def test_readme_shows_headline_results_and_worst_broker_load() -> None:
     assert blocks(run_with(steady=[AHEAD, DETAIL], cpu=[PLAIN, KEYED, SPREAD, TOOL]))["begin"].splitlines()[2:] == [
         "| Throughput | 1,300 MB/s | 600 MB/s | 2.2x (2.0 to 3.0) |",
         "| Broker CPU time per producer flush: 100 partitions | 900 µs | 500 µs | **0.56x** (0.50 to 0.60) |",
@@ -45,13 +45,13 @@ def test_the_readme_has_the_headlines_and_the_worst_load_of_the_broker() -> None
     ]
 
 
-def test_if_the_broker_is_never_behind_the_readme_has_the_worst_load_of_the_tools() -> None:
+def test_readme_shows_worst_tool_load_if_broker_is_never_slower() -> None:
     assert blocks(run_with(cpu=[PLAIN, TOOL]))["begin"].splitlines()[2:-2] == [
         "| Tool CPU time per record: JSON input | 8.0 µs | 2.0 µs | **0.25x** |",
     ]
 
 
-def test_a_part_that_has_failed_is_named_and_has_no_figures() -> None:
+def test_failed_benchmark_is_listed_as_not_measured() -> None:
     texts = blocks(run_with(steady=[AHEAD], sql=None))
     assert texts["sql"] == "Not measured in this run."
     assert texts["run"].endswith("**Not measured, so their rows are missing: sql**")
@@ -63,6 +63,6 @@ def test_only_the_generated_blocks_of_a_page_are_replaced() -> None:
     assert fill(page.format("old\n"), {"sql": "new"}) == page.format("\nnew\n\n")
 
 
-def test_the_pages_have_a_place_for_every_block() -> None:
+def test_pages_have_a_marker_for_every_generated_block() -> None:
     names = [block[2] for page in PAGES for block in BLOCK.finditer((ROOT / page).read_text())]
     assert sorted(names) == sorted(blocks(run_with()))

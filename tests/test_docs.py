@@ -1,4 +1,4 @@
-"""What pages and docstrings point to exists: links, anchors, paths, names in the code, commands and options."""
+"""Links, anchors, paths, code names, commands and options mentioned in pages and docstrings must exist."""
 
 import re
 from collections.abc import Iterable, Iterator
@@ -15,7 +15,7 @@ from tests.support.pages import PAGES, ROOT, anchors, code_blocks, links, quoted
 
 FOLDERS = (*SOURCE_FOLDERS, "docs", "schemas", "docker")
 
-# A path begins with a folder of the repository or a package of the server, or names a module in a folder.
+# A path begins with a directory of the repository or a package of the server, or names a module in a directory.
 PATH = re.compile(
     rf"(?<![\w./~$*<>}}-])((?:{'|'.join(FOLDERS)}|kcli_[a-z]+)/[\w./-]*[\w/]|\w[\w/]*/\w+\.py)(?![\w/-]*[*{{<])"
 )
@@ -23,13 +23,13 @@ PATH = re.compile(
 # Placeholders in capitals, and the files that the recipes of docs/internals/development.md create.
 EXAMPLES = re.compile(r"\b[A-Z]{4,}\b|brokers.count|describe_things|disks.js")
 
-# What the code cannot have: names of other programs, and names that it puts together while it runs.
+# Names that cannot appear in the code: those of other programs, and those built at run time.
 NOT_IN_THE_CODE = re.compile(
     r"kafka_\w+|https?_proxy|no_proxy|SSL_CERT_\w+|TIMESTAMPTZ_NS|TLSV13_\w+|KafkaContainer.*|nextInt.*|Set\.copyOf"
     r"|shouldClientThrottle|keySchema|\w+_"
 )
 
-# Two pages speak of earlier versions. tests/unit/server/metrics/test_own_board.py compares the third with a node.
+# Two pages describe earlier versions. tests/unit/server/metrics/test_own_board.py compares the third with a node.
 WITH_OTHER_NAMES = ("CHANGELOG.md", "upgrading.md", "metrics.md")
 
 # "`check_batch` in `records/batch_validation.py`", or with the module in brackets.
@@ -54,9 +54,9 @@ def broken_links(page: Path) -> Iterator[str]:
 
 @cache
 def known_paths() -> set[str]:
-    """Each path of the repository from each of its folders on; modules and schemas also without their endings."""
+    """Return every contiguous sub-path of the repository's files, with and without module and schema extensions."""
     paths = [path.relative_to(ROOT).parts for folder in FOLDERS for path in (ROOT / folder).rglob("*")]
-    # The folder of a removed package stays behind as long as it has compiled files.
+    # The directory of a removed package stays behind as long as it has compiled files.
     files = [parts for parts in paths if "__pycache__" not in parts and ROOT.joinpath(*parts).is_file()]
     known = {"/".join(parts[start:end]) for parts in files for end in range(len(parts) + 1) for start in range(end)}
     return known | {re.sub(r"\.(py|schema\.json)$", "", path) for path in known}
@@ -68,7 +68,7 @@ def missing_paths(texts: Iterable[str]) -> list[str]:
 
 
 def missing_mentions(texts: Iterable[str]) -> Iterator[str]:
-    """The texts in backquotes that are a name, a command line or a target of make, if that does not exist."""
+    """Yield the backquoted names, command lines and make targets that do not exist."""
     for text in texts:
         if NOT_IN_THE_CODE.fullmatch(text):
             continue
@@ -134,7 +134,7 @@ def test_paths_and_names_in_docstrings_and_comments_exist() -> None:
         ("`make sim SEED=7`", "`make simulation`"),
     ],
 )
-def test_a_wrong_mention_is_found(right: str, wrong: str) -> None:
+def test_docs_check_detects_a_mention_of_a_nonexistent_name(right: str, wrong: str) -> None:
     assert (len(list(missing_in_page(right))), len(list(missing_in_page(wrong)))) == (0, 1)
 
 
@@ -147,13 +147,16 @@ def test_a_missing_file_or_heading_breaks_a_link(tmp_path: Path) -> None:
     assert list(broken_links(page)) == broken
 
 
-def test_a_moved_file_is_missed() -> None:
+def test_docs_check_reports_a_path_that_no_longer_exists() -> None:
     text = "See kcli/cli.py, kcli/changes/journal and kcli/common/undoing.py. Not ~/kcli/data, tests/NAME or kcli/*.py."
     assert missing_paths([text]) == ["kcli/common/undoing.py"]
 
 
 def test_links_stay_within_the_site() -> None:
-    """`make docs` has the pages, and the files in docs/ and schemas/. Name other files by their paths."""
+    """The site built by `make docs` has only the pages and the files in docs/ and schemas/.
+
+    Mention other files by path, without a link.
+    """
     addresses = [(page, urlsplit(link)) for page in PAGES for link in links(page.read_text())]
     targets = {
         (page.parent / address.path).resolve() for page, address in addresses if address.path and not address.scheme
@@ -186,7 +189,7 @@ def test_every_special_exit_code_in_the_help_is_documented() -> None:
     assert commands - {ALIASES.get(name, name) for name in documented} == set()
 
 
-def test_the_map_lists_every_package() -> None:
+def test_architecture_page_lists_every_package() -> None:
     section = (ROOT / "ARCHITECTURE.md").read_text().partition("## The packages")[2].partition("\n## ")[0]
     parents = (ROOT / "kcli", ROOT / "server", ROOT / "server" / "kcli_server")
     packages = {path.parent.name for parent in parents for path in parent.glob("*/__init__.py")}

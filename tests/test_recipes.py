@@ -41,7 +41,7 @@ warning   rack-names: The rack of broker 1 is not in lowercase.
 1 warning; 1 check of 3 brokers.
 exit 2
 """
-# The tests that hold every command and every check to a rule.
+# The tests that apply a rule to every command and every doctor check.
 TESTS_OF_ALL_COMMANDS = (
     "tests/unit/kcli/command_line/test_help.py",
     "tests/unit/kcli/test_cli.py::test_the_readme_lists_every_command_once",
@@ -86,7 +86,7 @@ def run_pytest(copy: Path, *args: str) -> None:
     assert result.returncode == 0, result.stdout + result.stderr
 
 
-def test_a_command_an_option_and_a_check_from_the_recipes_work_and_pass_the_common_tests(tmp_path: Path) -> None:
+def test_development_recipes_produce_code_that_passes_the_common_tests(tmp_path: Path) -> None:
     for directory in ("kcli", "docs", "schemas", "tests"):
         shutil.copytree(ROOT / directory, tmp_path / directory, symlinks=True)
     shutil.copy(ROOT / "pyproject.toml", tmp_path)

@@ -1,4 +1,4 @@
-"""docs/reference/commands has the commands and options of today."""
+"""docs/reference/commands matches the current commands and options."""
 
 import re
 from collections.abc import Iterator
@@ -18,7 +18,7 @@ def written_pages() -> dict[str, str]:
 
 
 def test_the_reference_is_current(rewrite: bool) -> None:
-    """`pytest tests/test_reference.py --rewrite` writes it."""
+    """Run `pytest tests/test_reference.py --rewrite` to regenerate the command reference."""
     pages = reference()
     if rewrite:
         for name in written_pages().keys() - pages.keys():
@@ -29,7 +29,7 @@ def test_the_reference_is_current(rewrite: bool) -> None:
 
 
 def help_texts(path: str, capsys: pytest.CaptureFixture[str]) -> Iterator[tuple[str, str]]:
-    """The help of a command, and of each sub-command that a user can find from there."""
+    """Yield the path and help text of a command, and recursively of each subcommand that its help lists."""
     assert run([*path.split(), "--help-all"]) == 0
     text = capsys.readouterr().out
     yield path, text
@@ -42,7 +42,7 @@ def section(help_text: str, title: str) -> str:
     return help_text.partition(f"\n{title}:\n")[2].partition("\n\n")[0]
 
 
-def test_it_has_every_command_and_option_of_the_help(capsys: pytest.CaptureFixture[str]) -> None:
+def test_reference_has_every_command_and_option_in_the_help(capsys: pytest.CaptureFixture[str]) -> None:
     _, *parts = re.split(r"^##? kcli (.*)$", "".join(written_pages().values()), flags=re.MULTILINE)
     described = dict(zip(parts[::2], parts[1::2], strict=True))
     helps = {path: text for name in COMMANDS for path, text in help_texts(name, capsys)}
@@ -54,7 +54,7 @@ def test_it_has_every_command_and_option_of_the_help(capsys: pytest.CaptureFixtu
         assert options <= set(re.findall(r"(?:`|, )(--?[\w.-]*\w)", described[path])), path
 
 
-def test_each_option_is_one_row_in_plain_words() -> None:
+def test_each_option_is_one_table_row_without_click_notation() -> None:
     rows = [line for text in written_pages().values() for line in text.splitlines() if line.startswith("|")]
     assert [row for row in rows if len(re.findall(r"(?<!\\)\|", row)) != 3 or not row.endswith("|")] == []
     assert [row for row in rows if re.search(r"INTEGER|FLOAT| RANGE|x[<>]=?\d|\[required|\[default", row)] == []

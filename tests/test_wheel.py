@@ -1,6 +1,6 @@
-"""What an installation brings: names that begin with kcli, and nothing that a project's own packages could hide.
+"""Installing the wheel adds only packages whose names begin with kcli, so a project's own packages cannot shadow them.
 
-Everything here is installed as users install it. Where there is no package index, or no such installer, it is skipped.
+The tests install kcli as users do. They are skipped if there is no package index or the installer is missing.
 """
 
 import os
@@ -30,7 +30,7 @@ kcli topics --create --topic orders --partitions 3
 test "$(kcli topics --list)" = orders
 kcli configs --describe --topic orders --output json | grep '"orders"'
 """
-# Records in and out, groups, a diagnosis, documents in JSON and YAML, and a cluster with log-ins.
+# Produce and consume, groups, a diagnosis, JSON and YAML output, and a cluster with authentication.
 MAIN_JOBS = """
 seq 1000 | kcli console-producer --topic orders --compression-codec zstd
 test "$(kcli console-consumer --topic orders --from-beginning --until latest | wc -l)" = 1000
@@ -56,7 +56,7 @@ pytestmark = pytest.mark.timeout(2 * SECONDS + 60)
 
 
 def run(*line: object, **more: str) -> None:
-    """Run an installer; skips the test if it reaches no package index. What it started ends with it."""
+    """Run an installer, then kill any processes it left. Skip the test if no package index is reachable."""
     words = [str(word) for word in line]
     with subprocess.Popen(
         words,
@@ -77,16 +77,16 @@ def run(*line: object, **more: str) -> None:
 
 
 def tool(name: str) -> str:
-    """The path of an installer that not every machine has."""
-    found = shutil.which(name)
-    if found is None:
+    """Return the path of a program, or skip the test if it is not installed."""
+    path = shutil.which(name)
+    if path is None:
         pytest.skip(f"There is no {name} here")
-    return found
+    return path
 
 
 @pytest.fixture(scope="module")
 def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Built as pip builds it from a git URL: only from the files that git does not ignore."""
+    """Build the wheel as pip does from a git URL: only from the files that git does not ignore."""
     folder, repository = tmp_path_factory.mktemp("wheel"), tmp_path_factory.mktemp("repository")
     git = tool("git"), "--git-dir", repository, "--work-tree", ROOT
     no_settings = {"GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_SYSTEM": os.devnull}
@@ -101,9 +101,9 @@ def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture
 def environment(tmp_path_factory: pytest.TempPathFactory, wheel: Path) -> Path:
-    """A fresh environment in which pip has installed the wheel beside an application of 2023.
+    """Create a virtual environment with the wheel installed next to a 2023-era application.
 
-    What both need has the oldest versions that kcli takes, where there are builds of them for this Python.
+    Shared dependencies are at the oldest versions that kcli supports, if those have builds for this Python.
     """
     folder = tmp_path_factory.mktemp("environment")
     run(sys.executable, "-m", "venv", "--without-pip", folder)
@@ -132,12 +132,12 @@ def run_beside_a_project(commands: str, programs: Path, home: Path) -> None:
 
 
 def oldest_versions() -> list[str]:
-    """What kcli needs, each in the oldest version that it takes."""
+    """Return kcli's dependencies, each pinned to the oldest supported version."""
     needs: list[str] = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["dependencies"]
     return [re.split("[,;]", need)[0].replace(">=", "==") for need in needs]
 
 
-def test_a_wheel_brings_nothing_but_kclis_names(wheel: Path) -> None:
+def test_wheel_contains_only_kcli_packages(wheel: Path) -> None:
     with ZipFile(wheel) as archive:
         names = archive.namelist()
     packages = {name.partition("/")[0] for name in names if ".dist-info/" not in name}
@@ -171,13 +171,13 @@ def test_an_impossible_compiled_build_fails_with_the_reason(
         run(sys.executable, "-m", "pip", "install", "--dry-run", "--no-deps", *options, ROOT, **variables)
 
 
-def test_pip_installs_it_beside_an_application(environment: Path, tmp_path: Path) -> None:
+def test_pip_installs_kcli_next_to_an_application(environment: Path, tmp_path: Path) -> None:
     programs = environment / "bin"
     subprocess.run([programs / "python", "-c", "import fastapi; fastapi.FastAPI()"], check=True, timeout=SECONDS)
     run_beside_a_project(SMALL_JOB + MAIN_JOBS, programs, tmp_path)
 
 
-def test_the_testing_guides_installation_keeps_the_versions_of_an_application(wheel: Path, tmp_path: Path) -> None:
+def test_install_from_testing_guide_keeps_application_dependency_versions(wheel: Path, tmp_path: Path) -> None:
     run(sys.executable, "-m", "venv", tmp_path)
     pip = tmp_path / "bin" / "python", "-m", "pip"
     run(*pip, "install", "--no-compile", "fastapi==0.115.6", "opentelemetry-proto==1.29.0", "protobuf==5.29.3")
@@ -189,13 +189,13 @@ def test_the_testing_guides_installation_keeps_the_versions_of_an_application(wh
     run(*pip, "check")
 
 
-def test_uv_installs_it_as_a_tool(wheel: Path, tmp_path: Path) -> None:
+def test_uv_installs_kcli_as_a_tool(wheel: Path, tmp_path: Path) -> None:
     places = {"UV_TOOL_DIR": str(tmp_path / "tools"), "UV_TOOL_BIN_DIR": str(tmp_path / "bin")}
     run(tool("uv"), "tool", "install", "--python", sys.executable, wheel, **places)
     run_beside_a_project(SMALL_JOB, tmp_path / "bin", tmp_path)
 
 
-def test_pipx_installs_it_as_a_tool(wheel: Path, tmp_path: Path) -> None:
+def test_pipx_installs_kcli_as_a_tool(wheel: Path, tmp_path: Path) -> None:
     places = {"PIPX_HOME": str(tmp_path / "pipx"), "PIPX_BIN_DIR": str(tmp_path / "bin")}
     run(tool("pipx"), "install", "--python", sys.executable, wheel, **places)
     run_beside_a_project(SMALL_JOB, tmp_path / "bin", tmp_path)

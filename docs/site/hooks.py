@@ -25,7 +25,7 @@ def on_config(config: Any) -> None:
 
 
 def _entry(pages: Path, title: str, link: str) -> dict[str, str | Menu]:
-    """A page of the index. The README of a folder stands for all pages of that folder."""
+    """A page of the index. The README of a directory stands for all pages of that directory."""
     page = Path(posixpath.normpath(f"docs/{link}"))
     if page.name != "README.md":
         return {title: page.as_posix()}

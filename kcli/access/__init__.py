@@ -1,1 +1,1 @@
-"""Who may do what: the authorizer of the brokers, principals, rights and passwords."""
+"""Access control: the brokers' authorizer, principals, permissions and passwords."""

@@ -1,4 +1,4 @@
-"""The brokers' authorizer: its settings, which decide in addition to ACLs, and its answers."""
+"""Predicts the brokers' authorization decisions, from the ACLs and from the authorizer's configs."""
 
 from collections.abc import Iterable
 
@@ -21,26 +21,26 @@ from kcli_protocol.address_ranges import is_range
 
 
 def settings(admin: Admin) -> AuthorizerSettings:
-    """The settings of one broker. They are unknown to a client that is connected to controllers."""
+    """Read the authorizer's configs from one broker. They are unknown if the client is connected to controllers."""
     try:
         broker = ConfigResource("broker", str(admin.describe_cluster().brokers[0].id))
     except Refused as refused:
         if refused.name != "MISMATCHED_ENDPOINT_TYPE":
             raise
         return rights.authorizer_settings(None)
-    answer = admin.describe_configs([broker], [SUPER_USERS, ALLOW_IF_NO_ACL, AUTHORIZER])[broker]
-    values = None if isinstance(answer, Refused) else {setting.name: setting.value for setting in answer}
+    configs = admin.describe_configs([broker], [SUPER_USERS, ALLOW_IF_NO_ACL, AUTHORIZER])[broker]
+    values = None if isinstance(configs, Refused) else {setting.name: setting.value for setting in configs}
     return rights.authorizer_settings(values)
 
 
 def ignored_ranges(admin: Admin, acls: Iterable[Acl]) -> list[str]:
-    """The ranges of addresses among the hosts of these ACLs, if the brokers are too old to match them."""
+    """Return the CIDR ranges among these ACLs' hosts if the brokers are too old to match ranges, or else nothing."""
     ranges = [host for host in dict.fromkeys(acl.entry.host for acl in acls) if is_range(host)]
     return ranges if ranges and releases.is_before_4_4(admin) else []
 
 
 def judge_access(admin: Admin, question: AccessQuestion, authorizer: AuthorizerSettings) -> AccessVerdict:
-    """The answer that brokers would give. Raises Refused."""
+    """Return whether the brokers would authorize an operation, and which ACL decides. Raises Refused."""
     verdict = _check_access(admin, question, authorizer)
     alternative = rights.alternative_right(question)
     if verdict.allowed or alternative is None:

@@ -12,18 +12,21 @@ from kcli_protocol.errors import ErrorCode
 
 HIDDEN_TOPICS = "Brokers have replicas of topics that this user is not authorized to describe"
 HIDDEN_TRANSACTIONS = "This user is not authorized to describe all transactional IDs"
-# Only a permission on all transactional IDs is likely to cover this one.
+# Only a permission on all transactional IDs is likely to cover this ID.
 _UNUSED_TRANSACTIONAL_ID = "kcli-permission-check"
 
 
 def has_hidden_topics(admin: Admin, directories: Iterable[LogDirectory], visible_topics: Collection[str]) -> bool:
-    """Whether log directories, which brokers describe in full, have a topic that this user may not describe."""
+    """Return whether log directories, which brokers describe in full, have a topic that this user may not describe."""
     unlisted = {replica.topic for directory in directories for replica in directory.replicas}.difference(visible_topics)
     return bool(unlisted) and is_any_topic_hidden(admin, unlisted)  # an unlisted topic may also be new, or deleted
 
 
 def is_any_topic_hidden(admin: Admin, names: Collection[str]) -> bool:
-    """Brokers check the permission first, so a hidden topic need not exist."""
+    """Return whether this user lacks DESCRIBE on any of these topics.
+
+    Brokers check that first, so they need not exist.
+    """
     try:
         admin.describe_topics(sorted(names))
     except Refused as error:

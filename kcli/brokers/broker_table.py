@@ -10,10 +10,10 @@ HEADINGS = ("BROKER", "ADDRESS", "RACK", "STATE")
 
 
 def table(cluster: Cluster, controller: int | None, cordons: Cordons, *, has_quorum: bool = True) -> str:
-    """The table of the cluster's brokers, with a mark at the active controller.
+    """Format the cluster's brokers as a table, marking the active controller.
 
-    `controller` need not be a broker. It is None if no controller is active, or if that is unknown.
-    A cluster without `has_quorum` shows no controllers to its clients.
+    `controller` need not be a broker. It is None if no controller is active, or if that is unknown. `has_quorum` is
+    false for a cluster that does not expose its controllers to clients.
     """
     rows = [
         (

@@ -9,8 +9,8 @@ from kcli.errors import Refused
 
 
 def cordoned_log_dirs(admin: Admin, brokers: Iterable[int]) -> dict[int, tuple[str, ...]]:
-    """The paths, or *, for each broker that answers and shows its settings to this user."""
-    answers = admin.describe_configs([ConfigResource("broker", str(broker)) for broker in brokers], [CORDONED_LOG_DIRS])
+    """Return the cordoned paths, or *, of each broker that responds and shows its configs to this user."""
+    configs = admin.describe_configs([ConfigResource("broker", str(broker)) for broker in brokers], [CORDONED_LOG_DIRS])
     return {
         int(resource.name): tuple(
             path.strip()
@@ -19,6 +19,6 @@ def cordoned_log_dirs(admin: Admin, brokers: Iterable[int]) -> dict[int, tuple[s
             for path in (setting.value or "").split(",")
             if path.strip()
         )
-        for resource, settings in answers.items()
+        for resource, settings in configs.items()
         if not isinstance(settings, Refused)
     }

@@ -1,7 +1,7 @@
-"""Tells what a cluster does not offer from what has failed.
+"""Distinguishes APIs that a cluster does not offer from real failures.
 
 Services that speak Kafka's protocol lack some APIs, and forbid others to every user. Neither is a fault of the cluster,
-and nothing that the user does would change it. A command that can do without the answer continues, and exits with 0.
+and nothing that the user does would change it. A command that can do without the response continues, and exits with 0.
 """
 
 from collections.abc import Iterable, Mapping
@@ -13,7 +13,7 @@ from kcli.errors import Failure, Refused
 from kcli_protocol.errors import ErrorCode
 
 Item = TypeVar("Item")
-# Apache Kafka answers no query of kcli with the last two.
+# Apache Kafka never returns the last two for a query of kcli.
 NOT_OFFERED = (ErrorCode.UNSUPPORTED_VERSION, ErrorCode.INVALID_REQUEST, ErrorCode.POLICY_VIOLATION)
 
 
@@ -36,7 +36,7 @@ def require_replicas(topics: Iterable[Topic], consequence: str) -> None:
 
 
 def real_failures(admin: Admin, failed: Mapping[Item, Refused]) -> dict[Item, Refused]:
-    """The errors of queries, without those that mean that the cluster does not offer them."""
+    """Filter out the errors that only mean that the cluster does not offer a query."""
     examples = {error.code: error for error in failed.values()}
     not_offered = {code for code, error in examples.items() if is_not_offered(admin, error)}
     return {item: error for item, error in failed.items() if error.code not in not_offered}

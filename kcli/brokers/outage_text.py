@@ -23,13 +23,13 @@ COORDINATOR_EFFECTS = {
 
 
 def node_names(nodes: Collection[int], noun: str = "node") -> str:
-    """Nodes in a sentence: "node 2", or "nodes 2, 3"."""
+    """Format node ids for a sentence: "node 2", or "nodes 2, 3"."""
     return f"{noun}{'s' if len(nodes) > 1 else ''} {few_of(sorted(nodes), most=MAX_ROWS)}"
 
 
 def summary(outage: Outage) -> str:
-    """All effects in a part of a sentence; empty if there are none."""
-    counts = Counter(row.effect for row in outage.partitions)
+    """Summarize all effects of an outage as part of a sentence, or return "" if there are none."""
+    counts = Counter(partition.effect for partition in outage.partitions)
     effects = [f"{count_of(count, 'partition')} {EFFECT_PHRASES[effect]}" for effect, count in counts.items()]
     if not outage.has_controller:
         effects.insert(0, "there is no active controller to elect other leaders")
@@ -39,10 +39,10 @@ def summary(outage: Outage) -> str:
 
 
 def text(outage: Outage, subject: str, silent: Collection[int]) -> str:
-    """The answer and its reasons.
+    """Format whether the nodes can be stopped, and why.
 
     subject  what is to be stopped, such as "broker 2"
-    silent   the brokers that count as down only because they do not answer here
+    silent   the brokers that count as down only because they are unreachable from this machine
     """
     if outage.is_harmless:
         lines = [f"Yes, {subject} can be stopped: no partition would go offline or refuse writes."]
@@ -58,25 +58,25 @@ def text(outage: Outage, subject: str, silent: Collection[int]) -> str:
 
 def _table(partitions: Collection[AffectedPartition]) -> list[str]:
     indexes = defaultdict[tuple[str, str, str], list[int]](list)
-    for row in partitions:
-        indexes[row.topic, row.effect, _cause(row)].append(row.partition)
+    for partition in partitions:
+        indexes[partition.topic, partition.effect, _cause(partition)].append(partition.partition)
     rows = [(topic, few_of(ids, ","), effect, cause) for (topic, effect, cause), ids in indexes.items()]
     more = [f"and {len(rows) - MAX_ROWS} more"] if rows[MAX_ROWS:] else []
     return [*table_lines(HEADINGS, rows[:MAX_ROWS]), *more]
 
 
-def _cause(row: AffectedPartition) -> str:
-    if row.can_recover:
-        return f"not in sync on {node_names(row.awaited, 'broker')}"
-    if not row.in_sync and not row.awaited:
+def _cause(partition: AffectedPartition) -> str:
+    if partition.can_recover:
+        return f"not in sync on {node_names(partition.awaited, 'broker')}"
+    if not partition.in_sync and not partition.awaited:
         return "no replica elsewhere"
-    if row.effect != REFUSES_WRITES:
-        return f"no replica in sync; {node_names(row.awaited, 'broker')} down or behind"
-    return f"{count_of(len(row.in_sync) + len(row.awaited), 'replica')} left, {row.min_isr} needed"
+    if partition.effect != REFUSES_WRITES:
+        return f"no replica in sync; {node_names(partition.awaited, 'broker')} down or behind"
+    return f"{count_of(len(partition.in_sync) + len(partition.awaited), 'replica')} left, {partition.min_isr} needed"
 
 
 def _coordinator_lines(outage: Outage) -> Iterator[str]:
-    counts = Counter(row.topic for row in outage.partitions)
+    counts = Counter(partition.topic for partition in outage.partitions)
     for topic, effect in COORDINATOR_EFFECTS.items():
         if counts[topic]:
             yield f"{effect}: their coordinators need {topic}."
@@ -107,15 +107,15 @@ def data(outage: Outage, silent: Collection[int]) -> object:
         },
         "partitions": [
             {
-                "topic": row.topic,
-                "partition": row.partition,
-                "effect": row.effect,
-                "replicas": [*row.replicas],
-                "minIsr": row.min_isr,
-                "inSync": [*row.in_sync],
-                "awaited": [*row.awaited],
+                "topic": partition.topic,
+                "partition": partition.partition,
+                "effect": partition.effect,
+                "replicas": [*partition.replicas],
+                "minIsr": partition.min_isr,
+                "inSync": [*partition.in_sync],
+                "awaited": [*partition.awaited],
             }
-            for row in outage.partitions
+            for partition in outage.partitions
         ],
         "silentBrokers": sorted(silent),
     }

@@ -11,7 +11,7 @@ from kcli.errors import Refused, Unreachable
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 
-# Each broker is asked for its cordons. One that does not answer must not hold up the list.
+# Each broker is queried for its cordoned directories. An unresponsive broker must not delay the list.
 CORDONS_TIMEOUT_MS = 1000
 
 

@@ -1,4 +1,4 @@
-"""The release of Apache Kafka that a cluster runs, where brokers of older ones accept something and then ignore it."""
+"""Detects a cluster's Apache Kafka release, for features that older brokers accept but then ignore."""
 
 from kcli.brokers.plan.features import FIRST_LEVEL_OF_4_4, METADATA_VERSION
 from kcli.client.admin import Admin

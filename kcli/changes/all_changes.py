@@ -1,6 +1,6 @@
 """The changes in the journals of all tools, for `kcli history` and `kcli undo`.
 
-Commands do not import one another, so the tools are looked up in the table of commands, and only those with entries.
+Commands do not import one another, so tools are looked up in the table of commands, and only if they have entries.
 """
 
 import heapq
@@ -26,7 +26,7 @@ class ToolChange(NamedTuple):
 
     tool       the name of the tool's command
     summary    what was changed, in a line
-    undo       the entry that has reverted it; known only to `readable_changes`, which has seen the later entries
+    undo       the entry that has reverted this change; set only by `readable_changes`, which sees later entries
     """
 
     tool: str
@@ -44,23 +44,23 @@ class ToolChange(NamedTuple):
 
     @property
     def is_partly_undone(self) -> bool:
-        """Whether its undo has listed something that it could not restore."""
+        """Whether the undo of this change reported something that it could not restore."""
         return bool(getattr(self.undo, "is_partial", False))
 
     @property
     def is_step(self) -> bool:
-        """Whether it is part of another change: the reassignment in the run of a manifest."""
+        """Whether this change is part of another change, as a reassignment is in the run of a manifest."""
         return bool(getattr(self.entry, "of_manifest", False))
 
 
 def entry_ids() -> Iterator[tuple[str, str]]:
-    """The tool and the id of every entry, the last active one first.
+    """Return the tool and the id of every journal entry, the most recently active first.
 
     A directory that cannot be listed counts as one unreadable entry, UNLISTED, as old as the last write to it.
     """
     journals = {tool: _last_activities(tool) for tool in conventions.JOURNALED}
     uses = Counter(chain.from_iterable(journals.values()))
-    # Earlier releases numbered the changes of one second for each tool separately. Then the files' times decide.
+    # In earlier releases, changes by different tools in the same second could share an id. Then file times decide.
     unclear_seconds = {journal.entry_order(entry_id)[0] for entry_id, count in uses.items() if count > 1}
 
     def order(named: tuple[str, str]) -> tuple[tuple[str, ...], int, int]:
@@ -97,7 +97,10 @@ def read_change(tool: str, entry_id: str) -> ToolChange:
 
 
 def readable_changes(damaged: list[Failure]) -> Iterator[ToolChange]:
-    """All changes, the newest first, each read when it is needed. The errors of unreadable entries go to `damaged`."""
+    """Yield all changes, newest first, reading each lazily.
+
+    The errors of unreadable entries are added to the given list.
+    """
     undone = defaultdict[tuple[str, str | None], UndoneEntries](UndoneEntries)
     for tool, entry_id in entry_ids():
         try:

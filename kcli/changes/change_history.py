@@ -1,7 +1,7 @@
 """The journals of changes: listing them, and choosing the change that `undo` reverts.
 
-Without an id `undo` reverts the last change, once. When that is done, repeating it does nothing: to revert an earlier
-change, or to restore a reverted one, the user names its entry.
+Without an id, `undo` reverts the last change, once. Repeating it then does nothing: to revert an earlier change, or to
+restore a reverted change, the user specifies its entry.
 """
 
 from collections.abc import Callable, Iterable, Sequence
@@ -35,7 +35,10 @@ def unreadable_entries(damaged: Sequence[Failure]) -> tuple[str, ...]:
 
 
 def undo_parameters(list_ids: Callable[[], Iterable[str]]) -> options.Decorator:
-    """The body gets `entry`, `dry_run` and `yes`. A shell completes the ids of `list_ids`, in their order."""
+    """Return a decorator that adds the `entry`, `dry_run` and `yes` parameters of an undo command.
+
+    Shell completion offers the ids from `list_ids`, in their order.
+    """
 
     def complete(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
         try:
@@ -51,7 +54,9 @@ def undo_parameters(list_ids: Callable[[], Iterable[str]]) -> options.Decorator:
 def undo_command(
     journal: Journal[EntryType], *, more_examples: str = "", cls: type[options.Tool] = options.Tool
 ) -> Callable[[options.Body], click.Command]:
-    """Make a function the command that undoes a change of the journal's tool, with `undo_parameters`."""
+    """Return a decorator that turns a function into the `undo` command of the journal's tool, with
+    `undo_parameters`.
+    """
 
     def declare(undo: options.Body) -> click.Command:
         line = f"kcli {journal.command} {undo.__name__}"
@@ -64,7 +69,7 @@ def undo_command(
 class HistoryCommand(options.Tool):
     """A tool's command `history`. `kcli history` reads the journal through it.
 
-    summary_of  what an entry has changed, without its id and its cluster
+    summary_of  returns what an entry has changed, without its id and its cluster
     """
 
     def __init__(self, *args: Any, journal: Journal[Any], summary_of: Callable[[Any], str], **rest: Any) -> None:
@@ -114,7 +119,7 @@ def history_command(
 
 
 def _fitted_lines(line: str) -> list[str]:
-    """On a terminal, the line of an entry continues below the text after its id."""
+    """Wrap an entry's line on a terminal, indenting continuation lines past the id."""
     # Every call of a tool with a journal imports this module.
     from kcli.text.tables import labelled_lines
 
@@ -123,7 +128,7 @@ def _fitted_lines(line: str) -> list[str]:
 
 
 def outcome_note(entry: Entry) -> str:
-    """What follows the line of an entry that is not done. Manifests and reassignments have words of their own."""
+    """Return the suffix for the line of an unfinished entry. Manifests and reassignments add their own notes."""
     return OUTCOME_NOTES.get(entry.outcome, "") if isinstance(entry, ChangeEntry) else ""
 
 
@@ -132,9 +137,10 @@ def is_finished_undo(entry: Entry) -> bool:
 
 
 class UndoneEntries:
-    """Tells which entries of one tool and cluster are undone. It has to see them all, the newest first.
+    """Tracks which journal entries of one tool and cluster are undone. It must be given all entries, newest first.
 
-    Undoing an undo restores the change. An undo of an early release does not say what it reverts: the entry before it.
+    Undoing an undo restores the change. An undo from an early release does not record its target, which is then the
+    entry before it.
     """
 
     def __init__(self) -> None:
@@ -142,7 +148,7 @@ class UndoneEntries:
         self._undo_of_next: Entry | None = None
 
     def undo_of(self, entry: Entry) -> Entry | None:
-        """The undo that has reverted the next entry, and is still in effect."""
+        """Return the undo that has reverted `entry` and is still in effect, or None. Pass entries newest first."""
         undo = self._undo_of_next or self._undos.get(entry.id)
         is_in_effect = is_finished_undo(entry) and undo is None
         self._undo_of_next = entry if is_in_effect and entry.undoes is None else None
@@ -152,7 +158,7 @@ class UndoneEntries:
 
 
 def last_is_undone(newest_first: Iterable[Entry]) -> bool:
-    """Whether the last entry has reverted a change, rather than made one or restored one."""
+    """Return whether the last entry has reverted a change, rather than made or restored a change."""
     undos = 0
     target = None
     for entry in newest_first:
@@ -174,11 +180,11 @@ def last_in_effect(newest_first: Iterable[EntryType]) -> EntryType | None:
 def change_to_undo(
     journal: Journal[EntryType], entry: str | None, cluster_id: str | None, line_of: Callable[[EntryType], str]
 ) -> EntryType | None:
-    """The change `entry`, or the last one; None if that has already been undone, which is reported.
+    """Return the change with the id `entry`, or else the last change; None, with a message, if that is already undone.
 
-    If the last entry is an undo that is not done, it is the change that this undo was for.
+    If the last entry is an unfinished undo, return the change that it was reverting.
 
-    line_of  an entry as `history` shows it
+    line_of  formats an entry as `history` shows it
     raises   Failure: there is no such entry, or it cannot be read
     """
     change = journal.find(entry, cluster_id)
@@ -202,9 +208,9 @@ def settle_undo(journal: Journal[EntryType], entry: EntryType) -> None:
 def explain_undone(
     command: Sequence[str], undo: Change, earlier: Change | None, line_of: Callable[[Change], str]
 ) -> None:
-    """Say that the last change has already been undone, and how to restore it or undo the one before.
+    """Print that the last change is already undone, and how to restore it or undo the previous change.
 
-    command  the words that undo an entry, without its id
+    command  the command that undoes an entry, without the entry's id
     """
     print_message(f"The last change was undone already:\n  {line_of(undo)}")
     print_message(f"To restore it: {suggestions.suggest_command(*command, undo.id)}")

@@ -1,6 +1,6 @@
 """Compare what a broker reports with what the journal last recorded of the same resources.
 
-If the two differ, the broker is lagging, or somebody else has made a change since. No request tells which of the two.
+If the two differ, the broker is lagging, or another client has made a change since. No request can tell which.
 """
 
 from collections.abc import Collection, Mapping
@@ -12,12 +12,12 @@ from kcli.changes.resources import ClusterResources, Key, Resources, TopicIds, V
 from kcli.errors import few_of
 from kcli.printing import print_message
 
-# Every change searches so many entries of its tool.
+# How many recent journal entries of its tool each change checks.
 RECENT_ENTRIES = 20
 
 
 class RecordedValue(NamedTuple, Generic[Value]):
-    """The value that the change with this entry has set."""
+    """A value that a change has set, with the id of its journal entry."""
 
     entry: str
     value: Value
@@ -26,7 +26,7 @@ class RecordedValue(NamedTuple, Generic[Value]):
 def find_contradictions(
     resources: Resources[Key, Value], reported: Mapping[Key, Value], topic_ids: TopicIds
 ) -> dict[Key, RecordedValue[Value]]:
-    """The keys for which the last entry that has changed them has another value than the reported one."""
+    """Return the keys whose reported value differs from the value in the last journal entry that changed them."""
     if resources.journal is None or not resources.may_lag or not isinstance(resources, ClusterResources):
         return {}
     contradictions = {}
@@ -57,7 +57,7 @@ def warn_of_contradictions(
 
 
 def contradiction(entry: str, values: Collection[str]) -> str:
-    """The sentences for the values of an entry that a broker does not report."""
+    """Return the warning text for a journal entry's values that the broker does not report."""
     return (
         f"the broker does not report the result of change {entry}: {few_of(values)}. "
         "It may be lagging, or somebody else has made another change."

@@ -1,10 +1,10 @@
 """The steps of every change, after its tool has read the resources and made a plan:
 
-show and confirm, read again and compare, write the intention, send, read back, write the outcome.
+show and confirm, read again and compare, journal the intent, send, read back, journal the outcome.
 
-A read comes from one broker, which may lag behind the controller. So it never decides that a request is not needed, or
-that an acknowledged one has failed. Kafka has no compare-and-set, so what others change between the last read and the
-request cannot be seen.
+A read comes from one broker, which may lag behind the controller. So a read never decides that a request is not needed,
+or that an acknowledged request has failed. Kafka has no compare-and-set, so changes by other clients between the last
+read and the request cannot be detected.
 """
 
 from collections.abc import Callable, Collection, Iterator, Mapping
@@ -48,20 +48,20 @@ class NoEntry(Enum):
 
     # No part of it could be undone.
     IRREVERSIBLE = auto()
-    # The journal is kept by cluster, and this change is one of a schema registry.
+    # The journal is kept per cluster, and this change applies to a schema registry.
     OUTSIDE_THE_CLUSTER = auto()
     # The entry of the command's main change records it.
     PART_OF_ANOTHER = auto()
 
 
 class Change(NamedTuple, Generic[Key, Value]):
-    """A plan for resources of one kind.
+    """A planned change to resources of one kind.
 
-    former        the values from which it was planned, as far as they are known
-    action        its name in the journal, or why it gets no entry
-    topic_ids     those of its topics, read before `former`
+    former        the known values from which the change was planned
+    action        the change's name in the journal, or why it gets no entry
+    topic_ids     the IDs of the affected topics, read before the previous values
     is_derived    whether `new` holds only for `former`, as for an undo. Otherwise the user has typed the new values
-    undoes        the entry that it reverts
+    undoes        the journal entry that the change reverts
     precondition  checks what else the plan relies on. Raises Failure
     """
 
@@ -78,7 +78,7 @@ class Change(NamedTuple, Generic[Key, Value]):
 def carry_out(change: Change[Key, Value], prompt: Prompt | NoPrompt) -> Errors[Key]:
     """Make a change. Returns the error for each key; None where the cluster has accepted the new value.
 
-    Raises Failure: the user says no, the plan is out of date, or a request has failed for all keys.
+    Raises Failure if the user declines, the plan is out of date, or a request has failed for all keys.
     """
     action = change.action if isinstance(change.action, str) else None
     if action is not None:
@@ -86,7 +86,7 @@ def carry_out(change: Change[Key, Value], prompt: Prompt | NoPrompt) -> Errors[K
     if not change.new:
         return {}
     resources = change.resources
-    # An undo has made this comparison with its plan.
+    # An undo has already made this comparison while planning.
     if change.undoes is None:
         contradictions = find_contradictions(resources, change.former, change.topic_ids or {})
         warn_of_contradictions(resources, contradictions, "An undo will restore what the broker reports now.")
@@ -127,9 +127,9 @@ def raise_first_error(errors: Errors[Key]) -> None:
 
 
 def _read_again(change: Change[Key, Value]) -> tuple[Mapping[Key, Value], dict[Key, Refused]]:
-    """The present values, and the errors of the keys whose topics were replaced.
+    """Read the resources again; return their current values, and errors for the keys whose topics were replaced.
 
-    Raises Setup: the plan is out of date, and it was confirmed at a prompt or derived from the former values.
+    Raises Setup: the plan is out of date, and it was confirmed at a prompt or derived from the previous values.
     """
     resources = change.resources
     if change.precondition is not None:
@@ -137,9 +137,9 @@ def _read_again(change: Change[Key, Value]) -> tuple[Mapping[Key, Value], dict[K
     current = resources.read_if_allowed([key for key in change.new if key in change.former])
     replaced = _replaced_topics(resources, change.new, change.topic_ids or {})
     skipped = {key: replaced[topic] for key in change.new if (topic := resources.topic(key)) in replaced}
-    if replaced and prompts.was_answered():
+    if replaced and prompts.was_confirmed():
         raise confirmation.changed_meanwhile(f"Topic '{next(iter(replaced))}' was deleted or replaced")
-    if change.is_derived or prompts.was_answered():
+    if change.is_derived or prompts.was_confirmed():
         if changed := [key for key in _changed_keys(change, current) if key not in skipped]:
             raise confirmation.changed_meanwhile(f"Somebody else has changed {_names(resources, changed)}")
         if unread := [key for key in change.new if key in change.former and key not in current and key not in skipped]:
@@ -172,7 +172,7 @@ class Delivery(Generic[Key, Value]):
         self._new = new
         self._outcomes = dict.fromkeys(new, UNKNOWN)
         self._errors: dict[Key, Refused | None] = {}
-        self._failure: Failure | None = None  # of all requests
+        self._failure: Failure | None = None  # a failure that applies to all keys
         self.not_shown: list[Key] = []
 
     @property
@@ -203,7 +203,9 @@ class Delivery(Generic[Key, Value]):
                 self._outcomes[key] = DONE if error is None else REJECTED
 
     def read_back(self) -> None:
-        """Read until the cluster shows the new values. That settles the keys whose requests had no clear answer."""
+        """Poll until the cluster reports the new values, which settles the keys whose requests had no clear
+        response.
+        """
         resources = self._resources
         pending = [key for key in self._new if self._is_awaited(key)]
         # An acknowledged change is done, even if the cluster cannot be read; an unknown one stays unknown.
@@ -221,7 +223,10 @@ class Delivery(Generic[Key, Value]):
             self.not_shown = [key for key in pending if self._outcomes[key] == DONE]
 
     def _is_awaited(self, key: Key) -> bool:
-        """A value that was there before, or may have been, proves nothing about a request without an answer."""
+        """Whether to read back a key's new value.
+
+        If a request had no response, a value that was or may have been there before proves nothing.
+        """
         resources = self._resources
         new = self._new[key]
         if self._outcomes[key] == REJECTED or not resources.is_visible(key, new):
@@ -241,7 +246,7 @@ class Delivery(Generic[Key, Value]):
         return missing
 
     def results(self) -> Errors[Key]:
-        """The error for each key. Raises Failure: that of all requests."""
+        """Return the error for each key. Raises the Failure of the whole request, unless the change took effect."""
         if self.outcome == UNKNOWN:
             print_message(UNKNOWN_NOTE)
         if self._failure is not None and self.outcome != DONE:
@@ -252,7 +257,7 @@ class Delivery(Generic[Key, Value]):
 
 
 def warn_of_unreported(names: Collection[str]) -> None:
-    """Report the resources of an acknowledged change whose new values no read has shown."""
+    """Warn that the cluster has acknowledged a change to these resources, but no read shows the new values."""
     print_message(
         f"Warning: the cluster accepted the change, but does not report it yet for {few_of(names)}. "
         "The broker may be lagging or may ignore that change, or somebody else has made another one."
@@ -260,7 +265,7 @@ def warn_of_unreported(names: Collection[str]) -> None:
 
 
 def pauses(total_s: float) -> Iterator[float]:
-    """The pauses before the reads: none before the first, then growing ones that add up to about `total_s`."""
+    """Yield the backoff before each read: 0 at first, then growing pauses that add up to about `total_s`."""
     yield 0.0
     pause_s = FIRST_PAUSE_S
     while total_s > 0:

@@ -1,13 +1,13 @@
-"""The journal: what kcli has changed on which cluster, for `undo`. Each tool has a folder, and each change a file.
+"""The journal: what kcli has changed on which cluster, for `undo`. Each tool has a directory, and each change a file.
 
-The folders are in $XDG_STATE_HOME/kcli-kafka/journal/. An entry is named after its time in UTC, with a number if there
-are several in the same second, of whichever tools. It is written completely before a request is sent to the cluster,
-and its outcome is added afterwards. Only its owner may read it.
+The directories are in $XDG_STATE_HOME/kcli-kafka/journal/. An entry is named after its time in UTC, with a number if
+there are several in the same second, across all tools. It is written completely before a request is sent to the
+cluster, and its outcome is added afterwards. Only its owner may read it.
 
 Entries are ordered by their last activity. For a run that has continued after a later entry was written, an empty
 file ID@TIME records that, where TIME has the form of an id. So the order is known without reading any file.
 
-A program that runs kcli learns of new entries from the file that $KCLI_JOURNAL_RECEIPTS names: each adds `TOOL ID`.
+A program that runs kcli learns of new entries from the file in $KCLI_JOURNAL_RECEIPTS: each appends `TOOL ID`.
 """
 
 import json
@@ -90,10 +90,10 @@ class ChangeEntry(NamedTuple):
 class Journal(Generic[EntryType]):
     """The journal of one tool.
 
-    tool         the name of its folder
+    tool         the name of its directory
     schema       entries match schemas/SCHEMA.schema.json
     read         makes the tool's own value from the id and document of an entry
-    command      the name of the tool in advice. Default: as the folder
+    command      the name of the tool in advice. Default: as the directory
     missing      the message if an entry does not exist: "The journal has no offset change"
     noun         what an entry is called
     elsewhere    the advice for an entry of another cluster. Default: see the tool's history
@@ -127,7 +127,7 @@ class Journal(Generic[EntryType]):
 
     @property
     def folder(self) -> str:
-        """The folder of the entries."""
+        """The directory of the entries."""
         return _folder(self.tool)
 
     def add(self, cluster_id: str | None, what: str, **rest: object) -> str | None:
@@ -135,9 +135,9 @@ class Journal(Generic[EntryType]):
         return self.write({"cluster_id": cluster_id, "when": timestamp(), "what": what, **rest})
 
     def write(self, document: Document) -> str | None:
-        """Write an entry; returns its id. None, and a warning: it cannot be written. The change is still made.
+        """Write an entry and return its id. If it cannot be written, warn and return None; the change is still made.
 
-        Raises ChangeRefused: a change that the guard does not allow gets no entry.
+        Raises ChangeRefused if the guard does not allow the change, which then gets no entry.
         """
         guard.approve_change()
         try:
@@ -155,7 +155,7 @@ class Journal(Generic[EntryType]):
         return None
 
     def complete(self, entry: str, **rest: object) -> None:
-        """Add fields to an entry that have become known. Errors are only reported."""
+        """Add newly known fields to an entry. Errors are printed, not raised."""
         try:
             with atomic_writes.lock_folder(self.folder):
                 text = json.dumps({**self._unchecked_document(entry), **rest}, indent=self._indent)
@@ -208,8 +208,8 @@ class Journal(Generic[EntryType]):
         return self.read(entry) if entry in entry_ids(self.tool) and is_written(self.tool, entry) else None
 
     def newest(self, cluster_id: str | None) -> EntryType | None:
-        """The last entry of a cluster; None if there is none. Raises Failure: it, or a newer one, cannot be read."""
-        return next((each for each in map(self.read, self._newest_ids()) if each.cluster_id == cluster_id), None)
+        """Return a cluster's last entry, or None. Raises Failure if that entry, or a newer one, cannot be read."""
+        return next((entry for entry in map(self.read, self._newest_ids()) if entry.cluster_id == cluster_id), None)
 
     def newest_readable(self, cluster_id: str | None) -> EntryType | None:
         """The last readable entry of a cluster."""
@@ -226,9 +226,9 @@ class Journal(Generic[EntryType]):
                 yield candidate
 
     def last_unfinished(self, cluster_id: str | None) -> EntryType | None:
-        """The tool's last entry, if it is of this cluster and not done.
+        """Return the tool's last entry if it belongs to this cluster and is not done; otherwise None.
 
-        Every change asks this, so the schema, whose library is slow to import, checks only such an entry.
+        Every change calls this, so only such an entry is validated: the schema library is slow to import.
         """
         # An entry that cannot be read is not continued. `history` and `undo` report it.
         with suppress(Failure, OSError, ValueError):
@@ -239,7 +239,7 @@ class Journal(Generic[EntryType]):
         return None
 
     def recent_unchecked(self, count: int) -> Iterator[EntryType]:
-        """The newest `count` entries of all clusters, without the schema, whose library is slow to import."""
+        """Yield the newest `count` entries of all clusters, unvalidated: the schema library is slow to import."""
         with suppress(Failure):
             for entry in islice(self._newest_ids(), count):
                 with suppress(OSError, LookupError, TypeError, ValueError):
@@ -276,7 +276,7 @@ class Journal(Generic[EntryType]):
         return document
 
     def _unchecked_document(self, entry: str) -> Document:
-        """An entry that no schema has checked. Raises OSError, ValueError."""
+        """Read an entry's JSON document without schema validation. Raises OSError, ValueError."""
         with open(self._path(entry), "rb") as file:
             document = json.load(file)
         if not isinstance(document, dict):
@@ -291,7 +291,7 @@ class Journal(Generic[EntryType]):
 
     def _new_file(self, text: str) -> str:
         with atomic_writes.lock_folder(self.folder):
-            # Earlier releases let everybody read their entries. Some file systems have no permissions.
+            # Earlier releases made their entries world-readable. Some file systems have no permissions.
             with suppress(OSError):
                 os.chmod(self.folder, OWNER_ONLY_FOLDER)
             entry = _next_id()
@@ -307,7 +307,7 @@ def _folder(tool: str = "") -> str:
 
 
 def _times_of_all_tools() -> Iterator[str]:
-    """The ids and the later activities in all journals that this user can list."""
+    """Yield the entry ids and activity times in all journals that this user can list."""
     for tool in os.listdir(_folder()):
         with suppress(OSError):
             for name in os.listdir(_folder(tool)):
@@ -320,24 +320,26 @@ def _last_activity_of_any_tool() -> str:
 
 
 def _next_id() -> str:
-    """The present time, with a number that is higher than any that this second has so far."""
+    """Return a new entry id: the current time, with a sequence number if this second already has an id."""
     stamp = _stamp()
-    numbers = [entry_order(other)[1] for other in _times_of_all_tools() if other.startswith(stamp)]
+    numbers = [entry_order(entry)[1] for entry in _times_of_all_tools() if entry.startswith(stamp)]
     return f"{stamp}-{max(numbers) + 1}" if numbers else stamp
 
 
 def _stamp(seconds: float | None = None) -> str:
-    """A time since the epoch, by default the present, as an id without a number."""
+    """Format a time since the epoch, by default now, as an entry id without a sequence number."""
     return time.strftime("%Y%m%d-%H%M%S", time.gmtime(seconds))
 
 
 def _quick_order(entry: str) -> tuple[str, int, str]:
-    """The order of `entry_order`, without parsing thousands of ids: within a second, a longer number is a later one."""
+    """Return a sort key that orders ids like `entry_order` without parsing them: a longer number is a later one."""
     return entry[:STAMP_LENGTH], len(entry), entry
 
 
 def last_write(tool: str) -> str:
-    """When a directory that cannot be listed was last written to, as the last possible id of that second."""
+    """Return the modification time of a journal directory that cannot be listed, as the last possible id of that
+    second.
+    """
     try:
         seconds = os.stat(_folder(tool)).st_mtime
     except OSError:
@@ -351,12 +353,12 @@ def entry_path(tool: str, entry: str) -> str:
 
 
 def entry_ids(tool: str) -> list[str]:
-    """The ids of a tool's files, the newest first, without looking into any. Raises Failure."""
+    """Return the ids of a tool's journal entries, newest first, without opening any file. Raises Failure."""
     return [*last_activities(tool)]
 
 
 def last_activities(tool: str) -> dict[str, str]:
-    """As `entry_ids`, each with the time of its last activity in the form of an id. Raises Failure."""
+    """Return each entry's time of last activity (in the form of an id) by entry id, newest first. Raises Failure."""
     folder = _folder(tool)
     try:
         names = os.listdir(folder)
@@ -372,7 +374,7 @@ def last_activities(tool: str) -> dict[str, str]:
 
 
 def is_written(tool: str, entry: str) -> bool:
-    """Whether a file is an entry: an earlier release left empty ones when the disk was full."""
+    """Whether an entry's file exists and is not empty. An earlier release left empty files when the disk was full."""
     try:
         return os.path.getsize(entry_path(tool, entry)) > 0
     except FileNotFoundError:
@@ -407,7 +409,7 @@ def journal_of_changes(tool: str) -> Journal[ChangeEntry]:
 
 
 def timestamp() -> str:
-    """The current time as entries contain it."""
+    """Return the current UTC time in the format of journal entries."""
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
 
 

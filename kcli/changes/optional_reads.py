@@ -1,4 +1,4 @@
-"""Reads that a command can do without. What they cannot find out is `Unknown`, which never passes for nothing."""
+"""Optional reads. A failed read returns `Unknown`, which cannot be mistaken for an empty result."""
 
 from collections.abc import Callable
 from typing import TypeVar, final
@@ -10,7 +10,7 @@ from kcli.errors import ClusterChanged, Failure
 from kcli_protocol.errors import Rejected
 
 Result = TypeVar("Result")
-# A read for a preview waits so long for a broker.
+# How long a read for a preview waits for a broker.
 PREVIEW_TIMEOUT_MS = 5000
 # Brokers deny a request for this topic unless the user may describe all topics, whether or not it exists.
 ANY_TOPIC = "__any_topic"
@@ -30,9 +30,9 @@ class Unknown:
 def if_allowed(
     read: Callable[[], Result], is_rejection: Callable[[Failure], bool] = outcomes.is_rejection
 ) -> Result | Unknown:
-    """The result of a read; Unknown if the user may not make it, or the cluster does not offer it.
+    """Return the result of `read`, or Unknown if the user is not authorized or the cluster does not support it.
 
-    Raises Failure: the cluster does not respond, so a second try may show what this one would miss.
+    Raises Failure if the cluster does not respond, since a retry may succeed.
     """
     try:
         with request_trace.optional_requests():
@@ -57,5 +57,7 @@ def if_available(admin: Admin, read: Callable[[], Result]) -> Result | Unknown:
 
 
 def may_hide_topics(admin: Admin) -> bool:
-    """Whether brokers may leave topics out of their lists, as they do with those that the user may not describe."""
+    """Whether brokers may omit topics from their listings, because the user is not authorized to describe all
+    topics.
+    """
     return isinstance(if_available(admin, lambda: admin.describe_topics([ANY_TOPIC])), Unknown)

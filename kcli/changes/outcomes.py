@@ -1,15 +1,16 @@
-"""What became of a change, and which errors leave that open."""
+"""The outcomes of a change, and which errors leave the outcome unknown."""
 
 from kcli.client.model.uncertain_errors import UNCERTAIN
 from kcli.errors import Failure, Refused
 
-# The cluster has made all of it.
+# The cluster has applied the whole change.
 DONE = "done"
-# It has rejected a part, or the run was stopped. The entry has what was made; without any of that there is no entry.
+# The cluster rejected a part, or the run was stopped. The entry has what was applied; if nothing was, there is no
+# entry.
 REJECTED = "rejected"
-# A request got no clear answer and no read has settled it, or the command has not reached its end.
+# A request got no clear response and no read has settled it, or the command did not finish.
 UNKNOWN = "unknown"
-# The entries of manifests and reassignments have more words.
+# The entries of manifests and reassignments use additional outcome names.
 _OUTCOMES = {DONE: DONE, REJECTED: REJECTED, "failed": REJECTED, "stopped": REJECTED}
 
 
@@ -19,5 +20,5 @@ def outcome_of(recorded: str | None) -> str:
 
 
 def is_rejection(failure: Failure) -> bool:
-    """Whether an error proves that the cluster has not done the work."""
+    """Whether an error proves that the cluster has not applied the request."""
     return isinstance(failure, Refused) and failure.code not in UNCERTAIN

@@ -12,10 +12,10 @@ from kcli.client.model import ZERO_ID
 
 
 class Recorder(Generic[Key, Value]):
-    """Records nothing if the resources have no journal, or the change no `action`.
+    """Writes the journal entry of one change, unless the resources have no journal or the change has no `action`.
 
-    A command that repeats an unfinished one takes over its former values and its details, and replaces its entry when
-    it is done. So one undo reverts both.
+    A command that repeats an unfinished change takes over that change's previous values and details, and replaces its
+    entry when done. So one undo reverts both.
     """
 
     def __init__(
@@ -28,7 +28,7 @@ class Recorder(Generic[Key, Value]):
         self._former: Mapping[Key, Value] = {}
         self._new: Mapping[Key, Value] = {}
         self._repeated: ChangeEntry | None = None
-        # This is set if the reads show nothing to record. The response may still tell of a change.
+        # This is set if the reads show nothing to record. The response may still report a change.
         self._add_entry: Callable[..., str | None] | None = None
         self.entry: str | None = None
 
@@ -58,7 +58,10 @@ class Recorder(Generic[Key, Value]):
             self.entry = add_entry(**fields, outcome=UNKNOWN)
 
     def _assume_lag(self) -> None:
-        """An undo reverts its change also if a broker has never shown that change, and needs an entry that says so."""
+        """Take the previous values from the journal where a broker has never shown the change that is being undone.
+
+        The undo reverts that change anyway, and needs an entry that says so.
+        """
         reverted = {key: value for key, value in self._former.items() if self._is_made(key)}
         contradictions = find_contradictions(self._resources, reverted, self._topic_ids)
         self._former = {**self._former, **{key: recorded.value for key, recorded in contradictions.items()}}
@@ -76,7 +79,7 @@ class Recorder(Generic[Key, Value]):
         return self._resources.matches(key, self._former[key], self._new[key])
 
     def write_outcome(self, outcome: str, possibly_made: Collection[Key]) -> None:
-        """Keep only the keys that were not rejected. Without any, there is no entry."""
+        """Record the outcome, keeping only the keys that were not rejected. If none are left, delete the entry."""
         journal = self._resources.journal
         if journal is None or (self.entry is None and self._add_entry is None):
             return

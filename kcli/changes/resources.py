@@ -37,11 +37,11 @@ class Resources(ABC, Generic[Key, Value]):
 
     @abstractmethod
     def send(self, values: Mapping[Key, Value]) -> Errors[Key]:
-        """Request these values, and return the error for each key. Raises Failure: that of all keys."""
+        """Request these values, and return the error for each key. Raises Failure if the whole request fails."""
 
     @abstractmethod
     def name(self, key: Key) -> str:
-        """The resource in a sentence: "the offset of billing in orders-0"."""
+        """Return the resource's name for use in a sentence: "the offset of billing in orders-0"."""
 
     @abstractmethod
     def pause(self, seconds: float) -> None:
@@ -52,27 +52,27 @@ class Resources(ABC, Generic[Key, Value]):
         """Limit the time of the reads in this block."""
 
     def describe(self, key: Key, value: Value) -> str:
-        """The resource with a value, in a sentence."""
+        """Return the resource's name with a value, for use in a sentence."""
         return f"{self.name(key)}={value}"
 
     def approve(self) -> None:
-        """Return if these resources may be changed. Raises ChangeRefused."""
+        """Raise ChangeRefused unless these resources may be changed."""
         guard.approve_change()
 
     def topic(self, key: Key) -> str | None:
-        """The topic with which the resource ends."""
+        """Return the topic whose deletion also removes this resource, or None."""
         return None
 
     def read_topic_ids(self, names: Collection[str]) -> TopicIds | None:
-        """The ids of those topics that exist; None if the cluster does not tell."""
+        """Return the IDs of the existing topics among `names`; None if the cluster does not report them."""
         return None
 
     def matches(self, key: Key, actual: Value, requested: Value) -> bool:
-        """Whether a value that was read is the requested one, perhaps in the cluster's own spelling."""
+        """Whether a value that was read equals the requested value, allowing for the cluster's own formatting."""
         return actual == requested
 
     def is_unchanged(self, former: Value, actual: Value) -> bool:
-        """Whether two reads agree, apart from what changes by itself."""
+        """Whether two reads of a value agree, ignoring the parts that change on their own."""
         return former == actual
 
     def is_visible(self, key: Key, requested: Value) -> bool:
@@ -88,15 +88,15 @@ class Resources(ABC, Generic[Key, Value]):
         return None
 
     def from_entry(self, entry: ChangeEntry) -> tuple[Mapping[Key, Value], Mapping[Key, Value]]:
-        """The former and the new values that an entry has of these resources."""
+        """Return the previous and the new values of these resources in a journal entry."""
         return {}, {}
 
     def irreversible_parts(self, entry: ChangeEntry) -> list[str]:
-        """A line for each thing that the change of an entry has done, and that its previous values do not restore."""
+        """Return a line for each effect of an entry's change that restoring the previous values does not undo."""
         return []
 
     def read_if_allowed(self, keys: Collection[Key]) -> Mapping[Key, Value]:
-        """As `read`, for a change that does not need the values: a rejected read leaves all keys out."""
+        """Like `read`, but return no values if the read is rejected. For changes that do not depend on the values."""
         values = if_allowed(lambda: self.read(keys), self.is_rejection) if keys else {}
         return {} if isinstance(values, Unknown) else values
 
@@ -123,7 +123,7 @@ class ClusterResources(Resources[Key, Value]):
 def topic_ids(admin: Admin, names: Collection[str]) -> TopicIds | None:
     """The ids of the existing topics among these names; None if the user may not describe them.
 
-    Read them before anything else about the topics: a value of a replaced topic must not pass for one of its successor.
+    Read the IDs before anything else about the topics, so a deleted topic's value is not taken for its successor's.
     Brokers before Kafka 2.8 give all topics ZERO_ID.
     """
 
@@ -142,7 +142,7 @@ def topic_ids(admin: Admin, names: Collection[str]) -> TopicIds | None:
 
 
 def replaced_topics(former: TopicIds, current: TopicIds | None) -> dict[str, Refused]:
-    """The topics that are no longer those with the former ids, each with the error that says so."""
+    """Return an error for each topic that was deleted or recreated since its previous ID was read."""
     if current is None:
         return {}
     errors = {}

@@ -1,4 +1,4 @@
-"""An undo is a change whose new values are the former ones of an entry.
+"""An undo is a change whose new values are the previous values in a journal entry.
 
 It ends with a comparison: the restored values are read back, and whatever else is not as it was is listed.
 """
@@ -17,7 +17,7 @@ from kcli.command_line.confirmation import Prompt
 from kcli.errors import Refused, few_lines, few_of
 from kcli.printing import print_message
 
-# A list of differences has at most so many lines.
+# The maximum number of lines in a list of differences.
 MAX_DIFFERENCES = 20
 WILL_DIFFER = "The undo cannot restore:"
 DIFFERS = "Not as it was before the change:"
@@ -26,7 +26,7 @@ DIFFERS = "Not as it was before the change:"
 class Undo(NamedTuple, Generic[Key, Value]):
     """The plan of an undo.
 
-    change       restores all values of the entry, also those that a read shows as restored already
+    change       restores all values of the entry, even those that a read shows as already restored
     skipped      the errors of the resources whose topics were deleted or replaced since
     pending      the keys that may not have their previous values: according to a read, or to the journal
     differences  what else the change has done, which no undo can revert
@@ -64,7 +64,10 @@ def plan_undo(resources: Resources[Key, Value], entry: ChangeEntry, *, dry_run: 
 
 
 def carry_out_undo(undo: Undo[Key, Value], prompt: Prompt) -> Errors[Key]:
-    """As `carry_out`. There is nothing to confirm if all values are restored already."""
+    """Confirm and apply an undo; return the error for each key.
+
+    There is no prompt if all values are already restored.
+    """
     resources = undo.change.resources
     prompt = prompt._replace(lines=[*difference_lines(WILL_DIFFER, undo.differences), *prompt.lines])
     errors = carry_out(undo.change, prompt if undo.pending else NoPrompt.NO_LOSS)
@@ -80,7 +83,7 @@ def carry_out_undo(undo: Undo[Key, Value], prompt: Prompt) -> Errors[Key]:
 
 
 def finish_undo(journal: Journal[Any], undo_entry: str | None, differences: Sequence[str]) -> None:
-    """List what is not as it was before the reverted change, which `history` then shows as partly undone."""
+    """Print what an undo could not restore, and if there is anything, mark the undo as partial for `history`."""
     print_differences(DIFFERS, differences)
     if differences:
         mark_as_partial(journal, undo_entry)
@@ -103,7 +106,7 @@ def difference_lines(heading: str, differences: Sequence[str]) -> list[str]:
 def _check_topics(
     resources: Resources[Key, Value], entry: ChangeEntry, names: list[str]
 ) -> tuple[TopicIds | None, dict[str, Refused]]:
-    """The present ids of an entry's topics, and the errors of those that are no longer the same."""
+    """Return the current IDs of an entry's topics, and an error for each topic that was deleted or recreated."""
     ids = resources.read_topic_ids(names) if names else {}
     replaced = replaced_topics({name: entry.topic_ids.get(name, ZERO_ID) for name in names}, ids)
     if unchecked := [name for name in names if name not in replaced and (ids is None or name not in entry.topic_ids)]:
@@ -112,7 +115,9 @@ def _check_topics(
 
 
 def warn_of_unchecked_topics(names: list[str], entry: str) -> None:
-    """Entries of earlier releases have no topic ids, and brokers before Kafka 2.8 report none."""
+    """Warn that topics may have been recreated: entries of earlier releases and brokers before Kafka 2.8 have no
+    IDs.
+    """
     subject = f"topic {names[0]} was" if len(names) == 1 else f"the topics {few_of(names)} were"
     print_message(f"Without topic ids, kcli cannot check whether {subject} replaced after {entry}.")
 

@@ -9,7 +9,10 @@ from kafka.errors import KafkaTimeoutError
 
 
 class KafkaProducer(kafka.KafkaProducer):  # type: ignore[misc]
-    """Its `close` gives up unsent records after the timeout. Since 2.2, kafka-python's raises, and stays open."""
+    """A producer whose `close` drops unsent records after the timeout.
+
+    Since kafka-python 2.2, the base class raises instead and stays open.
+    """
 
     _is_closing = False
 
@@ -26,7 +29,7 @@ class KafkaProducer(kafka.KafkaProducer):  # type: ignore[misc]
 
 
 def call_in_thread(call: Callable[[], object]) -> Future[None]:
-    """Start a call that has no timeout. Unlike the threads of an executor, its thread lets the process exit."""
+    """Run a call that has no timeout in a daemon thread, which, unlike an executor's, lets the process exit."""
     future = Future[None]()
 
     def run() -> None:

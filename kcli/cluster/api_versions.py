@@ -11,7 +11,7 @@ from kcli_server.model.cluster_folder import API_VERSIONS_RELEASE
 
 
 def parse_release(typed: object) -> str | None:
-    """The release of a version such as 2.8 or 2.8.1; None for the current one. Raises Failure."""
+    """Return the release for a version such as 2.8 or 2.8.1; None for the current release. Raises Failure."""
     # Most clusters offer all versions, and do not need this.
     from kcli_server.interception.releases import CURRENT, RELEASES
 
@@ -49,6 +49,6 @@ def offer_release(cluster: LocalCluster, release: str | None) -> None:
 
 
 def status_line(cluster: LocalCluster) -> str:
-    """A reminder of the limit; empty if there is none."""
+    """Return a status line if the cluster offers only an earlier release's API versions; otherwise an empty string."""
     release = offered_release(cluster)
     return f"Clients get only the API versions of Apache Kafka {release}.\n" if release else ""

@@ -11,8 +11,8 @@ class ClusterHealth(NamedTuple):
     """What a cluster reports about its nodes and partitions.
 
     active            the active controller; None: there is none, or it is not known
-    leaders           node -> how many partitions it leads; None: no broker answers
-    under_replicated  node -> how many of those have an ISR that lacks replicas, as Kafka counts them
+    leaders           node -> how many partitions it leads; None if no broker responds
+    under_replicated  node -> how many of the partitions that it leads are under-replicated, as Kafka counts them
     """
 
     active: int | None = None
@@ -26,7 +26,7 @@ def health(quorum: Quorum | None, topics: Sequence[Topic] | None, responding: Co
     """Summarize the state of the cluster.
 
     quorum, topics  None: no node reports them
-    responding      the nodes that answer. Without an active controller, others are still registered as leaders
+    responding      the nodes that respond. Without an active controller, other nodes are still registered as leaders
     """
     active = quorum.leader if quorum and quorum.leader >= 0 else None
     if topics is None:
@@ -53,7 +53,7 @@ class BrokerReport(NamedTuple):
 def reason_to_keep_all(
     nodes: Sequence[LocalNode], quorum: Quorum, committed: int, reports: Sequence[BrokerReport]
 ) -> str | None:
-    """Why no node of a cluster should be stopped now; None if one may be.
+    """Return why no node of the cluster should be stopped now; None if it is safe to stop a node.
 
     committed  the offset up to which every node must have the metadata log
     """
@@ -91,7 +91,7 @@ def _will_recover(partition: Partition, nodes: Collection[int]) -> bool:
 
 
 def partitions_on(topics: Sequence[Topic], nodes: Collection[int]) -> tuple[int, int]:
-    """How many partitions have a replica on one of these nodes, and how many have all of them there."""
+    """Return how many partitions have a replica on these nodes, and how many have all their replicas on them."""
     partitions = [{*partition.replicas} for topic in topics for partition in topic.partitions]
     return sum(not replicas.isdisjoint(nodes) for replicas in partitions), sum(
         replicas <= {*nodes} for replicas in partitions

@@ -1,4 +1,4 @@
-"""What the methods that tests call have in common: their timeouts, and the tracebacks of their failures."""
+"""Helpers for the methods that users' tests call: timeout checks, and short tracebacks for failures."""
 
 import functools
 from collections.abc import Callable
@@ -11,7 +11,7 @@ R = TypeVar("R")
 
 
 def fails_at_caller(method: Callable[P, R]) -> Callable[P, R]:
-    """Let the traceback of a Failure end at the line of the test, and show its advice."""
+    """Decorate a method so that a Failure's traceback ends at the calling test's line, and shows the advice."""
 
     @functools.wraps(method)
     def call(*arguments: P.args, **options: P.kwargs) -> R:

@@ -21,7 +21,7 @@ CLOCK_TOLERANCE = timedelta(days=1)  # clocks differ, and so do time zones of ma
 class Authority(NamedTuple):
     """A certificate authority.
 
-    certificate  PEM text, for the trust stores of others
+    certificate  PEM text, for the truststores of others
     key          need not be kept
     """
 
@@ -43,7 +43,7 @@ def create(name: str, now: datetime | None = None) -> Authority:
 
 
 def issue(authority: Authority, name: str, hosts: Collection[str] = (), now: datetime | None = None) -> str:
-    """A new key and its certificate, as the PEM text of a key store.
+    """A new key and its certificate, as the PEM text of a keystore.
 
     hosts  names and addresses of a server; none for a client
     """

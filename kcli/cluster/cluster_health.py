@@ -35,13 +35,13 @@ def _connection(nodes: Sequence[LocalNode], timeouts: Mapping[str, str]) -> Conn
 
 @contextlib.contextmanager
 def connect(nodes: Sequence[LocalNode]) -> Iterator[admin_client.Admin]:
-    """An admin client of these nodes, with short time-outs. No fault rule applies to its requests."""
+    """An admin client of these nodes, with short timeouts. No fault rule applies to its requests."""
     with admin_client.connect(_connection(nodes, SHORT_TIMEOUTS)) as admin:
         yield admin
 
 
 def describe_quorum(nodes: Sequence[LocalNode]) -> Quorum | None:
-    """The quorum, from the first of these nodes that answers; None if none does."""
+    """Return the metadata quorum from the first of these nodes that responds; None if none does."""
     for node in nodes:
         with contextlib.suppress(Unreachable, Refused), connect([node]) as admin:
             return admin.describe_quorum()
@@ -49,7 +49,7 @@ def describe_quorum(nodes: Sequence[LocalNode]) -> Quorum | None:
 
 
 def describe_topics(nodes: Sequence[LocalNode], first: int | None = None) -> tuple[Topic, ...] | None:
-    """All topics, from the first broker that answers; None if none does. Node `first` is tried before the others."""
+    """Return all topics from the first broker that responds, or None. Node `first` is tried before the others."""
     for node in sorted((node for node in nodes if node.port is not None), key=lambda node: node.id != first):
         with contextlib.suppress(Unreachable, Refused), connect([node]) as admin:
             return admin.describe_topics()
@@ -57,7 +57,7 @@ def describe_topics(nodes: Sequence[LocalNode], first: int | None = None) -> tup
 
 
 def unhealthy_reason(nodes: Sequence[LocalNode], committed: int | None) -> tuple[str | None, int | None]:
-    """Why no node should be stopped now (None: one may be), and the offset to pass in the next call.
+    """Return why no node should be stopped now (None if that is safe), and the `committed` offset for the next call.
 
     committed  the offset up to which every node must have the metadata log; None: what is committed now
     Every broker is queried: one that has just started may not know yet what it lacks.

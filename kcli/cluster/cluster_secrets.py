@@ -17,7 +17,7 @@ CERTIFICATE_BEGIN = "-----BEGIN CERTIFICATE-----"
 def create_secrets(hosts: Collection[str]) -> Secrets:
     """New certificates and passwords for a cluster.
 
-    `hosts` has the nodes' names and addresses for clients, in addition to those of this machine.
+    `hosts` has the names and addresses that clients use for the nodes. This machine's own names are added.
     """
     authority = certificate_authority.create("kcli cluster")
     names = {*LOOPBACK, socket.gethostname(), *hosts} - {"", "0.0.0.0", "::"}
@@ -27,6 +27,6 @@ def create_secrets(hosts: Collection[str]) -> Secrets:
 
 
 def scram_credentials(secrets: Secrets) -> list[ScramCredential]:
-    """The credentials with which the cluster's metadata log begins."""
+    """Return the users' SCRAM credentials, for the bootstrap records of the cluster's metadata log."""
     texts = [f"{MECHANISM}=[name={user},password={password}]" for user, password in secrets.passwords.items()]
     return [storage.parse_credential(text, lambda: os.urandom(20)) for text in texts]

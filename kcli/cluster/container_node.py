@@ -1,7 +1,7 @@
 """Lets `kcli cluster` control the node of a container, which `kcli server-start` starts with the user's own configs.
 
-The image has the directory CONTROL_DIRECTORY. Where that exists, a server gets a node's folder in it, and so follows
-fault rules and commands. The server.properties of that folder only describes the server, which never reads it.
+The container image has the directory CONTROL_DIRECTORY. Where that exists, a server gets a node directory in it, and so
+obeys fault rules and commands. The server.properties in that directory only describes the server, which never reads it.
 """
 
 import os
@@ -23,13 +23,15 @@ LOG_NOTE = "This node logs to the standard output of its container: see docker l
 
 
 def container_cluster() -> LocalCluster | None:
-    """The cluster of the servers that were started in this container; None if there are none, or no container."""
+    """Return the cluster of the servers started in this container, or None if there are none or this is not the
+    image.
+    """
     cluster = LocalCluster(CONTROL_DIRECTORY)
     return cluster if cluster.folders() else None
 
 
 def create_folder(settings: Mapping[str, str]) -> NodeFolder | None:
-    """The folder for a server that is about to start. Raises Failure.
+    """Create and return the node directory for a server that is about to start. Raises Failure.
 
     Returns None outside the image, and for configs that the server itself will reject.
     """
@@ -52,9 +54,10 @@ def create_folder(settings: Mapping[str, str]) -> NodeFolder | None:
 
 
 def describe(settings: Mapping[str, str]) -> dict[str, str]:
-    """A server's configs in the form of a local node, with the one listener that `kcli cluster` is to use.
+    """Return a server's configs in the form of a local node's, reduced to the one listener that `kcli cluster` will
+    use.
 
-    That is one without TLS and authentication if there is any, and preferably the one that brokers use.
+    A listener without TLS and authentication is preferred, then the inter-broker listener.
     """
     roles = [role.strip() for role in settings["process.roles"].split(",")]
     directories = log_directories.log_dirs(settings) or [DEFAULT_LOG_DIR]
@@ -67,13 +70,13 @@ def describe(settings: Mapping[str, str]) -> dict[str, str]:
     if node_settings.BROKER not in roles:
         host, port = next(iter(listeners.values()))
         return description | {"listeners": node_settings.listener("CONTROLLER", host, port)}
-    of_controllers = _without_blanks(settings.get("controller.listener.names", "")).upper().split(",")
+    controller_listeners = _without_blanks(settings.get("controller.listener.names", "")).upper().split(",")
     pairs = (pair.partition(":") for pair in _without_blanks(settings.get(PROTOCOL_MAP, "")).upper().split(","))
     protocols = {name: name for name in listeners} | {name: protocol for name, _, protocol in pairs}
-    of_brokers = settings.get("inter.broker.listener.name", PLAIN).strip().upper()
+    inter_broker_listener = settings.get("inter.broker.listener.name", PLAIN).strip().upper()
     name = min(
-        (name for name in listeners if name not in of_controllers),
-        key=lambda name: (protocols[name] != PLAIN, name != of_brokers),
+        (name for name in listeners if name not in controller_listeners),
+        key=lambda name: (protocols[name] != PLAIN, name != inter_broker_listener),
     )
     advertised_host, advertised_port = _listeners(settings.get("advertised.listeners", "")).get(name, listeners[name])
     return description | {

@@ -1,4 +1,4 @@
-"""The user's own local cluster, for commands that reach no broker at the address that they use."""
+"""Finds the user's default local cluster, to help commands that reach no broker at the address they were given."""
 
 from collections.abc import Collection
 
@@ -23,9 +23,10 @@ def _nodes(*, running: bool) -> list[LocalNode]:
 
 
 def bootstrap_advice(message: str) -> str | None:
-    """How to connect to the default cluster; None if it does not run, needs a login, or was tried already.
+    """Return advice on connecting to the default cluster, or None if it is down, needs authentication, or was already
+    tried.
 
-    message  the failure of the command, with the addresses that it tried
+    message  the command's error message, which includes the addresses that it tried
     """
     nodes = _nodes(running=True)
     if not any(node.port for node in nodes) or any(node.login for node in nodes):
@@ -42,14 +43,14 @@ def listens_at(addresses: Collection[Address]) -> bool:
 
 
 def has_address(nodes: Collection[LocalNode], addresses: Collection[Address]) -> bool:
-    """Whether one of these addresses belongs to one of these nodes, by any name of the loopback."""
+    """Return whether any of `addresses` belongs to one of `nodes`. All names of the loopback address count as equal."""
     own = {node_settings.address(node) for node in nodes if node.port}
     loopback_ports = {port for host, port in own if host in LOOPBACK}
     return any((host, port) in own or (host in LOOPBACK and port in loopback_ports) for host, port in addresses)
 
 
-def other_brokers(silent: Collection[Address]) -> tuple[Address, ...]:
-    """The running brokers of the default cluster, if a silent address belongs to one of its brokers."""
-    if not any(node_settings.address(node) in silent for node in _nodes(running=False) if node.port):
+def other_brokers(unreachable: Collection[Address]) -> tuple[Address, ...]:
+    """Return the default cluster's running brokers, if one of the `unreachable` addresses belongs to that cluster."""
+    if not any(node_settings.address(node) in unreachable for node in _nodes(running=False) if node.port):
         return ()
     return tuple(node_settings.address(node) for node in _nodes(running=True) if node.port)

@@ -1,7 +1,7 @@
-"""What the report of a failed test says about a cluster: the requests with errors, and the nodes' warnings.
+"""The cluster section of a failed test's report: the requests with errors, and the nodes' warnings.
 
-Clients retry, so equal entries are folded into one line. If many remain, the first one, which is often the cause, is
-shown with the last ones.
+Clients retry, so equal entries are folded into one line. If many entries remain, the first, which is often the cause,
+is shown along with the last few.
 """
 
 import os
@@ -25,7 +25,7 @@ QUIET_LEVELS = ("DEBUG", "INFO")
 
 
 class FailureReport:
-    """Collects from its creation until `close`."""
+    """Collects a cluster's failed requests and logged warnings, from its creation until `close`."""
 
     def __init__(self, cluster: LocalCluster) -> None:
         self.cluster = cluster
@@ -33,7 +33,7 @@ class FailureReport:
         self._log_sizes: dict[int, int] = {}
 
     def clear(self) -> None:
-        """Leave out what has happened so far, because the next test begins."""
+        """Discard what has been collected so far, because the next test begins."""
         self._recording.take()
         self._log_sizes = {folder.node: os.path.getsize(folder.log) for folder in self._logging_nodes()}
 
@@ -62,18 +62,20 @@ class FailureReport:
 
 
 def request_lines(requests: Iterable[RecordedRequest]) -> list[str]:
-    """Requests are equal if one client gets the same errors for the same API from the same node."""
+    """Format requests for the report, folding those in which one client got the same errors for one API from one
+    node.
+    """
     entries = ((_identity(request), _shortened(str(request))) for request in requests)
     return _first_and_last(_folded(entries), MAX_REQUESTS)
 
 
 def _identity(request: RecordedRequest) -> Hashable:
-    errors = tuple((error, *rows) for error, rows in request.error_rows.items())
+    errors = tuple((error, *places) for error, places in request.error_rows.items())
     return request.node, request.client_id, request.principal, request.api, request.outcome, errors, *request.faults
 
 
 def warning_lines(log: Iterable[str]) -> list[str]:
-    """The warnings and errors in the lines of a log. Entries are equal if they differ only in their time."""
+    """Return the warnings and errors among a log's lines, folding entries that differ only in their timestamps."""
     entries = ((TIME.sub("", entry), entry) for entry in _warning_entries(log))
     return _first_and_last([line for entry in _folded(entries) for line in entry.split("\n")], MAX_LINES_PER_NODE)
 
@@ -93,7 +95,9 @@ def _warning_entries(log: Iterable[str]) -> Iterator[str]:
 
 
 def _folded(entries: Iterable[tuple[Hashable, str]]) -> list[str]:
-    """The text of the first entry of each identity, with the number of entries that have this identity."""
+    """Fold (identity, text) entries: return the first text of each identity, prefixed with its count if it is
+    repeated.
+    """
     texts: dict[Hashable, str] = {}
     counts = Counter[Hashable]()
     for identity, text in entries:

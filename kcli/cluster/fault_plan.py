@@ -1,6 +1,6 @@
-"""Make selectors and fault rules of what a user has given, and refuse those that could never work. Pure.
+"""Builds selectors and fault rules from the user's arguments, and rejects rules that could never work. No I/O.
 
-The messages name no option, because they are also for callers in Python.
+The error messages mention no command-line option, because Python callers see them too.
 """
 
 import math
@@ -19,7 +19,7 @@ from kcli_server.interception.true_errors import TRUE_ERRORS, StateChange
 
 REQUEST_NAMES = (*CLIENT_APIS, REGISTRY)
 MAX_WAIT_S = MAX_WAIT_MS // 1000
-# The nodes count these with one byte each.
+# The limit for `times` and `skip`: the nodes use one byte for each request that they count.
 MAX_COUNT = 1_000_000
 MAX_PARTITION = (1 << 31) - 1
 # The names that librdkafka has for some errors, which its users read in their logs.
@@ -36,7 +36,10 @@ LIBRDKAFKA_ERROR_NAMES = {
 
 
 def checked_selector(selector: Selector, brokers: Collection[int]) -> Selector:
-    """The selector with Kafka's spelling of its requests. Raises Failure: it would select nothing."""
+    """Validate a selector, and return it with Kafka's spelling of its request names.
+
+    Raises Failure: it would match nothing.
+    """
     selector = selector._replace(requests=tuple(dict.fromkeys(map(request_name, selector.requests))))
     for kind in ("topic", "group", "transactional_id", "client_id"):
         name = getattr(selector, kind)
@@ -59,7 +62,7 @@ def checked_selector(selector: Selector, brokers: Collection[int]) -> Selector:
 
 
 def _check_selectable(selector: Selector) -> None:
-    """Check that the selected requests have the values by which they are selected."""
+    """Check that the selected request types have the fields, such as topic or group, that the selector matches on."""
     if REGISTRY not in selector.requests:
         for request in selector.requests:
             _check_kinds(request, selector)
@@ -98,7 +101,7 @@ def request_name(typed: str) -> str:
 
 
 def error_name(typed: str | int) -> str:
-    """Kafka's name of an error that is given by its name, its number or its Java exception. Raises Failure."""
+    """Return Kafka's name for an error specified by name, code or Java exception. Raises Failure."""
     codes = [code for code in ErrorCode if code]
     names: Mapping[str, str] = {
         _plain(spelled): name
@@ -131,7 +134,7 @@ def registry_error(typed: str | int) -> str:
 
 
 def wait_ms(name: str, seconds: float | None) -> int:
-    """The milliseconds of a delay or a throttle time; 0 if there is none. Raises Failure."""
+    """Convert a delay or throttle time from seconds to milliseconds; None becomes 0. Raises Failure if out of range."""
     if seconds is None:
         return 0
     if isinstance(seconds, bool) or not isinstance(seconds, int | float) or not 0.001 <= seconds <= MAX_WAIT_S:
@@ -151,9 +154,10 @@ def plan_rule(
     any_seed: int,
     broker_count: int | None,
 ) -> Rule:
-    """A rule for a checked selector. It gets `any_seed` if it needs a seed and has none. Raises Failure.
+    """Validate a fault's options, and return its rule. `any_seed` is used if a seed is needed but missing. Raises
+    Failure.
 
-    broker_count  of the cluster; None: it is not known
+    broker_count  the number of brokers in the cluster, or None if unknown
     """
     if times is not None:
         _check_whole_number("The number of times", times, 1, MAX_COUNT)

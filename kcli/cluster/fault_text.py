@@ -1,4 +1,4 @@
-"""The texts and JSON data of fault rules."""
+"""Formats fault rules as text and as JSON data."""
 
 from collections.abc import Sequence
 from typing import NamedTuple
@@ -19,17 +19,17 @@ class CountedRule(NamedTuple):
 
     @property
     def is_active(self) -> bool:
-        """Whether it can fire again."""
+        """Whether the rule can fire again."""
         return not self.rule.released and (self.rule.times is None or self.fired < self.rule.times)
 
     @property
     def is_in_force(self) -> bool:
-        """Whether it can fire again, or requests are waiting for its release."""
+        """Whether the rule can fire again, or may be holding requests until it is released."""
         return self.is_active or (self.rule.effect.hold and not self.rule.released)
 
 
 def selector_text(selector: Selector) -> str:
-    """For example "Produce, topic orders, node 1"."""
+    """Describe a selector, such as "Produce, topic orders, node 1"."""
     values = [
         f"{kind.replace('_', ' ')} {printable(str(value)) or repr(value)}"
         for kind, value in selector._asdict().items()
@@ -53,12 +53,15 @@ def _when_text(rule: Rule) -> str:
 
 
 def rule_text(rule: Rule) -> str:
-    """For example "NOT_ENOUGH_REPLICAS for Produce, topic orders (3 times)"."""
+    """Describe a fault rule, such as "NOT_ENOUGH_REPLICAS for Produce, topic orders (3 times)"."""
     return f"{_effect_text(rule)} for {selector_text(rule.selector)} ({_when_text(rule)})"
 
 
 def untrue_error_notice(rule: Rule, option: str) -> str | None:
-    """A notice for a rule whose error reports a state that it does not cause. `option` is the spelling of for-real."""
+    """Return a notice if a rule returns an error without causing its condition.
+
+    `option` is how the caller spells for-real.
+    """
     effect = rule.effect
     true_error = TRUE_ERRORS.get(str(rule.effect.error))
     if true_error is None or effect.for_real or (effect.after_work and true_error.change is StateChange.APPEND):
@@ -87,7 +90,7 @@ def status_lines(rules: Sequence[CountedRule], dir_option: str) -> str:
 
 
 def status_data(rules: Sequence[CountedRule]) -> dict[str, object]:
-    """The field that active rules add to the status of a cluster."""
+    """Return the `faults` field for a cluster's JSON status, or no field if no rule is in force."""
     active = [
         {"id": counted.rule.id, "description": rule_text(counted.rule), "fired": counted.fired}
         for counted in rules

@@ -1,4 +1,7 @@
-"""The fault rules of a local cluster: add, list, await, release and remove them. All nodes read their files."""
+"""The fault rules of a local cluster: add, list, await, release and remove them.
+
+All nodes read the rules from shared files.
+"""
 
 import os
 import secrets
@@ -79,7 +82,10 @@ class FaultOptions(Selection, total=False):
 
 
 def make_selector(cluster: LocalCluster, request: str | Sequence[str], options: Selection, known: type) -> Selector:
-    """The selector that a user has described. Raises Failure, and TypeError for an option that `known` lacks."""
+    """Build a Selector from a user's arguments.
+
+    Raises Failure, or TypeError for an option that `known` does not declare.
+    """
     for name in options.keys() - known.__annotations__.keys():
         raise TypeError(f"Unknown argument '{name}'. {did_you_mean(name, known.__annotations__) or ''}".rstrip())
     requests = (request,) if isinstance(request, str) else tuple(request)
@@ -96,7 +102,10 @@ def _has_registry(cluster: LocalCluster) -> bool:
 
 
 def make_rule(cluster: LocalCluster, request: str | Sequence[str], options: FaultOptions) -> Rule:
-    """The rule that a user has described, without an id. Raises as `make_selector`."""
+    """Build a fault rule, without an id, from a user's arguments.
+
+    Raises Failure, or TypeError for an unknown option.
+    """
     selector = make_selector(cluster, request, options, FaultOptions)
     # The other brokers of a container's cluster run in other containers, and its registry is not recorded here.
     is_container = cluster.path == container_node.CONTROL_DIRECTORY
@@ -125,7 +134,7 @@ def make_rule(cluster: LocalCluster, request: str | Sequence[str], options: Faul
 
 
 def add_rule(cluster: LocalCluster, rule: Rule) -> Rule:
-    """Put a rule into force on all nodes, and return it with its id. Raises Failure; then it is not in force."""
+    """Activate a rule on all nodes, and return it with its id. Raises Failure, in which case the rule is not active."""
     node_commands.check_channels(cluster.folders())
     if rule.effect.stale:
         sync_unless_partitioned(cluster)
@@ -150,12 +159,12 @@ def add_rule(cluster: LocalCluster, rule: Rule) -> Rule:
 
 
 def list_rules(cluster: LocalCluster) -> list[CountedRule]:
-    """All rules, the oldest first, also those that have fired as often as they may. Raises Failure."""
+    """Return all rules with their fire counts, oldest first, including exhausted rules. Raises Failure."""
     return [CountedRule(rule, fired_count(cluster, rule)) for rule in _read_rules(cluster).rules]
 
 
 def rules_with_ids(cluster: LocalCluster, ids: Collection[int]) -> list[Rule]:
-    """Raises Failure if one of them does not exist."""
+    """Return the rules with these ids. Raises Failure if an id does not exist."""
     rules = {rule.id: rule for rule in _read_rules(cluster).rules} if ids else {}
     if unknown := set(ids) - rules.keys():
         raise Failure(f"There is no fault {min(unknown)}.", f"See: kcli cluster fault --list{dir_option(cluster)}")
@@ -163,7 +172,7 @@ def rules_with_ids(cluster: LocalCluster, ids: Collection[int]) -> list[Rule]:
 
 
 def never_fired(cluster: LocalCluster) -> list[str]:
-    """A sentence for each rule that has not fired, including the newest that were removed. Raises Failure."""
+    """Return a message for each rule that never fired, including recently removed rules. Raises Failure."""
     return [*_read_rules(cluster).never_fired, *_describe_unfired(list_rules(cluster))]
 
 
@@ -172,7 +181,10 @@ def _describe_unfired(rules: Sequence[CountedRule]) -> list[str]:
 
 
 def wait_until_fired(cluster: LocalCluster, rule: Rule, times: int, timeout_s: float) -> int:
-    """Wait until a rule has fired at least so often, and has caused its state. Returns the count. Raises Failure."""
+    """Wait until a rule has fired `times` times and, with for-real, has caused its condition.
+
+    Return the count. Raises Failure.
+    """
     if type(times) is not int or not 1 <= times <= (rule.times or times):
         limit = "" if rule.times is None else f", and fault {rule.id} fires at most {count_of(rule.times, 'time')}"
         raise Failure(f"Cannot wait for {times!r} times: the count must be a positive integer{limit}.")
@@ -190,9 +202,10 @@ def wait_until_fired(cluster: LocalCluster, rule: Rule, times: int, timeout_s: f
 
 
 def release_rules(cluster: LocalCluster, ids: Collection[int] | None = None) -> list[CountedRule]:
-    """Let the requests go on that the rules with these ids, or all, are holding. Returns the rules. Raises Failure.
+    """Release the requests held by the rules with these ids (None: all rules), and return those rules. Raises Failure.
 
-    They hold no further requests. It returns when the requests are answered, unless they wait for other clients.
+    The rules hold no further requests. This returns once the requests have responses, unless they wait for other
+    clients.
     """
     with _locked(cluster):
         former = _read_rules(cluster)
@@ -209,7 +222,9 @@ def release_rules(cluster: LocalCluster, ids: Collection[int] | None = None) -> 
 
 
 def _finish_work(cluster: LocalCluster, rules: Collection[Rule]) -> None:
-    """Wait for the requests that these rules have let go, and for the states that they cause."""
+    """Wait until the requests that these rules released are processed, and their for-real conditions have taken
+    effect.
+    """
     has_work = any(rule.effect.hold or rule.effect.for_real for rule in rules)
     are_running = has_work and node_commands.send_command(cluster.folders(), FINISH_FAULTS)
     if are_running and any(rule.effect.for_real for rule in rules):
@@ -217,7 +232,10 @@ def _finish_work(cluster: LocalCluster, rules: Collection[Rule]) -> None:
 
 
 def remove_rules(cluster: LocalCluster, ids: Collection[int] | None = None) -> list[CountedRule]:
-    """End the rules with these ids, or all, on all nodes. Returns them with their final counts. Raises Failure."""
+    """Remove the rules with these ids (None: all) from all nodes. Return them with their final counts.
+
+    Raises Failure.
+    """
     if not cluster.has_file(FAULTS):
         return []
     with _locked(cluster):
@@ -239,7 +257,10 @@ def remove_rules(cluster: LocalCluster, ids: Collection[int] | None = None) -> l
 
 
 def _remove_counts(cluster: LocalCluster, last_id: int, remaining: Sequence[Rule]) -> None:
-    """How often the newest rules have fired stays known: a `with` block may end after a reset has removed its rule."""
+    """Delete the counter files of removed rules, except the fire counts of the newest rules.
+
+    A `with` block may still read its rule's count after a reset has removed the rule.
+    """
     kept_ids = {str(rule.id) for rule in remaining}
     kept_names = {RULES, *(f"{last_id - age}{FIRED_SUFFIX}" for age in range(MAX_RULES))}
     with writing(_path(cluster)):
@@ -275,7 +296,7 @@ class Fault:
     def fired(self) -> int:
         """How often the fault has fired so far, across the cluster."""
         if not self._is_cleared:
-            # The count of a rule that something else has removed is gone after many further rules.
+            # If the rule was removed elsewhere, its count file is deleted after many further rules.
             self._fired = max(self._fired, fired_count(self._cluster, self.rule))
         return self._fired
 
@@ -315,7 +336,7 @@ class Fault:
 
 
 class _DamagedRules(Failure):
-    """The file of the rules is not what kcli has written."""
+    """The fault rules file is corrupt."""
 
 
 def _read_rules(cluster: LocalCluster) -> RulesFile:
@@ -337,7 +358,10 @@ def _write_rules(cluster: LocalCluster, contents: RulesFile) -> None:
 
 @contextmanager
 def _locked(cluster: LocalCluster) -> Iterator[None]:
-    """Rules have a lock of their own, so that they can be changed during a rolling restart."""
+    """Lock the fault rules.
+
+    The lock is separate from the cluster's, so that rules can change during a rolling restart.
+    """
     with writing(_path(cluster)), lock_folder(_path(cluster)):
         yield
 

@@ -1,7 +1,7 @@
 """python -m kcli.cluster.guard: clean up after test clusters when the process that started them has ended.
 
-It reads its duties from standard input, one list of JSON per line. The owner has ended when the input ends, or when
-this process has another parent: a child of the owner may keep the input open.
+It reads its cleanup tasks from standard input, one JSON list per line. The owner has ended when the input ends, or when
+this process gets another parent, since a child of the owner may keep the input open.
 """
 
 import atexit
@@ -21,13 +21,16 @@ from kcli.errors import Failure
 CHECK_INTERVAL_S = 1.0
 READ_BYTES = 1 << 16
 EXIT_TIMEOUT_S = 5.0
-# The duties, in the order in which they are carried out.
+# The kinds of cleanup task, in the order in which they are carried out.
 PROCESS_GROUP, PROCESS, VARIABLE, NODES, DIRECTORY = DUTIES = "group", "process", "variable", "nodes", "directory"
 _guards: dict[int, "subprocess.Popen[bytes]"] = {}  # by the pid of the owner: a forked process needs its own
 
 
 def kill_nodes_at_exit(cluster: str) -> None:
-    """Have the nodes of the cluster in this folder killed when this process ends, however it ends. Raises Failure."""
+    """Have the nodes of the cluster in this directory killed when this process ends, however it ends.
+
+    Raises Failure.
+    """
     _add_duty(NODES, cluster)
 
 
@@ -36,7 +39,7 @@ def remove_at_exit(directory: str) -> None:
 
 
 def kill_process_at_exit(pid: int, *, with_group: bool) -> None:
-    """`with_group` is for the leader of a process group."""
+    """Have a process killed when this process ends. `with_group` kills the whole process group that `pid` leads."""
     if with_group:
         _add_duty(PROCESS_GROUP, pid)
     elif process := processes.find_process(pid):
@@ -44,13 +47,15 @@ def kill_process_at_exit(pid: int, *, with_group: bool) -> None:
 
 
 def kill_heirs_at_exit(variable: str) -> None:
-    """Have all processes killed that have inherited this environment variable, even those that became daemons."""
+    """Have all processes that inherited this environment variable killed when this process ends, even daemons."""
     _add_duty(VARIABLE, variable)
 
 
 @contextmanager
 def scope() -> Iterator[None]:
-    """Carry out the duties that are added in this block at its end, if this process lives that long."""
+    """Run the cleanup tasks added within this block when the block ends, or when this process dies if that is
+    earlier.
+    """
     outer = _guards.pop(os.getpid(), None)
     try:
         yield
@@ -98,7 +103,7 @@ def main(owner: int) -> None:
         else:
             break
     for kind, subject in sorted(map(json.loads, lines.splitlines()), key=lambda duty: DUTIES.index(duty[0])):
-        # One process that has ended already, or cannot be killed, must not keep the others alive.
+        # A process that has already exited, or cannot be killed, must not stop the remaining cleanup.
         with suppress(Failure, OSError):
             if kind == PROCESS_GROUP:
                 os.killpg(subject, signal.SIGKILL)
@@ -113,7 +118,10 @@ def main(owner: int) -> None:
 
 
 def _kill_heirs(variable: str) -> None:
-    """Repeat it until none is left: one may start another meanwhile."""
+    """Kill all processes that have this environment variable.
+
+    Repeat until none is left, since they may start others.
+    """
     killed: set[processes.Process] = set()
     while heirs := set(processes.with_variable(variable)) - killed:
         for process in heirs:

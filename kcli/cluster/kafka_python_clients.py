@@ -24,9 +24,11 @@ GRACE_S = 1.0
 
 
 class KafkaPythonClients:
-    """In each method, `config` is the cluster's config for librdkafka, and `options` are kafka-python's keywords.
+    """Creates kafka-python clients for a test cluster, and closes them together.
 
-    The methods import kafka-python, which is slow, and which many tests do not use.
+    In each method, `config` is the cluster's config for librdkafka, and `options` are kafka-python's keywords.
+
+    kafka-python is imported on demand, since it is slow to import and many tests do not use it.
     """
 
     def __init__(self) -> None:
@@ -55,7 +57,7 @@ class KafkaPythonClients:
 
     @contextmanager
     def closing(self) -> Iterator[None]:
-        """Close the clients before the block, which must kill or reset the nodes.
+        """Start closing the clients before the block, and finish after it. The block must kill or reset the nodes.
 
         A client that waits for a paused node or a delayed response can only finish after the block.
         """

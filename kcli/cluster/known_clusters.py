@@ -1,6 +1,6 @@
-"""The local clusters of this machine, whose folders can be anywhere.
+"""The local clusters of this machine, whose directories can be anywhere.
 
-Commands note the folders that they have worked on in a file. Clusters that are not noted, such as those of
+Commands record the directories that they have worked on in a file. Unrecorded clusters, such as those of
 `kcli.testing`, are found by their processes while they run.
 """
 
@@ -18,8 +18,8 @@ NOTED_FOLDERS = "cluster-folders"
 
 
 def note_cluster(cluster: LocalCluster) -> None:
-    """Note the folder of a cluster, and forget folders that are gone."""
-    # A cluster in --dir needs no state folder. Without the note, it is only missing from a list while it is down.
+    """Add a cluster's directory to the list of known clusters, and drop directories that no longer exist."""
+    # A cluster in --dir must work without a state directory. If unrecorded, it is merely not listed while it is down.
     with suppress(Failure):
         if cluster.path == default_path() or cluster.path in _noted_folders():
             return
@@ -31,7 +31,10 @@ def note_cluster(cluster: LocalCluster) -> None:
 
 
 def cluster_folders() -> list[str]:
-    """The folders that may hold a cluster, the default one first. Raises Failure: the notes cannot be read."""
+    """Return the directories that may hold a cluster, the default first.
+
+    Raises Failure: the recorded list cannot be read.
+    """
     by_real_path: dict[str, str] = {}
     for path in (default_path(), *_noted_folders(), *_folders_of_running_clusters()):
         by_real_path.setdefault(os.path.realpath(path), path)

@@ -1,6 +1,6 @@
 """Find and move the leader of a partition, or the coordinator of a group or transactional id, in a local cluster.
 
-A coordinator is the leader of a partition of an internal topic. `local_control/leader_commands` is the nodes' part.
+A coordinator is the leader of a partition of an internal topic. The nodes' side is in `local_control/leader_commands`.
 """
 
 from collections.abc import Callable
@@ -20,9 +20,9 @@ from kcli_server.model.cluster_folder import CREATE_INTERNAL_TOPIC, DESCRIBE_LEA
 
 
 class _TopicView(NamedTuple):
-    """A topic in the metadata of a node. It has no partitions if it does not exist.
+    """A topic as one node's metadata shows it. It has no partitions if it does not exist.
 
-    partitions  the leader and the replicas of each
+    partitions  the leader and the replicas of each partition
     brokers     for each registered broker, whether it can lead
     """
 
@@ -39,7 +39,7 @@ def leader(cluster: LocalCluster, topic: str, partition: int) -> int | None:
 
 
 def move_leader(cluster: LocalCluster, topic: str, partition: int, to: int, timeout_s: float = TIMEOUT_S) -> None:
-    """Make one of its replicas the leader of a partition, and wait until all nodes know that. Raises Failure."""
+    """Make the replica on broker `to` the leader of a partition, and wait until all nodes know that. Raises Failure."""
     view = _describe(cluster, topic)
     _, replicas = _partition(view, topic, partition)
     _check_broker(cluster, view, to)
@@ -64,9 +64,9 @@ class Coordinated(NamedTuple):
 def coordinator(
     cluster: LocalCluster, subject: Coordinated, approve_creation: Callable[[], None] = lambda: None
 ) -> int | None:
-    """The coordinator; None if there is none. Raises Failure.
+    """Return the coordinator of a group or transactional id, or None if it has none. Raises Failure.
 
-    approve_creation  is called before the internal topic is created, which the first client would do otherwise
+    approve_creation  called before this creates the internal topic, which the first client would otherwise do
     """
     view, _, partition = _coordinator_partition(cluster, subject, approve_creation, TIMEOUT_S)
     node, _ = view.partitions[partition]
@@ -74,7 +74,10 @@ def coordinator(
 
 
 def move_coordinator(cluster: LocalCluster, subject: Coordinated, to: int, timeout_s: float = TIMEOUT_S) -> None:
-    """Make any broker the coordinator. If it lacks a replica of the internal partition, it gets one. Raises Failure."""
+    """Make broker `to` the coordinator, giving it a replica of the internal partition if it lacks one.
+
+    Raises Failure.
+    """
     view, topic, partition = _coordinator_partition(cluster, subject, lambda: None, timeout_s)
     _check_broker(cluster, view, to)
     _move(cluster, view, topic, partition, to, timeout_s)
@@ -98,7 +101,7 @@ def _coordinator_partition(
 
 
 def _describe(cluster: LocalCluster, topic: str) -> _TopicView:
-    """The view of the node that has the latest metadata."""
+    """Return a topic as seen by the node that has the latest metadata."""
     replies = send_command(cluster.folders(), DESCRIBE_LEADERS, {"topic": topic})
     if not replies:
         raise not_running(cluster)

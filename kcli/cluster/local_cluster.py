@@ -1,4 +1,4 @@
-"""A local cluster: a folder with one folder for each node. It may be copied, moved, or mounted elsewhere."""
+"""A local cluster: a directory with one directory for each node. It may be copied, moved, or mounted elsewhere."""
 
 import fcntl
 import os
@@ -19,21 +19,21 @@ LOCK = ".lock"
 PARTITION = "partition"
 REMOVED = "removed"
 CERTIFICATE = "ca.pem"  # the CA of a secured cluster
-USERS = "users"  # who has client properties here
+USERS = "users"  # lists the users who have client properties here
 # The files of a clone.
 CLONE_STATE = "clone.json"
 PENDING_SNAPSHOT = "pending-snapshot"
 
 TO_RESTART = "nodes-to-restart"
-# This variable replaces the default folder. `kcli cluster run` sets it.
+# This variable replaces the default directory. `kcli cluster run` sets it.
 DIR_VARIABLE = "KCLI_CLUSTER_DIR"
 
 
 class LocalCluster:
-    """Call methods that change something inside `locked()`."""
+    """The files of a local cluster in its directory. Call methods that change them only inside `locked()`."""
 
     def __init__(self, path: str) -> None:
-        """Name the cluster in this folder. Raises Failure if server.properties could not contain its path."""
+        """Refer to the cluster in this directory. Raises Failure if the path cannot be used in server.properties."""
         self.path = os.path.abspath(path)
         _check_path(self.path)
 
@@ -61,7 +61,7 @@ class LocalCluster:
         Does nothing to a cluster that is not secured. Raises Failure.
         """
         folders = self.folders()
-        if not folders or not security_settings.login(settings := folders[0].load_settings()):
+        if not folders or not security_settings.node_credentials(settings := folders[0].load_settings()):
             return
         for folder in folders:
             folder.protect()
@@ -69,11 +69,11 @@ class LocalCluster:
             write_atomically(self._path(CERTIFICATE), security_settings.authority_of(settings))
 
     def folders(self) -> list[NodeFolder]:
-        """The nodes' folders, by id; empty if there is no cluster here."""
+        """The nodes' directories, by id; empty if there is no cluster here."""
         return [folder for folder in self._all_folders() if os.path.exists(folder.settings)]
 
     def missing_settings_file(self) -> str | None:
-        """The server.properties that a node should have and has not; None if the cluster is complete."""
+        """Return the path of the first node's server.properties that is missing, or None if the cluster is complete."""
         complete = {folder.node for folder in self.folders()}
         expected = {*range(max((folder.node for folder in self._all_folders()), default=-1) + 1)} - self._removed_ids()
         return next((self.folder(node).settings for node in sorted(expected - complete)), None)
@@ -86,7 +86,7 @@ class LocalCluster:
             self.delete_folders(folders)
 
     def _all_folders(self) -> list[NodeFolder]:
-        """By id; includes folders that are incomplete."""
+        """Return all node directories, sorted by id, including incomplete ones."""
         if not os.path.isdir(self.path):
             return []
         with reading(self.path):
@@ -98,7 +98,7 @@ class LocalCluster:
         return NodeFolder(self._path(f"{PREFIX}{node}"), node)
 
     def create_control_folders(self) -> None:
-        """Create the folders in which nodes write, before a command of another user can. Raises Failure."""
+        """Create the directories in which nodes write, before a command of another user can. Raises Failure."""
         for name in (FAULTS, RECORDINGS):
             with writing(self._path(name)):
                 os.makedirs(self._path(name), exist_ok=True)
@@ -121,7 +121,7 @@ class LocalCluster:
             os.remove(self._path(PARTITION))
 
     def nodes_to_run(self) -> list[NodeFolder]:
-        """The nodes that run, and those that a command has stopped for a while and could not start again."""
+        """Return the running nodes, and the nodes that a command stopped temporarily but failed to restart."""
         nodes = []
         if self.has_file(TO_RESTART):
             with reading(self._path(TO_RESTART)), open(self._path(TO_RESTART), encoding="utf-8") as file:
@@ -129,7 +129,7 @@ class LocalCluster:
         return [folder for folder in self.folders() if folder.is_alive or str(folder.node) in nodes]
 
     def set_nodes_to_restart(self, folders: Sequence[NodeFolder]) -> None:
-        """Remember the nodes that are stopped only for a while. Raises Failure."""
+        """Record the nodes that are stopped only temporarily. Raises Failure."""
         if folders:
             write_atomically(self._path(TO_RESTART), "".join(f"{folder.node}\n" for folder in folders))
         elif self.has_file(TO_RESTART):
@@ -165,7 +165,7 @@ class LocalCluster:
         return is_locked(self._path(LOCK))
 
     def remove(self) -> None:
-        """Remove the cluster. Its folder goes when the lock is released, if nothing else is in it."""
+        """Remove the cluster's files. Its directory is removed when the lock is released, if it is empty."""
         self.delete_folders(self.folders())
         names = REMOVED, PARTITION, CERTIFICATE, USERS, CLONE_STATE, TO_RESTART, API_VERSIONS_RELEASE
         files = [self._path(name) for name in names]
@@ -176,18 +176,18 @@ class LocalCluster:
                 os.remove(path)
 
     def remove_nodes(self, folders: Sequence[NodeFolder]) -> None:
-        """Remove the folders of nodes, and record their ids, which are not used again."""
+        """Remove the directories of nodes, and record their ids, which are not used again."""
         removed_ids = self._removed_ids() | {folder.node for folder in folders}
         write_atomically(self._path(REMOVED), "".join(f"{node}\n" for node in sorted(removed_ids)))
         self.delete_folders(folders)
 
     def delete_folders(self, folders: Sequence[NodeFolder]) -> None:
-        """Delete the folders of nodes; their ids can be used again."""
+        """Delete the directories of nodes; their ids can be used again."""
         for folder in folders:
             shutil.rmtree(folder.path, ignore_errors=not os.path.exists(folder.path))
 
     def external_directories(self) -> list[str]:
-        """The log directories outside the cluster's folder."""
+        """The log directories outside the cluster's directory."""
         paths = {os.path.realpath(path) for folder in self.folders() for path in folder.log_dirs}
         inside = os.path.join(os.path.realpath(self.path), "")
         return sorted(path for path in paths if not path.startswith(inside) and os.path.exists(path))
@@ -224,5 +224,5 @@ def _check_path(path: str) -> None:
 
 
 def default_path() -> str:
-    """The folder of the cluster for commands without --dir."""
+    """The directory of the cluster for commands without --dir."""
     return os.environ.get(DIR_VARIABLE) or os.path.join(servers.state_dir(), "clusters", "default")

@@ -30,9 +30,9 @@ class OffsetRange(NamedTuple):
 def clean_up(
     cluster: LocalCluster, topics: Sequence[str], policy: str, timeout_s: float = TIMEOUT_S
 ) -> dict[TopicPartition, OffsetRange]:
-    """Apply a cleanup policy to all records of topics, on all running nodes. Returns the offsets of their partitions.
+    """Apply a cleanup policy to topics now, on all running nodes. Return each partition's offset range.
 
-    Raises Failure: as `check_topics`, before anything is changed; or a step takes longer than `timeout_s`.
+    Raises Failure if `check_topics` fails (before any change), or if a step takes longer than `timeout_s`.
     """
     results: dict[TopicPartition, OffsetRange] = {}
     for topic, partition_count in check_topics(cluster, topics, policy, timeout_s).items():
@@ -43,7 +43,7 @@ def clean_up(
 
 
 def check_topics(cluster: LocalCluster, topics: Sequence[str], policy: str, timeout_s: float) -> dict[str, int]:
-    """The number of partitions of each topic. Raises Failure: one does not exist, or does not have this policy."""
+    """Return each topic's partition count. Raises Failure if a topic does not exist, or lacks this cleanup policy."""
     if not topics:
         raise Failure("Specify at least one topic.")
     sync_metadata(cluster, timeout_s)
@@ -73,7 +73,10 @@ def _check_policy(topic: str, policies: str, policy: str) -> None:
 def _offsets_of_leaders(
     cluster: LocalCluster, topic: str, partition_count: int, policy: str, timeout_s: float
 ) -> dict[int, OffsetRange]:
-    """Waits until running nodes lead all partitions: a leader may just have been killed."""
+    """Return each partition's offsets from its leader.
+
+    Wait until all have running leaders: one may just have been killed.
+    """
     arguments = {"topic": topic, "deletes_expired": policy == DELETE_POLICY}
     polling = Polling(timeout_s, POLL_S)
     while True:

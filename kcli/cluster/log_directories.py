@@ -1,9 +1,9 @@
 """The log directories of a local node: their paths after a copy or a move, the format of new ones, and their owners.
 
-server.properties has absolute paths. Directories below the cluster's folder move with it: a note in the node's folder
-has the place of its last start, from which the new paths follow. A directory elsewhere, as on a larger disk, has a note
-of the node's folder that uses it: a copy of the cluster still names that directory, and must not write to the records
-of the original.
+server.properties has absolute paths. Log directories below the cluster's directory move with it: a marker file in the
+node's directory records that directory's path at the last start, from which the new paths are derived. A log directory
+elsewhere, such as on a larger disk, has a marker file with the node directory that owns it: a copy of the cluster still
+refers to that log directory, and must not write to the original's records.
 """
 
 import os
@@ -26,7 +26,7 @@ METADATA_DIR = "metadata.log.dir"
 
 
 def all_directories(settings: Mapping[str, str]) -> list[str]:
-    """The directories in a node's settings. The first one has the metadata log."""
+    """Return all log directories in a node's configs. The first has the metadata log."""
     return list(dict.fromkeys(_split(settings.get(METADATA_DIR, "")) + log_dirs(settings)))
 
 
@@ -39,9 +39,9 @@ def _split(text: str) -> list[str]:
 
 
 def relocated_settings(settings: Mapping[str, str], node: str) -> dict[str, str]:
-    """The settings whose paths have to change since the cluster's folder was copied or moved.
+    """The configs whose paths have to change since the cluster's directory was copied or moved.
 
-    node  the node's folder
+    node  the node's directory
     """
     cluster = os.path.dirname(node)
     last_cluster = os.path.dirname(last_node_folder(settings, node))
@@ -55,7 +55,7 @@ def relocated_settings(settings: Mapping[str, str], node: str) -> dict[str, str]
 
 
 def last_node_folder(settings: Mapping[str, str], node: str) -> str:
-    """The path of the node's folder at its last start; of a copy, that of the original."""
+    """Return the path that the node's directory had at its last start. For a copy, that is the original's path."""
     noted = _read_note(os.path.join(node, PLACE_NOTE))
     if noted is not None:
         return noted
@@ -64,9 +64,10 @@ def last_node_folder(settings: Mapping[str, str], node: str) -> str:
 
 
 def _guess_cluster(path: str, cluster: str) -> str | None:
-    """For clusters of older versions, which wrote no note: the cluster's folder above a directory at the last start.
+    """Guess the cluster directory that contained the log directory `path` at the last start, if there is no marker
+    file.
 
-    None: it was `cluster`, the present one.
+    Older versions wrote no marker file. Returns None if it was the current directory, `cluster`.
     """
     parents = list(_parents(path))
     original = next((parent for parent in parents if _is_cluster(parent)), None)
@@ -77,7 +78,7 @@ def _guess_cluster(path: str, cluster: str) -> str | None:
 
 
 def _parents(path: str) -> Iterator[str]:
-    """The folders above an absolute path, the nearest first."""
+    """The directories above an absolute path, the nearest first."""
     while os.path.isabs(path) and (parent := os.path.dirname(path)) != path:
         yield parent
         path = parent
@@ -88,7 +89,7 @@ def _is_below(path: str, folder: str) -> bool:
 
 
 def _is_cluster(folder: str) -> bool:
-    """Whether a folder contains nodes of a local cluster."""
+    """Whether a directory contains nodes of a local cluster."""
     try:
         names = os.listdir(folder)
     except OSError:
@@ -97,12 +98,12 @@ def _is_cluster(folder: str) -> bool:
 
 
 def claim_directories(settings: Mapping[str, str], node: str, last_folder: str) -> None:
-    """Note the place of the node's folder there, and in each directory elsewhere that this node uses.
+    """Write the node directory's path to a marker file there, and in each external log directory that the node uses.
 
     last_folder  the result of `last_node_folder`
-    Raises Failure: the folder of another node uses a directory, such as the original of this copy.
+    Raises Failure if another node, such as the original of this copy, uses one of the log directories.
     """
-    cluster = os.path.realpath(os.path.dirname(node))  # a link in the cluster's folder may lead elsewhere
+    cluster = os.path.realpath(os.path.dirname(node))  # a link in the cluster's directory may lead elsewhere
     paths = (os.path.realpath(os.path.join(node, path)) for path in all_directories(settings))
     elsewhere = [path for path in paths if not _is_below(path, cluster) and os.path.exists(os.path.join(path, META))]
     for path in elsewhere:
@@ -127,7 +128,7 @@ def _read_note(path: str) -> str | None:
 
 
 def _directories_of(node: str) -> Sequence[str]:
-    """The real paths of the directories of the node in a folder; none if that is gone."""
+    """Return the real paths of the log directories of the node in directory `node`; empty if that node is gone."""
     settings = os.path.join(node, SETTINGS)
     if not os.path.exists(settings):
         return ()
@@ -135,9 +136,9 @@ def _directories_of(node: str) -> Sequence[str]:
 
 
 def format_new_directories(settings: Mapping[str, str], node: str, node_id: int) -> None:
-    """Format the directories that were added to a node's settings since its last start.
+    """Format the directories that were added to a node's configs since its last start.
 
-    Raises Failure: the node had more directories than exist, so that a new one may be a disk that is not mounted.
+    Raises Failure if a previous log directory is missing, since the "new" one may then be an unmounted disk.
     """
     paths = [os.path.join(node, path) for path in all_directories(settings)]
     unformatted = [path for path in paths if not os.path.exists(os.path.join(path, META))]

@@ -24,16 +24,16 @@ from kcli.printing import print_message
 from kcli.text.units import count_of
 from kcli_protocol.properties import format_properties
 
-START_ATTEMPTS = 5  # each with other ports: another process may take one between the check and the start
+START_ATTEMPTS = 5  # each with new ports: another process may take a port between the check and the start
 
 
 def create_cluster(
     cluster: LocalCluster, nodes: Sequence[LocalNode], config: Mapping[str, str], *, secure: bool = False
 ) -> None:
-    """Write and format the folders of a new cluster. Raises Failure; no folder is left then.
+    """Write and format the directories of a new cluster. Raises Failure; no directory is left then.
 
-    config  settings for all nodes
-    secure  with TLS, authentication and an authorizer; each user gets a client.properties in the cluster's folder
+    config  configs for all nodes
+    secure  with TLS, authentication and an authorizer; each user gets a client.properties in the cluster's directory
     """
     from kcli.server_files import new_id
 
@@ -48,8 +48,8 @@ def create_cluster(
         )
         common_settings = {**node_security(secrets), **common_settings}
         credentials = cluster_secrets.scram_credentials(secrets)
-        login = client_properties(secrets.authority, NODE, secrets.passwords[NODE])
-        nodes = [node._replace(login=login) for node in nodes]
+        auth_properties = client_properties(secrets.authority, NODE, secrets.passwords[NODE])
+        nodes = [node._replace(login=auth_properties) for node in nodes]
     settings = [
         node_settings.server_properties(nodes, node, cluster.folder(node.id).data, common_settings) for node in nodes
     ]
@@ -57,10 +57,10 @@ def create_cluster(
     if secure:
         for user in (ADMIN, USER):
             cluster.write_client_properties(user, client_properties(secrets.authority, user, secrets.passwords[user]))
-        tell_users_of_registry(cluster)
+        add_registry_to_client_properties(cluster)
 
 
-def tell_users_of_registry(cluster: LocalCluster) -> None:
+def add_registry_to_client_properties(cluster: LocalCluster) -> None:
     """Add the schema registry of a secured cluster to the client.properties of its users. Raises Failure."""
     nodes = [read_node(folder) for folder in cluster.folders()]
     if nodes[0].login and (urls := node_settings.registry_urls(nodes).values()):
@@ -71,15 +71,15 @@ def tell_users_of_registry(cluster: LocalCluster) -> None:
 
 
 def check_count(count: int) -> None:
-    """Raise Failure unless so many brokers can be added."""
+    """Raise Failure unless `count`, the number of brokers to add, is at least 1."""
     if count < 1:
         raise Failure(f"--count {count}: the count must be at least 1.")
 
 
 def add_brokers(cluster: LocalCluster, count: int, port: int | None, config: Mapping[str, str]) -> list[NodeFolder]:
-    """Write and format the folders of new brokers, with the settings of an existing one, and `config`.
+    """Write and format the directories of new brokers, with the configs of an existing one, and `config`.
 
-    port  of the first of them; None: the port after that of the last broker
+    port  the port of the first new broker; None means the port after the last broker's
     Raises Failure.
     """
     check_count(count)
@@ -101,21 +101,21 @@ def add_brokers(cluster: LocalCluster, count: int, port: int | None, config: Map
     return [cluster.folder(node.id) for node in new_nodes]
 
 
-def change_addresses(cluster: LocalCluster, places: NodeAddresses) -> None:
-    """Let the nodes of a stopped cluster listen at other addresses, if they do not yet. Raises Failure."""
+def change_addresses(cluster: LocalCluster, addresses: NodeAddresses) -> None:
+    """Move the nodes of a stopped cluster to the requested addresses, unless they already have them. Raises Failure."""
     folders = cluster.folders()
     before = tuple(map(read_node, folders))
     running = next((folder for folder in folders if folder.is_alive), None)
-    if places.port == 0 and running:
-        places = places._replace(port=None)  # any port is fine, so the nodes keep theirs
-    if not _is_change(before, places):
+    if addresses.port == 0 and running:
+        addresses = addresses._replace(port=None)  # any port is fine, so the nodes keep theirs
+    if not _is_change(before, addresses):
         return
-    if before[0].login and {places.host, places.advertised} - {None, before[0].host, before[0].advertised}:
+    if before[0].login and {addresses.host, addresses.advertised} - {None, before[0].host, before[0].advertised}:
         raise Failure(
             "The certificate of a secured cluster is only valid for the host names that it was created with.",
             "Wipe and recreate the cluster, or configure a keystore for the new name in each node's ssl.keystore.*.",
         )
-    after = node_settings.assign_addresses(before, places, local.port_allocator(places.host or before[0].host))
+    after = node_settings.assign_addresses(before, addresses, local.port_allocator(addresses.host or before[0].host))
     if after == before:
         return
     if running:
@@ -128,11 +128,11 @@ def change_addresses(cluster: LocalCluster, places: NodeAddresses) -> None:
     local.check_ports(after, cluster)
     for folder, node in zip(folders, after, strict=True):
         folder.change_settings(node_settings.listener_settings(after, node))
-    tell_users_of_registry(cluster)
+    add_registry_to_client_properties(cluster)
 
 
 def start_on_free_ports(cluster: LocalCluster) -> set[int]:
-    """Start all nodes; if another process takes one of the ports meanwhile, choose other ones. Raises Failure."""
+    """Start all nodes, retrying with new ports if another process takes a port meanwhile. Raises Failure."""
     folders = cluster.folders()
     if any(folder.is_alive for folder in folders):
         return local.start_nodes(folders)
@@ -146,9 +146,9 @@ def start_on_free_ports(cluster: LocalCluster) -> set[int]:
 
 
 def remove_brokers(cluster: LocalCluster, folders: Sequence[NodeFolder], *, force: bool) -> str:
-    """Stop brokers, unregister them, and remove their folders. Returns remarks for the user.
+    """Stop brokers, unregister them, and remove their directories. Returns remarks for the user.
 
-    Raises Failure, unless `force`: they hold replicas, or no other broker can report what they hold.
+    Unless `force`, raises Failure if the brokers hold replicas, or no other broker is running to check that.
     """
     others, bootstrap, with_replicas, only_there = _check_removal(cluster, folders, force=force)
     local.stop_nodes([folder for folder in folders if folder.is_alive])
@@ -164,7 +164,7 @@ def remove_brokers(cluster: LocalCluster, folders: Sequence[NodeFolder], *, forc
 
 
 def planned_removal(cluster: LocalCluster, folders: Sequence[NodeFolder], *, force: bool) -> list[str]:
-    """What `remove_brokers` would do, for a dry run. Raises Failure as it does."""
+    """Return the changes that `remove_brokers` would make, for a dry run. Raises the same Failures."""
     removal = _check_removal(cluster, folders, force=force)
     changes = [f"remove node {folder.node} and its files" for folder in folders]
     if removal.with_replicas:
@@ -175,7 +175,11 @@ def planned_removal(cluster: LocalCluster, folders: Sequence[NodeFolder], *, for
 
 
 class _Removal(NamedTuple):
-    """The nodes that stay and respond, the option that names the remaining cluster, and numbers of partitions."""
+    """The result of checking a broker removal.
+
+    It has the remaining nodes that respond, their --bootstrap-server option, and the numbers of partitions with any
+    replica, and with all replicas, on the removed brokers.
+    """
 
     others: Sequence[LocalNode]
     bootstrap: str
@@ -218,21 +222,21 @@ def _unregister(nodes: Sequence[LocalNode], broker: int) -> bool:
     return False
 
 
-def _is_change(nodes: Sequence[LocalNode], places: NodeAddresses) -> bool:
-    """Whether nodes do not listen at the requested places yet."""
-    if places.port == 0 and any(local.port_conflict(node) for node in nodes):
+def _is_change(nodes: Sequence[LocalNode], addresses: NodeAddresses) -> bool:
+    """Whether the requested addresses differ from those that the nodes have now."""
+    if addresses.port == 0 and any(local.port_conflict(node) for node in nodes):
         return True
     broker_port = min((node.port for node in nodes if node.port is not None), default=None)
     controller_port = min((node.controller_port for node in nodes if node.controller_port is not None), default=None)
     registry_port = next((node.registry_port for node in nodes if node.registry_port is not None), None)
-    if places.registry_port == 0 and registry_port is None:
+    if addresses.registry_port == 0 and registry_port is None:
         return True
     current = NodeAddresses(broker_port, controller_port, nodes[0].host, nodes[0].advertised, registry_port)
-    return any(requested not in (None, 0, value) for requested, value in zip(places, current, strict=True))
+    return any(requested not in (None, 0, value) for requested, value in zip(addresses, current, strict=True))
 
 
 def warn_unknown_settings(settings: Mapping[str, str]) -> None:
-    """Print the settings that no node has: they have no effect."""
+    """Warn about unknown configs, which the nodes ignore."""
     from kcli.server_files import unknown_node_settings
 
     for line in unknown_node_settings(settings):
@@ -247,10 +251,10 @@ def _create_nodes(
     config: Mapping[str, str],
     credentials: Sequence[ScramCredential] = (),
 ) -> None:
-    """Write the folders of nodes, all or none. Raises Failure.
+    """Write the directories of nodes, all or none. Raises Failure.
 
     settings  one mapping for each node
-    config    the part of them that the user gave, for messages
+    config    the configs that the user specified, for messages
     """
     from kcli.server_files import features, new_id, storage
 
@@ -269,7 +273,7 @@ def _create_nodes(
             with writing(folder.data):
                 os.makedirs(folder.path, mode=0o700 if secret else 0o777, exist_ok=True)
                 storage.write_directory(folder.data, meta, first_metadata, wall_clock_ms())
-            folder.write_settings(own_settings, secret=secret)  # last: a folder with settings counts as a node
+            folder.write_settings(own_settings, secret=secret)  # last: a directory with configs counts as a node
     except BaseException:
         cluster.delete_folders(folders)
         raise

@@ -1,4 +1,4 @@
-"""Wait until all running nodes of a local cluster know each change of the metadata that any client has seen."""
+"""Wait until all running nodes of a local cluster have applied every metadata change that any client has seen."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -8,12 +8,15 @@ from kcli.cluster.node_commands import TIMEOUT_S, send_command
 from kcli.cluster.own_client import not_running
 from kcli_server.model.cluster_folder import CATCH_UP, METADATA_OFFSET
 
-# A node knows why it could not finish a command in time. The sender waits this much longer, to get that reason.
+# The sender waits this much longer than a command's timeout, to receive the node's reason for timing out.
 REPLY_S = 10.0
 
 
 def sync_metadata(cluster: LocalCluster, timeout_s: float = TIMEOUT_S) -> None:
-    """Return when the nodes have applied the metadata. Raises Failure: none runs, or one does not catch up."""
+    """Wait until all nodes have applied the latest metadata.
+
+    Raises Failure if no node runs, or a node lags too long.
+    """
     offsets = send_command(cluster.folders(), METADATA_OFFSET)
     if not offsets:
         raise not_running(cluster)
@@ -21,7 +24,7 @@ def sync_metadata(cluster: LocalCluster, timeout_s: float = TIMEOUT_S) -> None:
 
 
 def sync_unless_partitioned(cluster: LocalCluster, timeout_s: float = TIMEOUT_S) -> None:
-    """The same, except during a network partition, in which some nodes are meant to fall behind."""
+    """Like `sync_metadata`, but do nothing during a network partition, in which some nodes are meant to fall behind."""
     if not cluster.partition_text():
         sync_metadata(cluster, timeout_s)
 
@@ -29,5 +32,5 @@ def sync_unless_partitioned(cluster: LocalCluster, timeout_s: float = TIMEOUT_S)
 def send_waiting_command(
     cluster: LocalCluster, name: str, arguments: Mapping[str, object], timeout_s: float
 ) -> dict[int, Any]:
-    """Send a command that waits for something, at most `timeout_s`; otherwise like `send_command`."""
+    """Like `send_command`, for a command that itself waits up to `timeout_s` on the nodes."""
     return send_command(cluster.folders(), name, {**arguments, "timeout_s": timeout_s}, timeout_s=timeout_s + REPLY_S)

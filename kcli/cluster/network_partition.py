@@ -35,22 +35,22 @@ def parse_sides(words: Sequence[str], nodes: Collection[int]) -> tuple[tuple[int
 
 
 def format_sides(sides: Sequence[Sequence[int]]) -> str:
-    """The text that `parse_sides` reads."""
+    """Format the sides of a network partition as `0,1 | 2,3`, which `parse_sides` reads."""
     return " | ".join(",".join(map(str, side)) for side in sides)
 
 
 def blocked_addresses(node: int, sides: Sequence[Sequence[int]], nodes: Sequence[LocalNode]) -> list[tuple[str, int]]:
-    """The addresses of the nodes on other sides. None are blocked for a node that is on no side."""
+    """Return the addresses that a network partition blocks for `node`; none if the node is on no side."""
     if not any(node in side for side in sides):
         return []
-    other_sides = {other for side in sides if node not in side for other in side}
+    other_sides = {peer for side in sides if node not in side for peer in side}
     addresses = [
         address
-        for other in nodes
-        if other.id in other_sides
+        for peer in nodes
+        if peer.id in other_sides
         for address in (
-            (connect_host(other.advertised or other.host), other.port),
-            (connect_host(other.host), other.controller_port),
+            (connect_host(peer.advertised or peer.host), peer.port),
+            (connect_host(peer.host), peer.controller_port),
         )
     ]
     return [(host, port) for host, port in addresses if port is not None]

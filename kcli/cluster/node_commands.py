@@ -1,6 +1,7 @@
-"""Send a command to the running nodes of a local cluster through their folders, and wait until each has confirmed it.
+"""Send a command to the running nodes of a local cluster through their directories, and wait until each has confirmed
+it.
 
-What has to outlast a restart is a file that nodes read at their start, and again at `reload_nodes`. The commands
+State that must survive a restart is in files that nodes read at startup, and again on `reload_nodes`. The commands
 themselves are in `kcli_server/local_control/controlled_node.py`.
 """
 
@@ -25,7 +26,7 @@ LONGEST_POLL_S = 0.02
 
 
 def reload_nodes(folders: Sequence[NodeFolder]) -> None:
-    """Put changed files into force. A node that is stopped or paused reads them before it serves again."""
+    """Make running nodes reload their control files. A stopped or paused node reads them before it serves again."""
     send_command(folders, RELOAD)
 
 
@@ -41,8 +42,8 @@ def send_command(
 
     A node that does not run, or that ends or is paused before it replies, is missing in the result.
 
-    tick    called now and then, to show progress
-    raises  Failure: a node refuses the command, or does not reply in time
+    tick    called periodically, to show progress
+    raises  Failure: a node rejects the command, or does not reply in time
     """
     running = [folder for folder in folders if folder.state().status == RUNNING]
     check_channels(running)
@@ -62,7 +63,7 @@ def send_command(
 
 
 def check_channels(folders: Sequence[NodeFolder]) -> None:
-    """Raise Failure if a node runs that an earlier release of kcli has started: it receives no commands."""
+    """Raise Failure if a running node was started by an earlier release of kcli, and so cannot receive commands."""
     for folder in folders:
         if not folder.has_channel and folder.is_alive:
             option = f"--dir {shlex.quote(os.path.dirname(folder.path))}"
@@ -73,7 +74,7 @@ def check_channels(folders: Sequence[NodeFolder]) -> None:
 
 
 def _write_command(path: str, text: str) -> None:
-    """Write a command as a whole. It is not synced, as it means nothing after a crash."""
+    """Write a command file atomically. It is not synced, as it means nothing after a crash."""
     with writing(path):
         with open(path + UNFINISHED_SUFFIX, "w", encoding="ascii") as file:
             file.write(text)

@@ -1,4 +1,4 @@
-"""The folder of one node of a local cluster (`node-0`), and the process that runs from it.
+"""The directory of one node of a local cluster (`node-0`), and the process that runs from it.
 
 It holds server.properties, data/, server.log, and `process`, the record of the running process (from its start to a
 clean stop). It may be copied, moved, or mounted elsewhere; a copy has its own data and its own process.
@@ -40,7 +40,7 @@ DISK_FULL_BYTES = 1 << 16  # with less free space, a node may not even be able t
 class NodeState(NamedTuple):
     """The state of a node's process.
 
-    status  running, paused, stopping (asked to stop), stopped, or crashed (it ended by itself, or was killed)
+    status  running, paused, stopping (a stop was requested), stopped, or crashed (it exited by itself, or was killed)
     pid     None if the process is not visible from here, as in another container
     """
 
@@ -70,7 +70,7 @@ class NodeFolder:
         write_atomically(self.settings, format_properties(settings), secret=secret)
 
     def change_settings(self, changes: Mapping[str, str]) -> None:
-        """Change some settings, and keep the rest of the file as it was written."""
+        """Change some configs, and keep the rest of the file as it was written."""
         with open(self.settings, encoding="utf-8", errors="surrogateescape", newline="") as file:
             text = file.read()
         write_atomically(self.settings, with_changes(text, changes))
@@ -129,7 +129,9 @@ class NodeFolder:
         process_record.write_record(self._process_record, process_record.create_record(process, self.path, log_start))
 
     def open_channel(self) -> None:
-        """Make an empty folder for commands: those that an earlier process did not take are not for the next one."""
+        """Create an empty command directory, so that a new process does not run commands left over from an earlier
+        one.
+        """
         with writing(self.commands):
             if self.has_channel:
                 shutil.rmtree(self.commands)
@@ -137,7 +139,7 @@ class NodeFolder:
 
     @property
     def has_channel(self) -> bool:
-        """Whether the node receives commands (`node_commands`). Those that earlier releases have started do not."""
+        """Whether the node can receive commands (`node_commands`). A node started by an earlier release cannot."""
         return os.path.isdir(self.commands)
 
     def wait_ready(self, starting: StartingServer, tick: Callable[[], None]) -> None:
@@ -162,14 +164,14 @@ class NodeFolder:
         return self.signal(signal.SIGCONT) and self._wait_until_paused(False)
 
     def _wait_until_paused(self, paused: bool) -> bool:
-        """Wait until a signal has taken effect. Always True, also if that takes longer than the time-out."""
+        """Wait until the process is paused, or resumed, as `paused` says. Returns True, even after a timeout."""
         Polling(SIGNAL_TIMEOUT_S, processes.POLL_S).until(lambda: (self.state().status == PAUSED) == paused)
         return True
 
     def request_stop(self) -> None:
         self._record_stop_request(True)
         self.signal(signal.SIGTERM)
-        self.signal(signal.SIGCONT)  # a paused process handles no signal before
+        self.signal(signal.SIGCONT)  # a paused process handles SIGTERM only after it continues
 
     def wait_stopped(self, tick: Callable[[], None] = lambda: None) -> None:
         """Wait for the process to end after `request_stop`, and remove its record. Raises Failure: it does not end."""
@@ -210,7 +212,7 @@ class NodeFolder:
         )
 
     def _record_stop_request(self, requested: bool) -> None:
-        """Record whether the process was asked to stop. On a full disk this is left out; the process ends anyway."""
+        """Record whether a stop was requested. On a full disk this is skipped; the process exits anyway."""
         record = process_record.read_record(self._process_record)
         if record and record.stop_requested != requested:
             with suppress(Failure):
@@ -221,7 +223,7 @@ class NodeFolder:
         return any(is_locked(os.path.join(path, LOCK)) for path in {self.data, *self.log_dirs})
 
     def prepare_data(self) -> None:
-        """Correct the paths of log directories after the folder was moved, and format new ones. Raises Failure."""
+        """Correct the paths of log directories after the directory was moved, and format new ones. Raises Failure."""
         settings = self.load_settings()
         last_folder = log_directories.last_node_folder(settings, self.path)
         if changes := log_directories.relocated_settings(settings, self.path):
@@ -238,7 +240,9 @@ class NodeFolder:
 
     @property
     def log_dirs(self) -> list[str]:
-        """The log directories where they are now, also if the folder was copied or moved since the last start."""
+        """The current paths of the log directories, even if the node's directory was copied or moved since its last
+        start.
+        """
         if not os.path.exists(self.settings):
             return []
         settings = self.load_settings()
@@ -253,7 +257,7 @@ class NodeFolder:
 
 
 def node_folder_of(settings: str) -> NodeFolder | None:
-    """The node's folder that contains a server.properties; None if the file is not part of a local cluster."""
+    """Return the node directory that contains this server.properties; None if the file is not in a local cluster."""
     path, name = os.path.split(os.path.abspath(settings))
     node = os.path.basename(path).removeprefix(PREFIX)
     return NodeFolder(path, int(node)) if name == SETTINGS and node.isdigit() and path.endswith(PREFIX + node) else None

@@ -3,7 +3,7 @@
 Nodes 0 to N-1 are brokers. By default the first three of them are controllers, too; with `--controllers` the
 controllers are separate nodes with the next ids. Broker i listens at port P + i; the controller of node i listens at
 P + i + 10000 if that is free, else at any free port. Brokers can be added and removed; controllers stay the same, since
-the settings of every node name them.
+the configs of every node list them.
 """
 
 from collections.abc import Callable, Collection, Mapping, Sequence
@@ -30,7 +30,7 @@ DEFAULT_REGISTRY_PORT = 8081
 # Apache Kafka lets a new group wait 3 s for further members. On one machine, that only makes each test slower.
 NO_GROUP_DELAYS = {"group.initial.rebalance.delay.ms": "0", "group.streams.initial.rebalance.delay.ms": "0"}
 
-# Settings that kcli cluster sets itself; users cannot change them with --config.
+# Configs that kcli cluster sets itself; users cannot change them with --config.
 RESERVED = frozenset(
     {
         "process.roles", "node.id", "broker.id", "controller.quorum.voters", "controller.quorum.bootstrap.servers",
@@ -39,7 +39,7 @@ RESERVED = frozenset(
     }
 )  # fmt: skip
 
-# Settings that differ from node to node. A new broker gets all others from an existing one.
+# Configs that differ from node to node. A new broker gets all others from an existing one.
 PER_NODE = frozenset(
     {
         "process.roles", "node.id", "broker.id", "broker.rack", "listeners", "advertised.listeners",
@@ -54,14 +54,17 @@ def connect_host(host: str) -> str:
 
 
 def address(node: Node) -> tuple[str, int]:
-    """Host and port of the broker; of the controller if the node is no broker."""
+    """Return the host and port of the node's broker, or of its controller if the node is not a broker."""
     port = node.port or node.controller_port
     assert port is not None
     return connect_host(node.host), port
 
 
 def parse_config(texts: Sequence[str]) -> dict[str, str]:
-    """Read NAME=VALUE texts of --config. Raises Failure: a text has another form, or names a reserved setting."""
+    """Parse the NAME=VALUE arguments of --config.
+
+    Raises Failure if an argument is malformed or sets a reserved config.
+    """
     settings = {}
     for text in texts:
         name, equals, value = (part.strip() for part in text.partition("="))
@@ -93,7 +96,7 @@ class NodeAddresses(NamedTuple):
 
 
 def plan_nodes(
-    brokers: int, controllers: int | None, places: NodeAddresses, allocate_port: Callable[[int], int]
+    brokers: int, controllers: int | None, addresses: NodeAddresses, allocate_port: Callable[[int], int]
 ) -> tuple[Node, ...]:
     """The nodes of a new cluster.
 
@@ -113,24 +116,24 @@ def plan_nodes(
         roles = tuple(role for role, has_role in ((BROKER, is_broker), (CONTROLLER, is_controller)) if has_role)
         nodes.append(Node(node, roles, 0 if is_broker else None, 0 if is_controller else None))
     return assign_addresses(
-        nodes, places._replace(port=DEFAULT_PORT if places.port is None else places.port), allocate_port
+        nodes, addresses._replace(port=DEFAULT_PORT if addresses.port is None else addresses.port), allocate_port
     )
 
 
 def assign_addresses(
-    nodes: Sequence[Node], places: NodeAddresses, allocate_port: Callable[[int], int]
+    nodes: Sequence[Node], addresses: NodeAddresses, allocate_port: Callable[[int], int]
 ) -> tuple[Node, ...]:
     """The nodes with the requested ports and hosts; the rest does not change. Raises Failure."""
     broker_ports = {node.id: node.port for node in nodes if node.port is not None}
-    if places.port is not None:
-        requested = _consecutive_ports("--port", places.port, [*broker_ports])
+    if addresses.port is not None:
+        requested = _consecutive_ports("--port", addresses.port, [*broker_ports])
         broker_ports = requested or {node: allocate_port(port) for node, port in broker_ports.items()}
     controller_ports = {node.id: node.controller_port for node in nodes if node.controller_port is not None}
-    if places.controller_port:
-        controller_ports = _consecutive_ports("--controller-port", places.controller_port, [*controller_ports])
-    elif places.port is not None:
-        if places.port:
-            controller_ports = {node: places.port + node + CONTROLLER_OFFSET for node in controller_ports}
+    if addresses.controller_port:
+        controller_ports = _consecutive_ports("--controller-port", addresses.controller_port, [*controller_ports])
+    elif addresses.port is not None:
+        if addresses.port:
+            controller_ports = {node: addresses.port + node + CONTROLLER_OFFSET for node in controller_ports}
         allocate = _allocator_avoiding(broker_ports.values(), allocate_port)
         controller_ports = {
             node: allocate(port if port < FIRST_CONNECTION_PORT else 0) for node, port in controller_ports.items()
@@ -139,28 +142,30 @@ def assign_addresses(
         raise Failure(
             f"Port {min(shared)} would be used by both a broker and a controller.", "See: --port, --controller-port"
         )
-    registry_ports = _registry_ports(nodes, places, {*broker_ports.values(), *controller_ports.values()}, allocate_port)
+    registry_ports = _registry_ports(
+        nodes, addresses, {*broker_ports.values(), *controller_ports.values()}, allocate_port
+    )
     return tuple(
         node._replace(
             port=broker_ports.get(node.id),
             controller_port=controller_ports.get(node.id),
             registry_port=registry_ports.get(node.id),
-            host=node.host if places.host is None else places.host,
-            advertised=node.advertised if places.advertised is None else places.advertised,
+            host=node.host if addresses.host is None else addresses.host,
+            advertised=node.advertised if addresses.advertised is None else addresses.advertised,
         )
         for node in nodes
     )
 
 
 def _registry_ports(
-    nodes: Sequence[Node], places: NodeAddresses, other_ports: set[int], allocate_port: Callable[[int], int]
+    nodes: Sequence[Node], addresses: NodeAddresses, other_ports: set[int], allocate_port: Callable[[int], int]
 ) -> dict[int, int]:
     """The registry port of each broker that is to serve a schema registry. Raises Failure."""
     brokers = [node for node in nodes if node.port is not None]
     ports = {node.id: node.registry_port for node in brokers if node.registry_port is not None}
-    if places.registry_port:
-        ports = _consecutive_ports("--schema-registry", places.registry_port, [node.id for node in brokers])
-    elif places.registry_port == 0 or (ports and places.port == 0):
+    if addresses.registry_port:
+        ports = _consecutive_ports("--schema-registry", addresses.registry_port, [node.id for node in brokers])
+    elif addresses.registry_port == 0 or (ports and addresses.port == 0):
         allocate = _allocator_avoiding(other_ports, allocate_port)
         ports = {node.id: allocate(node.registry_port or 0) for node in brokers}
     if shared := other_ports & {*ports.values()}:
@@ -230,7 +235,7 @@ def _check_size(nodes: int) -> None:
 
 
 def server_properties(nodes: Sequence[Node], node: Node, data: str, config: Mapping[str, str]) -> dict[str, str]:
-    """The settings of one node. `config` has the user's settings for all nodes, which replace our defaults."""
+    """The configs of one node. `config` has the user's configs for all nodes, which replace our defaults."""
     settings = {
         "process.roles": ",".join(node.roles),
         "node.id": str(node.id),
@@ -238,13 +243,13 @@ def server_properties(nodes: Sequence[Node], node: Node, data: str, config: Mapp
         "controller.listener.names": "CONTROLLER",
         "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
         "log.dirs": data,
-        **replication_defaults(sum(BROKER in other.roles for other in nodes)),
+        **replication_defaults(sum(BROKER in peer.roles for peer in nodes)),
     }
     return settings | config_of_node(config, node.id)
 
 
 def config_of_node(config: Mapping[str, str], node: int) -> dict[str, str]:
-    """The settings for all nodes as one node has them: node N serves metrics at the given port plus N."""
+    """Adapt the cluster-wide configs to one node: node N serves metrics at the configured port plus N."""
     host, colon, port = config.get(METRICS, "").rpartition(":")
     if not (port.isdigit() and int(port)):
         return dict(config)
@@ -252,7 +257,9 @@ def config_of_node(config: Mapping[str, str], node: int) -> dict[str, str]:
 
 
 def replication_defaults(failure_domains: int) -> dict[str, str]:
-    """Replication factors for a cluster with so many brokers, or hosts, that can fail independently."""
+    """Return the replication factors and minimum ISRs for `failure_domains` brokers or hosts that fail
+    independently.
+    """
     replicas = str(min(3, failure_domains))
     in_sync = str(min(2, failure_domains))
     return {
@@ -266,8 +273,8 @@ def replication_defaults(failure_domains: int) -> dict[str, str]:
 
 
 def listener_settings(nodes: Sequence[Node], node: Node) -> dict[str, str]:
-    """The settings with the node's own addresses and those of the controllers."""
-    voters = [other for other in nodes if other.controller_port is not None]
+    """The configs with the node's own addresses and those of the controllers."""
+    voters = [peer for peer in nodes if peer.controller_port is not None]
     client_listener = security_settings.CLIENTS if node.login else security_settings.PLAIN
     listeners = [listener(client_listener, node.host, node.port)] if node.port is not None else []
     if node.controller_port is not None:
@@ -288,7 +295,7 @@ def listener_settings(nodes: Sequence[Node], node: Node) -> dict[str, str]:
 def settings_of_new_broker(
     model: Mapping[str, str], node: Node, data: str, config: Mapping[str, str]
 ) -> dict[str, str]:
-    """The settings of a broker that is added: those of an existing one, `model`, apart from the ones per node."""
+    """Return the configs of a new broker: those of the existing broker `model`, except for the per-node configs."""
     shared = {name: value for name, value in model.items() if name not in PER_NODE}
     addresses = {
         name: value for name, value in listener_settings((), node).items() if name != "controller.quorum.voters"
@@ -307,11 +314,11 @@ def listener(name: str, host: str, port: int | None) -> str:
 
 
 def node_of(settings: Mapping[str, str]) -> Node:
-    """The node with these settings. Raises ValueError, KeyError: `server_properties` has not written them."""
+    """Return the node that these configs describe. Raises ValueError or KeyError if kcli did not generate them."""
     listeners = parse_listeners(settings["listeners"])
     advertised_listeners = parse_listeners(settings.get("advertised.listeners", ""))
-    login = security_settings.login(settings)
-    client_listener = security_settings.CLIENTS if login else security_settings.PLAIN
+    auth_properties = security_settings.node_credentials(settings)
+    client_listener = security_settings.CLIENTS if auth_properties else security_settings.PLAIN
     host, port = listeners.get(client_listener, (None, None))
     controller_host, controller_port = listeners.get("CONTROLLER", (HOST, None))
     return Node(
@@ -321,7 +328,7 @@ def node_of(settings: Mapping[str, str]) -> Node:
         controller_port=controller_port,
         host=controller_host if host is None else host,
         advertised=advertised_listeners.get(client_listener, (None, None))[0],
-        login=login,
+        login=auth_properties,
         registry_port=int(settings[REGISTRY].rpartition(":")[2]) if settings.get(REGISTRY) else None,
     )
 

@@ -21,7 +21,7 @@ from kcli.polling import Polling
 
 POLL_S = 0.05
 PORT_RELEASE_S = 2.0  # how long the system may keep a port of a node that has just ended
-# Nodes that earlier releases have started confirm nothing, but read their blocked addresses ten times a second.
+# Nodes started by earlier releases confirm nothing, but read their blocked addresses ten times a second.
 BLOCKED_ADDRESSES_S = 0.25
 
 
@@ -32,7 +32,7 @@ class PortTaken(Failure):
 def start_nodes(folders: Sequence[NodeFolder]) -> set[int]:
     """Start the nodes that do not run, and wait until all serve clients. Returns the ids of those that were started.
 
-    Interrupted, it stops what it has started. Raises Failure: a node does not start; the others keep running.
+    If interrupted, stops the nodes that it started. Raises Failure if a node does not start; the others keep running.
     """
     for folder in folders:
         if folder.state().status == STOPPING:
@@ -67,7 +67,10 @@ def start_nodes(folders: Sequence[NodeFolder]) -> set[int]:
 
 
 def _handle_startup_event(waiting: dict[StartingServer, NodeFolder], progress: ProgressLine) -> None:
-    """Wait for the next event of these nodes, and remove a node that is ready. Raises Failure: one cannot start."""
+    """Wait for the next startup event, and remove a ready node from `waiting`.
+
+    Raises Failure if a node cannot start.
+    """
     event = servers.next_startup_event(list(waiting), progress.tick)
     if event is None:
         starting, folder = next(iter(waiting.items()))
@@ -99,20 +102,24 @@ def _wait_until_responding(folder: NodeFolder, progress: ProgressLine) -> None:
 
 
 def _check_majority(folder: NodeFolder) -> None:
-    """Check that a majority of the controllers runs, for which a starting node waits. Raises Failure."""
+    """Raise Failure unless a majority of the controllers is running, which a starting node needs."""
     cluster = _cluster_of(folder)
-    controllers = [other for other in cluster.folders() if node_settings.CONTROLLER in read_node(other).roles]
-    missing = [str(other.node) for other in controllers if other.state().status not in (RUNNING, STOPPING)]
+    controllers = [
+        node_folder for node_folder in cluster.folders() if node_settings.CONTROLLER in read_node(node_folder).roles
+    ]
+    missing = [
+        str(node_folder.node) for node_folder in controllers if node_folder.state().status not in (RUNNING, STOPPING)
+    ]
     if len(missing) * 2 >= len(controllers):
         raise Failure(
             f"Node {folder.node} has started and is waiting for a majority of the controllers. Not running: "
-            f"{', '.join(missing)} (of {', '.join(str(other.node) for other in controllers)}).",
+            f"{', '.join(missing)} (of {', '.join(str(node_folder.node) for node_folder in controllers)}).",
             f"See: kcli cluster start {' '.join(missing)}{dir_option(cluster)}",
         )
 
 
 def _check_identity(folder: NodeFolder) -> None:
-    """Check that no other server answers at the node's port. Raises PortTaken."""
+    """Check that no other server responds at the node's port. Raises PortTaken."""
     node = read_node(folder)
     if node.port is None:
         return
@@ -144,9 +151,9 @@ def kill_nodes(folders: Sequence[NodeFolder]) -> None:
     processes.reap_children()
 
 
-def check_ports(nodes: Sequence[LocalNode], cluster: LocalCluster, patience_s: float = 0) -> None:
-    """Wait up to `patience_s` until the ports that the nodes need are free. Raises PortTaken."""
-    polling = Polling(patience_s, POLL_S)
+def check_ports(nodes: Sequence[LocalNode], cluster: LocalCluster, timeout_s: float = 0) -> None:
+    """Wait up to `timeout_s` until the ports that the nodes need are free. Raises PortTaken."""
+    polling = Polling(timeout_s, POLL_S)
     for node in nodes:
         while problem := port_conflict(node):
             if not polling.pause():
@@ -178,7 +185,7 @@ def port_conflict(node: LocalNode) -> str | None:
 
 
 def port_allocator(host: str) -> Callable[[int], int]:
-    """A function that returns the requested port if it is free, else another one (0: any); never one port twice."""
+    """Return a port allocator, which returns the requested port if free, else (or for 0) another; no port twice."""
     allocated: set[int] = set()
 
     def allocate(requested: int) -> int:
@@ -197,7 +204,7 @@ def dir_option(cluster: LocalCluster) -> str:
 
 
 def read_node(folder: NodeFolder) -> LocalNode:
-    """Read a node from its settings. Raises Failure if they are not in the form that kcli cluster writes."""
+    """Read a node from its configs. Raises Failure if they are not in the form that kcli cluster writes."""
     try:
         return node_settings.node_of(folder.load_settings())
     except (KeyError, ValueError) as error:
@@ -228,19 +235,19 @@ def node_rows(cluster: LocalCluster) -> list[NodeRow]:
 
 
 def responding_nodes(folders: Sequence[NodeFolder]) -> list[LocalNode]:
-    """The nodes that run and answer. Another server that has the port of a node does not count."""
+    """Return the nodes that are running and respond. Another server on a node's port does not count."""
     running = [(folder, read_node(folder)) for folder in folders if folder.state().status == RUNNING]
     return [node for folder, node in running if _responds(folder, node)]
 
 
 def _responds(folder: NodeFolder, node: LocalNode) -> bool:
     if node.port is None:
-        return ports.answers_api_versions(*node_settings.address(node), node.login)
+        return ports.responds_to_api_versions(*node_settings.address(node), node.login)
     return ports.broker_identity(*node_settings.address(node), node.login) == (folder.cluster_id, node.id)
 
 
 def set_partition(cluster: LocalCluster, sides: Sequence[Sequence[int]], nodes: Sequence[LocalNode]) -> None:
-    """Cut the nodes of each side off from the others; no sides: end the partition. Returns when it is in force."""
+    """Partition the network into `sides`, or heal it if there are none. Returns once the change is in effect."""
     cluster.set_partition_text(network_partition.format_sides(sides))
     folders = cluster.folders()
     for folder in folders:

@@ -1,4 +1,4 @@
-"""Repeat a check of a local cluster until it succeeds. At the timeout, say what was in the way."""
+"""Repeat a check of a local cluster until it succeeds, and on timeout report what blocked it."""
 
 import sys
 from collections.abc import Callable
@@ -20,16 +20,17 @@ BLOCKED_LOOP = (
 
 
 class Obstacle(Exception):
-    """The wait is not over; the text says what the state is."""
+    """Raised by a check whose condition is not met yet; the message describes the current state."""
 
 
 def wait_for(check: Callable[[], V], problem: str, timeout_s: float, advice: str) -> V:
-    """Repeat a check until it returns. Errors of the cluster are obstacles, too: a node may just have been killed.
+    """Repeat a check until it returns, and return its result. Cluster errors are retried too, since a node may just
+    have been killed.
 
-    advice  for a timeout after an Obstacle
+    advice  shown if the wait times out after an Obstacle
     """
     polling = Polling(timeout_s, FIRST_POLL_S, max_interval_s=LONGEST_POLL_S)
-    # This is no reason to fail at once: the client may run in another thread or process.
+    # A blocked loop is no reason to fail immediately: the client may run in another thread or process.
     blocks_loop = _has_running_loop()
     should_warn = blocks_loop
     with ProgressLine() as progress:

@@ -1,4 +1,4 @@
-"""The admin client with which kcli itself looks at a local cluster, or prepares it for a test."""
+"""The admin client with which kcli itself inspects a local cluster, or prepares it for a test."""
 
 from collections.abc import Mapping
 
@@ -15,12 +15,12 @@ from kcli_server.model.cluster_folder import CONTROL_CLIENT_ID
 
 
 def connect_to_running(cluster: LocalCluster, settings: Mapping[str, str] = {}) -> admin_client.Admin:
-    """An admin client of the running brokers, with all rights and free of fault rules. Raises Failure: none runs."""
+    """Return an admin client with all permissions, exempt from fault rules. Raises Failure if no broker is running."""
     return admin_client.connect(own_connection(cluster, settings))
 
 
 def own_connection(cluster: LocalCluster, settings: Mapping[str, str] = {}) -> Connection:
-    """The connection of `connect_to_running`, for callers that open it themselves."""
+    """Return the connection that `connect_to_running` uses, for callers that open it themselves."""
     running = [folder for folder in cluster.folders() if folder.state().status == RUNNING]
     nodes = [read_node(folder) for folder in running]
     brokers = [node for node in nodes if node.port is not None]
@@ -34,7 +34,10 @@ def own_connection(cluster: LocalCluster, settings: Mapping[str, str] = {}) -> C
 
 
 def _route(folder: NodeFolder) -> str | None:
-    """The way to a broker that advertises an address for others, such as a mapped port. Raises Failure."""
+    """Return the route `ADVERTISED=ACTUAL` to a broker with an advertised PLAINTEXT listener, or None.
+
+    Raises Failure.
+    """
     settings = folder.load_settings()
     advertised = node_settings.parse_listeners(settings.get("advertised.listeners", "")).get(PLAIN)
     if advertised is None:

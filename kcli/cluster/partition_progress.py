@@ -1,4 +1,4 @@
-"""Ask the nodes of a local cluster how far partitions are written, and how far a share group has finished them."""
+"""Query the nodes of a local cluster for log end offsets, and for the offsets that a share group has finished."""
 
 from collections.abc import Iterable
 
@@ -17,20 +17,20 @@ def end_offsets(cluster: LocalCluster, topics: Iterable[str]) -> dict[TopicParti
     # A node that is cut off may believe that it still leads, but its leader epoch is lower.
     return {
         TopicPartition(topic, index): end
-        for topic, index, _, end in sorted(row for rows in replies.values() for row in rows)
+        for topic, index, _, end in sorted(partition for reply in replies.values() for partition in reply)
     }
 
 
 def finished_offsets(
     cluster: LocalCluster, group: str, partitions: Iterable[TopicPartition]
 ) -> dict[TopicPartition, list[tuple[int, int]]]:
-    """The first and last offsets of the ranges that are not delivered again, from the group's start offsets on.
+    """Return the (first, last) offset ranges that a share group will not deliver again, from its start offsets on.
 
-    Clients see only a count of them. A partition is missing if no running node can tell now. Raises Failure.
+    Clients see only a count of these offsets. A partition is omitted if no running node reports it. Raises Failure.
     """
     replies = send_command(cluster.folders(), FINISHED_OFFSETS, {"group": group, "partitions": [*partitions]})
     return {
         TopicPartition(topic, index): [*map(tuple, ranges)]
-        for rows in replies.values()
-        for topic, index, ranges in rows
+        for reply in replies.values()
+        for topic, index, ranges in reply
     }

@@ -1,6 +1,6 @@
-"""Ports of this machine: whether one is free, which process uses it, and whether a broker answers there.
+"""Ports of this machine: whether a port is free, which process uses it, and whether a broker responds there.
 
-Source: KIP-35 (ApiVersions, which every broker answers first), proc(5) for the process that uses a port.
+Source: KIP-35 (ApiVersions, the first request that every broker serves), proc(5) for the process that uses a port.
 """
 
 import errno
@@ -46,7 +46,10 @@ class PortHolder(NamedTuple):
 
 
 def port_problem(host: str, port: int) -> str | None:
-    """Why a server could not listen at `port`; None if it could. Raises Failure: this machine has no address `host`."""
+    """Return why a server cannot listen on `port`, or None if it can.
+
+    Raises Failure if `host` is not a local address.
+    """
     could_listen = False
     for family, kind, protocol, _, address in resolve_host(host, port):
         try:
@@ -64,13 +67,13 @@ def port_problem(host: str, port: int) -> str | None:
                 if error.errno == errno.EADDRNOTAVAIL:
                     continue
                 if error.errno == errno.EADDRINUSE:
-                    return _in_use(port)
+                    return _in_use_message(port)
                 return f"Port {port} cannot be used: {error.strerror}."
             could_listen = True
     if not could_listen:
         raise Failure(f"{host} is not an address of this machine.", "See: ip address (on a Mac: ifconfig)")
-    # BSD and macOS let a server listen at one address although another one listens at the same port of all addresses.
-    return _in_use(port) if sys.platform != "linux" and accepts_connections(host, port) else None
+    # BSD and macOS let a server listen on one address although another server listens on that port of all addresses.
+    return _in_use_message(port) if sys.platform != "linux" and accepts_connections(host, port) else None
 
 
 def resolve_host(host: str, port: int = 0) -> Iterable[tuple[int, int, int, str, tuple[Any, ...]]]:
@@ -86,8 +89,8 @@ def resolve_host(host: str, port: int = 0) -> Iterable[tuple[int, int, int, str,
         ) from error
 
 
-def _in_use(port: int) -> str:
-    """That a port is in use, and by what."""
+def _in_use_message(port: int) -> str:
+    """Return a message that says that a port is in use, and by which process."""
     holder = port_holder(port)
     if holder is None:
         return f"Port {port} is in use."
@@ -102,7 +105,7 @@ def _in_use(port: int) -> str:
 def find_free_port(host: str, avoid: frozenset[int]) -> int:
     """A port that is free now and not in `avoid`.
 
-    It is not one of those that the system gives to outgoing connections: it has to stay free until the server starts,
+    The port is outside the ephemeral range for outgoing connections, since it has to stay free until the server starts,
     and between a stop and the next start.
     """
     last = _first_connection_port() - 1
@@ -110,7 +113,7 @@ def find_free_port(host: str, avoid: frozenset[int]) -> int:
         port = random.randint(FIRST_FREE_PORT, last)
         if port not in avoid and port_problem(host, port) is None:
             return port
-    while True:  # hardly any is free there: accept any port
+    while True:  # hardly any port in that range is free: accept any port
         with socket.create_server(("", 0)) as probe:
             port = int(probe.getsockname()[1])
         if port not in avoid and port_problem(host, port) is None:
@@ -118,7 +121,7 @@ def find_free_port(host: str, avoid: frozenset[int]) -> int:
 
 
 def _first_connection_port() -> int:
-    """The first port that the system gives to outgoing connections (ip(7))."""
+    """Return the first port of the ephemeral range, which the system uses for outgoing connections (ip(7))."""
     try:
         with open("/proc/sys/net/ipv4/ip_local_port_range", encoding="ascii") as file:
             return int(file.read().split()[0])
@@ -127,7 +130,9 @@ def _first_connection_port() -> int:
 
 
 def port_holder(port: int) -> PortHolder | None:
-    """The socket at `port`: one that listens, else one of a connection; None if the system shows none."""
+    """Return the holder of `port`, preferring a listening socket to a connection; None if the system shows no
+    socket.
+    """
     sockets = _sockets_at(port)
     if not sockets:
         return None
@@ -147,8 +152,12 @@ def _sockets_at(port: int) -> set[tuple[str, str]]:
     sockets = set()
     for path in ("/proc/net/tcp", "/proc/net/tcp6"):
         with suppress(FileNotFoundError), open(path, encoding="ascii") as file:
-            rows = [line.split() for line in file.readlines()[1:]]
-            sockets |= {(row[3], f"socket:[{row[9]}]") for row in rows if int(row[1].rpartition(":")[2], 16) == port}
+            entries = [line.split() for line in file.readlines()[1:]]
+            sockets |= {
+                (fields[3], f"socket:[{fields[9]}]")
+                for fields in entries
+                if int(fields[1].rpartition(":")[2], 16) == port
+            }
     return sockets
 
 
@@ -167,7 +176,7 @@ def _open_files(pid: str) -> Iterator[str]:
 
 
 def _describe_process(pid: str) -> str:
-    """`process PID (command)`; empty if it has ended."""
+    """Return `process PID (command)`, or "" if the process has ended."""
     try:
         with open(f"/proc/{pid}/cmdline", encoding="utf-8", errors="replace") as file:
             command = " ".join(file.read().replace("\0", " ").split())
@@ -177,9 +186,9 @@ def _describe_process(pid: str) -> str:
     return f"process {pid} ({shortened})"
 
 
-def answers_api_versions(host: str, port: int, login: Mapping[str, str] = {}) -> bool:
-    """Whether a broker or controller at this address answers ApiVersions to a client with the settings `login`."""
-    response = _response(host, port, login, API_VERSIONS)
+def responds_to_api_versions(host: str, port: int, credentials: Mapping[str, str] = {}) -> bool:
+    """Return whether a node at this address responds to ApiVersions from a client with these security configs."""
+    response = _response(host, port, credentials, API_VERSIONS)
     if response is None:
         return False
     try:
@@ -190,12 +199,12 @@ def answers_api_versions(host: str, port: int, login: Mapping[str, str] = {}) ->
     return not error_code
 
 
-def broker_identity(host: str, port: int, login: Mapping[str, str] = {}) -> tuple[str, int] | None:
+def broker_identity(host: str, port: int, credentials: Mapping[str, str] = {}) -> tuple[str, int] | None:
     """The cluster id and node id of the kcli broker at this address; None if there is none.
 
-    The node id is that of the controller in the response: a kcli broker names itself there, one of Apache Kafka any.
+    The node id is the response's controller id: a kcli broker reports its own id there, Apache Kafka any broker's.
     """
-    response = _response(host, port, login, DESCRIBE_CLUSTER)
+    response = _response(host, port, credentials, DESCRIBE_CLUSTER)
     if response is None:
         return None
     from kcli_protocol import api  # most commands never get here
@@ -208,11 +217,11 @@ def broker_identity(host: str, port: int, login: Mapping[str, str] = {}) -> tupl
     return None if cluster.error_code else (cluster.cluster_id, cluster.controller_id)
 
 
-def _response(host: str, port: int, login: Mapping[str, str], request: bytes) -> bytes | None:
+def _response(host: str, port: int, credentials: Mapping[str, str], request: bytes) -> bytes | None:
     """Return the response to a request with its header, or None if no valid response arrives within RESPONSE_S."""
     deadline = Deadline(RESPONSE_S)
     try:
-        with _connect(host, port, login) as connection:
+        with _connect(host, port, credentials) as connection:
             send(connection, request, deadline)
             size = int.from_bytes(receive(connection, 4, deadline))
             if not 4 < size <= MAX_RESPONSE_BYTES:
@@ -223,17 +232,17 @@ def _response(host: str, port: int, login: Mapping[str, str], request: bytes) ->
     return response if decode_response_header(response, 0)[0] == CORRELATION_ID else None
 
 
-def _connect(host: str, port: int, login: Mapping[str, str]) -> socket.socket:
-    """Connect to a node, and log in if the cluster is secured. Raises OSError, Failure."""
-    if not login:
+def _connect(host: str, port: int, credentials: Mapping[str, str]) -> socket.socket:
+    """Connect to a node, and authenticate if the cluster is secured. Raises OSError, Failure."""
+    if not credentials:
         return socket.create_connection((host, port), RESPONSE_S)
     from kcli.client.transport import sockets  # only for secured clusters
 
-    return sockets.open_session((host, port), {**login, "client.id": CONTROL_CLIENT_ID}, RESPONSE_S).socket
+    return sockets.open_session((host, port), {**credentials, "client.id": CONTROL_CLIENT_ID}, RESPONSE_S).socket
 
 
 def accepts_connections(host: str, port: int) -> bool:
-    """Whether anything listens at this address, also a server that requires TLS or a password."""
+    """Return whether any server listens at this address, even if it requires TLS or a password."""
     try:
         with socket.create_connection((host, port), RESPONSE_S):
             return True

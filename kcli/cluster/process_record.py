@@ -1,9 +1,9 @@
-"""The file in a node's folder that records which process was started from it.
+"""The file in a node's directory that records which process was started from it.
 
 The first line has the pid and start time of the process. The next lines have, one each: the device and inode of the
-folder, the pid namespace, where this run begins in the log, and whether the process was asked to stop.
+directory, the pid namespace, where this run begins in the log, and whether a stop was requested.
 
-If the folder is copied while its node runs, the copy contains the file, but has no process: it is another folder.
+If the directory is copied while its node runs, the copy contains the file, but has no process: it is another directory.
 """
 
 import os
@@ -20,12 +20,12 @@ STOP_REQUESTED = "told to stop"
 
 
 class ProcessRecord(NamedTuple):
-    """A record of the process of a node.
+    """The identity of a node's process, as stored in the node's directory.
 
     folder          device:inode; empty in records of older versions
-    pid_namespace   each container has its own
-    log_start       in bytes
-    stop_requested  then the end of the process is no crash
+    pid_namespace   the process's pid namespace, which differs between containers
+    log_start       the byte position in the node's log file at which this run begins
+    stop_requested  if true, the end of the process is not a crash
     """
 
     process: Process
@@ -36,7 +36,7 @@ class ProcessRecord(NamedTuple):
 
     @property
     def is_visible(self) -> bool:
-        """Whether the process could be seen from here if it runs."""
+        """Whether the process is in our pid namespace, so that it can be seen if it is running."""
         return self.pid_namespace in ("", processes.pid_namespace())
 
 
@@ -57,7 +57,7 @@ def write_record(path: str, record: ProcessRecord) -> None:
 
 
 def read_record(path: str) -> ProcessRecord | None:
-    """The record, if it belongs to the folder that the file is in; None if there is none."""
+    """Read a process record; return None if the file is missing or invalid, or was copied from another directory."""
     try:
         with reading(path), open(path, encoding="ascii", errors="replace") as file:
             first, *others = file.read().splitlines() or [""]
@@ -79,13 +79,13 @@ def read_record(path: str) -> ProcessRecord | None:
 
 
 def _device_and_inode(folder: str) -> str:
-    """An identity that a folder keeps when it is moved."""
+    """An identity that a directory keeps when it is moved."""
     status = os.stat(folder)
     return f"{status.st_dev}:{status.st_ino}"
 
 
 def _belongs_to(record: ProcessRecord, folder: str) -> bool:
-    """The recorded inode decides, or the current directory of a running process, which is usually its folder."""
+    """Return whether a record belongs to this directory, by the recorded inode or the process's working directory."""
     if record.folder == _device_and_inode(folder):
         return True
     runs_there = processes.runs_in(record.process, folder) if record.is_visible else None

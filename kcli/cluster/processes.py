@@ -1,6 +1,6 @@
-"""Processes, identified by pid and start time: start one that outlives this one, signal it, wait for its end.
+"""Processes, identified by pid and start time: start a detached process, signal it, and wait for it to exit.
 
-The start time makes sure that no other process is affected if the system has used the pid again.
+The start time ensures that no other process is affected if the system has reused the pid.
 Source: proc(5); ps(1) on systems without /proc.
 """
 
@@ -20,12 +20,15 @@ from kcli.polling import Polling
 POLL_S = 0.02
 PROCESS_LIMIT = "The limit comes from ulimit -u, or from the container's pids limit."
 ENDED_STATES = ("Z", "X", "x")
-_children: list["subprocess.Popen[bytes]"] = []  # kept so that those that end before us can be reaped
+_children: list["subprocess.Popen[bytes]"] = []  # kept so that children that exit before this process can be reaped
 _end_signals: dict[int, int] = {}  # pid -> the signal that ended the process
 
 
 class Process(NamedTuple):
-    """`started` is the start time in the system's own format, e.g. field 22 of /proc/PID/stat."""
+    """A process, identified by pid and start time.
+
+    `started` is in the system's format, e.g. field 22 of /proc/PID/stat.
+    """
 
     pid: int
     started: str
@@ -41,7 +44,7 @@ class ProcessStatus(NamedTuple):
 def defer_interrupts() -> Iterator[None]:
     """Delay a Ctrl-C until the end of the block.
 
-    Between the start of a process and the record of it, an interrupt would leave a process that no command can find.
+    An interrupt between starting a process and recording it would leave a process that no command can find.
     """
     if threading.current_thread() is not threading.main_thread():  # other threads are never interrupted
         yield
@@ -58,7 +61,7 @@ def defer_interrupts() -> Iterator[None]:
 
 @contextmanager
 def fork_errors() -> Iterator[None]:
-    """Raise Failure where the system allows no more processes."""
+    """Turn the BlockingIOError of a fork at the system's process limit into a Failure."""
     try:
         yield
     except BlockingIOError as error:
@@ -68,7 +71,7 @@ def fork_errors() -> Iterator[None]:
 def spawn(
     command: Sequence[str], log: str, folder: str, environment: Mapping[str, str], inherited: Sequence[int] = ()
 ) -> Process:
-    """Start a process in a session of its own, with `folder` as its directory and its output appended to `log`.
+    """Start a process in a new session, in the given working directory, with its output appended to `log`.
 
     inherited  file descriptors that it inherits
     Raises Failure.
@@ -108,7 +111,7 @@ def process_status(process: Process) -> ProcessStatus | None:
 
 
 def send_signal(process: Process, number: signal.Signals) -> bool:
-    """Returns False if the process has ended."""
+    """Send a signal to a process; return False if the process has ended."""
     if not hasattr(os, "pidfd_open"):
         if process_status(process) is None:
             return False
@@ -134,7 +137,7 @@ def send_signal(process: Process, number: signal.Signals) -> bool:
 
 
 def runs_in(process: Process, folder: str) -> bool | None:
-    """Whether a running process has this folder as its current directory.
+    """Whether a running process has this directory as its current directory.
 
     Returns None if it has ended, or this is not known.
     """
@@ -170,7 +173,7 @@ def _visible_pids() -> list[int]:
 
 
 def pid_namespace() -> str:
-    """The id of our pid namespace: each container has its own. Empty on systems without them."""
+    """Return the id of this process's pid namespace, which differs between containers; "" on systems without them."""
     try:
         return os.readlink("/proc/self/ns/pid")
     except OSError:
@@ -206,7 +209,7 @@ def terminating_signal(process: Process) -> str | None:
 
 
 def wait_for_exit(process: Process, timeout_s: float, tick: Callable[[], None] = lambda: None) -> bool:
-    """Returns False if the process still runs after `timeout_s`. `tick` is called now and then."""
+    """Wait for a process to exit; return False if it still runs after `timeout_s`. `tick` is called periodically."""
     return Polling(timeout_s, POLL_S, tick=tick).until(lambda: process_status(process) is None)
 
 
@@ -266,5 +269,5 @@ def _etime_ms(text: str) -> int:
 
 
 def python_command(module: str, arguments: Sequence[str]) -> list[str]:
-    """The command that runs a module with this Python. `-P`: not from the current directory."""
+    """Return the command that runs a module with this Python; `-P` keeps the current directory off sys.path."""
     return [sys.executable, "-P", "-m", module, *arguments]

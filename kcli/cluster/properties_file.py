@@ -1,4 +1,4 @@
-"""Change settings in the text of a server.properties, and keep the rest as the user wrote it."""
+"""Change configs in the text of a server.properties, and keep the rest as the user wrote it."""
 
 import re
 from collections.abc import Mapping
@@ -7,7 +7,7 @@ from kcli_protocol.properties import format_properties, parse
 
 
 def with_changes(text: str, changes: Mapping[str, str]) -> str:
-    """The text with these settings: each in place of its old line, new ones at the end."""
+    """Return the properties text with `changes` applied: existing configs in place, new configs at the end."""
     lines = re.split(r"(?<=\n)|(?<=\r)(?!\n)", text)
     new_settings = dict(changes)
     for entry in parse(text):
@@ -25,6 +25,6 @@ def with_changes(text: str, changes: Mapping[str, str]) -> str:
 
 
 def _is_continued(line: str) -> bool:
-    """Whether the next line belongs to this one: it ends with a backslash that is not itself escaped."""
+    """Return whether a line continues on the next line, because it ends with an unescaped backslash."""
     body = line.rstrip("\r\n")
     return (len(body) - len(body.rstrip("\\"))) % 2 == 1

@@ -11,7 +11,7 @@ from kcli.report import printable_json
 from kcli.text.format_timestamps import format_utc
 
 ANSWERED = "answered"
-# A text of these characters needs no quotes in a line.
+# A string of these characters needs no quotes in a line.
 PLAIN_TEXT = re.compile(r"[\w.:/@*+-]+|\[hidden\]", re.ASCII)
 
 
@@ -48,8 +48,8 @@ class RecordedRequest(NamedTuple):
     def __str__(self) -> str:
         time = datetime.fromtimestamp(self.time_ns / 1e9).astimezone().strftime("%H:%M:%S.%f")[:-3]
         results = [
-            f"{name} ({few_of([_text(row) for row in rows])})" if rows else name
-            for name, rows in self.error_rows.items()
+            f"{name} ({few_of([_text(item) for item in items])})" if items else name
+            for name, items in self.error_rows.items()
         ]
         result = ", ".join(results or ["ok" if self.outcome == ANSWERED else self.outcome])
         faults = f" [fault {', '.join(map(str, self.faults))}]" if self.faults else ""

@@ -1,6 +1,6 @@
-"""Watch the requests of clients at a local cluster. The nodes record them only as long as a `Recording` is open.
+"""Records the client requests at a local cluster. The nodes record them only while a `Recording` is open.
 
-To keep an eye on a whole test at little cost, record only the requests that fail:
+To monitor a whole test at little cost, record only the requests that fail:
 
     recording = Recording(cluster, errors_only=True)
     ...
@@ -35,7 +35,7 @@ class Recording(Sequence[RecordedRequest]):
     Failure if requests are missing because the nodes had reached their limit on disk.
 
     errors_only  record only responses with errors, and requests for which a fault has fired. The fast paths then stay
-                 on, so a batch that one of them has appended is not recorded if its replication fails
+                 on, so a batch that a fast path has appended is not recorded if its replication fails
     """
 
     def __init__(
@@ -46,7 +46,7 @@ class Recording(Sequence[RecordedRequest]):
         errors_only: bool = False,
         **selection: Unpack[Selection],
     ) -> None:
-        """Returns when all running nodes record. Raises Failure."""
+        """Start recording, and return once all running nodes record. Raises Failure."""
         selector = make_selector(cluster, request, selection, Selection)
         if selector.is_for_registry:
             raise Failure("Schema registry requests cannot be recorded.", "The nodes log those that trigger a fault.")
@@ -79,14 +79,14 @@ class Recording(Sequence[RecordedRequest]):
         return os.path.exists(os.path.join(self._folder, WATCHER))
 
     def take(self) -> list[RecordedRequest]:
-        """Remove the requests that have been recorded so far, and return them. Missing requests raise no error."""
+        """Remove and return the requests recorded so far. Does not raise if the recording has gaps."""
         self._read()
         requests = self._requests
         self._requests = []
         return requests
 
     def last(self, count: int) -> list[RecordedRequest]:
-        """The newest requests. Missing requests raise no error."""
+        """Return the newest `count` requests. Does not raise if the recording has gaps."""
         self._read()
         return self._requests[max(len(self._requests) - count, 0) :]
 
@@ -107,7 +107,7 @@ class Recording(Sequence[RecordedRequest]):
         """Add what the nodes have written since the last call. Raises Failure."""
         if self._files is None:
             return
-        # The folder is gone if the cluster was wiped.
+        # The directory is gone if the cluster was wiped.
         with suppress(FileNotFoundError), reading(self._folder):
             for node, segments in segment_numbers(os.listdir(self._folder)).items():
                 self._read_segments(node, segments)

@@ -1,4 +1,4 @@
-"""Make a local cluster what it was when it was new, without restarting the nodes that run."""
+"""Resets a local cluster to its initial state, without restarting the running nodes."""
 
 import os
 from collections.abc import Iterator
@@ -22,7 +22,7 @@ POLL_S = 0.02
 
 
 def reset_cluster(cluster: LocalCluster, timeout_s: float = TIMEOUT_S) -> list[int]:
-    """End all faults, and remove all that clients have created. Returns the nodes that it has started or resumed.
+    """End all faults, and remove everything that clients have created. Return the nodes that were started or resumed.
 
     Raises Failure: a node does not start, or the cluster does not recover in time.
     """
@@ -47,7 +47,7 @@ def _end_faults(cluster: LocalCluster) -> list[int]:
 
 
 def _reset_metadata(cluster: LocalCluster, timeout_s: float) -> None:
-    """Only the active controller does it, and after a fault there may be none for a moment."""
+    """Have the active controller reset the metadata, retrying because there may briefly be none after a fault."""
     folders = cluster.folders()
     polling = Polling(timeout_s, POLL_S)
     kept_users = [NODE] if local.read_node(folders[0]).login else []
@@ -62,7 +62,7 @@ def _reset_metadata(cluster: LocalCluster, timeout_s: float) -> None:
 
 
 def _first_credentials(cluster: LocalCluster) -> Iterator[dict[str, str]]:
-    """The credentials with which the users' client.properties work again, also if a test has changed a password."""
+    """Yield the SCRAM credentials that match the users' client.properties, to undo password changes by a test."""
     for user in cluster.users():
         if os.path.exists(path := cluster.client_properties(user)):
             password = security_settings.password_of(properties.load(path))

@@ -1,4 +1,4 @@
-"""Restart nodes or hosts one after the other: what `kcli cluster` and `kcli hosts` share."""
+"""Rolling restarts of nodes or hosts, shared by `kcli cluster` and `kcli hosts`."""
 
 import time
 from collections.abc import Callable, Sequence
@@ -28,10 +28,10 @@ def timeout_option(function: Callable[..., Any]) -> Callable[..., Any]:
 def restart_in_turn(
     items: Sequence[Item], name: Callable[[Item], str], restart: Callable[[Item, str], None], status_command: str
 ) -> dict[str, str]:
-    """Restart nodes or hosts one after the other. Returns for each how long it took, by name.
+    """Restart nodes or hosts one at a time, and return how long each restart took, by name.
 
-    restart  restarts one; also gets a text of how many have been restarted, for the progress line
-    Raises Failure for Ctrl-C, with what has been restarted.
+    restart  restarts one item; it also gets a "N of M restarted" string for the progress line
+    Raises Failure on Ctrl-C, listing what has been restarted.
     """
     results: dict[str, str] = {}
     for item in items:
@@ -39,7 +39,7 @@ def restart_in_turn(
         try:
             restart(item, f"{len(results)} of {len(items)} restarted; ")
         except KeyboardInterrupt:
-            remaining = [name(other) for other in items if name(other) not in results]
+            remaining = [name(candidate) for candidate in items if name(candidate) not in results]
             raise Failure(
                 f"Interrupted at {remaining[0]}. Restarted: {', '.join(results) or 'none'}."
                 f" Not yet: {', '.join(remaining[1:]) or 'none'}.",

@@ -1,7 +1,7 @@
-"""The settings of a secured local cluster and of its clients.
+"""The configs of a secured local cluster and of its clients.
 
 Clients use TLS and SCRAM. So do brokers among themselves, as the user `node`; controllers recognize nodes by their
-certificates. Keys and certificates are in the settings themselves, so that the cluster's folder can be moved.
+certificates. Keys and certificates are in the configs themselves, so that the cluster's directory can be moved.
 """
 
 import re
@@ -12,7 +12,7 @@ from kcli.errors import Failure
 from kcli_security import jaas
 
 CLIENTS = "SASL_SSL"  # the client listener of a secured cluster
-PLAIN = "PLAINTEXT"  # that of other clusters
+PLAIN = "PLAINTEXT"  # the client listener of an unsecured cluster
 MECHANISM = "SCRAM-SHA-512"
 NODE = "node"
 ADMIN = "admin"
@@ -22,7 +22,7 @@ NODE_JAAS_SETTING = f"listener.name.sasl_ssl.{MECHANISM.lower()}.sasl.jaas.confi
 
 
 class Secrets(NamedTuple):
-    """The authority, the key and the certificate of a cluster as PEM texts, and the password of each user."""
+    """A cluster's CA certificate, key and certificate as PEM strings, and the password of each user."""
 
     authority: str
     key: str
@@ -31,7 +31,7 @@ class Secrets(NamedTuple):
 
 
 def node_security(secrets: Secrets) -> dict[str, str]:
-    """The security settings that all nodes share."""
+    """The security configs that all nodes share."""
     return {
         "listener.security.protocol.map": f"{CLIENTS}:{CLIENTS},CONTROLLER:SSL",
         "ssl.keystore.type": "PEM",
@@ -57,11 +57,11 @@ def client_properties(authority: str, user: str, password: str) -> dict[str, str
 
 def registry_properties(client_settings: Mapping[str, str], urls: Iterable[str]) -> dict[str, str]:
     """What a user's client.properties needs for the schema registry: the same certificate and password."""
-    login = jaas.options(client_settings.get("sasl.jaas.config", ""))
+    credentials = jaas.options(client_settings.get("sasl.jaas.config", ""))
     return {
         "schema.registry.url": ",".join(urls),
         "basic.auth.credentials.source": "USER_INFO",
-        "basic.auth.user.info": f"{login.get('username', '')}:{login.get('password', '')}",
+        "basic.auth.user.info": f"{credentials.get('username', '')}:{credentials.get('password', '')}",
         **{f"schema.registry.{name}": text for name, text in client_settings.items() if name.startswith("ssl.trust")},
     }
 
@@ -72,7 +72,7 @@ def password_of(client_settings: Mapping[str, str]) -> str:
 
 
 def authority_of(settings: Mapping[str, str]) -> str:
-    """The certificate of the authority, in PEM, from a node's settings."""
+    """Return the CA certificate, in PEM, from a node's configs."""
     return settings["ssl.truststore.certificates"]
 
 
@@ -84,8 +84,8 @@ def check_user(name: str) -> None:
         raise Failure(f"The username {name} is reserved for the cluster.", "Choose another name.")
 
 
-def login(settings: Mapping[str, str]) -> Mapping[str, str]:
-    """The client settings with which a node can be reached, from its own settings; empty if it is not secured."""
+def node_credentials(settings: Mapping[str, str]) -> Mapping[str, str]:
+    """Return the client configs for authenticating to a node, from that node's configs; empty if it is not secured."""
     if NODE_JAAS_SETTING not in settings:
         return {}
     if f"{CLIENTS}://" in settings["listeners"]:

@@ -1,4 +1,4 @@
-"""Server processes: their command line, the wait until one serves clients, and those started by `kcli server-start`.
+"""Server processes: their command line, waiting until they serve clients, and the records of `kcli server-start`.
 
 A server that `kcli server-start` has started is recorded in a file, so that `kcli server-stop` finds exactly those.
 """
@@ -18,7 +18,7 @@ from kcli.files import user_folders
 from kcli_server.background.import_path import python_path
 
 START_TIMEOUT_S = 60.0
-EXIT_TIMEOUT_S = 5.0  # from the closed pipe of a process to its end
+EXIT_TIMEOUT_S = 5.0  # how long a process may take to exit after its pipe has closed
 POLL_S = 0.05
 MAX_EVENT_BYTES = 64
 SHOWN_LOG_LINES = 10
@@ -40,12 +40,12 @@ class RecordedServer(NamedTuple):
 
 
 def state_dir() -> str:
-    """The folder for clusters and records of servers: $XDG_STATE_HOME/kcli-kafka."""
+    """The directory for clusters and records of servers: $XDG_STATE_HOME/kcli-kafka."""
     return user_folders.state_folder()
 
 
 def server_command(config: str, overrides: Sequence[str] = ()) -> list[str]:
-    """The command line of a server. Each of the overrides is a text like key=value."""
+    """Return the command line of a server. Each override is a key=value string."""
     options = [word for text in overrides for word in ("--override", text)]
     return processes.python_command("kcli_server", [config, *options])
 
@@ -59,8 +59,8 @@ class StartingServer(NamedTuple):
     """A server process that does not serve clients yet.
 
     log_start  where this run begins in its log, in bytes
-    ready      a pipe in which the server reports its start-up, and which closes when it ends. Unlike a port, no other
-               process can answer there
+    ready      a pipe on which the server reports its startup, and which closes when it exits. Unlike a port, no other
+               process can respond there
     """
 
     process: Process
@@ -70,9 +70,9 @@ class StartingServer(NamedTuple):
 
 
 def launch_server(command: Sequence[str], log: str, folder: str, inherited: Sequence[int] = ()) -> StartingServer:
-    """Start a server in the background, by what `server_command` returns. Raises Failure.
+    """Start a server in the background with a command from `server_command`. Raises Failure.
 
-    inherited  file descriptors that the command names
+    inherited  file descriptors that the command line refers to
     """
     log_start = os.path.getsize(log) if os.path.exists(log) else 0
     read_end, write_end = os.pipe()
@@ -181,7 +181,9 @@ def forget_server(server: RecordedServer) -> None:
 
 
 def recorded_servers() -> list[RecordedServer]:
-    """The running servers that `kcli server-start` has started, by pid. Removes the records of others."""
+    """Return the running servers that `kcli server-start` has started, by pid, and remove the records of exited
+    servers.
+    """
     running = []
     for server in _read_records():
         if processes.process_status(server.process) is None:
@@ -192,7 +194,7 @@ def recorded_servers() -> list[RecordedServer]:
 
 
 def _read_records() -> Iterator[RecordedServer]:
-    """The records of our pid namespace: a container may share the folder, but not the processes."""
+    """The records of our pid namespace: a container may share the directory, but not the processes."""
     folder = _records_folder()
     if not os.path.isdir(folder):
         return

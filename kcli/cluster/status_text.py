@@ -1,4 +1,4 @@
-"""The texts and JSON data of `kcli cluster status` and `up`, and the table of list-endpoints."""
+"""The text output and JSON data of `kcli cluster status` and `up`, and the table of list-endpoints."""
 
 import shlex
 from collections.abc import Mapping, Sequence
@@ -21,7 +21,7 @@ class NodeRow(NamedTuple):
     """A node in the table. A field is None if the node has no process, or no broker reports the value.
 
     leaders           how many partitions it leads
-    under_replicated  how many of those have an ISR that lacks replicas
+    under_replicated  how many of the partitions that it leads are under-replicated
     active            whether it is the active controller
     why               why it crashed
     """
@@ -49,7 +49,7 @@ def up(
     registry_urls: Sequence[str] = (),
     columns: int | None = None,
 ) -> str:
-    """The result of `up`.
+    """Format the output of `kcli cluster up`.
 
     dir_option        the option that refers to this cluster in suggested commands; empty for the default one
     is_default        whether commands use this cluster without an option
@@ -81,7 +81,10 @@ def up(
 
 
 def _export_lines(bootstrap: str, columns: int | None) -> list[str]:
-    """If the line does not fit, it stands below its label, and breaks between addresses so that it can be pasted."""
+    """Return the lines that show how to export KCLI_BOOTSTRAP_SERVER.
+
+    A command that does not fit goes below its label, and breaks between addresses so that it can still be pasted.
+    """
     variable = "export KCLI_BOOTSTRAP_SERVER="
     if columns is None or len(f"  use it   {variable}{bootstrap}") <= columns:
         return [f"  use it   {variable}{bootstrap}"]
@@ -120,7 +123,7 @@ def status(rows: Sequence[NodeRow], path: str, bootstrap: str, summary: str = ""
 
 
 def clusters(rows_by_path: Mapping[str, Sequence[NodeRow]]) -> str:
-    """The table of all local clusters, each with the address of one broker: a running one, if there is one."""
+    """Format the table of all local clusters, each with the address of one broker, preferably a running broker."""
     table = []
     for path, rows in rows_by_path.items():
         running = [row for row in rows if row.state == "running"]
@@ -140,7 +143,7 @@ def clusters(rows_by_path: Mapping[str, Sequence[NodeRow]]) -> str:
 
 
 def _wrapped(lines: str) -> str:
-    """A line with a command for a folder stays whole, so that the command can be copied."""
+    """Wrap lines at WIDTH, except lines with a --dir command, which stay whole so that they can be copied."""
     import textwrap
 
     wrapper = textwrap.TextWrapper(WIDTH, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False)

@@ -7,7 +7,7 @@ from kcli.client.model.quotas import NewScram
 from kcli.cluster import security_settings
 from kcli.cluster.cluster_health import connect
 from kcli.cluster.local_cluster import LocalCluster
-from kcli.cluster.membership import tell_users_of_registry
+from kcli.cluster.membership import add_registry_to_client_properties
 from kcli.cluster.nodes import dir_option, read_node, responding_nodes
 from kcli.errors import Failure, Refused
 
@@ -47,5 +47,5 @@ def add_user(cluster: LocalCluster, user: str, *, renew: bool, dry_run: bool = F
         admin.alter_user_scram_credentials(user, [credential], [])
     authority = security_settings.authority_of(folders[0].load_settings())
     cluster.write_client_properties(user, security_settings.client_properties(authority, user, password))
-    tell_users_of_registry(cluster)
+    add_registry_to_client_properties(cluster)
     return cluster.client_properties(user)

@@ -1,5 +1,5 @@
-"""How a command line is read and its result printed: as Kafka's tools do it.
+"""Parses command lines and prints results as Kafka's tools do.
 
-`options` has what all commands share. Kafka's tools use two parsers, which differ in manners and words: most are like
-`jopt_simple`; storage, cluster, features and a few others like `argparse4j`.
+`options` has what all commands share. Kafka's tools use two parsers, which differ in behavior and messages: most are
+like `jopt_simple`; storage, cluster, features and a few others like `argparse4j`.
 """

@@ -1,4 +1,4 @@
-"""Suggested command lines in the short forms of the tutorial. Pure.
+"""Rewrites suggested command lines into the short forms that the tutorial uses. Does no I/O.
 
 Code builds a line in Kafka's syntax, in which every name is safe, and JSON output keeps that syntax.
 """
@@ -9,7 +9,7 @@ from itertools import pairwise
 from kcli.command_line import conventions
 from kcli.text import shell_commands
 
-# Beginnings of lines, with the words that take their place. The first that fits counts.
+# Command line prefixes and their replacements. The first match applies.
 BEGINNINGS = {
     "console-consumer": "consume",
     "console-producer": "produce",
@@ -24,12 +24,12 @@ SHORT_SPELLINGS = {"--topic": "-t", "--partition": "-p", "--offset": "-o", "--ma
 
 
 def advice_line(words: Sequence[str], cluster_options: Iterable[str] = ()) -> str:
-    """A kcli command for a person to paste, with the options that name the cluster."""
+    """Format a kcli command for the user to paste, with the options that select the cluster."""
     return shell_commands.line(shortened(words), cluster_options)
 
 
 def shortened(words: Sequence[str]) -> list[str]:
-    """The same command line, with its action and its main object as plain words."""
+    """Return the command line with its action and its main object as positional arguments instead of options."""
     command, *rest = _with_short_beginning(words)
     name = conventions.ALIASES.get(command, command)
     beginning = [command]
@@ -61,5 +61,5 @@ def _with_short_beginning(words: Sequence[str]) -> list[str]:
 
 
 def _is_plain_name(name: str) -> bool:
-    """Whether the parser cannot take a name for an option, a pair or an action."""
+    """Return whether a name is safe as a positional argument: not like an option, a key=value pair or an action."""
     return name[:1] not in ("", "-") and "=" not in name and name not in conventions.ACTION_WORDS

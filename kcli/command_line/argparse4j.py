@@ -1,7 +1,7 @@
 """The syntax of Kafka's tools that use argparse4j: storage, cluster, metadata-quorum and others.
 
-Sub-commands and options may be abbreviated; an option that is repeated replaces its earlier value. The messages for
-mistakes are argparse4j's, without its block of usage lines: one line says what is wrong, the next names the help.
+Sub-commands and options may be abbreviated; an option that is repeated replaces its earlier value. The error messages
+are argparse4j's, without its block of usage lines: one line says what is wrong, the next points to the help.
 
     @click.group(cls=argparse4j.ToolGroup, examples="kcli storage random-uuid")
     def command() -> None: ...
@@ -32,7 +32,7 @@ TYPE_NAMES: dict[object, str] = {jopt_simple.INT: "Integer", jopt_simple.LONG: "
 
 
 class _Argparse4jCommand(jopt_simple.KafkaCommand):
-    """argparse4j's messages, and its treatment of repeated options."""
+    """A command with argparse4j's error messages, in which a repeated option replaces its earlier value."""
 
     def __init__(self, *args: Any, **rest: Any) -> None:
         super().__init__(*args, **{"abbreviations": True} | rest)
@@ -67,7 +67,7 @@ class _Argparse4jCommand(jopt_simple.KafkaCommand):
             return Usage(f"argument {_spelled(option)}: invalid choice: '{value}' (choose from {{{choices}}})")
         kind = TYPE_NAMES.get(getattr(option.type, "func", None), "Double")
         message = f"could not convert '{value}' to {kind} (For input string: \"{value}\")"
-        # Only a mistake needs this.
+        # Imported here because only the error path needs it.
         from kcli.command_line import short_forms
 
         return Usage(f"argument {_spelled(option)}: {message}", short_forms.explain_units(option, value))
@@ -105,8 +105,8 @@ class ToolGroup(_Argparse4jCommand, jopt_simple.ToolGroup):
     """A command with sub-commands.
 
     from_files   a word `@FILE` is replaced by the lines of the file
-    abbreviated  the sub-commands for which the beginning of the name is enough; None: all
-    misleading   abbreviations that users may take for another command, each with a note for them
+    abbreviated  the sub-commands that may be abbreviated to a prefix; None: all
+    misleading   abbreviations that users may mistake for another command, each with a note to print
     """
 
     command_class = Tool
@@ -135,7 +135,7 @@ class ToolGroup(_Argparse4jCommand, jopt_simple.ToolGroup):
         return super().resolve_command(ctx, [self._full_name(args[0]), *args[1:]])
 
     def _full_name(self, typed: str) -> str:
-        """The sub-command that has this name, or whose name alone begins so. Raises Usage."""
+        """Resolve a sub-command's name or unique prefix to its full name. Raises Usage."""
         names = list(self.commands)
         if typed in names:
             return typed
@@ -209,7 +209,7 @@ def connection(body: Body | None = None, /, *, optional: bool = False, old_confi
 
 
 def connection_of_group(body: Body) -> Body:
-    """Add the same options to a group, for tools that take them before the sub-command."""
+    """Add the connection options to a command group, for tools that take them before the sub-command."""
 
     @functools.wraps(body)
     def without_options(**_: Any) -> Any:
@@ -247,7 +247,7 @@ class _ConnectionOptions(NamedTuple):
         )
 
     def with_options_of_group(self, old_config: str | None) -> Self:
-        """These options, completed by those before the sub-command. Raises Usage, Setup."""
+        """Return these options merged with the connection options given before the sub-command. Raises Usage, Setup."""
         parent = click.get_current_context().parent
         outer = parent.params if parent else {}
         merged = self._replace(

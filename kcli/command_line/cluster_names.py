@@ -1,7 +1,7 @@
-"""The name by which questions call a cluster: its context and its address, as in "prod (kafka-1:9093)".
+"""The name of a cluster in confirmation prompts: its context and its address, as in "prod (kafka-1:9093)".
 
-A clone and its source show the same topics and offsets, and with a current context nothing in a command line tells
-them apart.
+A clone and its source show the same topics and offsets, and with a current context, the command line does not show
+which of them is meant.
 """
 
 from collections.abc import Sequence
@@ -16,18 +16,18 @@ MAX_ADDRESSES = 3
 
 
 def cluster_name(options: Sequence[str], addresses: str) -> str:
-    """The name of a cluster with these addresses, separated by commas; `options` choose it on a command line."""
+    """Return a cluster's display name, from its comma-separated addresses and the `options` that select it."""
     context = dict(zip(options[::2], options[1::2], strict=True)).get("--context")
     shown = few_of(addresses.split(","), ",", MAX_ADDRESSES)
     return shown if context is None else f"{context} ({shown})"
 
 
 def remember(name: str) -> None:
-    """Store the name of what this call works on."""
+    """Store the name of the cluster that this invocation works on."""
     click.get_current_context().meta[CLUSTER_NAME] = name
 
 
 def current() -> str:
-    """The name of what this call works on. Raises KeyError, which is a bug: the call has not chosen a cluster yet."""
+    """Return the name of this invocation's cluster. Raises KeyError, which is a bug, if none has been chosen yet."""
     name: str = click.get_current_context().meta[CLUSTER_NAME]
     return name

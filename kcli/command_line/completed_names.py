@@ -1,4 +1,4 @@
-"""The names in a cluster, for a shell's completion. A cluster that does not answer quickly has none."""
+"""Shell completion of a cluster's topics, partitions and groups. A cluster that responds too slowly gives no names."""
 
 import contextlib
 import io
@@ -33,9 +33,9 @@ def groups(connection: Connection) -> list[str]:
 def complete(
     ctx: click.Context, incomplete: str, list_names: Names, find_cluster: Callable[[], Connection] | None = None
 ) -> list[str]:
-    """The names that begin like this; of a list with commas, the last name is completed.
+    """Return the names that begin with `incomplete`; in a comma-separated list, complete the last name.
 
-    find_cluster  the cluster to ask, or raises Failure. Default: that of the line's connection options
+    find_cluster  returns the cluster to query, or raises Failure. Default: the line's connection options
     """
     before, comma, beginning = incomplete.rpartition(",")
     timeouts = dict.fromkeys(TIMEOUTS, str(TIMEOUT_MS))
@@ -50,7 +50,7 @@ def complete(
 
 
 def named_cluster(ctx: click.Context, prefix: str | None = None) -> Connection:
-    """The cluster of the options with a prefix, as in --to-context, if the line has them; else the command's own."""
+    """Return the cluster that the prefixed options (such as --to-context) select, or else the command's own cluster."""
     typed = ctx.params
     context, address, config = (typed.get(f"{prefix}_{name}") for name in ("context", "bootstrap_server", "config"))
     if prefix is None or not (context or address or config):

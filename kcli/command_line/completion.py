@@ -1,7 +1,8 @@
-"""What a shell offers for the word at the cursor.
+"""Shell completion: the candidates for the word at the cursor.
 
-click reads the shell's question and writes the answer. The line is read here, because click knows neither Kafka's
-syntax nor the short forms. Each option or argument completes its own values, by its `shell_complete`.
+click reads the shell's completion request and writes the response. The command line is parsed here, because click knows
+neither Kafka's syntax nor the short forms. Each option or argument completes its own values through its
+`shell_complete`.
 """
 
 import os
@@ -21,10 +22,10 @@ VARIABLE = "_KCLI_COMPLETE"
 class Line(NamedTuple):
     """An unfinished command line.
 
-    ctx      of its command or sub-command, with the values of the options
+    ctx      the click context of its command or sub-command, with the option values
     options  the long names of its options, and its action
-    words    its other plain words
-    pending  the option at its end, if that lacks its value
+    words    its other positional arguments
+    pending  the option at the end of the line, if it still lacks its value
     """
 
     ctx: click.Context
@@ -33,8 +34,8 @@ class Line(NamedTuple):
     pending: click.Option | None
 
 
-def answer_shell(program: click.Group, obj: Any) -> str:
-    """The answer to the question of a completion script, which stands in the environment. Raises Usage."""
+def respond_to_shell(program: click.Group, obj: Any) -> str:
+    """Return the response to the shell completion request in the environment variables. Raises Usage."""
     shell, _, instruction = os.environ[VARIABLE].partition("_")
     protocol_class = get_completion_class(shell)
     if protocol_class is None or instruction not in ("source", "complete"):
@@ -52,7 +53,10 @@ def answer_shell(program: click.Group, obj: Any) -> str:
 
 
 def completions(program: click.Group, args: Sequence[str], incomplete: str, obj: Any = None) -> list[CompletionItem]:
-    """The words that can follow `args` and begin with `incomplete`. `obj` is that of `cli.run`."""
+    """Return the words that can follow `args` and begin with `incomplete`.
+
+    `obj` is the click object, as for `cli.run`.
+    """
     root = click.Context(program, info_name="kcli", obj=obj, resilient_parsing=True, **program.context_settings)
     start = next((index for index, word in enumerate(args) if word != "help" and not word.startswith("-")), None)
     if start is None:
@@ -61,12 +65,12 @@ def completions(program: click.Group, args: Sequence[str], incomplete: str, obj:
     if name is None or command is None:
         return []
     line = _read_line(click.Context(command, root, name, resilient_parsing=True), rest)
-    # Others choose the names of groups and subjects, and a line break in one would end the answer's line.
+    # Group and subject names are untrusted, and a line break in a name would corrupt the response.
     return [item for item in _next_words(line, incomplete) if item.value.isprintable()]
 
 
 def _read_line(ctx: click.Context, args: Sequence[str]) -> Line:
-    """Words that the command does not know are skipped."""
+    """Parse an unfinished command line, skipping words that the command does not know."""
     by_spelling, subcommands = help_page.options_by_spelling(ctx), help_page.subcommands(ctx)
     aliases = conventions.SUBCOMMAND_ALIASES.get(short_forms.command_name(ctx), {})
     values: list[tuple[click.Option, str | None]] = []
@@ -118,7 +122,9 @@ def _next_words(line: Line, incomplete: str) -> list[CompletionItem]:
 
 
 def _plain_words(line: Line, incomplete: str) -> list[CompletionItem]:
-    """Actions and sub-commands while the line has none, and the values of the next argument."""
+    """Return the completions that are not options: actions and sub-commands if the line has none, and the next
+    argument's values.
+    """
     ctx, by_spelling = line.ctx, help_page.options_by_spelling(line.ctx)
     actions = [] if set(line.options) & set(help_page.actions(ctx)) else help_page.actions(ctx)
     described = [(action, by_spelling[f"--{action}"].help) for action in actions]
@@ -129,7 +135,7 @@ def _plain_words(line: Line, incomplete: str) -> list[CompletionItem]:
 
 
 def _next_parameter(line: Line) -> click.Parameter | None:
-    """The argument or main option whose value the next plain word would be."""
+    """Return the argument or main option that would receive the next positional word."""
     arguments = [param for param in line.ctx.command.params if isinstance(param, click.Argument)]
     for position, argument in enumerate(arguments):
         if position == len(line.words) or argument.nargs < 0:

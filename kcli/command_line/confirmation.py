@@ -1,7 +1,8 @@
-"""Show a plan to the user, and ask before it is carried out: only at a terminal, since a script cannot answer.
+"""Show a plan to the user, and prompt before it is carried out. Prompts appear only at a terminal, never in scripts.
 
-All questions are asked here. Each names its cluster, and a yes counts only for what the user has seen. Nothing
-is asked about a change of a read-only cluster; for a protected one, the guard's question follows a yes.
+All confirmation prompts go through this module. Each prompt mentions its cluster, and a yes covers only what the user
+has seen. A change to a read-only cluster is rejected without a prompt; for a protected cluster, the guard's own prompt
+follows a yes.
 """
 
 import sys
@@ -19,16 +20,16 @@ from kcli.command_line.options import output_format
 from kcli.errors import Failure, Setup
 from kcli.printing import format_message, print_message
 
-# Longer plans are cut to so many lines.
+# Longer plans are cut to this many lines.
 MAX_SHOWN = 40
 
 
 class Prompt(NamedTuple):
     """A plan to confirm, with a line for each part or consequence.
 
-    is_required  whether a script has to say --yes; otherwise it is not asked
-    where        the name of the cluster, if it is not that of this call
-    declined     the message after a no
+    is_required  whether a script must pass --yes; otherwise scripts proceed without confirmation
+    where        the name of the cluster, if it is not the one that this command connects to
+    declined     the message shown if the user declines
     """
 
     lines: Sequence[str]
@@ -40,25 +41,28 @@ class Prompt(NamedTuple):
 
 
 class Subject(NamedTuple):
-    """The topics of a prompt, for a command that does not use `kcli.changes`. A prompt may wait for hours."""
+    """The topics that must not be recreated while a prompt is open, possibly for hours.
+
+    For commands without `kcli.changes`.
+    """
 
     admin: Admin
     topics: Collection[str] = ()
 
     def identify(self) -> dict[str, str | None]:
-        """The id of each topic; None if there is no such topic."""
+        """Return the id of each topic, or None for a topic that does not exist."""
         names = sorted({*self.topics})
         ids = {topic.name: topic.id for topic in self.admin.describe_topics(names)} if names else {}
         return {name: ids.get(name) for name in names}
 
 
 def is_interactive() -> bool:
-    """Whether a user at a terminal reads text output: then plans are shown, and questions asked."""
+    """Return whether a user at a terminal reads text output, so that plans and prompts are shown."""
     return prompts.can_prompt() and output_format() == "text"
 
 
 def show_plan(lines: Sequence[str], *, is_whole: bool = False) -> None:
-    """Print a plan. Of a long one: its beginning, how many lines are left out, and the last line, which is its sum."""
+    """Print a plan. A long plan is cut to its beginning, a count of the omitted lines, and its final summary line."""
     if len(lines) > MAX_SHOWN and not is_whole:
         lines = [*lines[: MAX_SHOWN - 2], f"and {len(lines) - MAX_SHOWN + 1} more", lines[-1]]
     for line in lines:
@@ -66,7 +70,10 @@ def show_plan(lines: Sequence[str], *, is_whole: bool = False) -> None:
 
 
 def confirm(prompt: Prompt, subject: Subject | None = None) -> None:
-    """Show a plan at a terminal, and `ask`. Raises Failure: a script had to say --yes; Setup: the answer is no."""
+    """Show a plan and prompt at a terminal.
+
+    Raises Failure if a script lacks a required --yes, or Setup if the user declines.
+    """
     if not (prompt.is_required or is_interactive()):
         return
     _refuse_read_only(prompt.where)
@@ -77,44 +84,45 @@ def confirm(prompt: Prompt, subject: Subject | None = None) -> None:
         raise Failure("\n".join(prompt.lines), f"{NOTHING_CHANGED} To confirm, add --yes.")
     with prompts.on_terminal():
         show_plan(prompt.lines, is_whole=prompt.is_required)
-    if not ask(prompt.question, where=prompt.where, subject=subject):
+    if not prompt_yes_no(prompt.question, where=prompt.where, subject=subject):
         raise Setup(prompt.declined)
 
 
 def confirm_plan(
     lines: Sequence[str], question: str, *, yes: bool, where: str | None = None, subject: Subject | None = None
 ) -> None:
-    """`confirm` what can be undone: scripts are not asked."""
+    """Prompt for a change that can be undone. Scripts proceed without confirmation."""
     confirm(Prompt(lines, question, yes, where=where), subject)
 
 
 def require_confirmation(
     consequences: Sequence[str], question: str, *, yes: bool, where: str | None = None, subject: Subject | None = None
 ) -> None:
-    """`confirm` what cannot be undone: a script has to say --yes."""
+    """Prompt for a change that cannot be undone. Scripts must pass --yes."""
     confirm(Prompt(consequences, question, yes, is_required=True, where=where), subject)
 
 
-def ask(question: str, *, where: str | None = None, subject: Subject | None = None, err: bool = True) -> bool:
-    """Ask "Delete it at prod (kafka-1:9093)?" for "Delete it?", and return whether the answer is yes.
+def prompt_yes_no(question: str, *, where: str | None = None, subject: Subject | None = None, err: bool = True) -> bool:
+    """Show a yes/no prompt that includes the cluster, such as "Delete it at prod (kafka-1:9093)?". Return whether it is
+    confirmed.
 
-    where    the name of the cluster, if it is not that of this call
-    subject  what must not change while the question waits; if it does, a yes raises Setup
-    err      whether to ask on standard error even if standard output is a terminal
+    where    the name of the cluster, if it is not the one that this command connects to
+    subject  the topics that must not change while the prompt is open; if they do, a yes raises Setup
+    err      whether to prompt on standard error even if standard output is a terminal
     """
     _refuse_read_only(where)
     text = f"{question.removesuffix('?')} at {where or cluster_names.current()}?"
 
-    def read_answer() -> bool:
+    def read_reply() -> bool:
         with prompts.on_terminal():
             wrapped = format_message(f"{text} [y/N]:")
             return click.confirm(wrapped, prompt_suffix=" ", show_default=False, err=err or not sys.stdout.isatty())
 
-    return _await_answer(read_answer, subject, where)
+    return _await_confirmation(read_reply, subject, where)
 
 
-def ask_as_kafka(question: str) -> bool:
-    """Ask in the words of Kafka's tool, on standard output. Under kcli's own name, the cluster is named first.
+def prompt_as_kafka(question: str) -> bool:
+    """Prompt with the wording of Kafka's tool, on standard output. If invoked as kcli, print the cluster's name first.
 
     Raises Failure: there is no terminal.
     """
@@ -123,7 +131,7 @@ def ask_as_kafka(question: str) -> bool:
         print_message(question, on_stdout=True)
         raise Failure("This requires confirmation on a terminal", "To skip the prompt, add --force.")
 
-    def read_answer() -> bool:
+    def read_reply() -> bool:
         if is_script_call():
             print_message(question, on_stdout=True)
         else:
@@ -134,20 +142,20 @@ def ask_as_kafka(question: str) -> bool:
                     print_message(question)
         return sys.stdin.readline().strip().lower() == "y"
 
-    return _await_answer(read_answer, None, None)
+    return _await_confirmation(read_reply, None, None)
 
 
 def _refuse_read_only(where: str | None) -> None:
-    """A question with a `where` of its own is not about a change of this call's cluster."""
+    """Reject a change to a read-only cluster. A prompt with `where` is not about a change to this command's cluster."""
     if where is None:
         protection.refuse_read_only(protection.current_mark())
 
 
-def _await_answer(read_answer: Callable[[], bool], subject: Subject | None, where: str | None) -> bool:
+def _await_confirmation(read_reply: Callable[[], bool], subject: Subject | None, where: str | None) -> bool:
     before = subject.identify() if subject else {}
-    if not read_answer():
+    if not read_reply():
         return False
-    prompts.record_answer()
+    prompts.record_confirmation()
     if where is None:
         guard.approve_change()
     after = subject.identify() if subject else {}
@@ -158,6 +166,6 @@ def _await_answer(read_answer: Callable[[], bool], subject: Subject | None, wher
 
 
 def changed_meanwhile(change: str) -> Setup:
-    """The failure if a plan is out of date before its first request."""
-    moment = "while the prompt was open" if prompts.was_answered() else "after this command read it"
+    """Return the error for a plan that became outdated before its first request was sent."""
+    moment = "while the prompt was open" if prompts.was_confirmed() else "after this command read it"
     return Setup(f"{change} {moment}", f"{NOTHING_CHANGED} Run the command again.")

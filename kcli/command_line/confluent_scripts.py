@@ -6,7 +6,7 @@ kafka-avro-console-consumer ...    is    kcli console-consumer --formatter io.co
 from collections.abc import Sequence
 
 _PACKAGE = "io.confluent.kafka."
-# By the word in the name of a script: the type of its schemas, and how the names of its classes begin.
+# By the word in a script's name: the schema type, and the prefix of the Java class names.
 _KINDS = {
     "avro": ("AVRO", f"{_PACKAGE}formatter.AvroMessage"),
     "json-schema": ("JSON", f"{_PACKAGE}formatter.json.JsonSchemaMessage"),
@@ -19,7 +19,7 @@ DESERIALIZERS = (
     f"{_PACKAGE}serializers.json.KafkaJsonSchemaDeserializer",
     f"{_PACKAGE}serializers.protobuf.KafkaProtobufDeserializer",
 )
-# By the name of a script without `kafka-`: the command, the option that names the class, and the class.
+# By script name without `kafka-`: the kcli command, the option that specifies the Java class, and the class.
 COMMANDS = {
     f"{kind}-{command}": (command, option, prefix + ending)
     for kind, (_, prefix) in _KINDS.items()
@@ -32,7 +32,7 @@ FILES = tuple(f"kafka-{name}" for name in COMMANDS)
 
 
 def command_line(name: str, arguments: Sequence[str]) -> list[str]:
-    """The command line of kcli for a script of COMMANDS."""
+    """Translate the arguments of one of Confluent's console scripts (a key of COMMANDS) to a kcli command line."""
     command, option, class_name = COMMANDS[name]
     names_class = any(word.partition("=")[0] == option for word in arguments)
     return [command, *arguments] if names_class or not arguments else [command, option, class_name, *arguments]

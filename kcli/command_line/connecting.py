@@ -1,10 +1,10 @@
-"""The cluster of a command: the options that name it, and the connection that is made from them.
+"""The options that specify a command's cluster, and the connection that is made from them.
 
     @options.connection                      # the body gets an open Admin as `admin`
     @options.connection(opened=False)        # the body gets a Connection as `connection`; `open_admin` opens it
     @options.connection(controllers=True)    # adds --bootstrap-controller; the body also gets `controllers`
 
-`argparse4j.connection` is the same for the tools with sub-commands. Tools that have client settings among their own
+`argparse4j.connection` is the same for the tools with sub-commands. Tools that have client configs among their own
 options call `connect_to`.
 """
 
@@ -34,7 +34,7 @@ BOOTSTRAP_HELP = (
 
 
 def together(*declared: Decorator) -> Decorator:
-    """Several options as one decorator, in the order in which the help shows them."""
+    """Combine several click options into one decorator, in the order in which the help shows them."""
 
     def decorate(body: Body) -> Body:
         for option in reversed(declared):
@@ -45,7 +45,7 @@ def together(*declared: Decorator) -> Decorator:
 
 
 def setting_names(kind: str) -> Callable[[click.Context, click.Parameter, str], list[str]]:
-    """Complete the names of settings: of a "topic", an "entity", a "client", a "reader" or a "formatter"."""
+    """Return a shell completer for config names of a kind: "topic", "entity", "client", "reader" or "formatter"."""
 
     def complete(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
         # Only a shell's completion needs this.
@@ -57,12 +57,12 @@ def setting_names(kind: str) -> Callable[[click.Context, click.Parameter, str], 
 
 
 def open_admin(connection: Connection) -> admin_client.Admin:
-    """Open an Admin, by `admin_client.connect` or by what a test has passed to `cli.run`."""
+    """Open an Admin with `admin_client.connect`, or with the factory that a test has passed to `cli.run`."""
     return admin_factory()(connection)
 
 
 def admin_factory() -> Callable[[Connection], admin_client.Admin]:
-    """What opens the Admin of this call: for code that opens more than one, or opens it in another thread."""
+    """Return this invocation's Admin factory, for code that opens several Admins or opens one in another thread."""
     return click.get_current_context().obj or admin_client.connect
 
 
@@ -96,7 +96,7 @@ def connection(
     opened       False: the body gets a Connection as `connection` instead
     controllers  add --bootstrap-controller; the body also gets `controllers`: whether it was given. The Admin is then
                  connected to the active controller.
-    defaults     client settings that apply where neither the file nor an option sets them
+    defaults     client configs that apply where neither the file nor an option sets them
     old_config   Kafka's deprecated name of --command-config
     timeout_ms   add --timeout, with this default
     """
@@ -172,7 +172,7 @@ def _timeouts(timeout_ms: int) -> dict[str, str]:
 
 
 def _to_active_controller(connection: Connection) -> Connection:
-    """The same connection, to the controller that leads the quorum. Raises Failure: none does."""
+    """Return a copy of the connection that bootstraps from the active controller. Raises Failure if there is none."""
     with open_admin(connection) as admin:
         quorum = admin.describe_cluster(controllers=True)
     addresses = {node.id: (node.host, node.port) for node in quorum.brokers}
@@ -184,11 +184,11 @@ def _to_active_controller(connection: Connection) -> Connection:
 def connect_to(
     bootstrap: str | None, config: str | None, overrides: Iterable[str] = (), *, controllers: bool = False
 ) -> Connection:
-    """Make a Connection from the options of a command line; warn of settings that no client knows.
+    """Make a Connection from the options of a command line; warn of configs that no client knows.
 
-    overrides    key=value texts that take precedence over the file
+    overrides    key=value strings that take precedence over the file
     controllers  whether `bootstrap` is the address of controllers
-    raises       Setup: an unknown setting looks like one that names the cluster or secures the connection
+    raises       Setup: an unknown config looks like a misspelled address or security config
     """
     context = click.get_current_context(silent=True)
     typed = (bootstrap, config, tuple(overrides), context.meta.get(CONTEXT) if context else None)
@@ -209,11 +209,11 @@ def connect_to(
 
 
 def _wait_for_names(connection: Connection) -> None:
-    """Wait until the name of a bootstrap server resolves, if the settings ask for that.
+    """Wait until a bootstrap server's host name resolves, if bootstrap.resolve.timeout.ms is set.
 
-    Raises Failure if the time-out is invalid, or has passed.
+    Raises Failure if the timeout is invalid, or has passed.
     """
-    # These are imported here because few calls have this setting.
+    # These are imported here because few calls have this config.
     from kcli.client.pipeline.client_settings import LONG as LONG_BITS
     from kcli.client.pipeline.client_settings import TypedSettings
     from kcli.client.transport import bootstrap_names
@@ -224,8 +224,8 @@ def _wait_for_names(connection: Connection) -> None:
 
 
 def check_settings(settings: Iterable[str], *, has_address: bool) -> None:
-    """Warn of unknown settings. Raises Setup: one of them would have named the cluster or secured the connection."""
-    # These are imported here because most calls have no settings.
+    """Warn of unknown client configs. Raises Setup if one looks like a misspelled address or security config."""
+    # These are imported here because most calls have no configs.
     from kcli import server_files
     from kcli.client.pipeline import known_settings
 

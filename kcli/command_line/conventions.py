@@ -1,8 +1,8 @@
 """The conventions of the command line: what is the same in all commands. docs/reference/conventions.md describes them.
 
-The parser applies these tables (`short_forms`), and a test holds every command to them. A short form counts only where
-the line would otherwise be refused, so it never changes what a spelling or an abbreviation of Kafka's tools means.
-A command is named by its words without `kcli`, as in "cluster up".
+The parser (`short_forms`) applies these tables, and a test checks every command against them. A short form applies only
+where the line would otherwise be rejected, so it never changes the meaning of a spelling or an abbreviation of Kafka's
+tools. A command is identified by its words without `kcli`, as in "cluster up".
 """
 
 # Other names of commands.
@@ -16,7 +16,7 @@ ALIASES = {
 NESTED_COMMANDS = {"perf": {"produce": "producer-perf-test", "consume": "consumer-perf-test"}}
 SUBCOMMAND_ALIASES = {"reassign-partitions": {"undo": "rollback"}}
 
-# Short spellings with the options that they stand for. The first one that a command has counts.
+# Short spellings, with the options that they stand for. The first option that a command has is used.
 SHORT_OPTIONS = {
     "-b": ("--bootstrap-server",),
     "-t": ("--topic",),
@@ -30,10 +30,10 @@ SHORT_OPTIONS = {
 }
 # This flag stands for `--output json`.
 JSON = "--json"
-# Kafka's tools lack these options of a listing. Like a short form, each allows a line in a pipe to omit its action.
+# Listing options that Kafka's tools lack. Like a short form, each lets a piped command omit its action.
 OWN_OPTIONS = ("-b", "--context", "--output", "--sizes", "--internal")
 
-# The option whose value may be a plain word: `topics describe orders`, `lag billing`.
+# The option whose value may be a positional argument: `topics describe orders`, `lag billing`.
 MAIN_OPTIONS = {
     "topics": "--topic",
     "console-consumer": "--topic",
@@ -68,11 +68,11 @@ MAIN_OPTIONS = {
     "cluster wait": "--group",
     "cluster coordinator": "--group",
 }
-# An action with a main option of its own has two: for names, and for a word that is a path or ends with .json.
+# Actions with their own main options: one for names, and one for an argument that is a path or ends with .json.
 MAIN_OPTIONS_OF_ACTIONS = {("reassign-partitions", "generate"): ("--topic", "--topics-to-move-json-file")}
 # In these tools, the action is the value of an option: `leader-election preferred`.
 ACTION_OPTIONS = {"leader-election": "--election-type"}
-# Every action may be a plain word. These tools have rules of their own for their actions, and declare them as flags.
+# Every action may be positional. These tools have their own rules for their actions, and declare them as flags.
 ACTION_FLAGS = {
     "acls": ("list", "add", "remove"),
     "client-metrics": ("list", "describe", "alter", "delete"),
@@ -85,16 +85,16 @@ ACTION_WORDS = (
     "generate", "execute", "verify", "cancel", "preferred", "unclean",
 )  # fmt: skip
 
-# The metavar of an option says which units it takes. For a duration, these are the milliseconds of a bare number.
+# An option's metavar determines its units. For a duration, these are the milliseconds that a bare number stands for.
 DURATION_METAVARS = {"MS": 1, "[MS]": 1, "S": 1000, "SECONDS": 1000, "MINUTES": 60_000}
 ISO_DURATION_METAVAR = "PnDTnHnMnS"
 SIZE_METAVAR = "BYTES"
 # This option takes records per second: 5000/s, 20k.
 RECORD_RATE = "--throughput"
-# For this option, a duration is the time so long ago: 1h means -1h.
+# For this option, a duration means that long ago: 1h means -1h.
 SINCE = "--since"
 
-# The commands that have --dry-run and --yes: those that change a cluster. All others refuse --dry-run.
+# The commands that have --dry-run and --yes: those that change a cluster. All others reject --dry-run.
 CHANGES = {
     "topics", "configs", "configs copy", "acls", "delete-records", "copy", "dead-letters replay", "undo",
     "consumer-groups", "consumer-groups copy", "share-groups", "streams-groups", "streams-application-reset",

@@ -1,4 +1,4 @@
-"""What all dry runs share: their last sentence, and the report of those that only name their changes."""
+"""Shared by all dry runs: their closing sentence, and a report that simply lists the changes."""
 
 from collections.abc import Iterable, Sequence
 
@@ -8,7 +8,7 @@ from kcli.command_line.conventions import NOTHING_CHANGED
 from kcli.command_line.jopt_simple import DRY_RUN
 from kcli.report import Report
 
-# Scripts may look for these words of some dry runs, so only a terminal gets the common sentence in their place.
+# Scripts may look for these closing words, so they are replaced by the common sentence only on a terminal.
 OTHER_CLOSINGS = {
     "; nothing was changed.\n": ".\n",
     "Nothing was changed (--dry-run).\n": "",
@@ -19,7 +19,7 @@ OTHER_CLOSINGS = {
 
 
 def report(changes: Iterable[str], failures: Sequence[str] = ()) -> Report:
-    """The result of a dry run. Each change continues the word "Would", as "delete the group billing" does.
+    """Return a dry run's report. Each change is printed after "Would", as in "Would delete the group billing".
 
     failures  what the real run could not do
     """
@@ -29,12 +29,12 @@ def report(changes: Iterable[str], failures: Sequence[str] = ()) -> Report:
 
 
 def mark_as_dry_run() -> None:
-    """Let the running command end like a dry run: it has only shown its plan, though --dry-run was not given."""
+    """Mark the running command as a dry run, because it has only shown its plan even though --dry-run was not given."""
     click.get_current_context().meta[DRY_RUN] = True
 
 
 def with_closing(text: str) -> str:
-    """The text of a dry run for a terminal: it ends with the common sentence, and has it only once."""
+    """Return a dry run's output for a terminal, ending with exactly one "Nothing was changed." """
     for closing, replacement in OTHER_CLOSINGS.items():
         text = text.replace(closing, replacement)
     return f"{text}{NOTHING_CHANGED}\n"

@@ -1,4 +1,4 @@
-"""--explain: which ACLs were missing where brokers refused, as command lines that add them."""
+"""--explain: the ACLs whose absence caused authorization errors, as command lines that add them."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -29,7 +29,7 @@ NOTHING_REFUSED = (
 
 
 class RefusalListener:
-    """A `request_trace.RequestTracer` that collects missing rights; `lines` explains them."""
+    """A `request_trace.RequestTracer` that collects missing permissions; `lines` explains them."""
 
     def __init__(self, command: str) -> None:
         self._rights = MissingRights(command)
@@ -45,18 +45,18 @@ class RefusalListener:
     def assign(self, findings: Sequence[object], cluster: tuple[str, ...], settings: Mapping[str, str]) -> None:
         self._assigned = dict.fromkeys(findings, (cluster, settings)) | self._assigned
 
-    def on_response(self, api: int, version: int, request: Sequence[Buffer], answer: Buffer) -> None:
+    def on_response(self, api: int, version: int, request: Sequence[Buffer], data: Buffer) -> None:
         try:
-            response = protocol.decode_response(api, version, answer)
+            response = protocol.decode_response(api, version, data)
         except Rejected:
-            # The client itself reports that this is no response.
+            # The client itself reports the invalid response.
             return
         self._rights.on_response(api, response, lambda: protocol.decode_request(api, version, b"".join(request)))
 
     def lines(self, *, failed: bool) -> Iterator[str]:
-        """The lines about missing rights.
+        """Yield the lines that explain the missing permissions.
 
-        Unless the command has `failed`, refusals for internal topics are left out.
+        Unless the command has `failed`, rejections for internal topics are left out.
         """
         if self._settings is None:
             # No broker was reached.
@@ -85,8 +85,8 @@ class RefusalListener:
 
 @contextmanager
 def collect_refusals(command: str) -> Iterator[RefusalListener]:
-    request_trace.tracer = found = RefusalListener(command)
+    request_trace.tracer = listener = RefusalListener(command)
     try:
-        yield found
+        yield listener
     finally:
         request_trace.tracer = None

@@ -16,12 +16,12 @@ from collections.abc import Callable
 from typing import Any, NamedTuple, TypeVar
 
 Result = TypeVar("Result")
-# The attribute of a decorated function that has its classes. With it a test compares all fields with their options.
+# The attribute of a decorated function that holds its classes. A test uses it to compare all fields with their options.
 GATHERED = "gathered_classes"
 
 
 def gathered(**classes: type[NamedTuple]) -> Callable[[Callable[..., Result]], Callable[..., Result]]:
-    """Pass the body an instance of each class, under its keyword, in place of the arguments that its fields name.
+    """Return a decorator that bundles a command's arguments into NamedTuples, each passed under its keyword.
 
     The instances are made in order, so a field of a later class may be the keyword of an earlier one. A field with
     a default needs no option, so commands can share a class even if some of them lack one of its options.

@@ -1,7 +1,7 @@
-"""What users type who guess, or who know kcat, kcl, kafkactl or rpk, with what it means in kcli.
+"""Translates what users may guess, or know from kcat, kcl, kafkactl or rpk, into kcli's own commands and options.
 
-A guess counts only where the line would otherwise be rejected. It is accepted if its meaning is clear. Otherwise, and
-if it would delete something, the error names the right line (`hints`). Help and completion offer only kcli's own
+A guess applies only where the line would otherwise be rejected. It is accepted if its meaning is clear. If not, or if
+it would delete something, the error suggests the right line (see `hints`). Help and completion offer only kcli's own
 spellings. Prefer a new hint to a new translation.
 
 In a translation, {} or {0} is a value as it was typed, and {:TYPE} a value that one of VALUE_TYPES converts.
@@ -92,8 +92,8 @@ PHRASES: Mapping[str, Mapping[str, str]] = {
 NOUNS = {*PHRASES, *(name for name, command in COMMANDS.items() if command in PHRASES)}
 _ENTITIES = ("topic", "broker", "group", "user", "client")
 _TAIL = "consume {0} --last={1}"
-# Beginnings of lines, after the tables above, with the words that take their place. The first that fits counts.
-# _ is a name, which is {0}, {1} and so on. No further name may follow, and after $ nothing at all.
+# Line prefixes and their replacements, applied after the tables above. The first match is used. _ matches a name, which
+# becomes {0}, {1} and so on. No further name may follow, and after $ nothing at all.
 LINES = {
     **{
         f"configs {action} {entity} _": f"configs {action} --{entity}={{0}}"
@@ -105,7 +105,7 @@ LINES = {
     "configs unset _ _": "configs alter {0} --delete-config={1}",
     **{f"topics alter _ {option}": "configs alter {0} --add-config" for option in ("--config", "--set", "-c")},
     "topics alter _ --retention _": "configs alter {0} --add-config=retention.ms={1:retention}",
-    # These are not among OPTIONS, because there they would choose topics to delete, too.
+    # These are not in OPTIONS, where they would also select topics to delete.
     **{f"topics list {option} _": "topics list .*(?:{0}).*" for option in ("--filter", "--grep", "--search")},
     "topics list --prefix _": "topics list {0:prefix}.*",
     **{
@@ -129,20 +129,20 @@ LINES = {
 }
 # Other programs take these before the command.
 LEADING_OPTIONS = ("-b", "--bootstrap-server", "--brokers", "--context")
-# What these commands do with a single plain word that is no action.
+# The action that these commands assume if their only positional argument is not an action.
 DEFAULT_ACTIONS = dict.fromkeys(("topics", "configs", "consumer-groups"), "describe")
 # Without an action, these commands list, or describe if an option needs that.
 LISTS = ("topics", "groups", "consumer-groups", "share-groups", "streams-groups", "acls", "schemas", "context")
-# The option for plain words like retention.ms=1h, by command and action.
+# The option that receives positional arguments like retention.ms=1h, by command and action.
 PAIR_OPTIONS = {("configs", "alter"): "--add-config", ("topics", "create"): "--config"}
 
-# In those tools, a number of records is counted from the beginning, unless the line has another start.
+# In the other tools, a record count starts at the beginning of the topic, unless the line specifies another start.
 _COUNT = "--command-property=auto.offset.reset=earliest --max-messages={}"
 _PRINT = "--formatter-property=print.{}=true"
 _KEY_SEPARATOR = ("-K", "--key-separator", "--key-delimiter", "--separator")
 _PARSE_KEY = "--reader-property=parse.key=true"
 # For each command, options with the words that take their place; {} is the value. "*" stands for all commands.
-# A guess counts only if the command has the options of these words.
+# A guess applies only if the command has the options in the replacement.
 OPTIONS: Mapping[str, Mapping[str, str]] = {
     "*": {
         "--brokers": "--bootstrap-server={}",
@@ -246,12 +246,12 @@ _ESCAPED_LETTERS = {"n": "\n", "r": "\r", "t": "\t"}
 
 
 def _separator(text: str) -> str:
-    r"""As in kcat, \t, \n, \r and \x1f stand for their characters."""
+    r"""Expand the escapes \t, \n, \r and \xNN in a separator, as kcat does."""
     return _ESCAPE.sub(lambda match: _ESCAPED_LETTERS.get(match[1]) or chr(int(match[1][1:], 16)), text)
 
 
 def _retention(text: str) -> str:
-    """A duration for an option whose name has no unit. Raises Usage for a bare number: a wrong unit loses records."""
+    """Validate a --retention duration. Raises Usage for a bare number, since a wrong unit would lose records."""
     if text.strip().lstrip("+").isdigit():
         raise Usage(f"--retention {text} has no unit", "Add one, as in 500ms, 12h or 7d. For no limit, write -1.")
     return text
@@ -266,10 +266,12 @@ VALUE_TYPES: Mapping[str, Callable[[str], str]] = {
 }
 
 
-def in_own_words(args: Sequence[str], commands: Container[str], parses: Callable[[Sequence[str]], bool]) -> list[str]:
-    """A command line whose first words are kcli's, if they were guesses. Raises Usage.
+def translate_guesses(
+    args: Sequence[str], commands: Container[str], parses: Callable[[Sequence[str]], bool]
+) -> list[str]:
+    """Rewrite guessed command and action words at the start of a command line to kcli's own. Raises Usage.
 
-    commands  the names that exist
+    commands  the names of the existing commands
     parses    whether a command's parser knows all words of a line
     """
     words = [*args]
@@ -302,12 +304,12 @@ def in_own_words(args: Sequence[str], commands: Container[str], parses: Callable
 
 
 def option_translation(command: str, spelled: str) -> str | None:
-    """The words for which an option of a command stands, with their placeholders; None if it is no known guess."""
+    """Return the translation of a guessed option, with its placeholders, or None if the option is not a known guess."""
     return OPTIONS.get(command, {}).get(spelled, OPTIONS["*"].get(spelled))
 
 
 def filled(translation: str, *values: str) -> list[str]:
-    """The words of a translation, with the values in place of its placeholders. Raises Usage."""
+    """Split a translation into words, and fill its placeholders with `values`. Raises Usage."""
 
     def convert(placeholder: re.Match[str]) -> str:
         value = values[int(placeholder[1] or 0)]
@@ -317,14 +319,17 @@ def filled(translation: str, *values: str) -> list[str]:
 
 
 def _reset_offsets(name: str, options: Sequence[str]) -> list[str]:
-    """In kafkactl's `reset offset GROUP`, only --execute commits. Beside an option for the group, `name` is a topic."""
+    """Translate kafkactl's `reset offset GROUP`, where only --execute commits.
+
+    With a group option, `name` is a topic.
+    """
     if any(word.partition("=")[0] in ("-g", "--group", "-group") for word in options):
         return ["groups", "reset", f"--topic={name}", *options]
     return ["groups", "reset", f"--group={name}", *options, *([] if "--execute" in options else ["--dry-run"])]
 
 
 def _rewritten(words: Sequence[str], line: str) -> list[str] | None:
-    """The words with another beginning, if they begin as this one of LINES does."""
+    """Return `words` with their start rewritten if it matches `line`, a pattern in LINES; otherwise None."""
     pattern = line.removesuffix(" $").split()
     beginning = words[: len(pattern)]
     rest = words[len(pattern) :]

@@ -19,12 +19,12 @@ CONNECTION_OPTIONS = (
     "wait",
 )
 GENERAL_OPTIONS = ("explain", "debug", "version", "help", "help-all")
-# A command with no more options of its own than this has only main options.
+# If a command has at most this many options of its own, they all count as main options.
 FEW_OPTIONS = 10
 FEW_OPTIONS_OF_ACTION = 6
-# A longer list of choices stands in the description of its option.
+# A longer list of choices is shown in the option's description instead of its placeholder.
 MAX_CHOICES_WIDTH = 48
-# How the usage line calls the value of a main option, if not by the option's name.
+# The usage line's name for a main option's value, where it differs from the option's name.
 MAIN_OPTION_NAMES = {"files": "FILE", "from-context": "CONTEXT", "reassignment-json-file": "PLAN"}
 OPTION_IN_EXAMPLE = re.compile(r"(?<!\S)--?[A-Za-z][\w.-]*")
 
@@ -40,7 +40,9 @@ class Kind(Enum):
 
 
 class OptionHelp(NamedTuple):
-    """An option with its spellings, the short one first, and the placeholder of its value, which a flag lacks."""
+    """The help of one option: its spellings (short first), value placeholder (empty for a flag), description and
+    section.
+    """
 
     spellings: tuple[str, ...]
     placeholder: str
@@ -69,7 +71,10 @@ class HelpPage(NamedTuple):
 
 
 def help_page(ctx: click.Context) -> HelpPage:
-    """The help of the context's command. Its main options are those that it requires or that its examples use."""
+    """Return the help page of the context's command.
+
+    Its main options are those that it requires or that its examples use.
+    """
     examples = _examples(ctx)
     return HelpPage(
         usage=_usage(ctx, "ACTION" if actions(ctx)[1:] else None, main_option(ctx)),
@@ -104,7 +109,7 @@ def action_page(ctx: click.Context, action: str) -> HelpPage:
 
 
 def _with_main_options(options: Iterable[OptionHelp], examples: Iterable[Example], few: int) -> list[OptionHelp]:
-    """The options, of which those in the examples have become main options; all have, if there are only `few`."""
+    """Promote the options used in the examples to main options, or all options if there are at most `few`."""
     used = {word for example in examples for word in OPTION_IN_EXAMPLE.findall(example.command)}
     options = [option._replace(kind=Kind.MAIN) if _is_used(option, used) else option for option in options]
     if sum(option.kind in (Kind.MAIN, Kind.RARE) for option in options) > few:
@@ -126,24 +131,24 @@ def summary(command: click.Command) -> str:
 
 
 def actions(ctx: click.Context) -> list[str]:
-    """The actions of the context's command, each of which is a flag or a plain word."""
+    """Return the actions of the context's command, each of which may be given as a flag or as a positional word."""
     return [*getattr(ctx.command, "actions", ()), *conventions.ACTION_FLAGS.get(short_forms.command_name(ctx), ())]
 
 
 def main_option(ctx: click.Context) -> click.Option | None:
-    """The option of the context's command whose value may be a plain word."""
+    """Return the option of the context's command whose value may be given positionally, if any."""
     return options_by_spelling(ctx).get(conventions.MAIN_OPTIONS.get(short_forms.command_name(ctx), ""))
 
 
 def options_by_spelling(ctx: click.Context) -> dict[str, click.Option]:
-    """The options of the context's command by the spellings that they declare, and by those of the conventions."""
+    """Return the command's visible options by spelling, including the short spellings that `conventions` adds."""
     options = [param for param in ctx.command.get_params(ctx) if isinstance(param, click.Option) and not param.hidden]
     declared = {spelling: option for option in options for spelling in option.opts}
     by_spelling = dict(declared)
     for short in conventions.SHORT_OPTIONS:
         name = short_forms.short_option(short, declared)
-        # In a tool with abbreviations, a letter that begins the name of only one option stands for that one.
-        begun = [other for other in declared if other.startswith(f"-{short}")]
+        # In a tool that accepts abbreviations, a letter that begins exactly one option's name stands for that option.
+        begun = [spelling for spelling in declared if spelling.startswith(f"-{short}")]
         if name and not (getattr(ctx.command, "abbreviations", False) and len(begun) == 1 and name not in begun):
             by_spelling.setdefault(short, declared[name])
     return by_spelling
@@ -167,7 +172,7 @@ def _examples(ctx: click.Context) -> list[Example]:
 def _options(ctx: click.Context, main: click.Option | None) -> Iterator[OptionHelp]:
     by_spelling = options_by_spelling(ctx)
     for option in dict.fromkeys(by_spelling.values()):
-        spellings = [spelling for spelling, other in by_spelling.items() if other is option]
+        spellings = [spelling for spelling, candidate in by_spelling.items() if candidate is option]
         spellings.sort(key=lambda spelling: spelling.startswith("--"))
         sentences = [*(option.help or "").split(), *_limits(option), *(["Required."] if option.required else [])]
         spelled = (*spellings, *option.secondary_opts)
@@ -211,7 +216,7 @@ def _has_many_choices(value_type: "click.Choice[str]") -> bool:
 
 
 def _limits(option: click.Option) -> list[str]:
-    """The sentences about which values an option takes, beyond what its placeholder says."""
+    """Return help sentences about an option's choices or range, where its placeholder does not show them."""
     value_type = option.type
     if isinstance(value_type, click.Choice) and not option.metavar and _has_many_choices(value_type):
         return [f"One of {', '.join(map(str, value_type.choices))}."]

@@ -15,11 +15,11 @@ PROGRAM_USAGE = "Usage: kcli COMMAND [OPTIONS]"
 INDENT = "  "
 MIN_COLUMNS = 50
 MAX_COLUMNS = 110
-# A longer name of an option gets a line of its own, above its description.
+# A longer option name gets a separate line, above its description.
 MAX_NAME_WIDTH = 26
-# The help of `kcli` has so many lines for the names of the commands that it does not describe.
+# The number of lines in `kcli --help` for the names of the commands that it does not describe.
 OTHER_COMMANDS_LINES = 5
-# These stand for all options of the connection in the short help.
+# The connection options that the short help mentions.
 MAIN_CONNECTION_OPTIONS = ("--bootstrap-server", "--context", "--command-config")
 
 
@@ -29,7 +29,9 @@ def help_columns() -> int:
 
 
 def program_overview(summary_text: str, summaries: Mapping[str, str], daily: Sequence[str]) -> str:
-    """The help of `kcli` for one screen: the daily commands with their summaries, and the names of some others."""
+    """Return the one-screen help of `kcli`: the everyday commands with their summaries, and the names of some
+    others.
+    """
     columns = help_columns()
     nested = {f"{group} {word}": command for group, words in NESTED_COMMANDS.items() for word, command in words.items()}
     commands = {name: (ALIASES | nested).get(name, name) for name in daily}
@@ -49,7 +51,7 @@ def program_overview(summary_text: str, summaries: Mapping[str, str], daily: Seq
 
 
 def _other_commands(names: Sequence[str], columns: int) -> list[str]:
-    """As many of the names as fit into their lines, and the number of the rest."""
+    """Return the "Also:" lines: as many command names as fit in OTHER_COMMANDS_LINES, and a count of the rest."""
     for count in range(len(names), -1, -1):
         rest = f" and {len(names) - count} more" if names[count:] else ""
         lines = wrap_sentence(f"Also: {', '.join(names[:count])}{rest}", columns)
@@ -140,7 +142,10 @@ def _option_section(page: HelpPage, kind: Kind, columns: int) -> list[str]:
 
 
 def _example_lines(examples: Sequence[Example], columns: int) -> list[str]:
-    """The comments stand in one column beside the commands if all of them fit there, and above them otherwise."""
+    """Format examples.
+
+    Comments are aligned beside the commands if they all fit, and go above the commands otherwise.
+    """
     width = max((len(command) for command, comment in examples if comment), default=0)
     beside = all(len(f"{INDENT}{'':{width}}  # {comment}") <= columns for _, comment in examples if comment)
     lines = []

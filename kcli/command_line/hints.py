@@ -1,4 +1,4 @@
-"""Advice for guessed commands, actions and options that kcli rejects. `guesses` has the ones that it accepts."""
+"""Advice for guessed commands, actions and options that kcli rejects. The accepted guesses are in `guesses`."""
 
 from collections.abc import Mapping
 
@@ -55,7 +55,7 @@ _BALANCE = "To even out the brokers: kcli reassign balance"
 _DRAIN = "To move all replicas off a broker: kcli reassign drain BROKER"
 _PERF = "Run: kcli perf produce TOPIC --num-records N, or kcli perf consume TOPIC --num-records N"
 _EMPTY_TOPIC = "To delete all records: kcli delete-records TOPIC --before latest"
-# Advice for words that are no command, or no action of a command.
+# Advice for words that are not a command, or not an action of their command.
 WORD_HINTS: Mapping[str, Mapping[str, str]] = {
     "": {
         **dict.fromkeys(("purge", "empty", "truncate"), _EMPTY_TOPIC),

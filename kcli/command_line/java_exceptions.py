@@ -1,7 +1,7 @@
 """The Java exception that Kafka's tools throw where kcli has a `Failure`. Scripts search the output for its class.
 
-A broker's error code and a failed connection have their classes. The other failures have the messages of Kafka's
-tools, and are recognized by these.
+A broker's error code or a failed connection determines the class directly. Other failures use the messages of Kafka's
+tools, and are recognized by their message.
 """
 
 import re
@@ -55,9 +55,9 @@ BY_MESSAGE = {
 
 
 class JavaException(NamedTuple):
-    """An exception by the full name of its class.
+    """A Java exception, with the fully qualified name of its class.
 
-    is_remote  whether it comes from a call to the cluster, so that Kafka's admin client wraps it in another one
+    is_remote  whether it comes from a call to the cluster, so that Kafka's admin client wraps it in ExecutionException
     cause      the class and the message of the exception behind it
     """
 
@@ -71,21 +71,21 @@ class JavaException(NamedTuple):
 
     @property
     def trace(self) -> str:
-        """The lines of its stack trace that are no frames."""
+        """The exception's stack trace without its frames."""
         lines = f"{EXECUTION}: {self}\nCaused by: {self}" if self.is_remote else str(self)
         return f"{lines}\nCaused by: {self.cause}" if self.cause else lines
 
 
 def waited_ms(failure: Failure) -> int | None:
-    """For how long the command has waited in vain for its first broker; None if that is not the cause."""
+    """Return how long the command waited in vain for its first broker, or None if that is not the failure's cause."""
     return next((cause.waited_ms for cause in causes(failure) if isinstance(cause, Unreachable)), None)
 
 
 def java_exception(failure: Failure, timeout_message: str, no_client_message: str) -> JavaException | None:
-    """The exception for a failure; None if it is not known.
+    """Return the Java exception that Kafka's tool would throw for a failure, or None if it is unknown.
 
-    timeout_message    what the tool's client says if no broker answers
-    no_client_message  what the tool says if its client cannot be created
+    timeout_message    the message of the tool's client if no broker responds
+    no_client_message  the tool's message if its client cannot be created
     """
     if is_unknown_host(failure):
         return JavaException(KAFKA, no_client_message, cause=NO_RESOLVABLE_HOST)

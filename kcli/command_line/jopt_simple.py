@@ -3,7 +3,7 @@
 It is that of jopt-simple as Kafka's tools use it: a long option may have one dash or two; `--name value` and
 `--name=value` are the same; the word after an option that needs a value is the value, even if it begins with a dash;
 a flag may be repeated, an option with one value may not. Beyond Kafka: an action may be a plain word (`topics create`),
-and the short forms of `conventions` work. Any other stray word is refused, where Kafka ignores it. Help is printed on
+and the short forms of `conventions` work. Any other stray word is rejected, where Kafka ignores it. Help is printed on
 standard output with exit code 0 and shows examples, where most Kafka tools print it on standard error with exit code 1.
 """
 
@@ -34,24 +34,24 @@ FOLDER = "DIR"
 PAIR = "KEY=VALUE"
 # The key in click's context for the value of --context.
 CONTEXT = "kcli.context"
-# The same for the seconds of --wait.
+# The key in click's context for the value of --wait, in seconds.
 WAIT = "kcli.wait"
 # The keys for whether --dry-run and --yes were given.
 DRY_RUN = "kcli.dry_run"
 YES = "kcli.yes"
-# The key for whether the line has a short form.
+# The key for whether the command line uses a short form.
 SHORT_FORM = "kcli.short_form"
-# The key for the action of a line that has exactly one, as it was typed: create or --create.
+# The key for the command line's action, if it has exactly one, as it was typed: create or --create.
 ACTION = "kcli.action"
-# The options that print a text in place of running the command.
+# The options that print information instead of running the command.
 PRINTING_OPTIONS = ("help", "help-all", "version")
 EXPLAIN_HELP = "If authorization fails, print the commands that add the missing ACLs."
 
 
 class UnknownWord(Usage):
-    """An option, action or subcommand that a command does not have. `message` has the words of Kafka's parser.
+    """An option, action or subcommand that a command does not have. `message` is worded as by Kafka's parser.
 
-    what  the same in kcli's words, which are those of all commands: "option --tail"
+    what  the unknown word and its kind, for kcli's own message: "option --tail"
     """
 
     def __init__(self, message: str, advice: str | None, what: str) -> None:
@@ -59,7 +59,7 @@ class UnknownWord(Usage):
         self.what = what
 
     def for_reader(self, ctx: click.Context) -> Usage:
-        """In kcli's words for a person at a terminal, and unchanged for a script."""
+        """Return this error in kcli's wording for a user at a terminal, and unchanged for a script."""
         if not sys.stderr.isatty() or is_script_call():
             return self
         return Usage(f"{ctx.command_path} has no {self.what}", self.advice)
@@ -99,7 +99,7 @@ class Given:
         return tuple(self._values)
 
     def print_deprecation(self, text: str) -> None:
-        """Print Kafka's line about an old option: on standard output as Kafka does, unless the line asks for data."""
+        """Print Kafka's deprecation notice: on standard output as Kafka does, unless --output is JSON or YAML."""
         if self.values("output")[-1:] in ([], ["text"]):
             print_result(text)
         else:
@@ -113,18 +113,18 @@ class Given:
 
     def forbid(self, name: str, *others: str) -> None:
         """Raise Usage for the first of `others` that was given together with `name`."""
-        for other in others:
-            if self.has(name) and self.has(other):
-                raise Usage(f'Option "[{name}]" can\'t be used with option "[{other}]"')
+        for conflicting in others:
+            if self.has(name) and self.has(conflicting):
+                raise Usage(f'Option "[{name}]" can\'t be used with option "[{conflicting}]"')
 
     def exclude(self, names: Sequence[str]) -> None:
-        """Raise Usage where two of `names` were given."""
+        """Raise Usage if two of the mutually exclusive options `names` were given."""
         for index, name in enumerate(names):
             self.forbid(name, *names[index + 1 :])
 
 
 class PathType(click.types.StringParamType):
-    """The path of a file or folder, used as it was typed; shells complete it."""
+    """The path of a file or directory, used as it was typed; shells complete it."""
 
     def __init__(self, kind: str) -> None:
         self.name = kind
@@ -149,12 +149,15 @@ class OptionalValue(click.Option):
         self.bare = bare
 
     def is_value(self, word: str) -> bool:
-        """Whether the word after the option is its value. A word with a dash is one only if it is a negative number."""
+        """Whether the word after the option is its value.
+
+        A word with a leading dash counts only as a negative number.
+        """
         return not word.startswith("-") or word[1:].isdigit()
 
 
 def _integer(bits: int) -> Callable[[str | int], int]:
-    """Make a parser of numbers as Java reads them: ASCII digits, one sign, a width."""
+    """Return a parser of signed `bits`-bit integers in Java's syntax: ASCII digits with an optional sign."""
     limit = 1 << (bits - 1)
 
     def number(value: str | int) -> int:
@@ -178,7 +181,7 @@ class KafkaCommand(click.Command):
     actions        flags of which exactly one must be given; the body gets its name as `action`
     options_by_action
                    the options of each action, without those that all take: for its help, and to find a default action
-    joint          the text before the last action, where Kafka's tool lists them
+    joint          the separator before the last action, where Kafka's tool lists the actions
     check          checks the usage rules before values are converted; raises Usage
     envelope       the prefix of failures in Kafka's tool; such failures are printed on standard output
     examples       lines of the help
@@ -186,7 +189,7 @@ class KafkaCommand(click.Command):
     abbreviations  options may be abbreviated, as in the tools that use argparse4j
     ignores_pairs  plain words like name=value are ignored with a warning: Kafka's system tests append such words
     version        what --version prints
-    connects       whether --bootstrap-server names the cluster of this call: then --context and --wait are added
+    connects       whether --bootstrap-server specifies the command's cluster: then --context and --wait are added
     """
 
     def __init__(
@@ -233,39 +236,39 @@ class KafkaCommand(click.Command):
                 param.help = conventions.FLAG_HELP[param.opts[0]]
             if param.type is click.STRING and param.metavar in _PATH_TYPES:
                 param.type = _PATH_TYPES[param.metavar]
-        # In `kcli schemas`, --version names the version of a subject.
+        # In `kcli schemas`, --version specifies the version of a subject.
         if all(param.name != "version" for param in self.params):
             self.params.append(_version_option(version))
         self.params += [_debug_option(), _help_all_option()]
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        given = Given()
+        parsed = Given()
         try:
-            normalized = self._normalize(ctx, args, given)
-            normalized += self._default_action(ctx, args, given)
+            normalized = self._normalize(ctx, args, parsed)
+            normalized += self._default_action(ctx, args, parsed)
             if self.purpose and not args and not normalized:
                 raise Usage(self.purpose, self._suggest_list(ctx))
-            self._remember_action(ctx, given)
-            if given.action_words or given.has_short_form or ctx.info_name in conventions.ALIASES:
+            self._remember_action(ctx, parsed)
+            if parsed.action_words or parsed.has_short_form or ctx.info_name in conventions.ALIASES:
                 ctx.meta[SHORT_FORM] = True
-            if given.has("help") or given.has("help-all"):
-                normalized = ["--help-all" if given.has("help-all") else "--help"]
-            elif not given.has("version"):
-                self._check_options(given)
-            ctx.meta.update({DRY_RUN: given.has("dry-run"), YES: given.has("yes")})
+            if parsed.has("help") or parsed.has("help-all"):
+                normalized = ["--help-all" if parsed.has("help-all") else "--help"]
+            elif not parsed.has("version"):
+                self._check_options(parsed)
+            ctx.meta.update({DRY_RUN: parsed.has("dry-run"), YES: parsed.has("yes")})
             try:
                 rest = super().parse_args(ctx, normalized)
             except click.BadParameter as error:
-                raise self._invalid_value(error, given) from error
+                raise self._invalid_value(error, parsed) from error
         except Failure as failure:
-            self._remember_action(ctx, given)
+            self._remember_action(ctx, parsed)
             if failure.command:
-                suggestions.remember_cluster(given.values)
+                suggestions.remember_cluster(parsed.values)
             has_kafkas_syntax = self.purpose and args and args[0][:2] == "--" and ctx.info_name == self.name
             if isinstance(failure, UnknownWord) and not failure.advice:
                 failure.advice = _example_advice(ctx)
             shown = failure.for_reader(ctx) if isinstance(failure, UnknownWord) and not has_kafkas_syntax else failure
-            self._complete_failure(ctx, shown, (given.values("output") or ["text"])[-1])
+            self._complete_failure(ctx, shown, (parsed.values("output") or ["text"])[-1])
             raise shown from failure.__cause__
         if self.actions:
             chosen = [name for name in self.actions if ctx.params.pop(name.replace("-", "_"), False)]
@@ -285,7 +288,10 @@ class KafkaCommand(click.Command):
         return _help_text(ctx, complete=False)
 
     def knows_words(self, ctx: click.Context, args: Sequence[str]) -> bool:
-        """Whether each word is an action, an option, its value or the main object. No usage rule is checked."""
+        """Whether each argument is an action, an option, an option's value or the main object.
+
+        Usage rules are not checked.
+        """
         try:
             with ctx.scope():
                 self._normalize(ctx, args, Given())
@@ -293,48 +299,50 @@ class KafkaCommand(click.Command):
             return False
         return not isinstance(self, click.Group)
 
-    def _remember_action(self, ctx: click.Context, given: Given) -> None:
-        if len(actions := [*filter(given.has, self.options_by_action)]) == 1:
-            ctx.meta[ACTION] = actions[0] if actions[0] in given.action_words else f"--{actions[0]}"
+    def _remember_action(self, ctx: click.Context, parsed: Given) -> None:
+        if len(actions := [*filter(parsed.has, self.options_by_action)]) == 1:
+            ctx.meta[ACTION] = actions[0] if actions[0] in parsed.action_words else f"--{actions[0]}"
 
-    def _default_action(self, ctx: click.Context, args: Sequence[str], given: Given) -> list[str]:
-        """The flag of the default action, if the line needs and has one."""
-        if not self.options_by_action or any(map(given.has, (*self.options_by_action, *PRINTING_OPTIONS))):
+    def _default_action(self, ctx: click.Context, args: Sequence[str], parsed: Given) -> list[str]:
+        """Return the flag of the default action, if the command line has no action and may omit it."""
+        if not self.options_by_action or any(map(parsed.has, (*self.options_by_action, *PRINTING_OPTIONS))):
             return []
         from kcli.command_line import short_forms
 
-        has_own_syntax = given.has_short_form or any(word.partition("=")[0] in conventions.OWN_OPTIONS for word in args)
-        action = short_forms.default_action(ctx, given.names())
+        has_own_syntax = parsed.has_short_form or any(
+            word.partition("=")[0] in conventions.OWN_OPTIONS for word in args
+        )
+        action = short_forms.default_action(ctx, parsed.names())
         if action is None or not short_forms.may_omit_action(ctx, has_own_syntax=has_own_syntax):
             return []
-        given.add(action, "")
-        given.action_words.append(action)
+        parsed.add(action, "")
+        parsed.action_words.append(action)
         return [f"--{action}"]
 
     def _suggest_list(self, ctx: click.Context) -> str | None:
-        """Advice for a call without arguments, which Kafka's tools refuse."""
+        """Advice for a call without arguments, which Kafka's tools reject."""
         if all("--list" not in param.opts for param in self.params):
             return None
         return f"Try '{ctx.command_path} list', or '{ctx.command_path} --help'."
 
-    def _check_options(self, given: Given) -> None:
-        if self.actions and sum(given.has(name) for name in self.actions) != 1:
+    def _check_options(self, parsed: Given) -> None:
+        if self.actions and sum(parsed.has(name) for name in self.actions) != 1:
             flags = [f"--{name}" for name in self.actions]
             choices = ", ".join(flags[:-1]) + f"{self.joint}{flags[-1]}" if flags[1:] else flags[0]
-            raise Usage(f"Command must include exactly one action: {choices}", self._explain_second_action(given))
+            raise Usage(f"Command must include exactly one action: {choices}", self._explain_second_action(parsed))
         if self.check:
-            self.check(given)
+            self.check(parsed)
 
-    def _explain_second_action(self, given: Given) -> str | None:
+    def _explain_second_action(self, parsed: Given) -> str | None:
         """Advice for `topics describe list`: a topic or group may be named like an action."""
         option = conventions.MAIN_OPTIONS.get(str(self.name))
-        if option is None or not given.action_words or given.has(option.lstrip("-")):
+        if option is None or not parsed.action_words or parsed.has(option.lstrip("-")):
             return None
-        word = given.action_words[-1]
+        word = parsed.action_words[-1]
         return f"If '{word}' is a name, write {option} {word}."
 
     def _complete_failure(self, ctx: click.Context, failure: Failure, output: str) -> None:
-        """Add to a failure what this tool prints with it: the prefix, and the advice to read the help."""
+        """Complete a failure with this tool's message prefix, or with the advice to read --help."""
         suggestions.complete_advice(failure)
         if isinstance(failure, Usage):
             has_action_word = ctx.meta.get(ACTION) in self.options_by_action
@@ -345,7 +353,7 @@ class KafkaCommand(click.Command):
             failure.stdout = output == "text"
             failure.framed = False
 
-    def _normalize(self, ctx: click.Context, args: Sequence[str], given: Given) -> list[str]:
+    def _normalize(self, ctx: click.Context, args: Sequence[str], parsed: Given) -> list[str]:
         """Rewrite `args` in click's unambiguous form: `--name=value`, `--flag`, then the plain words."""
         by_spelling = self._options_by_spelling(ctx)
         normalized = list[str]()
@@ -359,46 +367,49 @@ class KafkaCommand(click.Command):
                 words += rest
                 break
             if token.startswith("-") and token != "-":
-                if option := self._option_or_short_form(ctx, by_spelling, token, rest, given):
-                    normalized.append(self._take_value(option, token, rest, given))
+                if option := self._option_or_short_form(ctx, by_spelling, token, rest, parsed):
+                    normalized.append(self._take_value(option, token, rest, parsed))
                     previous = previous if words else option
             elif isinstance(self, click.Group):
                 return [*normalized, token, *rest]
             elif token in self.actions:
-                given.add(token, "")
-                given.action_words.append(token)
+                parsed.add(token, "")
+                parsed.action_words.append(token)
                 normalized.append(f"--{token}")
             elif previous and previous.multiple and previous.metavar == PAIR and "=" in token:
-                given.add(long_name(previous), token)
+                parsed.add(long_name(previous), token)
                 normalized.append(f"--{long_name(previous)}={token}")
             elif self.ignores_pairs and "=" in token:
                 print_message(f"'{properties.hide_secrets(token)}' is ignored. {PAIR_ADVICE}")
             else:
                 words.append(token)
         if words and not any(isinstance(param, click.Argument) for param in self.params):
-            return normalized + self._normalize_words(ctx, words, given, previous)
+            return normalized + self._normalize_words(ctx, words, parsed, previous)
         return [*normalized, "--", *words] if words else normalized
 
     def _normalize_words(
-        self, ctx: click.Context, words: Sequence[str], given: Given, previous: click.Option | None
+        self, ctx: click.Context, words: Sequence[str], parsed: Given, previous: click.Option | None
     ) -> list[str]:
-        """The options that plain words stand for. `previous` is the option before the first word. Raises Usage."""
+        """Convert positional words to the options that they stand for. Raises Usage.
+
+        `previous` is the option before the first word.
+        """
         from kcli.command_line import short_forms
 
         action_option = conventions.ACTION_OPTIONS.get(str(self.name), "")
-        if words[0].lower() in short_forms.action_values(ctx) and not given.has(action_option.lstrip("-")):
-            given.action_words.append(words[0].lower())
-            return self._normalize(ctx, [f"{action_option}={words[0]}", "--", *words[1:]], given)
-        named = short_forms.named_words(ctx, words, given.names())
+        if words[0].lower() in short_forms.action_values(ctx) and not parsed.has(action_option.lstrip("-")):
+            parsed.action_words.append(words[0].lower())
+            return self._normalize(ctx, [f"{action_option}={words[0]}", "--", *words[1:]], parsed)
+        named = short_forms.named_words(ctx, words, parsed.names())
         if named is not None:
-            given.has_short_form = True
-            return self._normalize(ctx, named, given)
-        advice = self._explain_second_value(previous, words[0], given) if previous else None
+            parsed.has_short_form = True
+            return self._normalize(ctx, named, parsed)
+        advice = self._explain_second_value(previous, words[0], parsed) if previous else None
         advice = short_forms.explain_word(ctx, words[0]) or advice
         stray = next((word for word in words if "=" in word), words[0])
         message = f"'{properties.hide_secrets(stray)}' is not a valid argument here"
-        advice = advice or self._suggest_option(stray, self._options_by_spelling(ctx), given)
-        if self.actions and not any(map(given.has, self.actions)) and "=" not in stray:
+        advice = advice or self._suggest_option(stray, self._options_by_spelling(ctx), parsed)
+        if self.actions and not any(map(parsed.has, self.actions)) and "=" not in stray:
             raise UnknownWord(message, advice, f"action '{stray}'")
         raise Usage(message, advice)
 
@@ -407,15 +418,15 @@ class KafkaCommand(click.Command):
         return {spelled: option for option in options for spelled in _spellings(option)}
 
     def _option_or_short_form(
-        self, ctx: click.Context, by_spelling: Mapping[str, click.Option], token: str, rest: list[str], given: Given
+        self, ctx: click.Context, by_spelling: Mapping[str, click.Option], token: str, rest: list[str], parsed: Given
     ) -> click.Option | None:
-        """The option of a token. None for a short form, whose long form is put at the front of `rest`."""
+        """Return the option for a token; or None for a short form, whose long form is put at the front of `rest`."""
         try:
             return self._find_option(by_spelling, token)
         except Usage:
             # A protected context needs --yes of any command that writes.
             if token == "--yes" and not isinstance(self, click.Group):
-                given.add("yes", "")
+                parsed.add("yes", "")
                 return None
             _refuse_negated_yes(token)
             # A line in Kafka's own spelling does not need the short forms.
@@ -423,14 +434,14 @@ class KafkaCommand(click.Command):
 
             if (long_form := short_forms.long_form(ctx, token, rest, by_spelling)) is None:
                 raise
-            given.has_short_form |= short_forms.is_short_spelling(token)
+            parsed.has_short_form |= short_forms.is_short_spelling(token)
             rest[:0] = long_form
             return None
 
-    def _explain_second_value(self, option: click.Option, word: str, given: Given) -> str | None:
+    def _explain_second_value(self, option: click.Option, word: str, parsed: Given) -> str | None:
         """Advice for a plain word after the value of an option that takes one value."""
         name = long_name(option)
-        value = (given.values(name) or [""])[-1]
+        value = (parsed.values(name) or [""])[-1]
         if option.is_flag or not value:
             return None
         if option.metavar not in _PATH_TYPES and os.path.lexists(value) and os.path.lexists(word):
@@ -441,7 +452,7 @@ class KafkaCommand(click.Command):
             )
         return None
 
-    def _suggest_option(self, word: str, by_spelling: Mapping[str, click.Option], given: Given) -> str | None:
+    def _suggest_option(self, word: str, by_spelling: Mapping[str, click.Option], parsed: Given) -> str | None:
         """Advice for a plain word: it may be a mistyped action, or a topic or group without its option."""
         if "=" in word and "--add-config" in by_spelling:
             return f"Did you mean --add-config {properties.hide_secrets(word)}?"
@@ -452,11 +463,11 @@ class KafkaCommand(click.Command):
         subcommands = getattr(self, "subcommands", ())
         if word in [*subcommands]:
             return f"{word} must come before all options."
-        if self.actions and not any(map(given.has, self.actions)):
+        if self.actions and not any(map(parsed.has, self.actions)):
             actions = [*self.actions, *subcommands]
             return spelling.did_you_mean(word, actions) or f"Specify an action first: {', '.join(actions)}."
         subject = next((name for name in ("topic", "group") if f"--{name}" in by_spelling), None)
-        return f"Did you mean --{subject} {word}?" if subject and not given.has(subject) else None
+        return f"Did you mean --{subject} {word}?" if subject and not parsed.has(subject) else None
 
     def _find_option(self, by_spelling: Mapping[str, click.Option], token: str) -> click.Option:
         spelled = token.partition("=")[0]
@@ -485,14 +496,14 @@ class KafkaCommand(click.Command):
             f"option {spelled}",
         )
 
-    def _take_value(self, option: click.Option, token: str, rest: list[str], given: Given) -> str:
-        return take_value(option, token, rest, given)
+    def _take_value(self, option: click.Option, token: str, rest: list[str], parsed: Given) -> str:
+        return take_value(option, token, rest, parsed)
 
-    def _invalid_value(self, error: click.BadParameter, given: Given) -> Failure:
+    def _invalid_value(self, error: click.BadParameter, parsed: Given) -> Failure:
         if not isinstance(error.param, click.Option) or isinstance(error, click.MissingParameter):
             return Usage(error.format_message())
         name = long_name(error.param)
-        value = given.values(name)[-1]
+        value = parsed.values(name)[-1]
         message = f"Cannot parse argument '{value}' of option {name}"
         from kcli.command_line import short_forms
 
@@ -531,7 +542,7 @@ class ToolWithSubcommands(Tool):
 
 
 class ToolGroup(KafkaCommand, click.Group):
-    """A command whose actions are commands of their own (`storage format`)."""
+    """A command whose actions are subcommands (`storage format`)."""
 
     command_class = Tool
 
@@ -565,13 +576,13 @@ def long_name(option: click.Option) -> str:
     return max(option.opts, key=len).lstrip("-")
 
 
-def take_value(option: click.Option, token: str, rest: list[str], given: Given) -> str:
+def take_value(option: click.Option, token: str, rest: list[str], parsed: Given) -> str:
     """Take the option's value from `token` or from the front of `rest`; return both in click's form."""
     name = long_name(option)
     (_, equals, value) = token.partition("=")
     if option.is_flag or option.count:
         _refuse_negated_yes(token)
-        given.add(name, "")
+        parsed.add(name, "")
         negative = [spelled for spelled in option.secondary_opts if spelled.lstrip("-") == token.lstrip("-")]
         return negative[0] if negative else f"--{name}"
     if isinstance(option, OptionalValue) and not equals:
@@ -585,19 +596,19 @@ def take_value(option: click.Option, token: str, rest: list[str], given: Given) 
         raise Usage(f"--{name} requires a file name, but its value is empty")
     if option.metavar not in (FILE, FOLDER) and not spelling.is_text(value):
         raise Usage(f"--{name} {spelling.escaped(value)}: this is not valid UTF-8")
-    if given.has(name) and not option.multiple:
+    if parsed.has(name) and not option.multiple:
         raise Failure(f"Found multiple arguments for option {name}, but you asked for only one")
     if value[:1].isdigit() and value[-1:].isalpha():
         # Only a number with a unit needs this.
         from kcli.command_line import short_forms
 
         value = short_forms.plain_value(option, value)
-    given.add(name, value)
+    parsed.add(name, value)
     return f"--{name}={value}"
 
 
 def _refuse_negated_yes(token: str) -> None:
-    """A flag's value is ignored, as in Kafka's tools. That must not turn a no into a yes."""
+    """Reject --yes=false and the like. A flag's value is ignored, as in Kafka's tools, so a no would become a yes."""
     if token.lower() in ("--yes=false", "--yes=no", "--yes=0", "--yes="):
         raise Usage("--yes takes no value", "Omit it to get a confirmation prompt.")
 
@@ -659,7 +670,7 @@ def _help_all_option() -> click.Option:
 
 
 def _example_advice(ctx: click.Context) -> str | None:
-    """The first example of the action or sub-command that was typed as a plain word; None for other lines."""
+    """Return advice with the first example of the action or subcommand typed as a plain word; otherwise None."""
     from kcli.command_line import help_page
 
     action = ctx.meta.get(ACTION)

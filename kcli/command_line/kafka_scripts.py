@@ -1,4 +1,4 @@
-"""Kafka's bin folder: the scripts of all releases since 0.10, and the classes that they start.
+"""Kafka's bin directory: the scripts of all releases since 0.10, and the classes that they start.
 
     command_of_class(["kafka.tools.GetOffsetShell", "--topic", "a"])    # ["get-offsets", "--topic", "a"]
 
@@ -26,7 +26,7 @@ TOOLS = (
 )  # fmt: skip
 # The names of their scripts, without .sh.
 SCRIPTS = tuple(tool if tool.startswith("connect-") else f"kafka-{tool}" for tool in TOOLS)
-# All scripts in the bin folder of Kafka 4.4.0.
+# All scripts in the bin directory of Kafka 4.4.0.
 FILES = tuple(
     sorted(
         [
@@ -142,7 +142,7 @@ def is_script_call() -> bool:
 
 @contextmanager
 def running(args: Sequence[str]) -> Iterator[None]:
-    """Within this, `is_script_call` and `current_command` answer for this command line."""
+    """Within this block, `is_script_call` and `current_command` refer to this command line."""
     global _script_line
     outer_line = _script_line
     line = [*dropwhile(lambda word: word.startswith("-"), args)]
@@ -156,7 +156,7 @@ def running(args: Sequence[str]) -> Iterator[None]:
 
 
 def current_command() -> list[str]:
-    """The command of kcli that the script of this call runs, and its arguments."""
+    """Return the kcli command and arguments that correspond to the Kafka script being run."""
     name = command_name(_script_line[0])
     args = _script_line[1:]
     if name == "run-class":
@@ -166,12 +166,17 @@ def current_command() -> list[str]:
 
 
 def command_name(typed: str) -> str:
-    """The name of a command, which may be typed as Kafka's script, with or without its folder: bin/kafka-topics.sh."""
+    """The name of a command, which may be typed as Kafka's script, with or without its directory:
+    bin/kafka-topics.sh.
+    """
     return typed.rpartition("/")[2].removeprefix("kafka-").removesuffix(".sh")
 
 
 def command_of_class(words: Sequence[str]) -> list[str]:
-    """The command line of kcli for the arguments of kafka-run-class.sh. Raises Usage: there is none."""
+    """Translate the arguments of kafka-run-class.sh into a kcli command line.
+
+    Raises Usage if there is no equivalent.
+    """
     rest = list(words)
     daemon = list[str]()
     while rest and rest[0] in ("-daemon", "-name", "-loggc"):
@@ -195,7 +200,7 @@ def command_of_class(words: Sequence[str]) -> list[str]:
 
 
 def refuse_unsupported_script(typed: str, name: str) -> None:
-    """Refuse `typed` if it is a script of Kafka for which kcli has no command. Raises Usage.
+    """Reject `typed` if it is a script of Kafka for which kcli has no command. Raises Usage.
 
     name  the script's name without `kafka-` and `.sh`
     """

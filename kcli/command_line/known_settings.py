@@ -1,4 +1,4 @@
-"""Completion of the names of settings. It asks no broker."""
+"""Shell completion of config names, without contacting a broker."""
 
 from collections.abc import Callable, Iterable, Mapping
 
@@ -11,13 +11,13 @@ from kcli.command_line.console_properties import FORMATTER_PROPERTIES, PROPERTIE
 
 
 def complete_setting(kind: str, ctx: click.Context, incomplete: str) -> list[str]:
-    """The names that begin like this; of a list with commas, the last name is completed."""
+    """Return the config names that begin with `incomplete`; in a comma-separated list, the last name is completed."""
     before, comma, prefix = incomplete.rpartition(",")
     return [f"{before}{comma}{name}" for name in sorted(KINDS[kind](ctx)) if name.startswith(prefix)]
 
 
 def _entity_settings(ctx: click.Context) -> Iterable[str]:
-    """The settings of the kind of entity on the command line (--topic, --entity-type topics); by default a topic's."""
+    """The configs of the kind of entity on the command line (--topic, --entity-type topics); by default a topic's."""
     typed = {name for name, value in ctx.params.items() if value} | {*(ctx.params.get("entity_type") or ())}
     if typed & {"broker", "broker_defaults", "brokers"}:
         return server_files.broker_settings()

@@ -1,6 +1,6 @@
-"""The rights that were missing where a broker refused, derived from its responses and Kafka's table of rights.
+"""Derives the missing ACLs from a broker's authorization errors and Kafka's table of permissions.
 
-The error code of a response tells the kind of resource; its name is in the response or in the request.
+The error code of a response gives the kind of resource; its name is in the response or in the request.
 Source: "Operations and Resources on Protocols" in Apache Kafka's documentation; KafkaApis.
 """
 
@@ -20,7 +20,7 @@ RESOURCE_KINDS = {
     ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED: "TRANSACTIONAL_ID",
     ErrorCode.DELEGATION_TOKEN_AUTHORIZATION_FAILED: "USER",
 }
-# The rights that requests need on each kind of resource: the API keys by operation.
+# The permissions that requests need on each kind of resource: the API keys by operation.
 API_KEYS: Mapping[str, Mapping[str, tuple[int, ...]]] = {
     "TOPIC": {
         "READ": (
@@ -110,7 +110,7 @@ API_KEYS: Mapping[str, Mapping[str, tuple[int, ...]]] = {
         ),
         "DESCRIBE_CONFIGS": (ApiKey.DESCRIBE_CONFIGS, ApiKey.DESCRIBE_CLIENT_QUOTAS, ApiKey.LIST_CONFIG_RESOURCES),
         "ALTER_CONFIGS": (ApiKey.ALTER_CONFIGS, ApiKey.INCREMENTAL_ALTER_CONFIGS, ApiKey.ALTER_CLIENT_QUOTAS),
-        # Before Kafka 3.0, Produce needed this right, too.
+        # Before Kafka 3.0, Produce needed this permission, too.
         "IDEMPOTENT_WRITE": (ApiKey.PRODUCE, ApiKey.INIT_PRODUCER_ID),
         "CLUSTER_ACTION": (
             ApiKey.FIND_COORDINATOR,
@@ -135,14 +135,16 @@ API_KEYS: Mapping[str, Mapping[str, tuple[int, ...]]] = {
     },
     "USER": {"CREATE_TOKENS": (ApiKey.CREATE_DELEGATION_TOKEN,)},
 }
-OPERATIONS = {(kind, key): name for kind, rows in API_KEYS.items() for name, keys in rows.items() for key in keys}
+OPERATIONS = {
+    (kind, key): name for kind, operations in API_KEYS.items() for name, keys in operations.items() for key in keys
+}
 NAME_FIELDS = {
     "TOPIC": ("topic_name", "topic", "name", "resource_name", "subscribed_topic_names"),
     "GROUP": ("group_id", "key", "resource_name"),
     "TRANSACTIONAL_ID": ("transactional_id", "v3_and_below_transactional_id", "key"),
     "USER": (),
 }
-# The operation for which a command looks up topics, groups and ids: with the right to describe them it would fail next.
+# The operation for which a command looks up topics, groups and ids. With only DESCRIBE, the command would fail next.
 PURPOSES = dict.fromkeys(("console-producer", "producer-perf-test", "verifiable-producer"), "WRITE") | dict.fromkeys(
     (
         "console-consumer",
@@ -160,7 +162,7 @@ TOPIC_PURPOSES = {"cluster": "READ"}
 
 
 class MissingRight(NamedTuple):
-    """A right in Kafka's names, in capitals. `name` is None if neither the request nor the response contains it."""
+    """A missing permission, in Kafka's uppercase names. `name` is None if neither request nor response has it."""
 
     operation: str
     kind: str
@@ -168,7 +170,7 @@ class MissingRight(NamedTuple):
 
 
 class MissingRights:
-    """Collects the rights that the requests of a command lacked, each once, in `missing`."""
+    """Collects the permissions that the requests of a command lacked, each once, in `missing`."""
 
     def __init__(self, command: str) -> None:
         self._purpose = PURPOSES.get(command, "DESCRIBE")
@@ -181,7 +183,7 @@ class MissingRights:
         self.missing: dict[MissingRight, None] = {}
 
     def on_response(self, api_key: int, response: Any, read_request: Callable[[], Any]) -> None:
-        """Note the refusals in a response. `read_request` decodes the request, which is seldom needed."""
+        """Record the authorization errors in a response. `read_request` decodes the request, which is seldom needed."""
         if api_key == ApiKey.METADATA:
             self._topic_names |= {topic.topic_id: topic.name for topic in response.topics if topic.name}
             self._requested_topics |= {topic.name: None for topic in read_request().topics or () if topic.name}
@@ -193,13 +195,13 @@ class MissingRights:
                 self.missing[right] = None
 
     def _rights(self, api_key: int, kind: str, messages: tuple[Any, ...]) -> Iterator[MissingRight]:
-        """The rights whose lack explains a refusal.
+        """Yield the missing permissions that explain an authorization error.
 
         `messages` has the part of the response with the error code, the parts around it, and the request.
         """
         if kind == "CLUSTER":
             if api_key == ApiKey.INIT_PRODUCER_ID and self._purpose == "WRITE" and self._requested_topics:
-                # The right to write to a topic includes IDEMPOTENT_WRITE.
+                # WRITE permission on a topic includes IDEMPOTENT_WRITE.
                 yield from (MissingRight("WRITE", "TOPIC", name) for name in self._requested_topics)
             else:
                 yield MissingRight(OPERATIONS.get((kind, api_key), "CLUSTER_ACTION"), kind, acls.CLUSTER)

@@ -19,7 +19,7 @@ class PendingNotices:
         self.write_pending(0)
 
     def write_pending(self, wait_ms: float) -> bool:
-        """Returns whether a part is still pending."""
+        """Write pending notices, waiting up to `wait_ms`; return whether anything is still pending."""
         try:
             self._pending = self._pending[self._out.write(memoryview(self._pending), wait_ms) :]
         except OSError:

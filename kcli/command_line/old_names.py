@@ -1,11 +1,11 @@
 """Old names of options and commands, and common guesses, with the current names.
 
-Kafka 4.4 answers most of them with "not a recognized option" or "could not find or load main class".
+Kafka 4.4 rejects most of them with "not a recognized option" or "could not find or load main class".
 """
 
 from collections.abc import Container
 
-# Old options with their current names, of which a tool has one.
+# Old options with their current names; a tool has one of the current names.
 RENAMED = {
     "admin.config": ("command-config",),
     "bootstrap-servers": ("bootstrap-server",),

@@ -97,7 +97,7 @@ JOURNAL_ENTRY = "kcli.journal_entry"
 PASSED_ON = ("bootstrap-server", "command-config", "output")
 
 
-# The parser writes the help of these two, and adds --yes to a command that has only --dry-run.
+# The parser supplies the help of these two options, and adds --yes to a command that has only --dry-run.
 dry_run = click.option("--dry-run", is_flag=True)
 yes = click.option("--yes", is_flag=True)
 
@@ -177,12 +177,12 @@ def is_short_form() -> bool:
 
 
 def is_short_form_on_terminal() -> bool:
-    """Whether a person reads the output of a short form: then Kafka's notices and counts are left out."""
+    """Whether a short form is printing to a terminal, in which case Kafka's notices and counts are omitted."""
     return is_short_form() and sys.stdout.isatty()
 
 
 def shows_terminal_view() -> bool:
-    """Whether kcli's own text takes the place of Kafka's: for a short form whose text goes to a terminal."""
+    """Whether kcli's own output replaces Kafka's: true for a short form whose text output goes to a terminal."""
     return is_short_form_on_terminal() and output_format() == "text"
 
 
@@ -198,7 +198,7 @@ def _serialize(data: object, output: str) -> str:
 
 
 def topic_names(ctx: click.Context, param: click.Parameter, incomplete: str, prefix: str | None = None) -> list[str]:
-    """Complete the name of a topic. With a `prefix` such as "to", it is one of the cluster of --to-context."""
+    """Complete a topic name. With a `prefix` such as "to", the topics come from the cluster of --to-context."""
     # Only a shell's completion needs this.
     from kcli.command_line import completed_names
 
@@ -217,7 +217,7 @@ def group_names(ctx: click.Context, param: click.Parameter, incomplete: str, pre
 
 
 def deprecation_notice(old: str, new: str) -> str:
-    """What Kafka's tools say of an option that has a new name."""
+    """Return the notice that Kafka's tools print for a renamed option."""
     return f"Option --{old} has been deprecated and will be removed in a future version. Use --{new} instead."
 
 
@@ -229,19 +229,19 @@ def warn_of_ignored_settings(client: str, settings: Iterable[str]) -> None:
 def check_timestamp(
     text: str, moment: "TypedTimestamp", *, changes: bool = False, offset_option: str | None = None
 ) -> None:
-    """Warn of a typed time that may not be meant: a number in another unit, UTC in another zone, a future time.
+    """Warn about a timestamp that may be a mistake: a number in another unit, an unintended UTC time, a future time.
 
-    changes        the time decides what is changed: then such a number is refused with Setup
+    changes        whether the time determines a change: then a suspicious number is rejected with Setup
     offset_option  the option of the command that takes an offset instead
     """
     # Few commands have a timestamp.
     from kcli.text.format_timestamps import timestamp_notes
     from kcli.text.parse_timestamps import doubtful_text
 
-    if doubt := doubtful_text(text, offset_option):
+    if warning := doubtful_text(text, offset_option):
         if changes:
-            raise Setup(doubt.message, doubt.advice)
-        print_message(f"Warning: {doubt.message} {doubt.advice}")
+            raise Setup(warning.message, warning.advice)
+        print_message(f"Warning: {warning.message} {warning.advice}")
         return
     utc_offset_min = 0 if moment.has_zone else time.localtime(moment.ms / 1000).tm_gmtoff // 60
     for line in timestamp_notes(text, moment, wall_clock_ms(), utc_offset_min):

@@ -1,4 +1,4 @@
-"""The one line on a terminal that shows how far a command is. For waits without progress, see `kcli.waits`."""
+"""The terminal line that shows a command's progress. For waits without progress, see `kcli.waits`."""
 
 import sys
 import time
@@ -11,9 +11,9 @@ INTERVAL_S = 0.2
 
 
 class ProgressLine:
-    """A line on standard error that each new text replaces. Nothing is shown unless standard error is a terminal.
+    """A line on standard error that is updated in place. Nothing is shown unless standard error is a terminal.
 
-    A command that measures its progress calls `show`, in a loop only if `is_due`. One that can only wait calls
+    A command that measures its progress calls `show`, in a loop only if `is_due`. A command that can only wait calls
     `describe` once, and then `tick`. The end of a `with` block removes the line.
     """
 
@@ -30,11 +30,11 @@ class ProgressLine:
         self.clear()
 
     def is_due(self) -> bool:
-        """Whether a new text would be seen, and would not make the line flicker."""
+        """Whether stderr is a terminal and enough time has passed to update the line without flicker."""
         return self.is_terminal and self._clock() >= self._due_s
 
     def show(self, text: str) -> None:
-        """Replace the line by as much of this text as fits."""
+        """Replace the progress line with as much of `text` as fits."""
         if self.is_terminal:
             self._due_s = self._clock() + INTERVAL_S
             show_progress(text)

@@ -14,7 +14,7 @@ ANSWERED = "kcli.prompt_answered"
 
 
 def can_prompt() -> bool:
-    """Whether somebody can answer. Kafka's scripts have none of kcli's prompts, so their callers expect none."""
+    """Whether a user can respond to a prompt. Never under a Kafka script's name, whose callers expect no prompts."""
     return sys.stdin.isatty() and not is_script_call()
 
 
@@ -29,20 +29,20 @@ def is_typed() -> bool:
         return False
 
 
-def record_answer() -> None:
+def record_confirmation() -> None:
     """Note that the user has agreed at a prompt: from then on, the command may do only what was shown."""
     if context := click.get_current_context(silent=True):
         context.meta[ANSWERED] = True
 
 
-def was_answered() -> bool:
+def was_confirmed() -> bool:
     context = click.get_current_context(silent=True)
     return context is not None and ANSWERED in context.meta
 
 
 @contextmanager
 def on_terminal() -> Iterator[None]:
-    """Within this, a redirected standard error leads to the terminal: a prompt that nobody sees would wait for ever."""
+    """Within this block, send a redirected standard error to the terminal: an unseen prompt would wait forever."""
     with ExitStack() as stack:
         if not sys.stderr.isatty():
             # Without a terminal to write to, standard error is still the best place.

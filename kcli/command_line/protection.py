@@ -1,6 +1,6 @@
-"""The guard of a command line.
+"""Guards the clusters that a command line may change.
 
-It refuses changes of a read-only cluster and those of a dry run, and asks before those of a protected cluster.
+The guard rejects changes to a read-only cluster and in a dry run, and prompts before changes to a protected cluster.
 """
 
 import os
@@ -34,7 +34,7 @@ PINNED = "KCLI_PINNED_CLUSTER_ID"
 
 
 class CommandGuard:
-    """The guard of one command line. Any thread may use it, and a forked process inherits its approvals.
+    """Approves or rejects one command line's changes. Thread-safe; a forked process inherits its approvals.
 
     It also guards the commands that this one runs, such as those of `kcli doctor --fix`; only the typed --yes counts.
     """
@@ -48,7 +48,10 @@ class CommandGuard:
         self._answers: dict[str | None, bool] = {}
 
     def use(self, connection: Connection) -> Connection:
-        """Make this the cluster of the running command. Returns it with the pin that all its commands share."""
+        """Make this the running command's cluster.
+
+        Returns the connection with a cluster ID pin shared by nested commands.
+        """
         pin = self._pins.setdefault(connection.bootstrap, ClusterPin(os.environ.get(PINNED) or None))
         self._connection = connection._replace(pin=pin)
         return self._connection
@@ -61,7 +64,10 @@ class CommandGuard:
         self.approve(self.mark_of(connection, registry))
 
     def mark_of(self, connection: Connection | None, registry: RegistryIdentity | None = None) -> "Mark | None":
-        """The mark of a cluster; for None, of that of the running command. Raises Failure: it cannot be identified."""
+        """Return the read-only or protected mark of a cluster, by default the running command's.
+
+        Raises Failure if the cluster cannot be identified.
+        """
         connection = connection or self._connection
         if connection is None:
             return None
@@ -73,7 +79,7 @@ class CommandGuard:
             return self._marks[key]
 
     def approve(self, mark: "Mark | None") -> None:
-        """Return if a cluster with this mark may be changed. Raises ChangeRefused."""
+        """Raise ChangeRefused unless a cluster with this mark may be changed; prompt if it is protected."""
         if self._call.meta.get(DRY_RUN):
             raise ChangeRefused("This dry run cannot continue without changing the cluster", NOTHING_CHANGED)
         if mark is None:
@@ -81,7 +87,9 @@ class CommandGuard:
         refuse_read_only(mark)
         with self._lock:
             if mark.context not in self._answers:
-                self._answers[mark.context] = self._is_approved(mark.context) or _ask_for_name(str(mark.context))
+                self._answers[mark.context] = self._is_approved(mark.context) or _prompt_for_context_name(
+                    str(mark.context)
+                )
             if not self._answers[mark.context]:
                 raise ChangeRefused(f"That is not the name of the context '{mark.context}'", NOTHING_CHANGED)
 
@@ -114,7 +122,7 @@ def guarding(call: click.Context) -> Iterator[None]:
 
 
 def use_connection(connection: Connection) -> Connection:
-    """Tell the guard which cluster the questions and journal entries of the running command are about."""
+    """Register the cluster that the running command's prompts and journal entries refer to."""
     return guard.current.use(connection) if isinstance(guard.current, CommandGuard) else connection
 
 
@@ -124,12 +132,14 @@ def current_connection() -> Connection | None:
 
 
 def current_mark() -> "Mark | None":
-    """The mark of the running command's cluster."""
+    """Return the read-only or protected mark of the running command's cluster, or None."""
     return guard.current.mark_of(None) if isinstance(guard.current, CommandGuard) else None
 
 
 def approve_cluster(cluster_id: str | None, addresses: Collection[Address] = ()) -> None:
-    """As `guard.approve_change`, for a change that is no request: one by ssh, or of a local cluster's files."""
+    """Like `guard.approve_change`, for a change made without a Kafka request: over ssh, or to a local cluster's
+    files.
+    """
     if isinstance(guard.current, CommandGuard):
         guard.current.approve(find_mark(None, addresses, lambda: cluster_id))
 
@@ -140,7 +150,7 @@ def find_mark(
     find_cluster_id: Callable[[], str | None],
     registry: RegistryIdentity | None = None,
 ) -> "Mark | None":
-    """The mark that applies to a cluster now; the arguments are those of `marks.applicable_mark`."""
+    """Return a cluster's current read-only or protected mark. The arguments are those of `marks.applicable_mark`."""
     # Commands that only read do not need this.
     from kcli.client.connection import marks
 
@@ -149,7 +159,7 @@ def find_mark(
 
 
 def refuse_read_only(mark: "Mark | None") -> None:
-    """Raise ChangeRefused, with the way to lift the mark, if it is read-only."""
+    """Raise ChangeRefused if the mark is read-only, with instructions for allowing changes."""
     from kcli.client.connection.marks import READ_ONLY, VARIABLE
     from kcli.text import shell_commands
 
@@ -161,14 +171,14 @@ def refuse_read_only(mark: "Mark | None") -> None:
     raise ChangeRefused(f"The cluster of context '{mark.context}' is read-only. To allow changes: {lift}")
 
 
-def _ask_for_name(context: str) -> bool:
-    """Whether the user types the name of the context. Raises ChangeRefused: there is no terminal."""
+def _prompt_for_context_name(context: str) -> bool:
+    """Prompt for the context's name, and return whether it matches. Raises ChangeRefused if there is no terminal."""
     protected = f"The cluster of context '{context}' is protected."
     if not prompts.can_prompt():
         raise ChangeRefused(f"{protected} To change it without a terminal, add --yes.")
     with prompts.on_terminal():
         print_message(protected)
         print_message("To change it, type the name of the context: ", nl=False)
-    answer = sys.stdin.readline().strip()
-    prompts.record_answer()
-    return answer == context.strip()
+    typed_name = sys.stdin.readline().strip()
+    prompts.record_confirmation()
+    return typed_name == context.strip()

@@ -9,14 +9,14 @@ The fields of a layout:
     {message}    the message of the exception
     {exception}  its class and its message
     {caught}     the message of what the tool catches, which for a call to the cluster is a wrapper of the exception
-    {trace}      the lines of a stack trace that are no frames
+    {trace}      the lines of a stack trace that are not frames
     {prefix}     what the command has put before the message of the failure
     {whole}      the message of the failure with that prefix
     {ERROR}      the beginning of a line of Kafka's log
     {args}       the command line, without secrets
     {topic}      the value of --topic
     {record}     the sizes of a record that was not sent
-    {waited_ms}  for how long no broker has answered
+    {waited_ms}  for how long no broker has responded
 """
 
 import time
@@ -35,7 +35,7 @@ from kcli.errors import Failure, NotAuthenticated, Setup, Usage, causes, excepti
 
 
 class Kind(Enum):
-    """Kinds of failures that some tools print in a way of their own. The narrower ones come first."""
+    """Kinds of failures that some tools print differently. The more specific kinds come first."""
 
     NO_BROKER = auto()
     UNCONNECTED = auto()  # no broker, or failed authentication
@@ -54,7 +54,7 @@ class Layout(NamedTuple):
 class Tool(NamedTuple):
     """How one of Kafka's tools reports failures.
 
-    timeouts  its message if no broker answers, by an option of the call; "" stands for all other calls
+    timeouts  the message if no broker responds, by command-line option; "" stands for all other calls
     default   the class of the failures that `java_exceptions` does not know; None: they keep kcli's message
     """
 
@@ -95,7 +95,7 @@ CONSUMER_PERF_TEST = Tool(UNWRAPPED, special={Kind.NO_BROKER: Layout(TOO_FEW_REC
 
 
 def _first_call(name: str, **by_option: str) -> dict[str, str]:
-    """The timeouts of a tool that uses Kafka's admin client."""
+    """Return the timeout messages, by option, of a tool whose first admin client call is `name`."""
     return {f"--{option}": NO_NODE + call for option, call in by_option.items()} | {"": NO_NODE + name}
 
 
@@ -218,7 +218,7 @@ TOOLS = {
 
 
 def script_output(failure: Failure) -> Layout | None:
-    """What the script of this call prints for a failure, without advice. None: the same as kcli's own command."""
+    """Return what the current Kafka script prints for a failure, without advice; None to use kcli's own message."""
     name, *args = kafka_scripts.current_command()
     tool = TOOLS.get(name)
     if tool is None:
@@ -258,7 +258,9 @@ def consumer_timed_out() -> str:
 
 
 def _no_client_message(tool: str) -> str:
-    """What a tool says if it cannot create its client, which is a producer or a consumer if its name says so."""
+    """Return a tool's message for failing to create its producer, consumer or admin client, chosen by the tool's
+    name.
+    """
     client = next((client for client in ("producer", "consumer") if client in tool and "groups" not in tool), None)
     return f"Failed to construct kafka {client}" if client else "Failed to create new KafkaAdminClient"
 

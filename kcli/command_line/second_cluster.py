@@ -1,6 +1,6 @@
 """Commands with two clusters: options such as --to-context, and failures that say which cluster they are about.
 
-The second cluster gets no setting of the first, and none from the environment: logins never cross.
+The second cluster gets no config from the first, and none from the environment: credentials are never shared.
 """
 
 from collections.abc import Iterator
@@ -17,7 +17,9 @@ from kcli.errors import NO_BROKER, Failure, Setup
 
 
 class NamedCluster(NamedTuple):
-    """`options` name the cluster on a command line; `label` begins the messages of its failures."""
+    """A cluster's connection, with the command-line `options` that specify it and the `label` that prefixes its
+    errors.
+    """
 
     connection: Connection
     options: tuple[str, ...]
@@ -25,7 +27,7 @@ class NamedCluster(NamedTuple):
 
     @property
     def name(self) -> str:
-        """How questions call it."""
+        """The cluster's name in prompts."""
         return cluster_names.cluster_name(self.options, self.connection.named)
 
     @contextmanager
@@ -37,7 +39,7 @@ class NamedCluster(NamedTuple):
             yield
         except Failure as failure:
             failure.message = self.label + failure.message
-            # That advice names the options of the first cluster.
+            # That advice refers to the options of the first cluster.
             if self.label and failure.advice == NO_BROKER:
                 failure.advice = "Check its address, and whether it is running."
             if failure.command:
@@ -71,7 +73,7 @@ def cluster_options(prefix: str, role: str) -> connecting.Decorator:
 def named_cluster(
     prefix: str, label: str, context: str | None, bootstrap: str | None, config: str | None
 ) -> NamedCluster | None:
-    """The cluster that the options name; None if none of them was given. Raises Setup."""
+    """Return the cluster that the --PREFIX options specify; None if none of them was given. Raises Setup."""
     if context is not None and bootstrap is not None:
         raise Setup(
             f"--{prefix}-context and --{prefix}-bootstrap-server both specify a cluster", "Use only one of them."

@@ -1,4 +1,7 @@
-"""The long form of what was typed in a short form of `conventions`. The parser asks only if it would refuse a line."""
+"""Expands the short forms of `conventions` to long options.
+
+The parser uses this only for lines that it would reject.
+"""
 
 import re
 import shlex
@@ -22,9 +25,9 @@ BROKER_IDS = re.compile(r"\d+( *, *\d+)*")
 
 
 def command_name(ctx: click.Context) -> str:
-    """The name under which the tables list the command of a context, however it was typed."""
+    """Return the canonical name of the context's command, as the tables list it, whichever alias was typed."""
     _, *words = ctx.command_path.split()
-    # `clone` stands for a sub-command, and has conventions of its own.
+    # `clone` stands for a sub-command, and has separate conventions.
     if words and " " not in (name := conventions.ALIASES.get(words[0], words[0])):
         words[0] = name
     if words[1:] and (nested := conventions.NESTED_COMMANDS.get(words[0], {}).get(words[1])):
@@ -35,7 +38,7 @@ def command_name(ctx: click.Context) -> str:
 def long_form(
     ctx: click.Context, token: str, rest: list[str], by_spelling: Mapping[str, click.Option]
 ) -> list[str] | None:
-    """The tokens that an unknown option stands for, or None. An old spelling gets a notice on standard error.
+    """Return the tokens that an unknown option stands for, or None. An old spelling prints a notice to standard error.
 
     rest  the tokens that follow; a value is removed from them if the result contains it
     """
@@ -73,14 +76,17 @@ def long_form(
 
 
 def is_short_spelling(token: str) -> bool:
-    """Whether a token with a long form makes its line a short form. Old spellings are Kafka's; -b is like --context."""
+    """Return whether an expandable token marks its command line as a short form rather than Kafka's syntax.
+
+    Old spellings do not, since they are Kafka's; nor does -b, which is treated like --context.
+    """
     spelled = token.partition("=")[0]
     is_old = any(spelled in spellings for spellings in conventions.OLD_SPELLINGS.values())
     return not is_old and spelled not in guesses.LEADING_OPTIONS
 
 
 def short_option(spelled: str, options: Container[str]) -> str | None:
-    """The one of a command's options that a short spelling stands for."""
+    """Return the long option among `options` that a short spelling such as -t stands for, or None."""
     return next((name for name in conventions.SHORT_OPTIONS.get(spelled, ()) if name in options), None)
 
 
@@ -90,7 +96,7 @@ def prints_json(output: click.Option | None) -> bool:
 
 
 def explain_missing_option(ctx: click.Context, spelled: str, options: Container[str]) -> str | None:
-    """Advice for an option of the conventions, or of other programs, that a command lacks."""
+    """Return advice for a conventional option, or an option of other programs, that this command lacks."""
     if hint := hints.OPTION_HINTS.get(command_name(ctx), {}).get(spelled):
         return hint
     if spelled == "--dry-run":
@@ -116,25 +122,28 @@ def _explain_client_config(ctx: click.Context, spelled: str) -> str | None:
 
 
 def takes_option(ctx: click.Context, action: str, name: str) -> bool:
-    """Whether an option, named without dashes, is of use with an action of the context's command."""
+    """Return whether an option, given without dashes, applies to an action of the context's command."""
     options_by_action = getattr(ctx.command, "options_by_action", {})
     owners = [owner for owner, names in options_by_action.items() if name == owner or name in names]
     return not owners or action in owners
 
 
 def default_action(ctx: click.Context, typed: Collection[str]) -> str | None:
-    """The first action that only reads and that takes all typed options, if there is one."""
+    """Return the first read-only action (list, describe) that accepts all typed options, or None."""
     actions = [action for action in ("list", "describe") if action in getattr(ctx.command, "options_by_action", ())]
     return next((action for action in actions if all(takes_option(ctx, action, name) for name in typed)), None)
 
 
 def may_omit_action(ctx: click.Context, *, has_own_syntax: bool) -> bool:
-    """Whether the command's default action counts. In a pipe, a line in Kafka's syntax fails as it does in Kafka."""
+    """Return whether the command may fall back to its default action.
+
+    In a pipe, a line in Kafka's syntax without an action fails as it does in Kafka.
+    """
     return command_name(ctx) in guesses.LISTS and not is_script_call() and (has_own_syntax or sys.stdout.isatty())
 
 
 def older_options(ctx: click.Context, matches: Collection[click.Option]) -> list[click.Option]:
-    """Those of the options that fit an abbreviation which the command had first."""
+    """Narrow the options that match an abbreviation to the options that the command had first, if any."""
     name = command_name(ctx)
     name = conventions.ALIASES.get(name, name)
     newer = {*conventions.NEWER_OPTIONS["*"], *conventions.NEWER_OPTIONS.get(name, ())}
@@ -142,7 +151,7 @@ def older_options(ctx: click.Context, matches: Collection[click.Option]) -> list
 
 
 def named_words(ctx: click.Context, words: Sequence[str], typed: Container[str]) -> list[str] | None:
-    """The options that plain words stand for: an action, and the main object. None if a word stands for neither.
+    """Translate positional words into options for the action and main object; None if a word is neither.
 
     typed  the long names of the options that the line has, without dashes
     """
@@ -171,7 +180,10 @@ def named_words(ctx: click.Context, words: Sequence[str], typed: Container[str])
 def _main_tokens(
     ctx: click.Context, words: Sequence[str], action: str | None, typed: Container[str]
 ) -> list[str] | None:
-    """The main option for these words; None if they cannot be its values. Raises Usage: there are too many."""
+    """Return the main option's tokens for these words, or None if they cannot be its values.
+
+    Raises Usage for too many.
+    """
     command = command_name(ctx)
     name = conventions.MAIN_OPTIONS.get(command)
     if names := conventions.MAIN_OPTIONS_OF_ACTIONS.get((command, action or "")):
@@ -199,12 +211,12 @@ def _main_tokens(
 
 
 def _is_path(word: str) -> bool:
-    """Whether a word is meant as a file, or as standard input, rather than as a name. The disk has no say in this."""
+    """Return whether a word looks like a file or standard input rather than a name. The disk is not checked."""
     return word == "-" or word.endswith(".json") or "/" in word.partition("=")[0]
 
 
 def action_values(ctx: click.Context) -> list[str]:
-    """The actions of a command that are values of an option."""
+    """Return the actions of a command that are given as values of an option."""
     name = conventions.ACTION_OPTIONS.get(command_name(ctx))
     choices = (param.type for param in ctx.command.params if name in param.opts)
     return [str(value).lower() for choice in choices if isinstance(choice, click.Choice) for value in choice.choices]
@@ -216,7 +228,7 @@ def explain_word(ctx: click.Context, word: str) -> str | None:
 
 
 def _is_name_without_action(ctx: click.Context, words: Sequence[str], actions: Sequence[str]) -> bool:
-    """Whether the line has only the name of something to describe, which cannot be meant as an action."""
+    """Return whether the only positional word is the name of something to describe, and not a possible action."""
     if command_name(ctx) not in guesses.DEFAULT_ACTIONS or words[1:] or is_script_call():
         return False
     known = [*actions, *getattr(ctx.command, "subcommands", ())]
@@ -225,20 +237,26 @@ def _is_name_without_action(ctx: click.Context, words: Sequence[str], actions: S
 
 
 def _pair_tokens(ctx: click.Context, name: str, pairs: Sequence[str]) -> list[str]:
-    """The option for plain words like retention.ms=1h. One that cannot be repeated takes them as a list."""
+    """Return the option tokens for words like retention.ms=1h.
+
+    An option that cannot be repeated gets them as one list.
+    """
     is_repeatable = any(name in param.opts and param.multiple for param in ctx.command.params)
     return [f"{name}={pair}" for pair in (pairs if is_repeatable else [",".join(pairs)])]
 
 
 def plain_value(option: click.Option, value: str) -> str:
-    """The value as the option itself reads it, mostly a bare number; unchanged if no unit fits. Raises Usage."""
+    """Convert a value with a unit to the form that the option expects, usually a bare number.
+
+    A value whose unit does not fit is returned unchanged. Raises Usage.
+    """
     try:
         if option.metavar in conventions.DURATION_METAVARS:
             return _duration(option, value)
         if option.metavar == conventions.ISO_DURATION_METAVAR:
             seconds, ms = divmod(quantities.parse_duration_ms(value), 1000)
             return f"PT{seconds}.{ms:03}S"
-        # An option that takes a text reads sizes itself, and repeats them as they were typed.
+        # An option that takes a string parses sizes itself, and echoes them as they were typed.
         if option.metavar == conventions.SIZE_METAVAR and option.type is not click.STRING:
             return str(quantities.parse_rate(value))
         if conventions.SINCE in option.opts:

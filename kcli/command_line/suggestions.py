@@ -1,7 +1,7 @@
-"""Command lines of kcli that are printed for pasting, on the cluster of this call.
+"""Suggested kcli command lines for the user to paste, targeting the cluster of this invocation.
 
-Advice for a person repeats the connection options that were typed. Lines in JSON and on the monitor's page always name
-the cluster, because they may run in a shell with other variables or another current context.
+Advice for a person repeats the connection options that were typed. Lines in JSON and on the monitor's page always
+specify the cluster, because they may run in a shell with other variables or another current context.
 """
 
 import os
@@ -16,11 +16,11 @@ from kcli.client.connection.properties import SECRET, hide_url_passwords
 from kcli.command_line.kafka_scripts import is_script_call
 from kcli.errors import Failure, Setup
 
-# The key in click's context for the options that name this call's cluster.
+# The key in click's context for the options that select this invocation's cluster.
 CLUSTER_OPTIONS = "kcli.cluster_options"
-# The key for the first two of those words, if the environment or the current context has supplied them.
+# The key for the first of these options and its value, if the environment or the current context has supplied them.
 IMPLIED_OPTIONS = "kcli.implied_cluster_options"
-# A program that runs kcli with private files names the same cluster in this variable, as its user knows it.
+# A program that runs kcli with private files sets this variable to the options by which its user knows the cluster.
 SHOWN_OPTIONS = "KCLI_SHOWN_CLUSTER_OPTIONS"
 
 
@@ -31,7 +31,7 @@ def _context_data() -> dict[str, Any]:
 
 
 def cluster_options(*, private: bool = False) -> tuple[str, ...]:
-    """The options that name the cluster of this call; empty before it is known.
+    """Return the options that select this invocation's cluster; empty until the cluster is known.
 
     private  for a command that this process runs itself: with passwords, and with files that only it can read
     """
@@ -46,13 +46,13 @@ def cluster_options(*, private: bool = False) -> tuple[str, ...]:
 
 
 def printable_options(options: Sequence[str]) -> tuple[str, ...]:
-    """Options that name a cluster, without passwords and without files that only this process can read."""
+    """Return cluster options without passwords, and without files that only this process can read."""
     pairs = zip(options[::2], options[1::2], strict=True)
     return tuple(word for name, value in pairs if not _is_temporary(value) for word in (name, _without_secret(value)))
 
 
 def without_implied(options: Sequence[str]) -> tuple[str, ...]:
-    """Options that name a cluster, without the address or context that a command in this shell gets anyway."""
+    """Return cluster options without the address or context that a command in this shell would get anyway."""
     is_implied = tuple(options[:2]) == _context_data().get(IMPLIED_OPTIONS)
     return tuple(options[2:] if is_implied else options)
 
@@ -80,7 +80,7 @@ def failure_text(failure: Failure) -> str:
 
 
 def failure_streams(failure: Failure) -> tuple[str, str]:
-    """The texts of a failure for standard output and for standard error, without its advice. One may be empty."""
+    """Return a failure's output for stdout and for stderr, without its advice. Either may be empty."""
     if is_script_call():
         from kcli.command_line import script_failures  # only if a script fails
 
@@ -90,14 +90,14 @@ def failure_streams(failure: Failure) -> tuple[str, str]:
 
 
 def remember_cluster(values: Callable[[str], Sequence[str]]) -> None:
-    """Store which cluster a command line names that is refused before it connects.
+    """Store the cluster that a command line selects, when the line is rejected before it connects.
 
     values  returns what was typed for an option, by its long name
     """
     address, config, context = (
         next(reversed(values(name)), None) for name in ("bootstrap-server", "command-config", "context")
     )
-    # Setup means that the line names no cluster.
+    # Setup means that the line selects no cluster.
     with suppress(Setup):
         if CLUSTER_OPTIONS not in _context_data():
             options = target.options(address, config, values("command-property"), context)
@@ -105,19 +105,19 @@ def remember_cluster(values: Callable[[str], Sequence[str]]) -> None:
 
 
 def store_cluster_options(options: tuple[str, ...], *, is_typed: bool) -> None:
-    """Store the options that name the cluster of this call. `is_typed`: the line has an address or a context."""
+    """Store the options that select this invocation's cluster. `is_typed`: the line has an address or a context."""
     is_implied = not is_typed and options[:1] in (("--bootstrap-server",), ("--context",))
     _context_data().update({CLUSTER_OPTIONS: options, IMPLIED_OPTIONS: options[:2] if is_implied else None})
 
 
 def use_cluster(address: str, config: str | None) -> None:
-    """Store which cluster a command works on that has started it, instead of connecting by its options."""
+    """Store the cluster of a command that has started the cluster itself, instead of connecting by its options."""
     config_option = ("--command-config", config) if config else ()
     store_cluster_options(("--bootstrap-server", address, *config_option), is_typed=True)
 
 
 def _is_temporary(value: str) -> bool:
-    """Whether this is a file that a shell has made for one command: <(...)"""
+    """Return whether a path is a shell's process substitution, <(...), which exists for only one command."""
     return value.startswith(("/dev/fd/", "/proc/self/"))
 
 

@@ -1,4 +1,4 @@
-"""Errors of single groups, partitions and brokers: as text with one line for each reason, and as JSON data."""
+"""Errors of individual groups, partitions and brokers: as text with one line for each reason, and as JSON data."""
 
 import re
 from collections.abc import Collection, Mapping
@@ -44,7 +44,7 @@ def item_name(item: FailedItem) -> str:
 
 
 def errors_data(failed: Failed) -> list[dict[str, object]]:
-    """For --output json; fields that do not apply are null."""
+    """Return the errors for --output json; fields that do not apply are null."""
     return [
         {
             "broker": item if isinstance(item, int) else None,

@@ -1,7 +1,7 @@
 """How long a command waits for its first broker.
 
-The first of these decides: --wait; a timeout that the user has given; under the name of a script, the time that Kafka's
-tool waits. Otherwise a command fails at once.
+In order of precedence: --wait; a timeout that the user has given; if kcli is invoked as one of Kafka's scripts, the
+time that Kafka's tool waits. Otherwise a command fails at once.
 """
 
 import math
@@ -20,7 +20,7 @@ MAX_BLOCK = "max.block.ms"
 
 
 class Timeout(NamedTuple):
-    """How long Kafka's tool waits by default, and the client config and the option (its parameter) that change it."""
+    """How long Kafka's tool waits by default, and the client config and the option's parameter name that change it."""
 
     default_ms: float = 60_000
     config: str = API_TIMEOUT
@@ -44,7 +44,7 @@ CONNECTION_TIMEOUT = "call_timeout_ms"
 
 
 def with_wait(connection: Connection) -> Connection:
-    """The connection with the wait of the running command. A shell's completion never waits."""
+    """Return the connection with the running command's wait for the first broker. Shell completion never waits."""
     context = click.get_current_context(silent=True)
     if context is None or context.resilient_parsing:
         return connection
@@ -62,7 +62,7 @@ def _timeout_ms(context: click.Context, configs: Mapping[str, str]) -> float | N
         if context.get_parameter_source(option) is ParameterSource.COMMANDLINE:
             # For the console consumers, a negative timeout means none.
             return math.inf if context.params[option] < 0 else float(context.params[option])
-    # The client itself rejects a value that is no number.
+    # The client itself rejects a value that is not a number.
     if (configured := configs.get(timeout.config, "")).isdecimal():
         return float(configured)
     return timeout.default_ms if is_script_call() else None

@@ -7,7 +7,7 @@ from kcli.report import printable
 
 class _Dumper(yaml.SafeDumper):
     def represent_scalar(self, tag: str, value: str, style: str | None = None) -> yaml.ScalarNode:
-        """YAML has escapes only within double quotes."""
+        """Use double quotes for strings with unprintable characters, since YAML has escapes only in that style."""
         return super().represent_scalar(tag, value, style if value.replace("\n", "").isprintable() else '"')
 
 

@@ -1,6 +1,6 @@
 """kcli broker-api-versions: show which requests each broker supports (bin/kafka-broker-api-versions.sh).
 
-The exit code is 1 if a broker does not answer, where Kafka's tool exits with 0.
+The exit code is 1 if a broker does not respond, where Kafka's tool exits with 0.
 """
 
 from typing import Any
@@ -23,7 +23,7 @@ EXAMPLES = """
 
 
 class _Tool(options.Tool):
-    """Without arguments, Kafka's tool prints its purpose. This one does so only if no cluster answers."""
+    """Without arguments, Kafka's tool prints its purpose. This command does so only if no cluster is reachable."""
 
     def make_context(
         self, info_name: str | None, args: list[str], parent: click.Context | None = None, **extra: Any

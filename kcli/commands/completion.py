@@ -43,7 +43,7 @@ BASH_SCRIPT = r"""_kcli_completion() {
 }
 complete -o nosort -F _kcli_completion kcli
 """
-# The script of click cuts a list of names at its first comma.
+# Click's fish script cuts a list of names at its first comma.
 FISH_SCRIPT = """function _kcli_completion
     set -l line (commandline -cp | string collect)
     set -l word (commandline -ct)

@@ -33,7 +33,7 @@ from kcli.printing import print_message, print_result
 from kcli.report import Report
 
 CLIENT_ID = "perf-consumer-client"
-OVERRIDDEN = {"group.id": "--group", "auto.offset.reset": "--from-latest"}  # Kafka's tool overrides these settings, too
+OVERRIDDEN = {"group.id": "--group", "auto.offset.reset": "--from-latest"}  # Kafka's tool overrides these configs, too
 EXAMPLES = """
     kcli consumer-perf-test --topic first --num-records 5000000
     kcli consumer-perf-test --topic first --num-records 5000000 --show-detailed-stats --reporting-interval 1000
@@ -62,11 +62,11 @@ class ConsumerPerfRequest(NamedTuple):
 
 
 def check_options(given: Given) -> None:
-    """Kafka's rules of usage, in its order."""
+    """Apply Kafka's usage checks, in Kafka's order."""
     perf_consumers.check_records(given)
     if given.has("topic") == given.has("include"):
         raise Usage("Exactly one of the following arguments is required: [topic], [include]")
-    perf_consumers.warn_of_old_names(given)
+    perf_consumers.warn_of_deprecated_options(given)
 
 
 @click.command(cls=options.Tool, check=check_options, examples=EXAMPLES, purpose=PURPOSE, ignores_pairs=True)
@@ -107,7 +107,7 @@ def command(request: ConsumerPerfRequest) -> Report:
     measure = _measurement(request, task, connection, settings)
     if task.group is not None:
         guard.approve_change(connection)
-    # A wrong pattern is reported before the run.
+    # Report an invalid --date-format before the run.
     format_local_time(wall_clock_ms(), request.shared.date_format)
     options.warn_of_ignored_settings("consumer", producer_only_settings(connection.settings))
     group_configs = GROUP_MEMBER_SETTINGS - ({"max.poll.records"} if request.client == KAFKA_PYTHON else set())
@@ -137,7 +137,7 @@ def command(request: ConsumerPerfRequest) -> Report:
 
 
 def _check_values(request: ConsumerPerfRequest, records: int) -> None:
-    """Raise Usage, Setup for values that make no sense."""
+    """Raise Usage or Setup for invalid option values."""
     if records <= 0:
         raise Usage("--num-records should be greater than zero.")
     perf_consumers.check_numbers(request.shared)
@@ -153,7 +153,10 @@ def _check_values(request: ConsumerPerfRequest, records: int) -> None:
 def _measurement(
     request: ConsumerPerfRequest, task: consumer_run.ConsumerTask, connection: Connection, settings: FetchSettings
 ) -> Callable[..., consumer_run.ConsumerResult]:
-    """The function that runs the task with the chosen client. Raises Failure for an option that the client lacks."""
+    """Return the function that runs the test with the chosen client.
+
+    Raises Failure for an option that the client lacks.
+    """
     if request.client != KAFKA_PYTHON:
         return lambda **reporting: consumer_run.ConsumerRun(task, connection, settings, **reporting).run()
     if request.count_only:

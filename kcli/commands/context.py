@@ -1,4 +1,4 @@
-"""kcli context: name clusters, and choose the one that commands use by default."""
+"""kcli context: save cluster connections under names, and choose the default one."""
 
 import os
 from collections.abc import Mapping, Sequence
@@ -33,7 +33,7 @@ SET_EXAMPLES = """
 """
 SHOWN_KEYS = (*contexts.SOURCE_KEYS, contexts.PLACEMENT_RULES, contexts.THROTTLE, contexts.PROTECTION)
 MARK_OPTIONS = ("read-only", "protected", "writable")
-# A cluster that is down must not keep the user from marking it.
+# An unreachable cluster must not keep the user from marking its context as read-only or protected.
 LOOKUP_TIMEOUT_MS = 3_000
 
 
@@ -92,25 +92,25 @@ def set_(
     """
     if not name.strip():
         raise Usage("A context needs a name.")
-    given = _source_settings(bootstrap_server, command_config, schema_registry)
+    updates = _source_settings(bootstrap_server, command_config, schema_registry)
     if placement_rules or no_placement_rules:
-        given[contexts.PLACEMENT_RULES] = _checked_rules(placement_rules) if placement_rules else ""
+        updates[contexts.PLACEMENT_RULES] = _checked_rules(placement_rules) if placement_rules else ""
     if throttle is not None:
-        given[contexts.THROTTLE] = _checked_throttle(throttle)
+        updates[contexts.THROTTLE] = _checked_throttle(throttle)
     if read_only or protected:
-        given[contexts.PROTECTION] = marks.READ_ONLY if read_only else marks.PROTECTED
+        updates[contexts.PROTECTION] = marks.READ_ONLY if read_only else marks.PROTECTED
     if writable:
-        given |= {contexts.PROTECTION: "", contexts.CLUSTER_ID: ""}
-    if not given:
+        updates |= {contexts.PROTECTION: "", contexts.CLUSTER_ID: ""}
+    if not updates:
         raise Usage(
             "A context needs bootstrap servers, client properties, or both",
             "Add --bootstrap-server or --command-config.",
         )
     with contexts.changing() as saved:
-        if given.keys().isdisjoint(contexts.SOURCE_KEYS):
+        if updates.keys().isdisjoint(contexts.SOURCE_KEYS):
             contexts.settings_of(saved, name)
         former = saved.named.get(name, {})
-        settings = {key: text for key, text in (former | given).items() if text}
+        settings = {key: text for key, text in (former | updates).items() if text}
         if settings.keys().isdisjoint(contexts.SOURCE_KEYS):
             raise Usage(f"Context {name} would be empty", "Add --bootstrap-server, or delete the context.")
         if any(settings.get(key) != former.get(key) for key in ("bootstrap-server", "command-config")):
@@ -118,28 +118,28 @@ def set_(
         report = _save(Contexts(saved.current or name, saved.named | {name: settings}), name)
     if contexts.PROTECTION in settings:
         return report._replace(advice=_remember_cluster_id(name, settings))
-    return report._replace(advice=_remaining_mark(name, former)) if writable else report
+    return report._replace(advice=_remaining_protection_note(name, former)) if writable else report
 
 
 def _source_settings(
     bootstrap_server: str | None, command_config: str | None, schema_registry: str | None
 ) -> dict[str, str]:
-    """The settings of the options that were given. Raises Failure: a value is invalid."""
-    given = {}
+    """Return the context configs for the connection options that were passed. Raises Failure: a value is invalid."""
+    configs = {}
     if bootstrap_server is not None:
         parse_addresses(bootstrap_server)
-        given["bootstrap-server"] = bootstrap_server
+        configs["bootstrap-server"] = bootstrap_server
     if command_config is not None:
-        given["command-config"] = os.path.abspath(os.path.expanduser(command_config))
-        if not os.path.exists(given["command-config"]):
-            print_message(f"There is no file {given['command-config']} yet.")
+        configs["command-config"] = os.path.abspath(os.path.expanduser(command_config))
+        if not os.path.exists(configs["command-config"]):
+            print_message(f"There is no file {configs['command-config']} yet.")
     if schema_registry is not None:
-        given["schema-registry"] = _registry_address(schema_registry.strip())
-    return given
+        configs["schema-registry"] = _registry_address(schema_registry.strip())
+    return configs
 
 
 def _checked_rules(path: str) -> str:
-    """The absolute path of a file of placement rules. Raises Setup: it is invalid."""
+    """Validate a placement rules file, and return its absolute path. Raises Setup: the file is invalid."""
     from kcli.files import documents  # only this option needs the schemas
 
     path = os.path.abspath(os.path.expanduser(path))
@@ -148,14 +148,17 @@ def _checked_rules(path: str) -> str:
 
 
 def _checked_throttle(text: str) -> str:
-    """The text to store, which is empty for no throttle. Raises Failure: it is invalid."""
+    """Validate --throttle, and return the string to store (empty for no throttle).
+
+    Raises Failure: the value is invalid.
+    """
     from kcli.reassignments.apply_options import NO_THROTTLE, parse_throttle  # only this option needs reassignments
 
     return "" if not text.strip() or parse_throttle(text) == NO_THROTTLE else text.strip()
 
 
 def _remember_cluster_id(name: str, settings: Mapping[str, str]) -> str | None:
-    """Store the id of a marked context's cluster. Returns a warning if it stays unknown."""
+    """Store the cluster id in a read-only or protected context. Return a warning if the id remains unknown."""
     try:
         with options.open_admin(target.connection(None, None, context=name)) as admin, admin.within(LOOKUP_TIMEOUT_MS):
             cluster_id = admin.cluster_id()
@@ -174,8 +177,8 @@ def _remember_cluster_id(name: str, settings: Mapping[str, str]) -> str | None:
     return None
 
 
-def _remaining_mark(name: str, former: Mapping[str, str]) -> str | None:
-    """What still guards the cluster of a context whose own mark was lifted."""
+def _remaining_protection_note(name: str, former: Mapping[str, str]) -> str | None:
+    """Return a note if another context or the environment still protects the cluster after --writable, else None."""
     mark = protection.find_mark(name, (), lambda: former.get(contexts.CLUSTER_ID))
     if mark is None:
         return None
@@ -187,7 +190,7 @@ def _registry_address(urls: str) -> str:
     """Check the value of --schema-registry. Raises Failure."""
     if urls and not urls.startswith("file://"):
         registry_settings.parse_urls(urls)
-    if urls != registry_settings.without_login(urls):
+    if urls != registry_settings.without_credentials(urls):
         advice = "Put basic.auth.user.info=NAME:PASSWORD in the --command-config file."
         raise Usage("This URL contains a password, which a context cannot store", advice)
     return urls
@@ -210,7 +213,7 @@ def delete(name: str) -> Report:
     """Delete a context."""
     with contexts.changing() as saved:
         contexts.settings_of(saved, name)
-        others = {other: settings for other, settings in saved.named.items() if other != name}
+        others = {other_name: settings for other_name, settings in saved.named.items() if other_name != name}
         return _save(Contexts(None if saved.current == name else saved.current, others), name)
 
 
@@ -233,7 +236,7 @@ def repair() -> Report:
 
 
 def _save(known: Contexts, name: str) -> Report:
-    """Write the contexts, and report the state of the one that was changed."""
+    """Save the contexts, and report the state of the changed context `name`."""
     contexts.save(known)
     if name not in known.named:
         rest = f"The current one is {known.current}" if known.current else "No context is the current one"
@@ -248,7 +251,7 @@ def _save(known: Contexts, name: str) -> Report:
 
 
 def aligned(lines: Sequence[str]) -> list[str]:
-    """Lines with tabs between their fields, in columns."""
+    """Align the tab-separated fields of the lines in columns."""
     rows = [line.rstrip("\n").split("\t") for line in lines]
     return [f"{line}\n" for line in table_lines(None, rows)]
 

@@ -1,7 +1,7 @@
 """kcli delete-records: delete the records of partitions before an offset (bin/kafka-delete-records.sh).
 
 Beyond Kafka: --topic with --before or --before-offset needs no file; --dry-run shows how many records of each partition
-would be deleted, and a user at a terminal is asked first. The exit code is 1 if a partition fails.
+would be deleted, and a user at a terminal is prompted first. The exit code is 1 if a partition fails.
 """
 
 import sys
@@ -40,13 +40,13 @@ EXAMPLES = """
 """
 MAX_SUGGESTIONS = 5
 POLICY = "cleanup.policy"
-# After these errors in a preview, the deletion fails, too. After any other one, it may delete records.
+# After these errors in a preview, the deletion fails, too. After any other error, it may delete records.
 CERTAIN_ERRORS = (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.OFFSET_OUT_OF_RANGE, ErrorCode.POLICY_VIOLATION)
 WITHOUT_FILE = ("topic", "before", "before-offset", "partition")
 
 
 class OffsetOptions(NamedTuple):
-    """The options that name the first records to keep: a file, or a topic with a time or an offset."""
+    """The options that specify the first records to keep: a file, or a topic with a time or an offset."""
 
     offset_json_file: str | None
     topic: str | None
@@ -56,7 +56,7 @@ class OffsetOptions(NamedTuple):
 
 
 class _LogStarts(ClusterResources[TopicPartition, int]):
-    """The first offsets of partitions. `offsets` has those that the leaders have reported."""
+    """The log start offsets of partitions. `offsets` has the new start offsets that the leaders have reported."""
 
     def __init__(self, admin: Admin) -> None:
         super().__init__(admin)
@@ -64,16 +64,20 @@ class _LogStarts(ClusterResources[TopicPartition, int]):
 
     def read(self, keys: Collection[TopicPartition]) -> dict[TopicPartition, int]:
         positions = self.admin.list_offsets(dict.fromkeys(keys, EARLIEST))
-        return {key: position.offset for key, position in positions.items() if isinstance(position, LogPosition)}
+        return {
+            partition: position.offset for partition, position in positions.items() if isinstance(position, LogPosition)
+        }
 
     def is_visible(self, key: TopicPartition, requested: int) -> bool:
-        """A leader's response has the new start, and the client repeats a request until it gets one."""
+        """Always False: the leader's response has the new start offset, and the client retries until it gets a
+        response.
+        """
         return False
 
     def send(self, values: Mapping[TopicPartition, int]) -> Errors[TopicPartition]:
-        answers = self.admin.delete_records(values)
-        self.offsets |= {key: start for key, start in answers.items() if not isinstance(start, Refused)}
-        return {key: error for key, error in answers.items() if isinstance(error, Refused)}
+        results = self.admin.delete_records(values)
+        self.offsets |= {partition: start for partition, start in results.items() if not isinstance(start, Refused)}
+        return {partition: error for partition, error in results.items() if isinstance(error, Refused)}
 
     def name(self, key: TopicPartition) -> str:
         return f"the start of {key}"
@@ -82,13 +86,13 @@ class _LogStarts(ClusterResources[TopicPartition, int]):
         return key.topic
 
 
-def check_options(given: Given) -> None:
-    given.forbid("offset-json-file", *WITHOUT_FILE)
-    given.forbid("before", "before-offset")
-    if any(map(given.has, WITHOUT_FILE)):
-        given.need("topic", "before-offset" if given.has("before-offset") else "before")
+def check_options(given_options: Given) -> None:
+    given_options.forbid("offset-json-file", *WITHOUT_FILE)
+    given_options.forbid("before", "before-offset")
+    if any(map(given_options.has, WITHOUT_FILE)):
+        given_options.need("topic", "before-offset" if given_options.has("before-offset") else "before")
     else:
-        given.need("offset-json-file")
+        given_options.need("offset-json-file")
 
 
 @click.command(
@@ -152,10 +156,10 @@ def command(admin: Admin, typed: OffsetOptions, dry_run: bool, yes: bool) -> Rep
             prompt = Prompt(lines, question, yes)
     starts = _LogStarts(admin)
     errors = carry_out(Change(starts, {}, offsets, NoEntry.IRREVERSIBLE, ids), prompt)
-    answers = {key: errors[key] or starts.offsets[key] for key in offsets}
-    refused = {key: answer for key, answer in answers.items() if isinstance(answer, Refused)}
-    data = render.deleted_data(answers, (), dry_run=False)
-    return Report(render.deleted(answers), data, _advice(admin, refused), bool(refused))
+    results = {partition: errors[partition] or starts.offsets[partition] for partition in offsets}
+    refused = {partition: result for partition, result in results.items() if isinstance(result, Refused)}
+    data = render.deleted_data(results, (), dry_run=False)
+    return Report(render.deleted(results), data, _advice(admin, refused), bool(refused))
 
 
 def _consumers(admin: Admin, deletions: Sequence[RecordDeletion]) -> list[str]:
@@ -170,7 +174,7 @@ def _offsets_in_file(path: str) -> dict[TopicPartition, int]:
 
 
 def _offsets_in_topic(admin: Admin, typed: OffsetOptions) -> dict[TopicPartition, int]:
-    """The offsets that the options name for the partitions of a topic. Raises Failure."""
+    """Return the offset that the options specify for each selected partition of the topic. Raises Failure."""
     from kcli.records.ranges.options import parse_time
 
     name = typed.topic
@@ -189,45 +193,49 @@ def _offsets_in_topic(admin: Admin, typed: OffsetOptions) -> dict[TopicPartition
 
 
 def _partitions(admin: Admin, name: str, only: int | None) -> list[TopicPartition]:
-    """All partitions of a topic, or only one. Raises Failure if the topic or the partition does not exist."""
-    keys = [
+    """Return all partitions of a topic, or just partition `only`. Raises Failure if either does not exist."""
+    partitions = [
         TopicPartition(name, partition.id) for topic in admin.describe_topics([name]) for partition in topic.partitions
     ]
-    if not keys:
-        raise Failure(f"Topic '{name}' does not exist", did_you_mean(name, (row.name for row in admin.list_topics())))
-    if only is not None and (name, only) not in keys:
-        raise Failure(f"Topic '{name}' has no partition {only}", f"Its last partition is {len(keys) - 1}.")
-    return keys if only is None else [TopicPartition(name, only)]
+    if not partitions:
+        raise Failure(
+            f"Topic '{name}' does not exist", did_you_mean(name, (topic.name for topic in admin.list_topics()))
+        )
+    if only is not None and (name, only) not in partitions:
+        raise Failure(f"Topic '{name}' has no partition {only}", f"Its last partition is {len(partitions) - 1}.")
+    return partitions if only is None else [TopicPartition(name, only)]
 
 
-def _offsets_at(admin: Admin, keys: Sequence[TopicPartition], time_ms: int) -> dict[TopicPartition, int]:
-    """For each partition, the first offset of this time or later, else its end. Raises Failure."""
-    # The ends first: a record that arrives between the two requests must not be taken for an old one.
-    ends, positions = (admin.list_offsets(dict.fromkeys(keys, place)) for place in (LATEST, time_ms))
+def _offsets_at(admin: Admin, partitions: Sequence[TopicPartition], time_ms: int) -> dict[TopicPartition, int]:
+    """Return each partition's first offset at or after `time_ms`, or else its end offset. Raises Failure."""
+    # Fetch the end offsets first: a record that arrives between the two requests must not count as old.
+    ends, positions = (admin.list_offsets(dict.fromkeys(partitions, place)) for place in (LATEST, time_ms))
     offsets = {}
-    for key in keys:
-        position = positions[key]
-        position = ends[key] if isinstance(position, LogPosition) and position.offset < 0 else position
+    for partition in partitions:
+        position = positions[partition]
+        position = ends[partition] if isinstance(position, LogPosition) and position.offset < 0 else position
         if isinstance(position, Refused):
-            raise Failure(f"The offset of {key} is unknown: {position.message}", "Nothing was deleted.")
-        offsets[key] = position.offset
+            raise Failure(f"The offset of {partition} is unknown: {position.message}", "Nothing was deleted.")
+        offsets[partition] = position.offset
     return offsets
 
 
 def _advice(admin: Admin, failed: Mapping[TopicPartition, Refused]) -> tuple[str, ...]:
     """What to do about partitions that failed."""
-    compacted = sorted({key.topic for key, refused in failed.items() if refused.code == ErrorCode.POLICY_VIOLATION})
+    compacted = sorted(
+        {partition.topic for partition, refused in failed.items() if refused.code == ErrorCode.POLICY_VIOLATION}
+    )
     return (*_suggest_topics(admin, failed), *map(render.compacted_topic_error, compacted))
 
 
 def _compacted_topics(admin: Admin, names: Collection[str]) -> tuple[str, ...]:
-    """The topics from which brokers delete records by key only."""
-    answers = admin.describe_configs([ConfigResource("topic", name) for name in sorted(names)], [POLICY])
-    # Users without the right to see settings may still delete records.
+    """Return the topics with cleanup.policy=compact, for which brokers reject DeleteRecords."""
+    results = admin.describe_configs([ConfigResource("topic", name) for name in sorted(names)], [POLICY])
+    # Users without the right to see configs may still delete records.
     policies = {
-        resource.name: next((setting.value or "" for setting in answer if setting.name == POLICY), "delete")
-        for resource, answer in answers.items()
-        if not isinstance(answer, Refused)
+        resource.name: next((setting.value or "" for setting in configs if setting.name == POLICY), "delete")
+        for resource, configs in results.items()
+        if not isinstance(configs, Refused)
     }
     # A topic with an empty policy keeps all records until they are deleted on request.
     return tuple(name for name, policy in policies.items() if policy == "compact")
@@ -248,21 +256,24 @@ def _preview(
     starts = admin.list_offsets(dict.fromkeys(offsets, EARLIEST))
     ends = admin.list_offsets(dict.fromkeys(offsets, LATEST))
     failed = {
-        key: answer for answers in (starts, ends) for key, answer in answers.items() if isinstance(answer, Refused)
+        partition: result
+        for results in (starts, ends)
+        for partition, result in results.items()
+        if isinstance(result, Refused)
     }
     first, last = (
-        {key: position.offset for key, position in answers.items() if isinstance(position, LogPosition)}
-        for answers in (starts, ends)
+        {partition: position.offset for partition, position in results.items() if isinstance(position, LogPosition)}
+        for results in (starts, ends)
     )
     compacted = _compacted_topics(admin, {topic for topic, _ in offsets})
     possible = {}
-    for key, before in sorted(offsets.items()):
-        if key in failed:
+    for partition, before in sorted(offsets.items()):
+        if partition in failed:
             continue
-        if before > last[key]:
-            failed[key] = Refused(ErrorCode.OFFSET_OUT_OF_RANGE)
-        elif key.topic in compacted:
-            failed[key] = Refused(ErrorCode.POLICY_VIOLATION)
+        if before > last[partition]:
+            failed[partition] = Refused(ErrorCode.OFFSET_OUT_OF_RANGE)
+        elif partition.topic in compacted:
+            failed[partition] = Refused(ErrorCode.POLICY_VIOLATION)
         else:
-            possible[key] = before
+            possible[partition] = before
     return tuple(plan.record_deletions(possible, first, last)), failed

@@ -39,7 +39,7 @@ KINDS = f"{', '.join(EXTENSIONS[:-1])} and {EXTENSIONS[-1]}"
 
 
 class DumpRequest(NamedTuple):
-    """The options of `kcli dump-log`. Numbers are texts, because Kafka's tool parses them only when it needs them."""
+    """The options of `kcli dump-log`. Numbers are strings, because Kafka's tool parses them only when needed."""
 
     print_data_log: bool
     deep_iteration: bool
@@ -57,7 +57,7 @@ class DumpRequest(NamedTuple):
     share_group_state_decoder: bool
 
     def decoder(self) -> str | None:
-        """The name of the decoder that was given; of several, the one that Kafka's tool prefers."""
+        """Return the name of the selected decoder. If several are selected, use the precedence of Kafka's tool."""
         flags = {
             "offsets-decoder": self.offsets_decoder,
             "transaction-log-decoder": self.transaction_log_decoder,
@@ -68,8 +68,8 @@ class DumpRequest(NamedTuple):
         return next((name for name, is_set in flags.items() if is_set), None)
 
 
-def check_options(given: options.Given) -> None:
-    given.need("files")
+def check_options(given_options: options.Given) -> None:
+    given_options.need("files")
 
 
 @click.command(cls=options.Tool, check=check_options, purpose=PURPOSE, examples=EXAMPLES)
@@ -148,7 +148,7 @@ def _write(data: bytes) -> None:
 
 
 def _paths(files: str) -> list[str]:
-    """Split as Java does: without empty items at the end, and without redundant slashes."""
+    """Split the value of --files as Java does: without empty items at the end, and without redundant slashes."""
     paths = files.split(",")
     while len(paths) > 1 and not paths[-1]:
         paths.pop()
@@ -156,7 +156,7 @@ def _paths(files: str) -> list[str]:
 
 
 def _extension(path: str) -> str:
-    """The extension of a file's name; `.log` consists of one."""
+    """Return a file name's extension, even if the name is nothing but an extension, such as `.log`."""
     return os.path.splitext(f"_{os.path.basename(path)}")[1]
 
 
@@ -170,10 +170,10 @@ def _dump(path: str, request: DumpRequest, findings: IndexFindings, add_line: Ad
         case ".index":
             size = _number("max-message-size", request.max_message_size, MAX_MESSAGE_BYTES)
             index_dumps.dump_offset_index(
-                path, base=_base(name), mode=mode, max_message_size=size, add_line=add_line, findings=findings
+                path, base=_base_offset(name), mode=mode, max_message_size=size, add_line=add_line, findings=findings
             )
         case ".timeindex":
-            index_dumps.dump_time_index(path, _base(name), mode, add_line, findings)
+            index_dumps.dump_time_index(path, _base_offset(name), mode, add_line, findings)
         case ".txnindex":
             index_dumps.dump_transaction_index(path, add_line)
         case ".snapshot":
@@ -202,10 +202,10 @@ def _dump_log(path: str, request: DumpRequest, findings: IndexFindings, add_line
         try:
             for batch in read_batches(file.read, end, path):
                 if add_line is _print_json:
-                    for row in segment_json.record_objects(
+                    for record in segment_json.record_objects(
                         batch, path, text_options.contents or content_formats.format_by_classes(*TEXT)
                     ):
-                        add_line("", row)
+                        add_line("", record)
                 else:
                     text.add_batch(batch)
                 position = batch.position + batch.size
@@ -220,10 +220,13 @@ def _dump_log(path: str, request: DumpRequest, findings: IndexFindings, add_line
 
 
 def _range_of_name(path: str) -> str:
-    """The first or last offset in the name of a log or checkpoint. Raises Setup."""
+    """Return the heading with the start offset of a log or the end offset of a snapshot, from its name.
+
+    Raises Setup.
+    """
     name = os.path.basename(path)
     if name.endswith(".log"):
-        return f"Log starting offset: {_base(name)}"
+        return f"Log starting offset: {_base_offset(name)}"
     if name == BOOTSTRAP:
         return "KRaft bootstrap snapshot"
     match = CHECKPOINT.fullmatch(name)
@@ -232,7 +235,7 @@ def _range_of_name(path: str) -> str:
     return f"Snapshot end offset: {int(match[1])}, epoch: {int(match[2])}"
 
 
-def _base(name: str) -> int:
+def _base_offset(name: str) -> int:
     """The offset in a segment's name. Raises Setup."""
     digits = name.split(".")[0]
     try:

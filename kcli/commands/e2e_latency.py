@@ -36,7 +36,7 @@ PURPOSE = "This tool measures end-to-end latency in Kafka by sending messages an
 
 
 class LatencyRequest(NamedTuple):
-    """The options of `kcli e2e-latency` that its JSON result lists as the run."""
+    """The options of `kcli e2e-latency`, which its JSON result lists as the run's parameters."""
 
     topic: str
     num_records: int | None
@@ -48,14 +48,14 @@ class LatencyRequest(NamedTuple):
 
 
 class Tool(options.Tool):
-    """The old syntax has positional arguments."""
+    """The e2e-latency command, which also accepts Kafka's deprecated positional arguments."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         if args and not args[0].startswith("-"):
-            args = self._named(args)
+            args = self._to_named_options(args)
         return super().parse_args(ctx, args)
 
-    def _named(self, args: Sequence[str]) -> list[str]:
+    def _to_named_options(self, args: Sequence[str]) -> list[str]:
         words = list(args)
         first_option = next((index for index, word in enumerate(words) if word.startswith("--")), len(words))
         words, rest = words[:first_option], words[first_option:]
@@ -71,10 +71,12 @@ class Tool(options.Tool):
         return [part for name, word in zip(NAMES, words, strict=False) for part in (f"--{name}", word)] + rest
 
 
-def check_options(given: Given) -> None:
-    """Kafka's rules of usage, in its order."""
-    given.need("topic", "duration" if given.has("duration") else "num-records", "producer-acks", "record-size")
-    if given.values("producer-acks")[-1] not in ("1", "all"):
+def check_options(given_options: Given) -> None:
+    """Check the options against the usage rules of Kafka's tool, in the same order."""
+    given_options.need(
+        "topic", "duration" if given_options.has("duration") else "num-records", "producer-acks", "record-size"
+    )
+    if given_options.values("producer-acks")[-1] not in ("1", "all"):
         raise Usage(
             "Invalid value for --producer-acks. Latency testing requires synchronous acknowledgement. Please use '1' "
             "or 'all'."
@@ -154,7 +156,7 @@ def command(connection: Connection, producer_acks: str, request: LatencyRequest,
     create_topic.create_if_missing(
         connection, NewTopic(topic, PARTITIONS, REPLICAS), lambda: print_message(message, on_stdout=True)
     )
-    # Record by record, a run that its time ends writes too slowly to be announced.
+    # A run with --duration sends one record at a time, too slowly to need the disk space check.
     if limits.duration is None:
         record_bytes = shape.value + shape.key + shape.headers * (shape.header_key + shape.header_value)
         disk_check.check_room(

@@ -26,7 +26,7 @@ EXAMPLES = """
     kcli get-offsets --time max-timestamp --output json
 """
 PURPOSE = "An interactive shell for getting topic-partition offsets."
-MAX_LINES = 100  # for failed partitions, a line each
+MAX_LINES = 100  # the maximum number of failed partitions that each get a line
 PREFIX = "Error occurred: "
 PLACES = ", ".join(f"{word} ({number})" for word, number in plan.PLACES.items())
 
@@ -53,8 +53,8 @@ class _Tool(options.Tool):
             raise
 
 
-def check_options(given: Given) -> None:
-    if given.has("topic-partitions") and (given.has("topic") or given.has("partitions")):
+def check_options(given_options: Given) -> None:
+    if given_options.has("topic-partitions") and (given_options.has("topic") or given_options.has("partitions")):
         raise Usage("--topic-partitions cannot be used with --topic or --partitions")
 
 
@@ -104,28 +104,30 @@ def _get_offsets(admin: Admin, request: OffsetsRequest) -> Report:
         )
     options.check_timestamp(request.time, position)
     topics = admin.describe_topics()
-    keys = [TopicPartition(described.name, partition.id) for described in topics for partition in described.partitions]
-    keys = [key for key in keys if is_requested(*key)]
-    if not keys:
+    partitions = [
+        TopicPartition(described.name, partition.id) for described in topics for partition in described.partitions
+    ]
+    partitions = [tp for tp in partitions if is_requested(*tp)]
+    if not partitions:
         suggestion = did_you_mean(request.topic, [described.name for described in topics]) if request.topic else None
         raise Setup(
             "Could not match any topic-partitions with the specified filters",
             suggestion or "See which topics exist:",
             command=() if suggestion else ("topics", "--list"),
         )
-    answers = admin.list_offsets(dict.fromkeys(keys, position.ms))
-    failed = {key: answer for key, answer in answers.items() if isinstance(answer, Refused)}
+    results = admin.list_offsets(dict.fromkeys(partitions, position.ms))
+    failed = {tp: result for tp, result in results.items() if isinstance(result, Refused)}
     without_record = [
-        str(key) for key, answer in answers.items() if isinstance(answer, LogPosition) and answer.offset < 0
+        str(tp) for tp, result in results.items() if isinstance(result, LogPosition) and result.offset < 0
     ]
     if without_record and position.ms >= 0:
         print_message(f"These partitions have no record at or after that timestamp: {few_of(without_record)}")
     rows = [
-        (key, answer)
-        for key in plan.sort_as_text(answers)
-        if not isinstance(answer := answers[key], Refused) and answer.offset >= 0
+        (tp, result)
+        for tp in plan.sort_as_text(results)
+        if not isinstance(result := results[tp], Refused) and result.offset >= 0
     ]
-    failures = tuple(render.skipped_partition(key, failed[key]) for key in plan.sort_as_text(failed))
+    failures = tuple(render.skipped_partition(tp, failed[tp]) for tp in plan.sort_as_text(failed))
     if len(failures) > MAX_LINES:
         failures = unknown.error_lines(failed)
     return Report(render.offsets(rows), render.offsets_data(rows, failed), failures)

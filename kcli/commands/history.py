@@ -19,7 +19,7 @@ EXAMPLES = """
     kcli history
     kcli history --last 5 --context prod
 """
-# So many characters tell the clusters of one user apart.
+# This many characters are enough to distinguish the clusters of one user.
 CLUSTER_ID_LENGTH = 8
 RECENT_CHANGES = 10
 MORE_CHANGES = "For all changes of all clusters: kcli history --all"

@@ -1,8 +1,8 @@
 """kcli lag: show how far consumer groups lag behind, in records and in time; the worst first.
 
-Kafka has no such tool. It polls the cluster twice to measure how fast records are produced and consumed, and to
-estimate when a group will have caught up. --max-lag and --max-lag-seconds make it a check for scripts: exit code 2 if a
-group exceeds them, 1 if one might, and that is unknown.
+Kafka has no such tool. This command polls the cluster twice to measure how fast records are produced and consumed, and
+to estimate when a group will have caught up. --max-lag and --max-lag-seconds make it a check for scripts: the exit code
+is 2 if a group exceeds a limit, and 1 if that cannot be determined for some group.
 """
 
 import itertools
@@ -41,7 +41,7 @@ EXAMPLES = """
 """
 EXCEEDED = 2
 INTERVAL_S = 1.0
-# The rates of --watch are those over this window, from samples that are at least this far apart.
+# --watch computes rates over this window, from samples that are at least SAMPLE_MS apart.
 RATE_WINDOW_MS = 20_000
 SAMPLE_MS = 1_000
 CLEAR = "\x1b[H\x1b[2J"
@@ -141,33 +141,38 @@ def command(
         if not watch or number == times:
             return report
         _print_table(report)
-        _remember(history, polled.offsets)
+        _add_sample(history, polled.offsets)
         time.sleep(interval)
     raise AssertionError("the count does not end")
 
 
 def _never_catching_up(lag: GroupLag, partitions: Sequence[StuckPartition]) -> GroupLag:
-    """Members that are stuck in one partition do not catch up, however fast they consume the others."""
+    """Mark a group as not catching up if its members are stuck on a partition, however fast they consume the rest."""
     is_stuck = bool(lag.members) and any(stuck.is_certain for stuck in partitions)
     return lag._replace(is_losing=True) if is_stuck else lag
 
 
 def _with_causes(report: Report, groups: Sequence[Sequence[StuckPartition]], data: Mapping[str, object]) -> Report:
-    """Add where these groups are stuck: on standard error, since scripts read the table, or in a field of its own."""
+    """Add the groups' stuck partitions to the report: on stderr (scripts read the table), or in the `stuck` data
+    field.
+    """
     if not groups:
         return report
     cluster = suggestions.cluster_options()
     if options.output_format() != "text":
-        rows = [stuck_render.data(stuck, cluster) for partitions in groups for stuck in partitions]
-        return report._replace(data={**data, "stuck": rows})
+        entries = [stuck_render.data(stuck, cluster) for partitions in groups for stuck in partitions]
+        return report._replace(data={**data, "stuck": entries})
     columns = terminal_columns()
     cluster = suggestions.without_implied(cluster)
     causes = [stuck_render.text(partitions, cluster, columns) for partitions in groups]
     return report._replace(advice="\n".join(filter(None, (report.advice, *causes))))
 
 
-def _remember(history: "deque[plan.OffsetSnapshot]", offsets: plan.OffsetSnapshot) -> None:
-    """Keep the last seconds: consumers commit at intervals, so that rates between two polls would jump."""
+def _add_sample(history: "deque[plan.OffsetSnapshot]", offsets: plan.OffsetSnapshot) -> None:
+    """Add a snapshot to the sliding window for rates.
+
+    Consumers commit at intervals, so rates between two polls would jump.
+    """
     if offsets.now_ms - history[-1].now_ms >= SAMPLE_MS:
         history.append(offsets)
     while len(history) > 1 and offsets.now_ms - history[1].now_ms >= RATE_WINDOW_MS:
@@ -187,7 +192,7 @@ def _window(watch: bool) -> render.Window | None:
 
 
 def _print_table(report: Report) -> None:
-    """Print one of several tables; as data, a line."""
+    """Print one --watch update: a table, or one line of JSON."""
     if options.output_format() == "text":
         is_terminal = sys.stdout.isatty()
         click.echo(CLEAR if is_terminal else "", nl=False)  # noqa: TID251 - a control sequence of our own

@@ -1,6 +1,6 @@
 """kcli log: show how a record is found on disk, and compare the files of two replicas.
 
-Both commands read the files of kcli or Apache Kafka, and need no broker; one may be writing to them.
+Both commands read log files written by kcli or Apache Kafka. They need no broker, but a broker may be running.
 """
 
 import re
@@ -72,7 +72,7 @@ def explain(partition: str, place: str, directory: str | None) -> Report:
 
 
 def _parse_position(text: str) -> tuple[int, int | None]:
-    """An offset, or a time in ms. Raises Usage."""
+    """Parse OFFSET or @TIME into (offset, None) or (0, timestamp in ms). Raises Usage."""
     if text.startswith("@"):
         timestamp = timestamps.parse_timestamp(text[1:], wall_clock_ms())
         if timestamp is None:
@@ -136,7 +136,7 @@ def _difference(paths: tuple[str, str], comparison: Comparison) -> str:
         ):
             damage = "" if sound else " (damaged: the CRC of the batch does not match its bytes)"
             lines.append(f"  {file}, batch at position {position}: {render.short_value(value)}{damage}")
-    for path, end, other in zip(paths, comparison.ends, reversed(comparison.ends), strict=True):
-        if end > other:
+    for path, end, other_end in zip(paths, comparison.ends, reversed(comparison.ends), strict=True):
+        if end > other_end:
             lines.append(f"{path} continues to offset {end - 1}.")
     return "".join(f"{line}\n" for line in lines) or "Both are empty.\n"

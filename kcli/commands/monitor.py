@@ -48,17 +48,17 @@ SERVER_OPTIONS = (
 )
 
 
-def check_options(given: Given) -> None:
+def check_options(given_options: Given) -> None:
     for action in ("once", "terminal", "hash-password"):
-        if given.has(action):
-            given.forbid(action, *SERVER_OPTIONS)
-    if given.has("terminal") and not (sys.stdin.isatty() and sys.stdout.isatty()):
+        if given_options.has(action):
+            given_options.forbid(action, *SERVER_OPTIONS)
+    if given_options.has("terminal") and not (sys.stdin.isatty() and sys.stdout.isatty()):
         raise Usage("--terminal needs a terminal", "kcli monitor --once prints the state once.")
-    if given.has("role") and not given.has("hash-password"):
+    if given_options.has("role") and not given_options.has("hash-password"):
         raise Usage("--role requires --hash-password")
-    if given.has("output") and not given.has("once"):
+    if given_options.has("output") and not given_options.has("once"):
         raise Usage("--output requires --once")
-    if given.has("tls-certificate") != given.has("tls-key"):
+    if given_options.has("tls-certificate") != given_options.has("tls-key"):
         raise Usage("--tls-certificate and --tls-key must be used together")
 
 
@@ -156,7 +156,7 @@ def command(
 
 
 def _monitored_clusters(connection: Connection, contexts: Sequence[str]) -> "list[MonitoredCluster]":
-    """The cluster of this command, and those of other contexts."""
+    """Return this command's cluster, followed by the clusters of the other contexts."""
     from kcli.monitor.monitored_cluster import MonitoredCluster  # not needed for --help
 
     connect = options.admin_factory()

@@ -65,9 +65,10 @@ METRICS = """\
 Print the producer's metrics for the whole run, under Kafka's names. Not included: quota throttling, the
 maximum record size, fatal errors.\
 """
-# In a run without a number of records, the numbers of --payload-monotonic of two producers begin this far apart.
+# In a run without --num-records, the --payload-monotonic values of two producers begin this far apart.
 NUMBERS_APART = 10**12
-FEW_BYTES = 1 << 17  # a run with fewer letters writes the same as Kafka's tool, even if nobody asks for it
+# A run with at most this many value bytes produces the same values as Kafka's tool, even without a seed.
+FEW_BYTES = 1 << 17
 PAYLOAD_OPTIONS = ("--record-size", "--payload-file", "--payload-monotonic")
 KCLI_OPTIONS = {
     "record_size_max",
@@ -127,13 +128,13 @@ class ProducerPerfRequest(NamedTuple):
 
 
 class Tool(argparse4j.Tool):
-    """Options for properties take all words up to the next option."""
+    """The command's parser, in which a property option takes all words up to the next option."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         return super().parse_args(ctx, repeat_property_options(args))
 
     def _find_option(self, by_spelling: Mapping[str, click.Option], token: str) -> click.Option:
-        """Options that only kcli has do not make Kafka's abbreviations ambiguous."""
+        """Resolve an option, trying Kafka's options first so that kcli's additions make no abbreviation ambiguous."""
         try:
             return super()._find_option(
                 {name: option for name, option in by_spelling.items() if option.name not in KCLI_OPTIONS}, token
@@ -158,7 +159,7 @@ def repeat_property_options(args: Sequence[str]) -> list[str]:
 
 
 def check_options(given: Given) -> None:
-    """Kafka's rules of usage, in its order."""
+    """Validate the options in the same order as Kafka's tool."""
     if not given.has("num-records") and not given.has("duration"):
         raise Usage("argument --num-records is required")
     for old, new in DEPRECATED.items():
@@ -191,10 +192,10 @@ def _check_numbers(request: ProducerPerfRequest) -> None:
 
 def _check_kcli_options(request: ProducerPerfRequest) -> None:
     """Check the options that Kafka's tool does not have."""
-    most = request.record_size_max
-    if most is not None and (most < (request.record_size or RECORD_BYTES) or _has_payloads(request)):
+    max_size = request.record_size_max
+    if max_size is not None and (max_size < (request.record_size or RECORD_BYTES) or _has_payloads(request)):
         raise Usage("--record-size-max requires --record-size, and must not be smaller.")
-    for name, value in {"record-size": request.record_size, "record-size-max": most}.items():
+    for name, value in {"record-size": request.record_size, "record-size-max": max_size}.items():
         if value is not None and value > payloads.MAX_RECORD_BYTES:
             raise Usage(f"--{name} is above {payloads.MAX_RECORD_BYTES}.")
     if not 1 <= request.producers <= MAX_PRODUCERS:
@@ -209,7 +210,7 @@ def _has_payloads(request: ProducerPerfRequest) -> bool:
 
 
 def _throughput(text: str) -> float:
-    """Java's numbers: 1000, 0.5, 1e3; but for NaN and Infinity, which are no pace."""
+    """Parse --throughput as a Java number (1000, 0.5, 1e3), rejecting NaN and Infinity."""
     if not re.fullmatch(r"[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?", text, re.ASCII) or isinf(float(text)):
         raise ValueError(text)
     return float(text)
@@ -302,7 +303,7 @@ def command(request: ProducerPerfRequest, print_metrics: bool) -> Report:
 def _connection(request: ProducerPerfRequest) -> Connection:
     typed = (*request.command_property, *request.producer_props)
     for text in typed:
-        if "=" not in text:  # more of them belong to the value, as in sasl.jaas.config; Kafka's tool refuses that
+        if "=" not in text:  # further "=" belong to the value, as in sasl.jaas.config; Kafka's tool rejects that
             raise Setup(f"Invalid property: {text}", "Write it as NAME=VALUE.")
     config = request.command_config or request.producer_config
     connection = options.connect_to(request.bootstrap_server, config, typed)
@@ -330,7 +331,7 @@ def _loads(request: ProducerPerfRequest, settings: ProducerSettings) -> list[Pro
     start = 0
     for number, (records, warmup) in enumerate(parts):
         name = settings.transactional_id
-        if name is not None and producers > 1:  # of two with one id, one shuts out the other
+        if name is not None and producers > 1:  # producers with the same transactional id fence each other
             name = f"{name}-{number}"
         loads.append(
             ProducerLoad(
@@ -351,16 +352,17 @@ def _loads(request: ProducerPerfRequest, settings: ProducerSettings) -> list[Pro
 
 
 def _writing(request: ProducerPerfRequest, load: ProducerLoad, settings: ProducerSettings) -> Writing:
-    """What all producers write together; `load` is that of any one. Keys have only a few bytes, and are left out."""
+    """Estimate what all producers write together from any one producer's `load`. Keys are small, and are ignored."""
     header_bytes = sum(len(name) + len(value or b"") for name, value in load.headers)
     record_bytes = (load.payloads.mean or load.payloads.largest) + header_bytes
     return Writing(request.records, record_bytes, request.throughput, load.duration_ms, settings.codec != 0)
 
 
 def _payloads(request: ProducerPerfRequest, *, wide: bool) -> Callable[[int, int, int], Payloads]:
-    """Makes the payloads of a producer from its number, its records, and how many others write before. Raises Failure.
+    """Return a function that builds a producer's payloads from its index, record count and first record number.
 
-    With several producers, each has its own seed for keys and lines, and all write the same letters.
+    With several producers, each has its own seed for keys and lines, and all write the same random letters. Raises
+    Failure.
     """
     seed = request.random_seed or 0
     random_range = (request.record_key_range or 0) if request.key_distribution == RANDOM else 0
@@ -385,7 +387,7 @@ def _payloads(request: ProducerPerfRequest, *, wide: bool) -> Callable[[int, int
 
 
 def _pieces(request: ProducerPerfRequest) -> list[bytes]:
-    """The pieces of --payload-file. Raises Failure."""
+    """Read the payloads in --payload-file, if it is given. Raises Failure."""
     if request.payload_file is None:
         return []
     print_message(f"Reading payloads from: {os.path.abspath(request.payload_file)}", on_stdout=True)
@@ -397,7 +399,7 @@ def _pieces(request: ProducerPerfRequest) -> list[bytes]:
 def _run_factory(
     request: ProducerPerfRequest, connection: Connection, settings: ProducerSettings, *, metered: bool
 ) -> parallel_producers.RunFactory:
-    """Raises Failure for an option or config that the client lacks."""
+    """Return a factory for runs with the chosen --client. Raises Failure for an option or config that it lacks."""
     if request.client != KAFKA_PYTHON:
         return partial(ProducerRun, connection=connection, settings=settings, metered=metered)
     if metered and request.producers > 1:
@@ -457,7 +459,10 @@ def _report(
 
 
 def _check_limits(run: ProducerResult, request: ProducerPerfRequest) -> list[CheckedLimit]:
-    """The limits are about the records after the warm-up. At a given rate, latencies count from when these were due."""
+    """Check the limits against the records after the warm-up.
+
+    At a fixed rate, latency counts from a record's due time.
+    """
     stats = run.stats
     elapsed_ms = run.elapsed_ms
     from_due = run.latencies_from_due

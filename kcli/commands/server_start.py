@@ -41,7 +41,7 @@ def command(config: str | None, daemon: bool, override: Sequence[str]) -> None:
     if config is None:
         raise Usage("USAGE: kcli server-start [-daemon] server.properties [--override property=value]*")
     if folder := node_folder_of(config):
-        folder.prepare_data()  # a copy of a local cluster's folder may still name the original's
+        folder.prepare_data()  # a copy of a local cluster's directory may still refer to the original's data
     overrides = [text if "=" in text else f"{text}=" for text in server_files.without_units_in_pairs(override)]
     settings = properties.resolve_settings(properties.load(config) | properties.parse_pairs(overrides))
     node = settings.get("node.id", settings.get("broker.id", "")).strip()
@@ -52,7 +52,7 @@ def command(config: str | None, daemon: bool, override: Sequence[str]) -> None:
         _start_in_background(arguments, config, overrides, node, roles, control_folder)
         return
     signal.pthread_sigmask(signal.SIG_BLOCK, (signal.SIGTERM,))  # the server handles it once it has started
-    process = processes.find_process(os.getpid())  # the server keeps this process
+    process = processes.find_process(os.getpid())  # exec keeps this process for the server
     if process:
         _record(process, node, roles, config, control_folder)
     sys.stdout.flush()
@@ -60,7 +60,10 @@ def command(config: str | None, daemon: bool, override: Sequence[str]) -> None:
 
 
 def _control_folder(settings: Mapping[str, str]) -> NodeFolder | None:
-    """The folder through which `kcli cluster` controls the node of a container. The node starts without one, too."""
+    """Create the directory through which `kcli cluster` controls a containerized node.
+
+    On failure, warn and return None.
+    """
     try:
         return container_node.create_folder(settings)
     except Failure as failure:
@@ -76,17 +79,17 @@ def _start_in_background(
     roles: str,
     control_folder: NodeFolder | None,
 ) -> None:
-    """Start the server in the background, wait until it answers, and print its state."""
+    """Start the server in the background, wait until it responds, and print its state."""
     from kcli.server_files import storage as storage_formats
 
-    # A server in the background cannot print what is wrong with its file, so this checks it first.
+    # A background server cannot print errors in its config file, so the file is checked here first.
     listener = storage_formats.first_listener(config, properties.parse_pairs(overrides))
     log = _create_log_directory(node)
     starting = servers.launch_server(arguments, log, os.getcwd())
     try:
         stop_command = _record(starting.process, node, roles, config, control_folder)
     except BaseException:
-        processes.send_signal(starting.process, signal.SIGKILL)  # without a record, nobody would know that it runs
+        processes.send_signal(starting.process, signal.SIGKILL)  # an unrecorded server would keep running unnoticed
         raise
     state = _wait_for_start(starting, f"{listener.host}:{listener.port}")
     print_result(f"Server {node} {state}, log {log}. Stop it with: {stop_command}")
@@ -95,7 +98,7 @@ def _start_in_background(
 def _record(process: Process, node: str, roles: str, config: str, control_folder: NodeFolder | None) -> str:
     """Record a server for `kcli server-stop`; return the command that stops it.
 
-    If the record cannot be written, this prints a warning and the server starts all the same, as Apache Kafka's does.
+    If the record cannot be written, this prints a warning and the server starts anyway, as Apache Kafka's does.
     """
     if control_folder:
         control_folder.record_process(process)
@@ -109,9 +112,9 @@ def _record(process: Process, node: str, roles: str, config: str, control_folder
 
 
 def _wait_for_start(starting: StartingServer, address: str) -> str:
-    """Wait until the server answers or waits for other controllers, or until the time is up; return its state in words.
+    """Wait until the server responds, waits for other controllers, or times out. Return a description of its state.
 
-    Raises Failure if the server has ended.
+    Raises Failure if the server has exited.
     """
     progress = ProgressLine()
     process = f"process {starting.process.pid}"
@@ -131,7 +134,7 @@ def _wait_for_start(starting: StartingServer, address: str) -> str:
 
 
 def _create_log_directory(node: str) -> str:
-    """Create the directory of the log of a server in the background; return the path of the log."""
+    """Create the directory for a background server's log file, and return the file's path."""
     folder = os.environ.get("LOG_DIR")
     path = (
         os.path.join(folder, "kafkaServer.out")

@@ -33,18 +33,18 @@ def command(process_role: str | None, node_id: str | None) -> Report:
         print_message(NODE_ID_PRECEDENCE, on_stdout=True)
     signal_number = _signal(os.environ.get("SIGNAL") or "TERM")
     running = servers.recorded_servers()
-    chosen = [
+    selected = [
         server
         for server in running
         if (server.node == node_id if node_id else process_role is None or server.roles == process_role)
     ]
-    if not chosen:
+    if not selected:
         others = ", ".join(f"node {server.node} ({server.roles})" for server in running)
         raise Failure("No kafka server to stop", f"There is {others}." if others else None)
-    for server in chosen:
+    for server in selected:
         processes.send_signal(server.process, signal_number)
         processes.send_signal(server.process, signal.SIGCONT)  # a paused process handles the signal after this
-    for server in chosen:
+    for server in selected:
         if not processes.wait_for_exit(server.process, STOP_TIMEOUT_S):
             raise Failure(
                 f"Server {server.node} (process {server.process.pid}) did not stop within {STOP_TIMEOUT_S:.0f} s.",
@@ -52,7 +52,8 @@ def command(process_role: str | None, node_id: str | None) -> Report:
             )
         servers.forget_server(server)
     return Report(
-        "", {"stopped": [{"node": server.node, "roles": server.roles, "pid": server.process.pid} for server in chosen]}
+        "",
+        {"stopped": [{"node": server.node, "roles": server.roles, "pid": server.process.pid} for server in selected]},
     )
 
 

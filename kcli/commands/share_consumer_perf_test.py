@@ -46,10 +46,10 @@ class SharePerfRequest(NamedTuple):
 
 
 def check_options(given: Given) -> None:
-    """Kafka's rules of usage, in its order."""
+    """Apply Kafka's usage checks, in Kafka's order."""
     given.need("topic")
     perf_consumers.check_records(given)
-    perf_consumers.warn_of_old_names(given)
+    perf_consumers.warn_of_deprecated_options(given)
 
 
 @click.command(cls=options.Tool, check=check_options, examples=EXAMPLES, purpose=PURPOSE, ignores_pairs=True)
@@ -80,7 +80,7 @@ def command(request: SharePerfRequest) -> Report:
     _check_numbers(request)
     connection = _connection(request)
     settings = ShareSettings.of(connection.settings, request.group)
-    # A wrong pattern is reported before the run.
+    # Report an invalid --date-format before the run.
     format_local_time(wall_clock_ms(), request.shared.date_format)
     text = options.output_format() == "text"
     if text and not request.shared.hide_header:

@@ -86,7 +86,7 @@ def format_(
     from kcli.server_files import storage as files
 
     node = files.read_node(config)
-    cluster_id = cluster_id.strip()  # a file from Windows has carriage returns
+    cluster_id = cluster_id.strip()  # an id read from a Windows file may end in a carriage return
     requested_levels = plan.parse_feature_levels(feature)
     plan.check_quorum(
         is_controller=node.is_controller,
@@ -120,7 +120,7 @@ def _format_directories(
     ignore_formatted: bool,
     dry_run: bool,
 ) -> Report:
-    """Format the unformatted directories, and report those that are files."""
+    """Format the unformatted log directories, and report paths that are files rather than directories."""
     from kcli.server_files import new_id
     from kcli.server_files import storage as files
 
@@ -143,7 +143,7 @@ def _format_directories(
         text += "All of the log directories are already formatted.\n"
         return Report(text, render.formatted_data([], unreadable, cluster_id, first.levels))
     text += render.bootstrap(first.levels, first.credentials)
-    rows = []
+    newly_formatted = []
     for path in to_format:
         kind = plan.kind_of(path, node.metadata_directory, node.id, first.voters)
         directory_id = (
@@ -157,12 +157,12 @@ def _format_directories(
         except OSError as error:
             raise Failure(f"Error while writing meta.properties file {path}: {error.strerror}") from error
         text += render.formatting(kind, path, first.levels[0].release or "")
-        rows.append((path, kind, directory_id))
-    return Report(text, render.formatted_data(rows, unreadable, cluster_id, first.levels))
+        newly_formatted.append((path, kind, directory_id))
+    return Report(text, render.formatted_data(newly_formatted, unreadable, cluster_id, first.levels))
 
 
 def _warn_of_missing(node: "FormattedNode", directories: Sequence[LogDir]) -> None:
-    """Warn of a missing directory that the node had before: an unmounted disk looks like a new directory."""
+    """Warn if a log directory that the node has registered is missing: an unmounted disk looks like a new directory."""
     from kcli.server_files import metadata_image
 
     present = {directory.meta.directory_id for directory in directories if directory.meta is not None}
@@ -197,8 +197,8 @@ def feature_dependencies(feature: Sequence[str]) -> Report:
     """Show the dependencies of a feature level."""
     from kcli.server_files import features
 
-    rows = [features.dependencies(*plan.parse_dependency(text)) for text in feature]
-    text = "".join(render.dependencies(level, required) for level, required in rows)
+    dependencies = [features.dependencies(*plan.parse_dependency(text)) for text in feature]
+    text = "".join(render.dependencies(level, required) for level, required in dependencies)
     data = [
         {
             "feature": level.name,
@@ -206,7 +206,7 @@ def feature_dependencies(feature: Sequence[str]) -> Report:
             "release": level.release,
             "requires": render.levels_data(required),
         }
-        for level, required in rows
+        for level, required in dependencies
     ]
     return Report(text, {"dependencies": data})
 

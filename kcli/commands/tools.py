@@ -1,7 +1,7 @@
 """kcli tools: install commands with the names of Kafka's scripts, so that callers of kafka-topics.sh need no JVM.
 
-Each is a script of one line. A link to `kcli` would work, too (kcli/__main__.py), but copying Kafka's scripts over such
-links would overwrite kcli itself.
+Each command is a one-line script. A symlink to `kcli` would also work (see kcli/__main__.py), but copying Kafka's
+scripts over such links would overwrite kcli itself.
 """
 
 import os
@@ -41,10 +41,10 @@ DIRECTORY = click.argument("directory", metavar="DIR", type=click.Path())
 
 
 class Script(NamedTuple):
-    """A script of Kafka.
+    """One of Kafka's bin scripts, and what its name resolves to on this machine.
 
     command  kcli's command that replaces it; None if it needs a JVM
-    path     what a shell runs by its name
+    path     the file that the script's name resolves to on the PATH
     """
 
     script: str
@@ -147,13 +147,16 @@ def uninstall(directory: str) -> Report:
 
 
 def _absolute(directory: str) -> str:
-    if not directory:  # from a variable that is not set: this must not mean the current folder
+    if not directory:  # from a variable that is not set: this must not mean the current directory
         raise Usage("DIR must not be empty")
     return os.path.abspath(directory)
 
 
 def _program() -> str:
-    """The path of `kcli`: as it was called, or as it was installed with this Python. Raises Failure: there is none."""
+    """Return the path of the `kcli` executable, as invoked or as installed for this Python.
+
+    Raises Failure if there is none.
+    """
     schemes = sysconfig.get_default_scheme(), sysconfig.get_preferred_scheme("user")
     candidates = (sys.argv[0], *(os.path.join(sysconfig.get_path("scripts", scheme), PROGRAM) for scheme in schemes))
     for path in candidates:
@@ -166,13 +169,13 @@ def _program() -> str:
 
 
 def _other_files(directory: str, names: Sequence[str]) -> list[str]:
-    """The names for which files exist that are not from kcli."""
+    """Return the `names` that exist in `directory` as files that kcli did not install."""
     paths = {name: os.path.join(directory, name) for name in names}
     return [name for name, path in paths.items() if os.path.lexists(path) and not _is_kcli(path)]
 
 
 def _is_kcli(path: str) -> bool:
-    """Whether this is a command from `install`, or a link to kcli."""
+    """Return whether `path` is a script written by `kcli tools install`, or a link to kcli."""
     if os.path.basename(os.path.realpath(path)) == PROGRAM:
         return True
     try:
@@ -193,7 +196,10 @@ def _write(path: str, text: str) -> None:
 
 
 def _script_name(name: str) -> str:
-    """The name by which kcli knows a script: connect-internal-topics without its suffix is kcli's own command."""
+    """Return the script name to pass to kcli.
+
+    Names without `kafka-` get .sh: plain connect-internal-topics is a kcli command.
+    """
     return name if name.startswith("kafka-") else name.removesuffix(SUFFIX) + SUFFIX
 
 
@@ -225,7 +231,7 @@ def _cache_warning(program: str) -> str | None:
 
 
 def _path_advice(directory: str, name: str) -> str | None:
-    """How to change PATH so that a shell runs the command `name` of this directory; None if it already does."""
+    """Return advice on changing PATH so that `name` resolves to `directory`, or None if it already does."""
     first = shutil.which(name)
     if first and os.path.realpath(os.path.dirname(first)) == os.path.realpath(directory):
         return None

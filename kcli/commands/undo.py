@@ -1,4 +1,4 @@
-"""kcli undo: take back the last change on a cluster, whichever tool has made it. That tool's `undo` does the work."""
+"""kcli undo: revert the last change to a cluster by running the `undo` of the tool that made the change."""
 
 from collections.abc import Iterator
 
@@ -32,19 +32,19 @@ def command(connection: Connection, entry: str | None, dry_run: bool, yes: bool)
     """
     with options.open_admin(connection) as admin:
         cluster_id = admin.cluster_id()
-    change = _last_change(cluster_id) if entry is None else _named_change(entry, cluster_id)
+    change = _last_change(cluster_id) if entry is None else _change_with_id(entry, cluster_id)
     if entry is None and change_history.is_finished_undo(change.entry) and _explain_undone(change):
         return Report(change_history.NOTHING_CHANGED, {"tool": None, "id": None, "result": None})
     print_message(f"Change {change.id}, by kcli {change.tool}: {change.summary}")
     flags = [flag for flag, is_set in (("--dry-run", dry_run), ("--yes", yes)) if is_set]
-    # Without an id a tool also continues an undo that was interrupted.
+    # Without an id, a tool also resumes an interrupted undo.
     arguments = [*([] if entry is None else [entry]), *flags]
     report = options.run_for_report(all_changes.subcommand(change.tool, UNDO), f"{change.tool} {UNDO}", arguments)
     return report._replace(data={"tool": change.tool, "id": change.id, "result": report.data})
 
 
 def _last_change(cluster_id: str | None) -> ToolChange:
-    """The newest change of a cluster. Raises Failure: there is none, or a newer entry cannot be read."""
+    """Return the cluster's most recent change. Raises Failure if there is none, or a newer entry is unreadable."""
     for tool, entry_id in all_changes.entry_ids():
         try:
             change = all_changes.read_change(tool, entry_id)
@@ -56,13 +56,13 @@ def _last_change(cluster_id: str | None) -> ToolChange:
     raise Failure(f"The journal has no change for cluster {cluster_id}", SEE_HISTORY)
 
 
-def _named_change(entry_id: str, cluster_id: str | None) -> ToolChange:
-    """The change with this id; its tool refuses one of another cluster. Raises Failure."""
+def _change_with_id(entry_id: str, cluster_id: str | None) -> ToolChange:
+    """Return the change with this id, preferably of this cluster; its tool rejects other clusters. Raises Failure."""
     changes = [all_changes.read_change(*named) for named in all_changes.entry_ids() if named[1] == entry_id]
     changes = [change for change in changes if change.entry.cluster_id == cluster_id] or changes[:1]
     if not changes:
         raise Failure(f"The journal has no change {entry_id}", SEE_HISTORY)
-    # Earlier releases numbered the changes of one second for each tool separately.
+    # In earlier releases, changes that different tools made in the same second could have the same id.
     if changes[1:]:
         lines = [f"  {suggestions.suggest_command(change.tool, UNDO, entry_id)}" for change in changes]
         raise Failure(f"Several commands have a change with id {entry_id}", "\n".join(["Choose one:", *lines]))
@@ -70,7 +70,7 @@ def _named_change(entry_id: str, cluster_id: str | None) -> ToolChange:
 
 
 def _explain_undone(last: ToolChange) -> bool:
-    """Say so if the last change has been undone already. Returns False if `last` has restored it instead."""
+    """Tell the user if the last change is already undone. Return False if `last` has reapplied the change instead."""
 
     def changes() -> Iterator[ToolChange]:
         every_change = all_changes.readable_changes([])

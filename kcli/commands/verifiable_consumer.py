@@ -1,7 +1,7 @@
-"""kcli verifiable-consumer: read as a member of a group, and report it as JSON (bin/kafka-verifiable-consumer.sh).
+"""kcli verifiable-consumer: consume in a group, and print each event as JSON (bin/kafka-verifiable-consumer.sh).
 
-A program that reads the lines can check what was assigned, read and committed when. The fields are Kafka's. Unlike
-Kafka's tool, it exits with 1 if a failure ends the run.
+A program that reads the lines can check what was assigned, consumed and committed, and when. The fields are Kafka's.
+Unlike Kafka's tool, it exits with 1 if a failure ends the run.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -126,7 +126,7 @@ def _settings(request: VerifiableConsumerRequest, file_settings: Mapping[str, st
         "group.instance.id": request.group_instance_id,
         "auto.offset.reset": request.reset_policy,
         "enable.auto.commit": "true" if request.enable_autocommit else "false",
-        # The consumer protocol refuses this setting.
+        # The consumer protocol rejects this config.
         "session.timeout.ms": request.session_timeout,
     }
     if request.group_protocol.lower() == CONSUMER:
@@ -137,7 +137,7 @@ def _settings(request: VerifiableConsumerRequest, file_settings: Mapping[str, st
 
 
 class _GroupRun(VerifiableRun, GroupListener):
-    """Reports polls. Their records are marked as read after all lines about them were written."""
+    """A run of the verifiable consumer. Records count as consumed only after their events have been printed."""
 
     def __init__(self, request: VerifiableConsumerRequest, fetch: FetchSettings, group: GroupSettings) -> None:
         super().__init__()
@@ -182,23 +182,25 @@ class _GroupRun(VerifiableRun, GroupListener):
             self._member.leave(self._close_ms)
 
     def _report(self, polled: Sequence[tuple[TopicPartition, Record]]) -> dict[TopicPartition, int]:
-        """Report the records of one poll; return the offsets after them."""
+        """Queue the events for the records of one poll, and return the next offset of each partition."""
         lines = list[bytes]()
         ranges = dict[TopicPartition, tuple[int, int, int]]()
-        for key, rows in groupby(sorted(polled, key=lambda row: row[0]), key=lambda row: row[0]):
-            records = [record for _, record in rows]
+        for partition, entries in groupby(sorted(polled, key=lambda entry: entry[0]), key=lambda entry: entry[0]):
+            records = [record for _, record in entries]
             if self._max_records >= 0:
                 records = records[: self._max_records - self._consumed]
             if not records:
                 break
             self._consumed += len(records)
-            ranges[key] = len(records), records[0].offset, records[-1].offset
+            ranges[partition] = len(records), records[0].offset, records[-1].offset
             if self._verbose:
                 time_ms = wall_clock_ms()
-                lines += [render.record(time_ms, record.key, record.value, key, record.offset) for record in records]
+                lines += [
+                    render.record(time_ms, record.key, record.value, partition, record.offset) for record in records
+                ]
         self.add_lines(*lines, render.consumed(wall_clock_ms(), len(polled), ranges))
         self._read_partitions |= ranges.keys()
-        return {key: last + 1 for key, (_, _, last) in ranges.items()}
+        return {partition: last + 1 for partition, (_, _, last) in ranges.items()}
 
     # --- GroupListener
 
@@ -210,6 +212,6 @@ class _GroupRun(VerifiableRun, GroupListener):
 
     def committed(self, offsets: Mapping[TopicPartition, int], error: int) -> None:
         # The member also commits the start offsets of partitions without records; Kafka's tool does not.
-        reported = {key: offset for key, offset in offsets.items() if key in self._read_partitions}
+        reported = {partition: offset for partition, offset in offsets.items() if partition in self._read_partitions}
         if self._commits and reported:
             self.add_lines(render.committed(wall_clock_ms(), reported, error_message(error) if error else None))

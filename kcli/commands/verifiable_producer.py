@@ -1,4 +1,5 @@
-"""kcli verifiable-producer: write rising numbers, and report each as JSON (bin/kafka-verifiable-producer.sh).
+"""kcli verifiable-producer: produce increasing numbers, and print each result as JSON
+(bin/kafka-verifiable-producer.sh).
 
 A program that reads the lines can check that no acknowledged record is lost. The fields are Kafka's. Unlike Kafka's
 tool, it exits with 1 if a record could not be sent.
@@ -30,8 +31,8 @@ from kcli.text.parse_timestamps import doubtful_number
 
 CLIENT_ID = "producer-1"
 STDOUT = 1
-EXPLAIN_AFTER_MS = 500.0  # of waiting for the last acknowledgements
-POLL_INTERVAL = 64  # poll the network after so many records
+EXPLAIN_AFTER_MS = 500.0  # how long to wait for the last acknowledgements before telling the user
+POLL_INTERVAL = 64  # poll the network after this many records
 EXAMPLES = """
     kcli verifiable-producer --topic numbers --max-messages 1000
     kcli verifiable-producer --topic numbers --throughput 100 > sent.json      # until Ctrl-C
@@ -114,7 +115,10 @@ class _ProducerRun:
         self._lines: list[bytes] = []
 
     def run(self, connection: Connection) -> int:
-        """Write until the limit, or a signal; return the exit code. Raises Failure: it cannot start."""
+        """Produce until --max-messages or a signal, and return the exit code.
+
+        Raises Failure if the run cannot start.
+        """
         code = SUCCESS
         with stop_on_signals(), Network(connection, notice=print_message) as network:
             self._write_lines(render.event(wall_clock_ms(), "startup_complete"))
@@ -139,7 +143,7 @@ class _ProducerRun:
         return code or (FAILED if self._acknowledged < self._sent else SUCCESS)
 
     def _finish(self, producer: Producer, network: Network, code: int) -> int:
-        """Wait for the last acknowledgements; return the exit code. A second signal gives them up."""
+        """Wait for the last acknowledgements, and return the exit code. A second signal abandons them."""
         while True:
             try:
                 with DeferredStop(network.wake) as producer.hold:
@@ -169,9 +173,9 @@ class _ProducerRun:
                 producer.poll(0)
 
     def _send_record(self, producer: Producer, key: bytes | None, value: bytes, timestamp_ms: int | None) -> None:
-        """Report a record whose topic is invalid or forbidden.
+        """Send a record, and print a send error if its topic is invalid or not authorized.
 
-        Raises Refused for the last such record; without a limit of records, for the first.
+        Raises Refused if the failed record is the last one, or if there is no --max-messages.
         """
         try:
             producer.send(self._topic, key, value, timestamp_ms=timestamp_ms)
@@ -183,7 +187,7 @@ class _ProducerRun:
                     key=key,
                     value=value,
                     error=refused.code,
-                    why=refused.message,
+                    message=refused.message,
                 )
             )
             if self._sent + 1 >= self._max_records:
@@ -204,7 +208,7 @@ class _ProducerRun:
         for key, value, reason in failed.records:
             self._lines.append(
                 render.not_sent(
-                    timestamp_ms=time_ms, topic=failed.topic, key=key, value=value, error=failed.error, why=reason
+                    timestamp_ms=time_ms, topic=failed.topic, key=key, value=value, error=failed.error, message=reason
                 )
             )
         self._write_lines()

@@ -1,4 +1,4 @@
-"""kcli verifiable-share-consumer: read as a member of a share group, and report it as JSON.
+"""kcli verifiable-share-consumer: consume in a share group, and print each event as JSON.
 
 The fields are those of bin/kafka-verifiable-share-consumer.sh. Records are accepted after the lines about them were
 written. Unlike Kafka's tool, it exits with 1 if a failure ends the run.
@@ -107,7 +107,7 @@ def command(request: VerifiableShareRequest) -> int:
 
 
 def read_pattern(text: str) -> list[int]:
-    """The types of --ack-pattern; as in Java, empty ones at the end do not count. Raises Failure."""
+    """Parse --ack-pattern into acknowledge types, ignoring trailing empty items as Java does. Raises Failure."""
     names = [name.strip().upper() for name in text.rstrip(",").split(",")] if text.rstrip(",") else []
     for name in names:
         if name not in TYPES:
@@ -117,7 +117,9 @@ def read_pattern(text: str) -> list[int]:
 
 
 class _ShareRun(VerifiableRun):
-    """Reports and acknowledges records, up to the limit of acknowledged ones."""
+    """A run of the verifiable share consumer: reports and acknowledges records until --max-messages are
+    acknowledged.
+    """
 
     def __init__(
         self, request: VerifiableShareRequest, mode: str, pattern: Sequence[int], settings: ShareSettings
@@ -129,9 +131,9 @@ class _ShareRun(VerifiableRun):
         self._offset_reset = request.offset_reset_strategy.lower()
         self._mode = mode
         self._pattern = pattern
-        self._next_steps: dict[tuple[TopicPartition, int], int] = {}  # where in the pattern renewed records go on
-        self._renewing: dict[tuple[TopicPartition, int], DeliveredRecords] = {}  # each has one record
-        self._renewed: list[DeliveredRecords] = []  # these are reported again
+        self._next_steps: dict[tuple[TopicPartition, int], int] = {}  # the next pattern index of each renewed record
+        self._renewing: dict[tuple[TopicPartition, int], DeliveredRecords] = {}  # each value holds one record
+        self._renewed: list[DeliveredRecords] = []  # renewed records, to be reported again
         self._settings = settings
         self._acknowledged = 0
         self._reader: ShareReader | None = None
@@ -153,7 +155,10 @@ class _ShareRun(VerifiableRun):
         )
 
     def _read(self, connection: Connection, network: Network, stop: DeferredStop) -> None:
-        """In the mode AUTO, a poll acknowledges the records of the previous one; the last ones are released."""
+        """Poll, report and acknowledge records until the limit is reached.
+
+        In auto mode, each poll accepts the records of the previous poll; the last poll's records are released.
+        """
         if self._offset_reset:
             self._set_offset_reset(connection)
         reader = self._reader = ShareReader(network, self._settings, self._topic, self._on_acknowledged)
@@ -181,44 +186,46 @@ class _ShareRun(VerifiableRun):
 
     def _report(self, delivered: Sequence[DeliveredRecords]) -> None:
         offsets: dict[TopicPartition, list[int]] = {}
-        for rows in delivered:
-            offsets.setdefault(rows.key, []).extend(record.offset for record in rows.records)
+        for batch in delivered:
+            offsets.setdefault(batch.key, []).extend(record.offset for record in batch.records)
             if self._verbose:
                 time_ms = wall_clock_ms()
-                for record in rows.records:
-                    self.add_lines(render.record(time_ms, record.key, record.value, rows.key, record.offset))
-        unique = {key: sorted(set(numbers)) for key, numbers in offsets.items()}
+                for record in batch.records:
+                    self.add_lines(render.record(time_ms, record.key, record.value, batch.key, record.offset))
+        unique = {partition: sorted(set(numbers)) for partition, numbers in offsets.items()}
         self.add_lines(render.shared(wall_clock_ms(), "records_consumed", unique))
 
     def _acknowledge(self, reader: ShareReader, delivered: Sequence[DeliveredRecords]) -> None:
-        """Acknowledge records by the pattern."""
+        """Acknowledge the delivered records according to --ack-pattern, or accept all if there is no pattern."""
         if not self._pattern:
             _accept(reader, delivered)
             return
-        for rows in delivered:
-            for record in rows.records:
-                place = rows.key, record.offset
+        for batch in delivered:
+            for record in batch.records:
+                place = batch.key, record.offset
                 step = self._next_steps.pop(place, record.offset % len(self._pattern))
-                reader.acknowledge(rows.key, record.offset, record.offset, self._pattern[step])
+                reader.acknowledge(batch.key, record.offset, record.offset, self._pattern[step])
                 if self._pattern[step] == RENEW:
                     self._next_steps[place] = (step + 1) % len(self._pattern)
-                    self._renewing[place] = rows._replace(records=(record,))
+                    self._renewing[place] = batch._replace(records=(record,))
 
-    def _on_acknowledged(self, key: TopicPartition, ranges: Sequence[Acknowledgement], error: int) -> None:
-        offsets = [offset for row in ranges for offset in range(row.first, row.last + 1)]
+    def _on_acknowledged(self, partition: TopicPartition, ranges: Sequence[Acknowledgement], error: int) -> None:
+        offsets = [offset for ack in ranges for offset in range(ack.first, ack.last + 1)]
         message = explain_error(error) if error else None
         counts = _count_by_type(ranges) if self._pattern and not error else None
-        self.add_lines(render.shared(wall_clock_ms(), "offsets_acknowledged", {key: offsets}, message, counts))
+        self.add_lines(render.shared(wall_clock_ms(), "offsets_acknowledged", {partition: offsets}, message, counts))
         self._acknowledged += 0 if error else len(offsets)
-        renewed = [self._renewing.pop((key, offset)) for offset in offsets if (key, offset) in self._renewing]
+        renewed = [
+            self._renewing.pop((partition, offset)) for offset in offsets if (partition, offset) in self._renewing
+        ]
         self._renewed += [] if error else renewed
 
 
 def _accept(reader: ShareReader, delivered: Sequence[DeliveredRecords]) -> None:
-    for rows in delivered:
-        reader.acknowledge(rows.key, rows.records[0].offset, rows.records[-1].offset, ACCEPT)
+    for batch in delivered:
+        reader.acknowledge(batch.key, batch.records[0].offset, batch.records[-1].offset, ACCEPT)
 
 
 def _count_by_type(ranges: Sequence[Acknowledgement]) -> dict[str, int]:
-    counts = {name: sum(row.last - row.first + 1 for row in ranges if row.kind == kind) for name, kind in TYPES.items()}
+    counts = {name: sum(ack.last - ack.first + 1 for ack in ranges if ack.kind == kind) for name, kind in TYPES.items()}
     return {name: count for name, count in counts.items() if count}

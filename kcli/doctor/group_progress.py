@@ -24,12 +24,12 @@ Failed = dict[FailedItem, Refused]
 
 def group_progress(admin: Admin, snapshot: Snapshot, failed: Failed) -> tuple[GroupProgress, ...]:
     names = [listing.id for listing in lookup.list_groups(admin, failed)]
-    answers = admin.describe_groups(names) if names else {}
-    groups = {name: group for name, group in answers.items() if not isinstance(group, Refused)}
-    offset_answers = admin.list_group_offsets(list(groups)) if groups else {}
-    for errors in (answers, offset_answers):
+    descriptions = admin.describe_groups(names) if names else {}
+    groups = {name: group for name, group in descriptions.items() if not isinstance(group, Refused)}
+    offset_results = admin.list_group_offsets(list(groups)) if groups else {}
+    for errors in (descriptions, offset_results):
         failed.update({name: error for name, error in errors.items() if isinstance(error, Refused)})
-    committed = {name: offsets for name, offsets in offset_answers.items() if not isinstance(offsets, Refused)}
+    committed = {name: offsets for name, offsets in offset_results.items() if not isinstance(offsets, Refused)}
     partitions = sorted({partition for offsets in committed.values() for partition in offsets})
     ends = lookup.list_offsets(admin, partitions, LATEST, failed)
     unread_partitions = _unread_partitions(admin, committed, ends, snapshot.now_ms, failed)
@@ -52,7 +52,9 @@ def group_progress(admin: Admin, snapshot: Snapshot, failed: Failed) -> tuple[Gr
 
 
 def _offsets_over_time(groups: Iterable[GroupProgress], snapshot: Snapshot) -> list[GroupOffsets]:
-    """The offsets of the groups with those of the previous snapshot. Console consumers that have ended are left out."""
+    """Pair each group's committed offsets with its offsets in the previous snapshot, skipping ended console
+    consumers.
+    """
     previous = snapshot.earlier.previous or snapshot
     earlier = {group.group: group.committed for group in previous.groups or ()}
     watched_ms = snapshot.seen_ms - previous.seen_ms
@@ -70,7 +72,7 @@ def _unread_partitions(
     now_ms: int,
     failed: Failed,
 ) -> dict[tuple[TopicPartition, int], UnreadPartition]:
-    """By partition and committed offset; groups with the same offset share the result."""
+    """Return the unread ranges by (partition, committed offset); groups at the same offset share an entry."""
     positions: dict[TopicPartition, set[int]] = {}
     for offsets in committed.values():
         for partition, committed_offset in offsets.items():

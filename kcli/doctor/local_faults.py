@@ -15,7 +15,7 @@ from kcli.errors import Failure
 
 
 def active_faults(addresses: Collection[Address]) -> tuple[ActiveFault, ...]:
-    """The rules that are in force in the local cluster at one of these addresses. Raises Failure."""
+    """Return the active fault rules of the local cluster at one of these addresses. Raises Failure."""
     cluster = _running_cluster_at(addresses)
     if cluster is None:
         return ()
@@ -26,7 +26,7 @@ def active_faults(addresses: Collection[Address]) -> tuple[ActiveFault, ...]:
 
 
 def start_commands(addresses: Collection[Address]) -> dict[int, tuple[str, ...]]:
-    """For each node without a process in the local cluster at one of these addresses, the command that starts it."""
+    """Return the command that starts each stopped node of the local cluster at one of these addresses."""
     cluster = _running_cluster_at(addresses)
     if cluster is None:
         return {}
@@ -35,7 +35,10 @@ def start_commands(addresses: Collection[Address]) -> dict[int, tuple[str, ...]]
 
 
 def _running_cluster_at(addresses: Collection[Address]) -> LocalCluster | None:
-    """Most addresses are those of other clusters, so local ones that cannot be read are no concern here."""
+    """Return the running local cluster at one of these addresses, or None.
+
+    Local clusters that cannot be read are ignored, since most addresses belong to other clusters.
+    """
     paths = []
     with suppress(Failure):
         paths = known_clusters.cluster_folders()

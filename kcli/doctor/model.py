@@ -1,7 +1,7 @@
 """The state of a cluster at one time, as `kcli doctor` sees it, and the problems that it finds there.
 
-The names of topics, groups and clients are in a finding's facts, never in its message: whatever shows the finding
-escapes them as a terminal or a web page needs it.
+The names of topics, groups and clients are in a finding's facts, never in its message, so that each renderer can escape
+them for a terminal or a web page.
 """
 
 from collections.abc import Mapping, Sequence
@@ -19,8 +19,8 @@ WARNING = "warning"
 NOTE = "note"
 SEVERITIES = (CRITICAL, WARNING, NOTE)  # the most serious first
 
-# Kinds of connection problems: the host name does not resolve here, nothing answers, TLS or the login fails, or the
-# answer does not arrive in time.
+# Kinds of connection problems: the host name does not resolve here, nothing responds, TLS or authentication fails, or
+# the response does not arrive in time.
 NO_NAME = "no name"
 NO_ANSWER = "no answer"
 NO_LOGIN = "no login"
@@ -32,7 +32,7 @@ class ByteSize(int):
 
 
 class Count(int):
-    """A number of things, for a message that has no noun after it."""
+    """A count that a finding's message shows without a noun after it."""
 
 
 class Duration(int):
@@ -44,7 +44,7 @@ class Timestamp(int):
 
 
 class Name(str):
-    """The name of a topic, partition, group or client. Messages quote it, because it may be any text."""
+    """The name of a topic, partition, group or client. Messages quote it, because it may be any string."""
 
 
 Fact = Union[str, int, ByteSize, Count, Duration, Timestamp, Sequence[str], Sequence[int]]  # noqa: UP007  also used at run time
@@ -63,7 +63,7 @@ class UnreadPartition(NamedTuple):
 
     start     the first offset that still exists
     is_old    whether the oldest unread record has been waiting for a long time
-    since_ms  when that record was written; None: it was not read
+    since_ms  the timestamp of that record; None: the doctor did not fetch it
     """
 
     topic: str
@@ -87,11 +87,11 @@ class GroupProgress(NamedTuple):
 
 
 class DeadLetterSetup(NamedTuple):
-    """A group that names a topic for its dead letters, and that topic.
+    """A group that has a dead-letter topic configured, and that topic.
 
-    copies_records  whether the letters have the keys and values of their records
-    topic_settings  None: there is no such topic
-    is_legal_name   whether a topic can have this name
+    copies_records  whether dead-letter records include the original keys and values
+    topic_settings  the topic's configs; None: the topic does not exist
+    is_legal_name   whether `topic` is a valid topic name
     """
 
     group: str
@@ -102,7 +102,10 @@ class DeadLetterSetup(NamedTuple):
 
 
 class TopicUse(NamedTuple):
-    """Signs that a topic is in use. It has readers if a group has offsets for it, or has it assigned."""
+    """Signs that a topic is in use.
+
+    `has_readers`: a group has committed offsets for the topic, or is assigned to it.
+    """
 
     name: str
     was_written: bool
@@ -112,7 +115,7 @@ class TopicUse(NamedTuple):
 
 
 class ResourceUse(NamedTuple):
-    """How many of something a process uses, and how many it may use."""
+    """A process's usage of a resource, such as open files, and its limit."""
 
     count: int  # type: ignore[assignment]  # a field, where tuples have a method
     limit: int
@@ -123,7 +126,7 @@ class BrokerProcess(NamedTuple):
 
     open_files   files and sockets
     memory_maps  files that are mapped into memory: a log has two or three for each segment
-    stray_logs   the paths of the logs that the broker has set aside, and their bytes
+    stray_logs   the size in bytes of each log that the broker has marked as stray, by path
     """
 
     broker: int
@@ -134,7 +137,7 @@ class BrokerProcess(NamedTuple):
 
 
 class LocalMachine(NamedTuple):
-    """This machine, if brokers run on it. Its memory is None if the system does not report it."""
+    """The brokers that run on this machine, and its memory (None if the system does not report it)."""
 
     processes: tuple[BrokerProcess, ...] = ()
     total_bytes: int | None = None
@@ -150,7 +153,7 @@ class ActiveFault(NamedTuple):
 
 
 class ClockReading(NamedTuple):
-    """The time by a node's clock, which was read between `before_ms` and `after_ms` by the clock of this machine."""
+    """A reading of a node's clock, taken between `before_ms` and `after_ms` on this machine's clock."""
 
     node: int
     reported_ms: int
@@ -167,10 +170,10 @@ class DiskSpace(NamedTuple):
 
 
 class EarlierSnapshots(NamedTuple):
-    """Earlier states of the cluster, to compare with. None or empty: there are none yet.
+    """Earlier states of the cluster, for comparison. A field is None or empty if there is no such state yet.
 
     previous    the snapshot before this one
-    older       one that is old enough for any active group to have committed offsets since
+    older       a snapshot that is old enough for any active group to have committed offsets since
     disk_space  the space of log directories an hour ago or more, by broker and path
     """
 
@@ -187,27 +190,27 @@ class Snapshot(NamedTuple):
 
     now_ms                 the time by this machine's clock
     seen_ms                the same time by a monotonic clock
-    addresses              the addresses that the user gave, each with its problem if it has one
-    clusters               the id of the cluster at each of them
-    cluster                the cluster with its brokers; those that are fenced are registered, but not alive
-    reachable_addresses    addresses of brokers that answer and know the current state of the cluster
-    contact_problems       live brokers that do not answer at the addresses that they advertise
-    cut_off                brokers that answer here, but are not alive according to the cluster
+    addresses              the bootstrap addresses, each with its connection problem, if any
+    clusters               the id of the cluster at each bootstrap address
+    cluster                the cluster with its brokers; fenced brokers are registered, but not alive
+    reachable_addresses    addresses of brokers that respond and know the current state of the cluster
+    contact_problems       live brokers that do not respond at their advertised addresses
+    cut_off                brokers that respond to kcli, but are not alive according to the cluster
     certificates           the expiry dates of the brokers' certificates, in ms
     versions               the requests that each broker supports, by API key: the oldest and the newest version
     has_no_controller      whether the brokers find no active controller
-    broker_clocks          the newest timestamps in __consumer_offsets, by the clocks of the leaders there
-    has_hidden_topics      whether `directories` show that `topics` lack some, which this user may not describe
+    broker_clocks          the newest timestamps in __consumer_offsets, which show the clocks of its leaders
+    has_hidden_topics      whether `directories` contain topics that this user may not describe
     reassignments_known    whether `topics` include the reassignments of their partitions
-    release                the rules by which the controller ends them, if there are any
-    topic_settings         the effective settings of each topic
-    broker_settings        the settings of each broker, by name
+    release                the rules by which the controller completes reassignments, if there are any
+    topic_settings         the effective configs of each topic
+    broker_settings        the configs of each broker, by name
     rates                  the bytes per second that are written to each partition, if they could be measured
     sampled_rates          the partitions whose rates were measured over less than a minute
     hanging_transactions   open transactions that no coordinator will end
-    blocking_transactions  open transactions that hold up readers of committed records
-    quotas                 of users and clients
-    dead_letters           the groups that name a topic for their dead letters
+    blocking_transactions  open transactions that block read_committed consumers
+    quotas                 the quotas of users and clients
+    dead_letters           the groups that have a dead-letter topic configured
     share_version          the level of the feature share.version, if there are such groups
     faults                 the active fault rules, if this is a local cluster
     throttle_owners        the entries of this machine's journal of reassignments that have not restored their throttles
@@ -269,35 +272,35 @@ class Snapshot(NamedTuple):
 
     @property
     def reachable(self) -> frozenset[int]:
-        """The live brokers that answer here."""
+        """The live brokers that respond to connections from this machine."""
         return self.alive - self.contact_problems.keys()
 
     @property
     def unreachable(self) -> frozenset[int]:
-        """The live brokers that clients here cannot use. One that was only too slow may answer the next time."""
+        """The live brokers that clients on this machine cannot use, not counting brokers that were only too slow."""
         return frozenset(broker for broker, problem in self.contact_problems.items() if problem.kind != TOO_SLOW)
 
     @property
     def partitions(self) -> list[tuple[TopicPartition, Partition]]:
         """The partitions of all topics."""
         return [
-            (TopicPartition(topic.topic.name, row.id), row)
+            (TopicPartition(topic.topic.name, partition.id), partition)
             for topic in self.topics or ()
-            for row in topic.topic.partitions
+            for partition in topic.topic.partitions
         ]
 
 
 class Finding(NamedTuple):
-    """A problem, or something worth knowing.
+    """A problem or note that a doctor check reports.
 
     message   a sentence; `{name}` is replaced by a fact, `{name noun}` by a fact with a noun: "3 partitions"
-    facts     the values, as programs get them
-    advice    what to do, with facts in the same way
-    commands  kcli commands, word by word and without the cluster's address, that fix the problem or show more
+    facts     the values in the message, as machine-readable output has them
+    advice    what to do; facts are substituted as in `message`
+    commands  kcli commands that fix the problem or show more, as argument lists without the cluster's address
     fixable   whether the commands fix the problem without losing data or copying much: then --fix runs them
 
-    A finding that `is_tentative` would be a false alarm too often, so it is shown only if the user names its check.
-    One that `is_effect_of_dead_broker` is left out if the check `brokers` runs, whose finding includes it.
+    A finding that `is_tentative` is too often a false alarm, so it is shown only if the user selects its check. A
+    finding that `is_effect_of_dead_broker` is omitted if the `brokers` check runs, whose finding covers it.
     """
 
     check: str

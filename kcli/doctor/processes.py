@@ -13,7 +13,7 @@ STRAY_SUFFIX = "-stray"
 
 
 def local_machine(brokers: Sequence[Broker], log_dirs_of: Callable[[int], Iterable[str]]) -> LocalMachine | None:
-    """None: no broker runs here, or the system has no /proc. `log_dirs_of` is asked only about local brokers."""
+    """Inspect the local brokers' processes; None without any, or without /proc. Calls `log_dirs_of` only for these."""
     if not os.path.isdir("/proc/self/fd"):
         return None
     local_names = {*LOOPBACK_NAMES, os.uname().nodename}
@@ -39,7 +39,7 @@ def _process(broker: int, pid: int, log_dirs: Iterable[str]) -> BrokerProcess:
 
 
 def stray_logs(log_dirs: Iterable[str]) -> dict[str, int]:
-    """No request lists them. Directories that this user may not read are left out."""
+    """Return the sizes of the -stray log directories, which no request lists. Unreadable directories are left out."""
     sizes = {}
     for log_dir in log_dirs:
         with suppress(OSError):
@@ -49,7 +49,7 @@ def stray_logs(log_dirs: Iterable[str]) -> dict[str, int]:
 
 
 def _resource_use(count: int, limit: str) -> ResourceUse | None:
-    """None: the count could not be read, or there is no limit."""
+    """Return the usage and its limit, or None if the count could not be read or there is no limit."""
     return ResourceUse(count, int(limit)) if count and limit.isdigit() else None
 
 
@@ -61,7 +61,7 @@ def _count_files(folder: str) -> int:
 
 
 def _lines(path: str) -> list[str]:
-    """The lines of a file; none if it cannot be read."""
+    """Return the lines of a file, or an empty list if it cannot be read."""
     try:
         with open(path, encoding="utf-8", errors="replace") as file:
             return file.readlines()

@@ -1,4 +1,4 @@
-"""The requests for each part of a snapshot. What a broker, group or partition does not answer is added to `failed`."""
+"""The requests for each part of a snapshot. Errors of single brokers, groups or partitions are added to `failed`."""
 
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -37,14 +37,14 @@ from kcli_protocol.special_timestamps import LATEST, MAX_TIMESTAMP
 
 OFFSETS_TOPIC = "__consumer_offsets"
 HANGING_MINUTES = 15  # transaction.max.timeout.ms: no coordinator keeps a transaction open for longer
-# The answers of brokers that find no active controller.
+# The responses of brokers that find no active controller.
 NO_CONTROLLER_ERRORS = (
     ErrorCode.NOT_CONTROLLER,
     ErrorCode.NOT_LEADER_OR_FOLLOWER,
     ErrorCode.REQUEST_TIMED_OUT,
     ErrorCode.BROKER_NOT_AVAILABLE,
 )
-# After an election; controllers fetch twice a second.
+# Retries while voter states are unknown after an election; controllers fetch twice a second.
 QUORUM_RETRIES = 3
 QUORUM_RETRY_S = 1.0
 
@@ -63,20 +63,22 @@ def topics(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
     topics = admin.describe_topics()
     names = (MIN_ISR, *TOPIC_SETTINGS, *full_retention.TOPIC_SETTINGS, *throttles.TOPIC_SETTINGS)
     resources = [ConfigResource("topic", topic.name) for topic in topics]
-    answers = admin.describe_configs(resources, names) if topics else {}
-    settings = _successful({resource.name: answer for resource, answer in answers.items()}, failed)
+    results = admin.describe_configs(resources, names) if topics else {}
+    settings = _successful({resource.name: result for resource, result in results.items()}, failed)
     moves: Sequence[Reassignment] | None = None
     release = Release.UNKNOWN
     try:
         moves = admin.list_partition_reassignments()
         release = query_release(admin) if moves else release
-    except Failure as failure:  # this needs more rights than describing topics, and a controller
+    except Failure as failure:  # this needs more permissions than describing topics, and a controller
         failed[REASSIGNMENTS] = _as_refused(failure)
     return lambda snapshot: snapshot._replace(
         topics=combine_descriptions(topics, lambda name: settings.get(name, ()), moves or ()),
         reassignments_known=moves is not None,
         release=release,
-        topic_settings={name: {setting.name: setting.value for setting in rows} for name, rows in settings.items()},
+        topic_settings={
+            name: {setting.name: setting.value for setting in configs} for name, configs in settings.items()
+        },
     )
 
 
@@ -94,9 +96,9 @@ def directories(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
         except Failure as failure:
             return _as_refused(failure)
 
-    answers = parallel.run_all({broker: partial(log_directories, broker) for broker in snapshot.reachable})
-    directories = _successful(answers, failed)
-    failed |= _unanswered(snapshot)
+    results = parallel.run_all({broker: partial(log_directories, broker) for broker in snapshot.reachable})
+    directories = _successful(results, failed)
+    failed |= _unreachable_broker_errors(snapshot)
     has_hidden_topics = snapshot.topics is not None and hidden.has_hidden_topics(
         admin, chain(*directories.values()), [description.topic.name for description in snapshot.topics]
     )
@@ -105,7 +107,7 @@ def directories(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
 
 def rates(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
     reachable = snapshot.reachable
-    leaders = {key: row.leader for key, row in snapshot.partitions if row.leader in reachable}
+    leaders = {tp: partition.leader for tp, partition in snapshot.partitions if partition.leader in reachable}
     rates = write_rates(admin, leaders)
     return lambda snapshot: snapshot._replace(rates=rates.by_partition, sampled_rates=rates.sampled)
 
@@ -123,11 +125,11 @@ def settings(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
         *throttles.BROKER_SETTINGS,
         *dead_letters.BROKER_SETTINGS,
     )
-    answers = admin.describe_configs([ConfigResource("broker", str(broker)) for broker in snapshot.reachable], names)
-    settings = _successful({int(resource.name): answer for resource, answer in answers.items()}, failed)
+    results = admin.describe_configs([ConfigResource("broker", str(broker)) for broker in snapshot.reachable], names)
+    settings = _successful({int(resource.name): result for resource, result in results.items()}, failed)
     owners = tuple(entry for entry in journal.recent_entries(admin.cluster_id()) if entry.claims)
-    failed |= _unanswered(snapshot)
-    by_name = {broker: {setting.name: setting for setting in rows} for broker, rows in settings.items()}
+    failed |= _unreachable_broker_errors(snapshot)
+    by_name = {broker: {setting.name: setting for setting in configs} for broker, configs in settings.items()}
     return lambda snapshot: snapshot._replace(throttle_owners=owners, broker_settings=by_name)
 
 
@@ -153,49 +155,51 @@ def quorum(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
 
 
 def broker_clocks(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
-    """The newest timestamps that brokers have written, with the time here when they answered."""
+    """Query the newest timestamps that brokers have written, and note the local time of the request."""
     topics = admin.describe_topics([OFFSETS_TOPIC])
-    leaders = {TopicPartition(topic.name, row.id): row.leader for topic in topics for row in topic.partitions}
+    leaders = {
+        TopicPartition(topic.name, partition.id): partition.leader for topic in topics for partition in topic.partitions
+    }
     partitions = [partition for partition, leader in leaders.items() if leader in snapshot.reachable]
     before_ms = wall_clock_ms()
-    answers = admin.list_offsets(dict.fromkeys(partitions, MAX_TIMESTAMP)) if partitions else {}
+    results = admin.list_offsets(dict.fromkeys(partitions, MAX_TIMESTAMP)) if partitions else {}
     after_ms = wall_clock_ms()
     newest_ms: dict[int, int] = {}
-    for partition, position in answers.items():
+    for partition, position in results.items():
         leader = leaders[partition]
-        if isinstance(position, LogPosition) and leader is not None:  # old brokers refuse this request
+        if isinstance(position, LogPosition) and leader is not None:  # old brokers reject this request
             newest_ms[leader] = max(position.timestamp_ms, newest_ms.get(leader, 0))
     clocks = tuple(ClockReading(leader, ms, before_ms, after_ms) for leader, ms in sorted(newest_ms.items()) if ms > 0)
     return lambda snapshot: snapshot._replace(broker_clocks=clocks)
 
 
 def open_transactions(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
-    """The transactions that hold back committed records; others do no harm."""
+    """Query the transactions that hold back committed records; other transactions do no harm."""
     topics = admin.describe_topics() if snapshot.topics is None else [topic.topic for topic in snapshot.topics]
     partitions = [
-        TopicPartition(topic.name, row.id)
+        TopicPartition(topic.name, partition.id)
         for topic in topics
-        for row in topic.partitions
-        if row.leader in snapshot.reachable
+        for partition in topic.partitions
+        if partition.leader in snapshot.reachable
     ]
     records_held_back = _records_held_back(admin, partitions, failed) if partitions else {}
     producers = _successful(admin.describe_producers([*records_held_back]), failed) if records_held_back else {}
-    ids = {row.producer_id for rows in producers.values() for row in rows if row.start is not None}
+    ids = {producer.producer_id for states in producers.values() for producer in states if producer.start is not None}
     if not ids:
         return no_update
     errors: Failed = {}
     listed = admin.list_transactions(errors, producers=sorted(ids))
-    described = _successful(admin.describe_transactions([row.id for row in listed]) if listed else {}, errors)
+    described = _successful(admin.describe_transactions([listing.id for listing in listed]) if listed else {}, errors)
     errors = {item: error for item, error in errors.items() if error.code != ErrorCode.TRANSACTIONAL_ID_NOT_FOUND}
     failed |= errors
     now_ms = wall_clock_ms()
-    # A coordinator that does not answer may know the transactions that seem to hang: aborting them would be wrong.
+    # A coordinator that does not respond may know the transactions that seem to hang: aborting them would be wrong.
     candidates = () if errors else transactions.long_open_transactions(producers, now_ms, HANGING_MINUTES)
     hanging = transactions.hanging_transactions(candidates, listed, described, now_ms)
     if hanging and hidden.may_hide_transactions(admin):
         reason = f"{hidden.HIDDEN_TRANSACTIONS}, so it is unknown whether a long transaction is hanging"
         error = Refused(ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED, reason)
-        failed |= {TopicPartition(row.topic, row.partition): error for row in hanging}
+        failed |= {TopicPartition(transaction.topic, transaction.partition): error for transaction in hanging}
         hanging = ()
     blocking = transactions.blocking_transactions(records_held_back, producers, described.values(), now_ms)
     return lambda snapshot: snapshot._replace(hanging_transactions=hanging, blocking_transactions=blocking)
@@ -220,11 +224,11 @@ def quotas(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
 
 
 def dead_letter_topics(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
-    """The groups that name a dead-letter topic. The topic is requested by name: lists omit those without rights."""
+    """Query the groups with a dead-letter topic. Topics are requested by name, since lists omit unauthorized topics."""
     try:
         group_ids = admin.list_config_resources("group")
     except Refused as refused:
-        if refused.code == ErrorCode.UNSUPPORTED_VERSION:  # such old brokers have no dead letters either
+        if refused.code == ErrorCode.UNSUPPORTED_VERSION:  # such old brokers have no dead-letter topics either
             return no_update
         raise
     groups = _successful(_values(admin, "group", group_ids, dead_letters.GROUP_SETTINGS), failed)
@@ -235,13 +239,13 @@ def dead_letter_topics(admin: Admin, snapshot: Snapshot, failed: Failed) -> Upda
     setups = []
     for group, name in topic_of.items():
         setup = DeadLetterSetup(group, name, groups[group].get(dead_letters.COPIES) == "true")
-        answer = topics[name]
-        if not isinstance(answer, Refused):
-            setups.append(setup._replace(topic_settings=answer))
-        elif answer.code in (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.INVALID_TOPIC_EXCEPTION):
-            setups.append(setup._replace(is_legal_name=answer.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION))
+        result = topics[name]
+        if not isinstance(result, Refused):
+            setups.append(setup._replace(topic_settings=result))
+        elif result.code in (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.INVALID_TOPIC_EXCEPTION):
+            setups.append(setup._replace(is_legal_name=result.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION))
         else:
-            failed[name] = answer
+            failed[name] = result
     levels = {feature.name: feature.level for feature in admin.describe_features().features}
     share_version = levels.get(dead_letters.SHARE_VERSION)
     return lambda snapshot: snapshot._replace(dead_letters=tuple(setups), share_version=share_version)
@@ -250,34 +254,34 @@ def dead_letter_topics(admin: Admin, snapshot: Snapshot, failed: Failed) -> Upda
 def _values(
     admin: Admin, kind: str, resource_names: Sequence[str], setting_names: Sequence[str]
 ) -> dict[str, dict[str, str | None] | Refused]:
-    """The effective values of some settings, for each resource."""
+    """The effective values of some configs, for each resource."""
     resources = [ConfigResource(kind, name) for name in resource_names]
-    answers = admin.describe_configs(resources, setting_names) if resources else {}
+    results = admin.describe_configs(resources, setting_names) if resources else {}
     return {
-        resource.name: answer if isinstance(answer, Refused) else {setting.name: setting.value for setting in answer}
-        for resource, answer in answers.items()
+        resource.name: result if isinstance(result, Refused) else {setting.name: setting.value for setting in result}
+        for resource, result in results.items()
     }
 
 
 def machine(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
     def log_dirs_of(broker: int) -> list[str]:
         with suppress(Failure):  # the query for the log directories reports it
-            return [row.path for row in admin.describe_log_dirs(broker)] if broker in snapshot.reachable else []
+            return [log_dir.path for log_dir in admin.describe_log_dirs(broker)] if broker in snapshot.reachable else []
         return []
 
     machine = processes.local_machine([broker for broker in snapshot.brokers if not broker.fenced], log_dirs_of)
     return lambda snapshot: snapshot._replace(machine=machine)
 
 
-def _successful(answers: Mapping[Key, Answer | Refused], failed: Failed) -> dict[Key, Answer]:
-    """The successful answers; errors are added to `failed`."""
-    failed.update({key: answer for key, answer in answers.items() if isinstance(answer, Refused)})
-    return {key: answer for key, answer in answers.items() if not isinstance(answer, Refused)}
+def _successful(results: Mapping[Key, Answer | Refused], failed: Failed) -> dict[Key, Answer]:
+    """Return the successful results, and add the errors to `failed`."""
+    failed.update({key: result for key, result in results.items() if isinstance(result, Refused)})
+    return {key: result for key, result in results.items() if not isinstance(result, Refused)}
 
 
 def _as_refused(failure: Failure) -> Refused:
     return failure if isinstance(failure, Refused) else Refused(ErrorCode.NETWORK_EXCEPTION, failure.message)
 
 
-def _unanswered(snapshot: Snapshot) -> Failed:
+def _unreachable_broker_errors(snapshot: Snapshot) -> Failed:
     return dict.fromkeys(snapshot.contact_problems, Refused(ErrorCode.NETWORK_EXCEPTION))

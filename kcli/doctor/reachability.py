@@ -1,7 +1,7 @@
-"""Find out which brokers can be reached: at the addresses that the user gave, and at those that brokers advertise.
+"""Finds out which brokers can be reached: at the bootstrap addresses, and at the addresses that brokers advertise.
 
 Brokers may disagree about which of them are alive, because a broker that is cut off from the controllers keeps its old
-view of the cluster. So the view of the broker with the newest metadata counts, whichever broker the user named.
+view of the cluster. So the view of the broker with the newest metadata counts, whichever broker the user specified.
 """
 
 import ssl
@@ -18,17 +18,17 @@ from kcli.client.transport import parallel, sockets
 from kcli.doctor.model import NO_ANSWER, NO_LOGIN, NO_NAME, TOO_SLOW, ConnectionProblem, Snapshot
 from kcli.errors import ClusterChanged, Failure, HungUp, Setup
 
-ANSWER_TIMEOUT_MS = 3_000
+RESPONSE_TIMEOUT_MS = 3_000
 CERTIFICATE_TIMEOUT_S = 2.0
 Connect = Callable[[Connection], Admin]
 Answer = TypeVar("Answer")
 
 
-class BrokerAnswer(NamedTuple):
-    """What a broker answers at the address that it advertises.
+class BrokerResponse(NamedTuple):
+    """What a broker reports at the address that it advertises.
 
     versions         the requests that it supports, by API key: the oldest and the newest version
-    metadata_offset  how much of the cluster's metadata it knows; -1: it does not say
+    metadata_offset  the offset of its metadata; -1 if it does not report that
     cluster          the brokers as it sees them
     """
 
@@ -40,41 +40,41 @@ class BrokerAnswer(NamedTuple):
 def contact_brokers(
     snapshot: Snapshot, connect: Connect, connection: Connection, other_addresses: Callable[[], Sequence[Address]]
 ) -> Snapshot:
-    """Ask each address for its cluster, and each broker of the cluster for its versions and its view of the cluster.
+    """Query each bootstrap address for its cluster, and each broker for its API versions and its view of the cluster.
 
-    other_addresses  finds addresses to try if none of those that the user gave answers
+    other_addresses  finds addresses to try if no bootstrap address responds
     """
-    answers = _clusters(connect, connection, connection.bootstrap)
+    descriptions = _clusters(connect, connection, connection.bootstrap)
     snapshot = snapshot._replace(
         addresses={
-            _text(address): answer if isinstance(answer, ConnectionProblem) else None
-            for address, answer in answers.items()
+            _text(address): result if isinstance(result, ConnectionProblem) else None
+            for address, result in descriptions.items()
         },
-        clusters={_text(address): answer.id for address, answer in answers.items() if isinstance(answer, Cluster)},
+        clusters={_text(address): result.id for address, result in descriptions.items() if isinstance(result, Cluster)},
     )
     if not snapshot.clusters:
-        answers = _clusters(connect, connection, other_addresses())
-    clusters = {address: answer for address, answer in answers.items() if isinstance(answer, Cluster)}
+        descriptions = _clusters(connect, connection, other_addresses())
+    clusters = {address: result for address, result in descriptions.items() if isinstance(result, Cluster)}
     if not clusters:
         return snapshot
     first_address, cluster = next(iter(clusters.items()))
     if connection.pin:
         connection.pin.check(_text(first_address), cluster.id)
-    results = _broker_answers(connect, connection, cluster.brokers)
-    if answered := [result for result in results.values() if isinstance(result, BrokerAnswer)]:
-        cluster = max(answered, key=lambda answer: answer.metadata_offset).cluster
+    results = _broker_responses(connect, connection, cluster.brokers)
+    if responses := [result for result in results.values() if isinstance(result, BrokerResponse)]:
+        cluster = max(responses, key=lambda response: response.metadata_offset).cluster
         new_brokers = [broker for broker in cluster.brokers if broker.id not in results]
-        results |= _broker_answers(connect, connection, new_brokers)
-    broker_answers = {broker: result for broker, result in results.items() if isinstance(result, BrokerAnswer)}
+        results |= _broker_responses(connect, connection, new_brokers)
+    broker_responses = {broker: result for broker, result in results.items() if isinstance(result, BrokerResponse)}
     problems = {broker: result for broker, result in results.items() if isinstance(result, ConnectionProblem)}
     alive = [broker for broker in cluster.brokers if not broker.fenced]
-    reachable = [(broker.host, broker.port) for broker in alive if broker.id in broker_answers]
+    reachable = [(broker.host, broker.port) for broker in alive if broker.id in broker_responses]
     return snapshot._replace(
         cluster=cluster,
         reachable_addresses=tuple(reachable) or tuple(clusters),
         contact_problems={broker.id: problems[broker.id] for broker in alive if broker.id in problems},
-        cut_off=tuple(sorted(broker_answers.keys() - {broker.id for broker in alive})),
-        versions={broker.id: broker_answers[broker.id].versions for broker in alive if broker.id in broker_answers},
+        cut_off=tuple(sorted(broker_responses.keys() - {broker.id for broker in alive})),
+        versions={broker.id: broker_responses[broker.id].versions for broker in alive if broker.id in broker_responses},
     )
 
 
@@ -84,24 +84,24 @@ def _clusters(
     """The cluster as each address describes it."""
 
     def describe_cluster(address: Address) -> Cluster:
-        # Addresses of different clusters are a finding, so each has a pin of its own.
+        # Addresses of different clusters are a finding, so each address gets a separate cluster id pin.
         own_connection = connection._replace(bootstrap=(address,), pin=None)
-        with connect(own_connection) as admin, admin.within(ANSWER_TIMEOUT_MS):
+        with connect(own_connection) as admin, admin.within(RESPONSE_TIMEOUT_MS):
             return admin.describe_cluster(fenced=True)
 
     return parallel.run_all({address: partial(_try, partial(describe_cluster, address)) for address in addresses})
 
 
-def _broker_answers(
+def _broker_responses(
     connect: Connect, connection: Connection, brokers: Iterable[Broker]
-) -> dict[int, BrokerAnswer | ConnectionProblem]:
-    def contact(broker: Broker) -> BrokerAnswer:
+) -> dict[int, BrokerResponse | ConnectionProblem]:
+    def contact(broker: Broker) -> BrokerResponse:
         own_connection = connection._replace(bootstrap=((broker.host, broker.port),))
-        with connect(own_connection) as admin, admin.within(ANSWER_TIMEOUT_MS):
+        with connect(own_connection) as admin, admin.within(RESPONSE_TIMEOUT_MS):
             cluster = admin.describe_cluster(fenced=True)
             features = admin.describe_features(broker.id)
             metadata_offset = -1 if features.epoch is None else features.epoch
-            return BrokerAnswer(admin.api_versions(broker.id), metadata_offset, cluster)
+            return BrokerResponse(admin.api_versions(broker.id), metadata_offset, cluster)
 
     return parallel.run_all({broker.id: partial(_try, partial(contact, broker)) for broker in brokers if broker.host})
 
@@ -138,7 +138,7 @@ def _try(request: Callable[[], Answer]) -> Answer | ConnectionProblem:
 
 
 def _kind(failure: Failure) -> str:
-    """The kind of a connection problem, by the errors of the system that caused it."""
+    """Classify a connection failure by the system errors that caused it."""
     causes = errors.causes(failure)
     if is_unknown_host(failure):
         return NO_NAME

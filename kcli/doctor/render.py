@@ -21,11 +21,11 @@ from kcli.text.wrapping import wrap_command, wrap_sentence
 INDENT = " " * (max(map(len, SEVERITIES)) + 2)
 PLACEHOLDER = re.compile(r"\{(\w+)(?: (\w+))?\}")
 BOOTSTRAP_OPTION = "--bootstrap-server"
-MAX_COMMANDS = 3  # that are printed for a finding
+MAX_COMMANDS = 3  # the most commands printed for one finding
 
 
 def working_options(cluster_options: Sequence[str], snapshot: Snapshot) -> Sequence[str]:
-    """The options that name the cluster in a command; with addresses that work, if the user's do not."""
+    """Return the cluster options for suggested commands, with working bootstrap servers if the user's do not work."""
     options = [*cluster_options]
     if has_working_address(snapshot) or BOOTSTRAP_OPTION not in options:
         return cluster_options
@@ -34,7 +34,9 @@ def working_options(cluster_options: Sequence[str], snapshot: Snapshot) -> Seque
 
 
 def has_working_address(snapshot: Snapshot) -> bool:
-    """Whether an address of the user leads to the current state of the cluster, or no better address is known."""
+    """Return whether one of the user's bootstrap addresses reaches up-to-date cluster state, or no better address is
+    known.
+    """
     cut_off = {
         Connection(((broker.host, broker.port),), {}).named
         for broker in snapshot.brokers
@@ -56,7 +58,7 @@ def format_message(
 ) -> str:
     """Replace the placeholders of a finding's message or advice by its facts.
 
-    `mark` formats each Name, and `format_count` each number of things, but not ids and offsets.
+    `mark` formats each Name, and `format_count` formats each count (but not ids or offsets).
     """
     return PLACEHOLDER.sub(lambda match: _format_fact(facts[match[1]], match[2], mark, format_count), text)
 
@@ -96,7 +98,9 @@ def text(
 
 
 def not_offered(snapshot: Snapshot, checks: Collection[str]) -> str:
-    """The checks that do not apply to this cluster, and why."""
+    """Return a message listing the checks that were fully or partly skipped, and the features that the cluster
+    lacks.
+    """
     names = ", ".join(checks_needing(snapshot.not_offered, checks))
     return f"Not checked, or only in part: {names}. This cluster does not offer: {', '.join(snapshot.not_offered)}."
 
@@ -115,12 +119,14 @@ def finding_lines(finding: Finding, cluster_options: Sequence[str], columns: int
 
 
 def command_lines(finding: Finding, cluster_options: Sequence[str]) -> list[str]:
-    """The first of a finding's commands, as shell commands."""
+    """Return a finding's first MAX_COMMANDS commands as shell command lines."""
     return [_command_line(words, cluster_options) for words in finding.commands[:MAX_COMMANDS]]
 
 
 def _command_line(words: Sequence[str], cluster_options: Sequence[str]) -> str:
-    """`kcli cluster start` finds its cluster by a directory, and not by an address."""
+    """Format a command with the cluster options, except for `kcli cluster start`, which finds its cluster by
+    directory.
+    """
     return line(words, () if tuple(words[:2]) == ("cluster", "start") else cluster_options)
 
 
@@ -166,7 +172,7 @@ def data(
     affected_checks: Mapping[str, Sequence[str]],
     cluster_options: Sequence[str],
 ) -> dict[str, object]:
-    """For --output json, under schemas/output/doctor.schema.json."""
+    """Return the report as data for --output json (schemas/output/doctor.schema.json)."""
     lacking = [{"part": part, "checks": list(checks_needing((part,), checks))} for part in snapshot.not_offered]
     return {
         "findings": [finding_data(finding, cluster_options) for finding in findings],

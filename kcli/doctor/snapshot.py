@@ -1,7 +1,7 @@
-"""Take a snapshot of a cluster: the parts that checks need, requested in parallel over a connection for each part.
+"""Take a snapshot of a cluster: the parts that checks need, requested in parallel with one connection per part.
 
-A part that cannot be read is reported as unknown, and does not delay the others. One that the cluster does not offer
-is listed apart.
+A part that cannot be read is reported as unknown, and does not delay the other parts. A part that the cluster does not
+support is listed separately.
 """
 
 import time
@@ -27,13 +27,13 @@ from kcli.reassignments.policy import standing_policy
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 
-# A broker that does not answer must not delay what the others report.
+# An unresponsive broker must not delay the results from the other brokers.
 TIMEOUTS = {
     "request.timeout.ms": "10000",
     "default.api.timeout.ms": "15000",
     "socket.connection.setup.timeout.ms": "3000",
 }
-TIMEOUT_WITH_DEAD_BROKERS_MS = 2_000  # a dead broker is a finding: do not wait until another one has replaced it
+TIMEOUT_WITH_DEAD_BROKERS_MS = 2_000  # a dead broker is itself a finding: do not wait for another broker to take over
 TOPICS_QUERY = {plan.TOPICS: queries.topics}  # comes first, because the other queries use its result
 QUERIES = {
     plan.GROUPS: queries.groups,
@@ -48,14 +48,14 @@ QUERIES = {
     plan.CLOCKS: queries.broker_clocks,
     plan.MACHINE: queries.machine,
 }
-# Parts that need answers from particular brokers; any broker can answer for the others.
+# Parts that need responses from particular brokers. Any broker can serve the other parts.
 BROKER_PARTS = frozenset(
     {plan.GROUPS, plan.TRANSACTIONS, plan.DIRECTORIES, plan.SETTINGS, plan.CLOCKS, plan.RATES, plan.TOPIC_USE}
 )
 # Apache Kafka got the first two of these APIs together, in 1.0.
 
 
-class _Answer(NamedTuple):
+class _QueryResult(NamedTuple):
     """The result of a query, and why parts of it are missing."""
 
     update: queries.Update
@@ -69,7 +69,7 @@ def take_snapshot(
     parts: Collection[str],
     earlier: EarlierSnapshots = NO_EARLIER_SNAPSHOTS,
 ) -> Snapshot:
-    """Request these parts, which are named in `kcli.doctor.plan`, from a cluster."""
+    """Take a snapshot of a cluster with the given `parts`, which are defined in `kcli.doctor.plan`."""
     connection = connection._replace(settings={**TIMEOUTS, **connection.settings})
     snapshot = Snapshot(
         now_ms=wall_clock_ms(),
@@ -83,7 +83,7 @@ def take_snapshot(
         return previous.reachable_addresses if previous else default_cluster.other_brokers(connection.bootstrap)
 
     problems: dict[str, tuple[str, ...]] = {}
-    # The rules are files, so they are known even if they keep all brokers from answering.
+    # Fault injection rules are local files, so they can be read even if they keep all brokers from responding.
     if plan.FAULTS in parts:
         try:
             snapshot = snapshot._replace(faults=local_faults.active_faults(connection.bootstrap))
@@ -105,10 +105,10 @@ def take_snapshot(
             for part, query in round_queries.items()
             if part in parts
         }
-        for part, answer in parallel.run_all(tasks).items():
-            snapshot = answer.update(snapshot)
-            problems[part] = answer.problems
-            not_offered += answer.not_offered
+        for part, result in parallel.run_all(tasks).items():
+            snapshot = result.update(snapshot)
+            problems[part] = result.problems
+            not_offered += result.not_offered
     if snapshot.has_hidden_topics:
         problems[plan.TOPICS] += (HIDDEN_TOPICS,)
     snapshot = snapshot._replace(
@@ -119,7 +119,9 @@ def take_snapshot(
 
 
 def _with_policy(snapshot: Snapshot, connection: Connection) -> Snapshot:
-    """What the operator has chosen is no finding: a demoted broker without leaders, or a topic bound to one rack."""
+    """Add the operator's placement policy, so that deliberate choices (a demoted broker, a topic bound to one rack) are
+    not findings.
+    """
     try:
         policy = standing_policy(connection, snapshot.cluster and snapshot.cluster.id, replica_layout(snapshot))
     except Failure as failure:
@@ -128,7 +130,7 @@ def _with_policy(snapshot: Snapshot, connection: Connection) -> Snapshot:
 
 
 def _hidden_replicas(snapshot: Snapshot) -> tuple[str, ...]:
-    """The parts about replicas that a service keeps to itself."""
+    """Return the snapshot parts that are unavailable because the service hides its replicas or places them itself."""
     if any(not partition.replicas for _, partition in snapshot.partitions):
         return plan.REPLICAS, plan.PLACEMENT
     places_replicas_itself = any(
@@ -146,9 +148,9 @@ def _run_query(
     snapshot: Snapshot,
     connect: Callable[[Connection], Admin],
     connection: Connection,
-) -> _Answer:
+) -> _QueryResult:
     if part in BROKER_PARTS and not snapshot.reachable:
-        return _Answer(queries.no_update, ("No broker is reachable at its advertised address",))
+        return _QueryResult(queries.no_update, ("No broker is reachable at its advertised address",))
     failed: queries.Failed = {}
     with (
         connect(connection) as admin,
@@ -158,24 +160,24 @@ def _run_query(
             update = query(admin, snapshot, failed)
         except Failure as failure:
             if offered.is_not_offered(admin, failure):
-                return _Answer(queries.no_update, _reasons(failed), (part,))
-            return _Answer(queries.no_update, (*_reasons(failed), unknown.short_reason(failure.message)))
+                return _QueryResult(queries.no_update, _reasons(failed), (part,))
+            return _QueryResult(queries.no_update, (*_reasons(failed), unknown.short_reason(failure.message)))
         failures = offered.real_failures(admin, failed)
     lacking = (
         plan.REASSIGNMENTS if (part, item) == (plan.TOPICS, plan.REASSIGNMENTS) else part
         for item in failed
         if item not in failures
     )
-    return _Answer(update, _reasons(failures), tuple(dict.fromkeys(lacking)))
+    return _QueryResult(update, _reasons(failures), tuple(dict.fromkeys(lacking)))
 
 
 def _reasons(failed: Mapping[FailedItem, Refused]) -> tuple[str, ...]:
-    """One line for each reason; the checks of the connection explain why a broker does not answer.
+    """Return one error line per reason. A network error is only "no answer", since the connection checks explain it.
 
-    Topics that were deleted in the meantime are not missing.
+    Topics that were deleted in the meantime are not reported.
     """
-    no_answer = Refused(ErrorCode.NETWORK_EXCEPTION, "no answer")
+    no_response = Refused(ErrorCode.NETWORK_EXCEPTION, "no answer")
     errors = {item: error for item, error in failed.items() if error.code != ErrorCode.UNKNOWN_TOPIC_OR_PARTITION}
     return unknown.error_lines(
-        {item: no_answer if error.code == no_answer.code else error for item, error in errors.items()}
+        {item: no_response if error.code == no_response.code else error for item, error in errors.items()}
     )

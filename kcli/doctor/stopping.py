@@ -1,4 +1,4 @@
-"""Ask a cluster whether it can do without some nodes, and wait until it can.
+"""Check whether some nodes of a cluster can be stopped safely, and wait until they can.
 
 `kcli brokers can-stop` and the rolling restarts of `kcli cluster` and `kcli hosts` share this.
 """
@@ -29,7 +29,7 @@ QUORUM_POLL_S = 0.1
 
 
 class Forecast(NamedTuple):
-    """The effects of stopping nodes, and the state of the cluster that they follow from."""
+    """The predicted effects of stopping nodes, and the cluster snapshot that the prediction is based on."""
 
     outage: Outage
     snapshot: Snapshot
@@ -43,10 +43,11 @@ def wait_for_stop(
     should_wait: Callable[[Forecast], bool],
     timeout_s: float | None,
 ) -> Forecast:
-    """Predict the effects of stopping these nodes and racks, until there are none or the time is over.
+    """Repeatedly predict the effects of stopping these nodes and racks, until the stop is harmless or the timeout
+    expires.
 
-    should_wait  whether the harm of a forecast is worth waiting for; the user is told of it
-    Raises Failure if a part of the cluster's state is unknown: then neither answer would be true.
+    should_wait  whether to wait for a forecast's harmful effects to clear; the user is shown the reason
+    Raises Failure if part of the cluster's state is unknown, since then no verdict is reliable.
     """
     polling = Polling(math.inf if timeout_s is None else timeout_s, POLL_S)
     printed_summary = None
@@ -65,15 +66,19 @@ def wait_for_stop(
 
 
 def wait_for_restart(connection: Connection, stopped: Set[int], running: Set[int], timeout_s: int) -> None:
-    """Wait as long as the nodes that are `running` can lessen the harm of a restart, and warn of the harm that is left.
+    """Wait while the `running` nodes can still make a restart less harmful, then warn of any remaining harm.
 
-    A restart goes on where `can-stop` says no for good, as with a single replica. Raises Failure: it takes too long.
+    The restart proceeds if waiting cannot help, as with a single replica. Raises Failure on timeout.
     """
 
     def can_improve(forecast: Forecast) -> bool:
         # A partition that has no leader now may be waiting for a node that is lost.
-        leaderless = {key for key, partition in forecast.snapshot.partitions if partition.leader is None}
-        partitions = tuple(row for row in forecast.outage.partitions if (row.topic, row.partition) not in leaderless)
+        leaderless = {tp for tp, partition in forecast.snapshot.partitions if partition.leader is None}
+        partitions = tuple(
+            partition
+            for partition in forecast.outage.partitions
+            if (partition.topic, partition.partition) not in leaderless
+        )
         return forecast.outage._replace(partitions=partitions).awaits_any_of(running)
 
     names = outage_text.node_names(stopped)
@@ -93,7 +98,7 @@ def wait_for_restart(connection: Connection, stopped: Set[int], running: Set[int
 
 
 def _require_visible_topics(connection: Connection, forecast: Forecast) -> None:
-    """Raise Failure if the brokers that are to stop have replicas that the forecast does not include."""
+    """Raise Failure if the brokers to be stopped host replicas of topics that are hidden from this user."""
     snapshot = forecast.snapshot
     visible_topics = [description.topic.name for description in snapshot.topics or ()]
     with _open_admin(connection, snapshot) as admin:
@@ -114,9 +119,9 @@ def _open_admin(connection: Connection, snapshot: Snapshot) -> Admin:
 
 
 def _watch_quorum(connection: Connection, snapshot: Snapshot, stopped: Collection[int]) -> tuple[Snapshot, set[int]]:
-    """The snapshot with the latest state of the quorum, and the separate controllers that have stopped fetching.
+    """Return the snapshot with the latest KRaft quorum state, and the dedicated controllers that have stopped fetching.
 
-    A controller that is also a broker has been contacted for the snapshot, so nobody has to wait for its fetches.
+    A controller that is also a broker was already contacted for the snapshot, so its fetches are not awaited.
     """
     if snapshot.quorum is None:
         return snapshot, set()
@@ -142,7 +147,7 @@ def _predict(snapshot: Snapshot, ids: Collection[int], racks: Sequence[str], dea
         raise Unreachable(problem.message, problem.advice)
     if not snapshot.reachable:
         raise Unreachable("No broker responds at its advertised address.", "To see why:", command=("doctor",))
-    # Without an active controller the answer is no, whatever else is missing.
+    # Without an active controller, stopping is unsafe whatever else is unknown.
     if snapshot.unknown and not snapshot.has_no_controller:
         part, reasons = next(iter(snapshot.unknown.items()))
         raise Failure(f"The {part} could not be read, so the answer is unknown: {reasons[0]}")
@@ -150,7 +155,9 @@ def _predict(snapshot: Snapshot, ids: Collection[int], racks: Sequence[str], dea
     require_replicas(topics, "the answer is unknown")
     rules = {topic.name: rules_from_settings(snapshot.topic_settings.get(topic.name, {})) for topic in topics}
     # Brokers before Kafka 4.0 do not list those that are down.
-    brokers = {broker.id for broker in snapshot.brokers}.union(*(row.replicas for _, row in snapshot.partitions))
+    brokers = {broker.id for broker in snapshot.brokers}.union(
+        *(partition.replicas for _, partition in snapshot.partitions)
+    )
     stopped = _named_nodes(snapshot, brokers, ids) | _brokers_in_racks(snapshot, racks)
     outage = predict_outage(stopped, (brokers - snapshot.reachable) | dead_voters, topics, rules, snapshot.quorum)
     return outage._replace(has_controller=False) if snapshot.has_no_controller else outage

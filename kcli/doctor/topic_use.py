@@ -1,4 +1,4 @@
-"""Find out which topics have been written lately, and which ones groups of any kind read."""
+"""Find out which topics have been written to recently, and which are read by a group of any type."""
 
 from collections.abc import Sequence
 
@@ -16,7 +16,7 @@ Failed = dict[FailedItem, Refused]
 
 
 def topic_use(admin: Admin, topics: Sequence[Topic], since_ms: int, failed: Failed) -> tuple[TopicUse, ...]:
-    """The use of the topics that are not internal, and about which everything could be read."""
+    """Return whether each non-internal topic is written to and read. Topics with incomplete information are omitted."""
     group_errors: Failed = {}
     read_topics = _read_topics(admin, group_errors)
     failed |= group_errors
@@ -27,23 +27,25 @@ def topic_use(admin: Admin, topics: Sequence[Topic], since_ms: int, failed: Fail
         for topic in topics
         if not is_internal(topic.name, flagged=topic.internal)
     }
-    all_keys = [key for keys in partitions.values() for key in keys]
-    starts, ends, recent = (lookup.list_offsets(admin, all_keys, time, failed) for time in (EARLIEST, LATEST, since_ms))
+    all_partitions = [tp for tps in partitions.values() for tp in tps]
+    starts, ends, recent = (
+        lookup.list_offsets(admin, all_partitions, time, failed) for time in (EARLIEST, LATEST, since_ms)
+    )
     return tuple(
         TopicUse(
             name,
-            was_written=any(ends[key] for key in keys),
-            has_records=any(starts[key] < ends[key] for key in keys),
-            has_recent_records=any(recent[key] >= 0 for key in keys),
+            was_written=any(ends[tp] for tp in tps),
+            has_records=any(starts[tp] < ends[tp] for tp in tps),
+            has_recent_records=any(recent[tp] >= 0 for tp in tps),
             has_readers=name in read_topics,
         )
-        for name, keys in partitions.items()
-        if all(key in starts and key in ends and key in recent for key in keys)
+        for name, tps in partitions.items()
+        if all(tp in starts and tp in ends and tp in recent for tp in tps)
     )
 
 
 def _read_topics(admin: Admin, failed: Failed) -> set[str]:
-    """The topics for which a group has offsets, or which are assigned to a consumer that has committed none."""
+    """Return the topics for which any group has offsets, or which are assigned to a member of a consumer group."""
     groups = admin.list_groups(failed)
     shares = [group.id for group in groups if group.type == SHARE_TYPE]
     others = [group.id for group in groups if group.type != SHARE_TYPE]

@@ -1,1 +1,1 @@
-"""The user's files: JSON documents for commands, the journals for `undo`, and typed lines."""
+"""The user's files: JSON documents for commands, the journals for `undo`, and input history."""

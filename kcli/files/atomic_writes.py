@@ -1,17 +1,17 @@
-"""Files that several processes of kcli may write: one at a time, and each file completely or not at all."""
+"""Locking and atomic replacement for files that several kcli processes may write."""
 
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
-# A file has this suffix until it is whole.
+# A file has this suffix until it is completely written.
 TEMPORARY = ".tmp"
 OWNER_ONLY = 0o600
 
 
 @contextmanager
 def lock_folder(folder: str) -> Iterator[None]:
-    """Make a folder, and keep other calls of kcli from changing its files meanwhile. Raises OSError."""
+    """Create a directory and lock it against other kcli processes for the duration of the block. Raises OSError."""
     import fcntl  # most calls write nothing
 
     os.makedirs(folder, exist_ok=True)
@@ -47,7 +47,7 @@ def replace_file(
                 os.fchmod(file.fileno(), mode)
             file.write(content)
             file.flush()
-            # Else a crash of the system may leave an empty file of this name.
+            # Otherwise a system crash may leave an empty file under the final name.
             os.fsync(file.fileno())
         os.replace(path + TEMPORARY, path)
     except OSError:

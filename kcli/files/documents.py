@@ -1,6 +1,6 @@
 """Reads JSON and YAML files of users, validates them against schemas/, and returns plain values.
 
-UTF-8, UTF-16 and UTF-32 are recognised, with and without a byte order mark. An invalid file is refused as a whole, with
+UTF-8, UTF-16 and UTF-32 are recognized, with or without a byte order mark. An invalid file is rejected as a whole, with
 its first ten errors, before anything is sent.
 """
 
@@ -89,7 +89,7 @@ def parse(
 
 
 def load_yaml(path: str, schema: str) -> Any:
-    """Read a YAML file that must match a schema; duplicate names are refused. Raises Setup."""
+    """Read a YAML file that must match a schema; duplicate names are rejected. Raises Setup."""
     from kcli.files import yaml_values  # slow to import, and rarely needed
 
     data = read_bytes(path, MAX_YAML_BYTES, "Even an inventory of 100 hosts is smaller.")
@@ -103,24 +103,27 @@ def load_yaml(path: str, schema: str) -> Any:
     return value
 
 
-def read_bytes(path: str, most: int, advice: str) -> bytes:
-    """Read a file of at most `most` bytes. Raises Setup if it cannot be read, or is larger."""
+def read_bytes(path: str, max_bytes: int, advice: str) -> bytes:
+    """Read a file of at most `max_bytes` bytes. Raises Setup if it cannot be read, or is larger."""
     try:
         with open(path, "rb") as file:
-            return _read_limited(file, path, most, advice)
+            return _read_limited(file, path, max_bytes, advice)
     except OSError as error:
         raise Setup(f"Unable to read file {path}", f"{error.strerror}.") from error
 
 
-def _read_limited(file: BinaryIO, name: str, most: int, advice: str) -> bytes:
-    data = file.read(most + 1)
-    if len(data) > most:
-        raise Setup(f"{name} is larger than {most >> 20} MB", f"Is it the right file? {advice}")
+def _read_limited(file: BinaryIO, name: str, max_bytes: int, advice: str) -> bytes:
+    data = file.read(max_bytes + 1)
+    if len(data) > max_bytes:
+        raise Setup(f"{name} is larger than {max_bytes >> 20} MB", f"Is it the right file? {advice}")
     return data
 
 
 def decode_text(data: bytes) -> tuple[str, str]:
-    """The text with its byte order mark, and the encoding that gives back its bytes. Raises ValueError."""
+    """Decode UTF-8, UTF-16 or UTF-32.
+
+    Return the text with any byte order mark, and its exact encoding. Raises ValueError.
+    """
     encoding = json.detect_encoding(data)
     order = {"utf-8-sig": "utf-8", "utf-16": "utf-16-le", "utf-32": "utf-32-le"}
     if encoding in ("utf-16", "utf-32") and data.startswith((b"\xfe\xff", b"\0\0\xfe\xff")):
@@ -159,14 +162,16 @@ def check(value: Any, schema: str, named: str, quick_item_check: Callable[[Any],
 
 
 def mistyped_fields(value: Any, schema: str, named: str) -> list[str]:
-    """A warning for each field of a valid document that is ignored, and resembles one that the schema has."""
+    """Return a warning for each unknown field of a valid document that looks like a misspelling of a schema field."""
     root = _schema(schema)
 
     def search(values: list[Any], part: Mapping[str, Any], place: str) -> Iterator[str]:
-        """Search all values that a part of the schema describes at once: a list may have a million rows."""
+        """Yield the warnings for all `values` of one part of the schema together, since a list may have a million
+        items.
+        """
         part = root["$defs"][part["$ref"].rpartition("/")[2]] if "$ref" in part else part
         if part.get("items", {}).get("type") == "object":
-            yield from search([row for rows in values for row in rows], part["items"], f"{place}[]")
+            yield from search([item for items in values for item in items], part["items"], f"{place}[]")
         known = part.get("properties", {})
         for field in sorted(set().union(*values)) if known else ():
             path = f"{place}.{field}" if place else field
@@ -174,7 +179,7 @@ def mistyped_fields(value: Any, schema: str, named: str) -> list[str]:
                 if meant := spelling.nearest(field, known):
                     yield f"Warning: {named} has the field {path}, which is ignored. Did you mean {meant}?"
             elif not {"items", "properties", "$ref"}.isdisjoint(known[field]):
-                yield from search([row[field] for row in values if field in row], known[field], path)
+                yield from search([item[field] for item in values if field in item], known[field], path)
 
     return [*search([value], root, "")]
 
@@ -199,7 +204,7 @@ def _constant(text: str) -> None:
 
 
 def _advice(error: ValueError, named: str) -> str | None:
-    """The most likely mistake, among the common ones."""
+    """Return a hint about the likely mistake behind a JSON syntax error, or None if it is not a common one."""
     if not isinstance(error, json.JSONDecodeError):
         return None
     document = error.doc
@@ -223,7 +228,7 @@ def _advice(error: ValueError, named: str) -> str | None:
 
 
 def _schema_error(error: Any) -> str:
-    """One violation of the schema."""
+    """Format one JSON Schema violation as a message with its path."""
     message = error.message
     if error.validator == "anyOf" and all(alternative.keys() == {"required"} for alternative in error.validator_value):
         names = [name for alternative in error.validator_value for name in alternative["required"]]
@@ -251,6 +256,6 @@ def _schema(name: str) -> Any:
 
 
 def _path_text(path: Any) -> str:
-    """A path as people write it: partitions[3].replicas"""
+    """Format a JSON path for users, such as partitions[3].replicas."""
     text = "".join(f"[{step}]" if isinstance(step, int) else f".{step}" for step in path)
     return text.removeprefix(".") or "the document"

@@ -1,4 +1,4 @@
-"""The lines that a user has typed, kept for the arrow keys of the next session, and readable only by that user."""
+"""Input history that persists between interactive sessions, in a file that only the user can read."""
 
 import os
 from contextlib import suppress
@@ -14,13 +14,15 @@ MOST_BYTES, LONGEST_REMEMBERED = 1 << 20, 1 << 16
 
 
 def open_history(name: str) -> "History":
-    """The history in this file of kcli's folder; where there is no place to keep it, only that of this run."""
+    """Return the input history stored as `name` in kcli's state directory, or an in-memory history if that is
+    unusable.
+    """
     from prompt_toolkit.history import FileHistory, InMemoryHistory  # takes long to import
 
-    class Kept(FileHistory):
+    class BestEffortHistory(FileHistory):
         def store_string(self, string: str) -> None:
             if len(string) <= LONGEST_REMEMBERED:
-                with suppress(OSError):  # the line is taken all the same
+                with suppress(OSError):  # the line is still accepted
                     super().store_string(string)
 
     try:
@@ -30,10 +32,10 @@ def open_history(name: str) -> "History":
             os.fchmod(file.fileno(), 0o600)
             if (size := os.fstat(file.fileno()).st_size) > MOST_BYTES:
                 file.seek(size - MOST_BYTES // 2)
-                _, _, kept = file.read().partition(b"\n#")
+                _, _, recent = file.read().partition(b"\n#")
                 file.seek(0)
-                file.write(b"\n#" + kept)
+                file.write(b"\n#" + recent)
                 file.truncate()
     except (OSError, Failure):
         return InMemoryHistory()
-    return Kept(path)
+    return BestEffortHistory(path)

@@ -1,7 +1,7 @@
-"""The folders for a user's data: contexts are in `config_folder`, journals and local clusters in `state_folder`.
+"""The directories for a user's data: contexts are in `config_folder`, journals and local clusters in `state_folder`.
 
 They follow the XDG base directory specification, which ignores relative paths in its variables. Users without a home
-folder, as in many containers, get one in the temporary folder: always the same one.
+directory, as in many containers, get a fixed one under the temporary directory.
 """
 
 import os
@@ -10,7 +10,7 @@ import stat
 from kcli.errors import Setup
 
 NAME = "kcli-kafka"
-CLONE_SCHEMAS = "clone-schemas"  # in the folder of a local cluster
+CLONE_SCHEMAS = "clone-schemas"  # in the directory of a local cluster
 
 
 def config_folder() -> str:
@@ -41,7 +41,7 @@ def _home(variable: str) -> str:
 
 
 def _is_home(folder: str) -> bool:
-    """Whether this can be a home folder: systems give `/` or `/nonexistent` to users without one."""
+    """Whether this can be a home directory: systems give `/` or `/nonexistent` to users without one."""
     if not os.path.isabs(folder):
         return False
     if os.path.isdir(folder) and os.path.normpath(folder) != "/":
@@ -50,7 +50,7 @@ def _is_home(folder: str) -> bool:
 
 
 def _temporary(variable: str) -> str:
-    """A home folder in the temporary folder: created, or checked to belong to this user."""
+    """A home directory in the temporary directory: created, or checked to belong to this user."""
     import tempfile  # takes 5 ms
 
     home = os.path.join(tempfile.gettempdir(), f"kcli-{os.getuid()}")

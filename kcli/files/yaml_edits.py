@@ -1,6 +1,6 @@
 """Changes values in a YAML file and keeps everything else: comments, order and style.
 
-Only what changes is written: ARCHITECTURE.md says why no library does this.
+Only the changed parts are rewritten. ARCHITECTURE.md explains why no library is used for this.
 """
 
 from collections.abc import Container, Iterator, Mapping, Sequence
@@ -18,7 +18,7 @@ class _Edit(NamedTuple):
 
 
 def apply_values(text: str, new_values: Mapping[str, Any], path: str) -> str:
-    """The text with new values. Raises Failure: small edits cannot produce them."""
+    """Return the YAML text edited in place to hold `new_values`. Raises Failure if local edits cannot achieve that."""
     import yaml
 
     from kcli.files import yaml_values
@@ -73,7 +73,7 @@ def _edits(text: str, mapping: Any, new_values: Mapping[str, Any]) -> Iterator[_
 
 
 def _list_edits(text: str, key: Any, node: Any, value: Sequence[Any], new_value: Any) -> Iterator[_Edit]:
-    """Change a list with a line for each item; the dashes may be in the column of the list's name."""
+    """Yield the edits for a block sequence (one item per line), whose dashes may be in the same column as its key."""
     staying = [item for item in value if item in new_value] if isinstance(new_value, list) else []
     if not staying or new_value[: len(staying)] != staying:
         yield _Edit(text.index(":", key.end_mark.index) + 1, _end(node), f" {flow_text(new_value)}")
@@ -88,7 +88,10 @@ def _list_edits(text: str, key: Any, node: Any, value: Sequence[Any], new_value:
 
 
 def _removal(text: str, mapping: Any, key: Any, node: Any, staying: Container[str]) -> _Edit:
-    """In braces an item goes with the comma after it; those after the last one that stays, with the one before."""
+    """Return the edit that removes a key and its value from a mapping.
+
+    In flow style, the following comma is removed too, or the preceding comma if no later key remains.
+    """
     if not mapping.flow_style:
         return _Edit(text.rfind("\n", 0, key.start_mark.index) + 1, _next_line(text, _end(node)), "")
     index = mapping.value.index((key, node))
@@ -117,14 +120,14 @@ def _addition(text: str, mapping: Any, new: Mapping[str, Any]) -> _Edit:
 
 
 def _section_lines(name: str, value: Any) -> list[str]:
-    """A name at the top level with its value: in one line, but a mapping of collections with a line for each."""
+    """Format a top-level key and value: on one line, or one line per entry if the value is a mapping of collections."""
     if isinstance(value, Mapping) and any(isinstance(item, Mapping | list) for item in value.values()):
         return [f"{flow_text(name)}:", *(f"  {flow_text(key)}: {flow_text(item)}" for key, item in value.items())]
     return [f"{flow_text(name)}: {flow_text(value)}"]
 
 
 def _new_lines(text: str, after: int, lines: str) -> _Edit:
-    """Insert lines below the one at this position."""
+    """Return the edit that inserts `lines` below the line that contains position `after`."""
     position = _next_line(text, after)
     return _Edit(position, position, lines if text[:position].endswith("\n") else _line_end(text) + lines)
 
@@ -134,7 +137,7 @@ def _line_end(text: str) -> str:
 
 
 def _end(node: Any) -> int:
-    """The end of a value. PyYAML's marks of blocks are after the comments that follow."""
+    """Return the position where a node's value ends. PyYAML's end mark for a block includes trailing comments."""
     if node.id == "scalar" or node.flow_style or not node.value:
         return int(node.end_mark.index)
     last = node.value[-1]
@@ -146,7 +149,7 @@ def _next_line(text: str, at: int) -> int:
 
 
 def flow_text(value: Any) -> str:
-    """A value in one line."""
+    """Format a value as one line of flow-style YAML."""
     import yaml
 
     line = yaml.safe_dump(value, default_flow_style=True, width=float("inf"), sort_keys=False, allow_unicode=True)

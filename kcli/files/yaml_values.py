@@ -1,6 +1,6 @@
-"""Reads YAML as plain values: texts, numbers, lists and mappings, as in JSON.
+"""Reads YAML as plain values: strings, numbers, lists and mappings, as in JSON.
 
-Dates remain texts. Duplicate names are refused, and so are nested aliases that would make a small file a huge value.
+Dates remain strings. Duplicate keys are rejected, and so are nested aliases that would expand a small file enormously.
 
 Source: YAML 1.1, as PyYAML reads it.
 """
@@ -26,7 +26,7 @@ class InvalidYaml(ValueError):
 
 
 class Extent(NamedTuple):
-    """The size of a value if each alias is replaced by what it stands for. A scalar has the depth 0."""
+    """The size of a YAML value with all aliases expanded. A scalar has depth 0."""
 
     values: int
     characters: int

@@ -1,1 +1,1 @@
-"""What the commands for groups share: options, lookups, new offsets and their sources, and the journal of old ones."""
+"""Code shared by the group commands: options, lookups, computing new offsets, and the journal of previous offsets."""

@@ -1,4 +1,7 @@
-"""Committed offsets and whole groups as the resources of a change. Consumer and streams groups share this journal."""
+"""Committed offsets and whole groups, as `Resources` that a change reads and writes.
+
+Consumer and streams groups share the journal.
+"""
 
 from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import TypeVar
@@ -33,13 +36,16 @@ def by_group(values: Mapping[GroupPartition, Item]) -> dict[str, dict[TopicParti
 
 
 def flattened(groups: Mapping[str, Mapping[TopicPartition, Item]]) -> dict[GroupPartition, Item]:
-    return {(group, partition): value for group, rows in groups.items() for partition, value in rows.items()}
+    return {(group, partition): value for group, values in groups.items() for partition, value in values.items()}
 
 
 def errors_of_group(
     group: str, partitions: Collection[TopicPartition], send: Callable[[], Errors[TopicPartition]]
 ) -> dict[GroupPartition, Refused | None]:
-    """Send a request about some partitions, if there are any. An error of the whole group is that of each."""
+    """Call `send` unless `partitions` is empty, and return the errors.
+
+    A group-level error is reported for every partition.
+    """
     try:
         return flattened({group: send()}) if partitions else {}
     except Refused as refused:
@@ -47,7 +53,10 @@ def errors_of_group(
 
 
 class GroupOffsets(ClusterResources[GroupPartition, Value]):
-    """Offsets of any kind of group. A coordinator shows at once what it has acknowledged."""
+    """Base class for the offsets of any type of group.
+
+    Acknowledged changes are immediately visible at the coordinator.
+    """
 
     may_lag = False
 
@@ -60,15 +69,15 @@ class GroupOffsets(ClusterResources[GroupPartition, Value]):
 
 
 class CommittedOffsets(GroupOffsets[CommittedOffset | None]):
-    """The value None deletes an offset."""
+    """Groups' committed offsets, keyed by (group, partition). Sending the value None deletes an offset."""
 
     journal = JOURNAL
 
     def read(self, keys: Collection[GroupPartition]) -> dict[GroupPartition, CommittedOffset | None]:
-        answers = self.admin.list_group_offsets(sorted({group for group, _ in keys}))
-        known = {group: offsets for group, offsets in answers.items() if not isinstance(offsets, Refused)}
+        results = self.admin.list_group_offsets(sorted({group for group, _ in keys}))
+        known = {group: offsets for group, offsets in results.items() if not isinstance(offsets, Refused)}
         if not known:
-            raise next(answer for answer in answers.values() if isinstance(answer, Refused))
+            raise next(result for result in results.values() if isinstance(result, Refused))
         return {(group, partition): known[group].get(partition) for group, partition in keys if group in known}
 
     def matches(self, key: GroupPartition, actual: CommittedOffset | None, requested: CommittedOffset | None) -> bool:
@@ -103,7 +112,9 @@ class CommittedOffsets(GroupOffsets[CommittedOffset | None]):
         return flattened(render.parse_offset_rows(entry.former)), flattened(render.parse_offset_rows(entry.new or ()))
 
     def irreversible_parts(self, entry: ChangeEntry) -> list[str]:
-        """The entry of a Streams application has the internal topics that were about to be deleted."""
+        """Describe what undo cannot restore: the Streams application's internal topics that this entry's change
+        deleted.
+        """
         deleted: TopicIds = entry.details.get("deleted_topics", {})
         current = self.read_topic_ids(deleted) if deleted else {}
         return [
@@ -114,7 +125,10 @@ class CommittedOffsets(GroupOffsets[CommittedOffset | None]):
 
 
 class GroupDeletion(ClusterResources[str, Offsets]):
-    """The key is a group's name, and the value its offsets. `delete` is the Admin's method for this kind of group."""
+    """Deletes groups, keyed by name, with their offsets as the value.
+
+    `delete` is the Admin method for the group type.
+    """
 
     journal = JOURNAL
     may_lag = False
@@ -127,17 +141,19 @@ class GroupDeletion(ClusterResources[str, Offsets]):
     def plan(self, names: Iterable[str]) -> Change[str, Offsets]:
         new: dict[str, Offsets] = {name: {} for name in names}
         former = self.read_if_allowed(new)
-        # Kafka deletes the offsets of a topic with it, so a topic that is replaced right now shows in the next read.
+        # Kafka deletes a topic's offsets with the topic, so the next read reveals a topic that is being recreated now.
         ids = self.read_topic_ids({topic for offsets in former.values() for topic, _ in offsets})
         return Change(self, former, new, "delete", ids)
 
     def read(self, keys: Collection[str]) -> Mapping[str, Offsets]:
-        answers = self.admin.list_group_offsets(keys)
-        self._last_read = {group: offsets for group, offsets in answers.items() if not isinstance(offsets, Refused)}
+        results = self.admin.list_group_offsets(keys)
+        self._last_read = {group: offsets for group, offsets in results.items() if not isinstance(offsets, Refused)}
         return self._last_read
 
     def send(self, values: Mapping[str, Offsets]) -> Errors[str]:
-        """A group that had offsets a moment ago and is unknown now was deleted: the client has repeated the request."""
+        """Delete the groups. GROUP_ID_NOT_FOUND counts as success if the group just had offsets: the client retried the
+        request.
+        """
         errors = self._delete([*values])
         return {
             name: None if _is_unknown_group(errors[name]) and self._last_read.get(name) else errors[name]

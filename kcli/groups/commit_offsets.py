@@ -20,28 +20,30 @@ OffsetChange = Change[GroupPartition, CommittedOffset | None]
 def plan_commit(
     admin: Admin, resets: Resets, known: Mapping[str, Offsets], topic_ids: TopicIds | None, *, is_relative: bool
 ) -> OffsetChange:
-    """The change that commits new offsets by group.
+    """Return the change that commits the new offsets in `resets`, which is keyed by group.
 
-    known        committed offsets: one that is committed again keeps its metadata
+    known        the current committed offsets; an offset that is committed again keeps its metadata
     is_relative  whether the new offsets were computed from the committed ones
     """
     former: dict[GroupPartition, CommittedOffset | None] = {}
     new: dict[GroupPartition, CommittedOffset | None] = {}
-    for group, rows in resets.items():
-        for row in rows:
-            partition = TopicPartition(row.topic, row.partition)
+    for group, group_resets in resets.items():
+        for reset in group_resets:
+            partition = TopicPartition(reset.topic, reset.partition)
             same = known.get(group, {}).get(partition)
-            former[group, partition] = row.current
-            new[group, partition] = same if same and same.offset == row.new_offset else CommittedOffset(row.new_offset)
+            former[group, partition] = reset.current
+            new[group, partition] = (
+                same if same and same.offset == reset.new_offset else CommittedOffset(reset.new_offset)
+            )
     return Change(CommittedOffsets(admin), former, new, "reset-offsets", topic_ids, is_derived=is_relative)
 
 
 def commit_resets(change: OffsetChange, resets: Resets, prompt: Prompt | NoPrompt) -> tuple[Resets, tuple[str, ...]]:
-    """Carry out the change for these resets. Returns the committed ones, and a line for each error."""
+    """Commit the new offsets. Return the resets that succeeded, and a line for each error."""
     errors = carry_out(change, prompt)
     committed = {
-        group: [row for row in rows if errors[group, TopicPartition(row.topic, row.partition)] is None]
-        for group, rows in resets.items()
+        group: [reset for reset in group_resets if errors[group, TopicPartition(reset.topic, reset.partition)] is None]
+        for group, group_resets in resets.items()
     }
     if change.resources.entry is not None and confirmation.is_interactive():
         command = suggestions.suggest_command("undo", change.resources.entry)

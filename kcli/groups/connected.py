@@ -17,7 +17,10 @@ own_connection = options.connection(timeout_ms=TIMEOUT_MS)
 
 
 def group_connection(body: Callable[..., Result]) -> Body:
-    """The connection of Kafka's tools: their messages for refusals name the Java exception."""
+    """Decorate a group command with its connection.
+
+    As in Kafka's tools, broker errors are prefixed with the Java exception.
+    """
 
     @functools.wraps(body)
     def with_exception_class(**arguments: object) -> Result:

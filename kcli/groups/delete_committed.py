@@ -22,7 +22,7 @@ Values = Mapping[GroupPartition, CommittedOffset | None]
 
 
 class _OffsetDeletion(CommittedOffsets):
-    """Kafka's tool tells an error of the group from those of its partitions."""
+    """Deletes one group's offsets. As in Kafka's tool, a group-level error is kept distinct from partition errors."""
 
     def send(self, values: Values) -> Errors[GroupPartition]:
         ((group, partitions),) = by_group(values).items()
@@ -33,7 +33,10 @@ class _OffsetDeletion(CommittedOffsets):
 
 
 def partitions_of_topics(admin: Admin, topics: Iterable[str]) -> tuple[tuple[TopicPartition, ...], dict[str, Refused]]:
-    """The partitions of `orders` and `orders:0,1`, and the topics that do not exist."""
+    """Resolve arguments such as `orders` and `orders:0,1` to partitions.
+
+    Also return an error for each nonexistent topic.
+    """
     scopes = plan.parse_scopes(topics)
     existing = lookup.topics_of_scopes(admin, scopes)
     names = {topic.name for topic in existing}
@@ -54,25 +57,31 @@ def delete_offsets(
     if dry_run:
         return dry_runs.report(
             (
-                f"delete the offset {committed[key].offset} of {name} in {key}"
-                for key in sorted(partitions)
-                if key in committed
+                f"delete the offset {committed[partition].offset} of {name} in {partition}"
+                for partition in sorted(partitions)
+                if partition in committed
             ),
             [f"Topic {topic} does not exist." for topic in missing],
         )
-    answers: Errors[TopicPartition] = dict.fromkeys(partitions)
+    errors: Errors[TopicPartition] = dict.fromkeys(partitions)
     group_error = None
-    former = {(name, key): committed.get(key) for key in partitions}
+    former = {(name, partition): committed.get(partition) for partition in partitions}
     change = OffsetChange(_OffsetDeletion(admin), former, dict.fromkeys(former), "delete-offsets", ids)
     try:
-        answers = by_group(carry_out(change, NoPrompt.NO_LOSS)).get(name, {})
+        errors = by_group(carry_out(change, NoPrompt.NO_LOSS)).get(name, {})
     except Refused as refused:
         group_error = refused
-    failed = {key: error for key, answer in answers.items() if (error := group_error or answer)}
+    failed = {
+        partition: error for partition, partition_error in errors.items() if (error := group_error or partition_error)
+    }
     data = {
         "action": "delete-offsets",
         "group": name,
-        "deleted": [{"topic": key.topic, "partition": key.partition} for key in sorted(answers) if key not in failed],
+        "deleted": [
+            {"topic": partition.topic, "partition": partition.partition}
+            for partition in sorted(errors)
+            if partition not in failed
+        ],
         "failed": [
             {"topic": topic, "partition": partition, "error": refused.name, "message": refused.message}
             for (topic, partition), refused in (
@@ -81,5 +90,5 @@ def delete_offsets(
             )
         ],
     }
-    text = render.deleted_offsets(name, answers, missing, group_error)
+    text = render.deleted_offsets(name, errors, missing, group_error)
     return Report(text, data, failed=bool(failed or missing))

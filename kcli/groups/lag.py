@@ -38,7 +38,7 @@ class Polled(NamedTuple):
 
 
 def poll(admin: Admin, names: Sequence[str], topic_matches: Callable[[str], bool]) -> Polled:
-    """Read the groups, their committed offsets, and the ends of the partitions.
+    """Read the groups, their committed offsets, and the partitions' log end offsets.
 
     names   the requested groups; empty: all
     raises  Failure: a requested group does not exist
@@ -46,13 +46,15 @@ def poll(admin: Admin, names: Sequence[str], topic_matches: Callable[[str], bool
     failed: Failed = {}
     groups = _describe_groups(admin, names, failed)
     committed: dict[str, Mapping[TopicPartition, CommittedOffset]] = {}
-    for name, answer in (admin.list_group_offsets(list(groups)) if groups else {}).items():
-        if isinstance(answer, Refused):
-            failed[name] = answer
+    for name, result in (admin.list_group_offsets(list(groups)) if groups else {}).items():
+        if isinstance(result, Refused):
+            failed[name] = result
         else:
-            committed[name] = {key: offset for key, offset in answer.items() if topic_matches(key.topic)}
+            committed[name] = {
+                partition: offset for partition, offset in result.items() if topic_matches(partition.topic)
+            }
     members = [member for group in groups.values() for member in group.members]
-    assigned = {key for member in members for key in member.assignment if topic_matches(key.topic)}
+    assigned = {partition for member in members for partition in member.assignment if topic_matches(partition.topic)}
     partitions = sorted(assigned.union(*committed.values()))
     now_ms = time.monotonic_ns() // 1_000_000
     ends = offsets_at(admin, partitions, LATEST, failed)
@@ -60,26 +62,26 @@ def poll(admin: Admin, names: Sequence[str], topic_matches: Callable[[str], bool
 
 
 def lags(admin: Admin, polled: Polled, before: plan.OffsetSnapshot | None) -> tuple[GroupLag, ...]:
-    """How far each group lags behind; what cannot be read is added to the failures of `polled`."""
+    """Return each group's lag, worst first. Read errors are added to `polled.failed`."""
     groups, after, failed = polled
     failed.update(plan.offsets_beyond_end(after))
     unread_offsets = plan.unread_offsets(after)
     starts = offsets_at(
         admin, sorted(plan.uncommitted_partitions(groups, after).union(unread_offsets)), EARLIEST, failed
     )
-    logs = {key: KnownLog(start, after.ends[key]) for key, start in starts.items()}
+    logs = {partition: KnownLog(start, after.ends[partition]) for partition, start in starts.items()}
     positions = {
-        key: sorted({max(offset, starts[key]) for offset in offsets})
-        for key, offsets in unread_offsets.items()
-        if key in starts
+        partition: sorted({max(offset, starts[partition]) for offset in offsets})
+        for partition, offsets in unread_offsets.items()
+        if partition in starts
     }
-    for key, pieces in unread_records.read_pieces(admin, positions, failed).items():
-        logs[key] = logs[key]._replace(pieces=pieces)
+    for partition, pieces in unread_records.read_pieces(admin, positions, failed).items():
+        logs[partition] = logs[partition]._replace(pieces=pieces)
     failed.update(plan.wrong_timestamps(after, logs))
     now_ms = wall_clock_ms()
     future = plan.future_timestamps(logs, after, now_ms)
-    for key, newest in _positions(admin, future, MAX_TIMESTAMP, {}).items():
-        logs[key] = logs[key]._replace(newest_ms=newest.timestamp_ms)
+    for partition, newest in _positions(admin, future, MAX_TIMESTAMP, {}).items():
+        logs[partition] = logs[partition]._replace(newest_ms=newest.timestamp_ms)
     not_described = [
         GroupLag(item, UNKNOWN, None, None) for item in failed if isinstance(item, str) and item not in groups
     ]
@@ -89,10 +91,14 @@ def lags(admin: Admin, polled: Polled, before: plan.OffsetSnapshot | None) -> tu
 def stuck_partitions(
     admin: Admin, polled: Polled, before: plan.OffsetSnapshot | None
 ) -> Mapping[str, Sequence[StuckPartition]]:
-    """Where each group is stuck, and why."""
+    """Return, for each group, the partitions on which it is stuck, and why."""
 
     def numbers(snapshot: plan.OffsetSnapshot | None, name: str) -> dict[TopicPartition, int]:
-        return {key: row.offset for key, row in snapshot.committed.get(name, {}).items()} if snapshot else {}
+        return (
+            {partition: committed.offset for partition, committed in snapshot.committed.get(name, {}).items()}
+            if snapshot
+            else {}
+        )
 
     after = polled.offsets
     watched_ms = after.now_ms - before.now_ms if before else 0
@@ -111,24 +117,29 @@ def _describe_groups(admin: Admin, names: Sequence[str], failed: Failed) -> dict
         failed |= groups_plan.incomplete_list_errors(missing)
         requested = _select_groups(names, group_ids) if names else group_ids
     groups = {}
-    for name, answer in (admin.describe_groups(requested) if requested else {}).items():
-        if not isinstance(answer, Refused):
-            groups[name] = answer
-        elif answer.code != ErrorCode.GROUP_ID_NOT_FOUND:
-            failed[name] = answer
+    for name, description in (admin.describe_groups(requested) if requested else {}).items():
+        if not isinstance(description, Refused):
+            groups[name] = description
+        elif description.code != ErrorCode.GROUP_ID_NOT_FOUND:
+            failed[name] = description
         elif names:
             suggestion = did_you_mean(name, [group.id for group in admin.list_groups()])
             if options.is_short_form_on_terminal() and admin.describe_topics([name]):
                 raise Failure(
-                    answer.message, "That is a topic, not a group. To see its groups:", command=("lag", "-t", name)
-                ) from answer
+                    description.message, "That is a topic, not a group. To see its groups:", command=("lag", "-t", name)
+                ) from description
             command = () if suggestion else ("groups", "--list")
-            raise Failure(answer.message, suggestion or "See which groups exist:", command=command) from answer
+            raise Failure(
+                description.message, suggestion or "See which groups exist:", command=command
+            ) from description
     return groups
 
 
 def _select_groups(names: Sequence[str], group_ids: Sequence[str]) -> list[str]:
-    """The groups that were typed by name or as a regular expression. One without a match is taken for a name."""
+    """Return the groups selected by name or regular expression.
+
+    An expression that matches nothing is treated as a name.
+    """
     selected: set[str] = set()
     for name in names:
         matches = topic_matcher(name) if EXPRESSION.search(name) and name not in group_ids else None
@@ -140,15 +151,17 @@ def _positions(
     admin: Admin, partitions: Collection[TopicPartition], place: int, failed: Failed
 ) -> dict[TopicPartition, LogPosition]:
     positions = {}
-    for key, answer in (admin.list_offsets(dict.fromkeys(partitions, place)) if partitions else {}).items():
-        if isinstance(answer, Refused):
-            failed[key] = answer
+    for partition, result in (admin.list_offsets(dict.fromkeys(partitions, place)) if partitions else {}).items():
+        if isinstance(result, Refused):
+            failed[partition] = result
         else:
-            positions[key] = answer
+            positions[partition] = result
     return positions
 
 
 def offsets_at(
     admin: Admin, partitions: Iterable[TopicPartition], place: int, failed: Failed
 ) -> dict[TopicPartition, int]:
-    return {key: position.offset for key, position in _positions(admin, [*partitions], place, failed).items()}
+    return {
+        partition: position.offset for partition, position in _positions(admin, [*partitions], place, failed).items()
+    }

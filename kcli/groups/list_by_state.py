@@ -11,7 +11,8 @@ from kcli.report import Report
 def list_by_state(admin: Admin, kind: lookup.GroupKind, state: str | None) -> Report:
     """List the groups of a kind.
 
-    `state` names the states to list. If it is empty, all groups are listed with their states; if None, without them.
+    `state` specifies the states to list. If it is empty, all groups are listed with their states; if None, without
+    states.
     """
     states = plan.parse_states(state, kind.states) if state else None
     failed: lookup.Failed = {}

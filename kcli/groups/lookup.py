@@ -1,4 +1,4 @@
-"""What a cluster reports about groups and their partitions. What it does not report is added to `failed`."""
+"""Looks up groups, their offsets and their partitions. Per-group and per-partition errors are added to `failed`."""
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -18,7 +18,7 @@ Failed = dict[FailedItem, Refused]  # by partition or group: what could not be r
 
 
 class GroupKind(NamedTuple):
-    """A kind of groups that not all brokers support. `describe` is the API key of the request that describes one."""
+    """A group type that not all brokers support. `describe` is the API key of its describe request."""
 
     name: str
     type: str
@@ -42,7 +42,7 @@ def explain_unsupported(kind: GroupKind) -> Iterator[None]:
 
 
 def list_groups(admin: Admin, failed: Failed, kind: GroupKind | None = None) -> tuple[GroupListing, ...]:
-    """All groups of a kind (None: consumer groups), by name. Brokers that do not answer are added to `failed`.
+    """List all groups of a kind (None: consumer groups), sorted by name. Unresponsive brokers are added to `failed`.
 
     Raises Setup: the brokers do not support groups of this kind.
     """
@@ -62,7 +62,9 @@ def list_groups(admin: Admin, failed: Failed, kind: GroupKind | None = None) -> 
 def choose_groups(
     admin: Admin, groups: Sequence[str], failed: Failed, kind: GroupKind | None = None, *, all_groups: bool
 ) -> tuple[str, ...]:
-    """The groups of --group, or all of a kind (None: consumer groups); by name, each once."""
+    """Return the sorted, distinct groups of --group, or with `all_groups` all groups of a kind (None: consumer
+    groups).
+    """
     if all_groups:
         return tuple(group.id for group in list_groups(admin, failed, kind))
     return tuple(sorted(set(groups)))
@@ -70,17 +72,17 @@ def choose_groups(
 
 def describe_groups(admin: Admin, groups: Sequence[str], failed: Failed) -> Mapping[str, Group]:
     """Describe groups; those that do not exist are added to `failed`. Raises Refused: none exists."""
-    answers = admin.describe_groups(groups) if groups else {}
-    return require_any(admin, {name: answers[name] for name in groups}, failed)
+    results = admin.describe_groups(groups) if groups else {}
+    return require_any(admin, {name: results[name] for name in groups}, failed)
 
 
-def require_any(admin: Admin, answers: Mapping[str, Answer | Refused], failed: Failed) -> dict[str, Answer]:
-    """The successful answers by group; the refused ones are added to `failed`. Raises Refused: all were refused."""
-    successful = _successful(answers, failed)
-    if answers and not successful:
-        first = next(answer for answer in answers.values() if isinstance(answer, Refused))
+def require_any(admin: Admin, results: Mapping[str, Answer | Refused], failed: Failed) -> dict[str, Answer]:
+    """Return the successful results by group, and add the errors to `failed`. Raises Refused if every group failed."""
+    successful = _successful(results, failed)
+    if results and not successful:
+        first = next(result for result in results.values() if isinstance(result, Refused))
         if first.code == ErrorCode.GROUP_ID_NOT_FOUND:
-            first.advice = suggest_group(admin, next(iter(answers)))
+            first.advice = suggest_group(admin, next(iter(results)))
         raise first
     return successful
 
@@ -88,21 +90,21 @@ def require_any(admin: Admin, answers: Mapping[str, Answer | Refused], failed: F
 def committed_offsets(
     admin: Admin, groups: Sequence[str], failed: Failed
 ) -> dict[str, Mapping[TopicPartition, CommittedOffset]]:
-    """The committed offsets of groups; groups that are refused are added to `failed`. Raises Refused: all were."""
-    answers = admin.list_group_offsets(groups) if groups else {}
-    offsets = _successful({name: answers[name] for name in groups}, failed)
+    """Return each group's committed offsets, and add group errors to `failed`. Raises Refused if every group failed."""
+    results = admin.list_group_offsets(groups) if groups else {}
+    offsets = _successful({name: results[name] for name in groups}, failed)
     if groups and not offsets:
-        raise next(answer for answer in answers.values() if isinstance(answer, Refused))
+        raise next(result for result in results.values() if isinstance(result, Refused))
     return offsets
 
 
-def _successful(answers: Mapping[str, Answer | Refused], failed: Failed) -> dict[str, Answer]:
-    failed.update({name: answer for name, answer in answers.items() if isinstance(answer, Refused)})
-    return {name: answer for name, answer in answers.items() if not isinstance(answer, Refused)}
+def _successful(results: Mapping[str, Answer | Refused], failed: Failed) -> dict[str, Answer]:
+    failed.update({name: result for name, result in results.items() if isinstance(result, Refused)})
+    return {name: result for name, result in results.items() if not isinstance(result, Refused)}
 
 
 def suggest_group(admin: Admin, group: str) -> str | None:
-    """Advice for a group that does not exist."""
+    """Return a "did you mean" suggestion for a group that does not exist, or None."""
     return did_you_mean(group, [listed.id for listed in admin.list_groups()])
 
 
@@ -116,17 +118,25 @@ def missing_group(admin: Admin, group: str) -> Failure:
 def list_positions(
     admin: Admin, partitions: Collection[TopicPartition], place: int, failed: Failed
 ) -> dict[TopicPartition, LogPosition]:
-    """The positions in partitions at a time or place; partitions that are refused are added to `failed`."""
-    answers = admin.list_offsets(dict.fromkeys(partitions, place)) if partitions else {}
-    failed.update({key: answer for key, answer in answers.items() if isinstance(answer, Refused)})
-    return {key: answer for key, answer in answers.items() if not isinstance(answer, Refused)}
+    """Return ListOffsets results for `place`, a timestamp or a marker such as LATEST.
+
+    Partition errors go to `failed`.
+    """
+    results = admin.list_offsets(dict.fromkeys(partitions, place)) if partitions else {}
+    failed.update({partition: result for partition, result in results.items() if isinstance(result, Refused)})
+    return {partition: result for partition, result in results.items() if not isinstance(result, Refused)}
 
 
 def list_offsets(
     admin: Admin, partitions: Collection[TopicPartition], place: int, failed: Failed
 ) -> dict[TopicPartition, int]:
-    """As `list_positions`, without timestamps."""
-    return {key: position.offset for key, position in list_positions(admin, partitions, place, failed).items()}
+    """Return each partition's offset at `place`, a timestamp or a marker such as LATEST.
+
+    Partition errors go to `failed`.
+    """
+    return {
+        partition: position.offset for partition, position in list_positions(admin, partitions, place, failed).items()
+    }
 
 
 def existing_partitions(admin: Admin, partitions: Collection[TopicPartition], failed: Failed) -> set[TopicPartition]:
@@ -134,12 +144,15 @@ def existing_partitions(admin: Admin, partitions: Collection[TopicPartition], fa
     topics = admin.describe_topics(sorted({topic for topic, _ in partitions})) if partitions else ()
     existing = {TopicPartition(topic.name, partition.id) for topic in topics for partition in topic.partitions}
     missing = sorted(set(partitions) - existing)
-    failed.update({key: Refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) for key in missing})
+    failed.update({partition: Refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) for partition in missing})
     return set(partitions) & existing
 
 
 def topics_of_scopes(admin: Admin, scopes: Iterable[plan.Scope]) -> tuple[Topic, ...]:
-    """The existing topics that `scopes` name without partitions. Raises Failure, in Kafka's words: a name is empty."""
+    """Describe the existing topics that `scopes` specify without partitions.
+
+    Raises Failure if a topic name is empty.
+    """
     names = sorted({topic for topic, numbers in scopes if numbers is None})
     if "" in names:
         raise Failure("The given topic name '' cannot be represented in a request.")

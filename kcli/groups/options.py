@@ -83,21 +83,21 @@ scenarios = together(
     _to_datetime,
     _from_file,
 )
-# The order in which Kafka checks for two scenarios at once.
+# The order in which Kafka checks the reset scenarios for mutual exclusion.
 EXCLUSIVE_SCENARIOS = (
     "to-offset", "to-datetime", "by-duration", "to-earliest", "to-latest", "to-current", "shift-by", "from-file"
 )  # fmt: skip
 
 
 def topics(name: str, help_text: str) -> Decorator:
-    """--topic or --input-topic, with or without partitions."""
+    """Return the --topic or --input-topic option, whose values may list partitions."""
     return click.option(
         f"--{name}", "topic", metavar="TOPIC[:0,1]", multiple=True, shell_complete=options.topic_names, help=help_text
     )
 
 
 def views(members: str = "Describe the group's members.", states: str = "") -> Decorator:
-    """The options that choose what --describe shows. The arguments are parts of their help."""
+    """Return the options that select what --describe shows. `members` and `states` go into their help texts."""
     return together(
         click.option(
             "--offsets",
@@ -117,7 +117,7 @@ def views(members: str = "Describe the group's members.", states: str = "") -> D
 
 
 def check_describe(given: Given, views: Collection[str] = VIEWS) -> None:
-    """The rules of --describe. Raises Usage."""
+    """Validate the options of --describe. Raises Usage."""
     check_groups(given, "describe", "[all-groups], [group]")
     if sum(map(given.has, views)) > 1:
         choices = ", ".join(f"[{name}]" for name in views)
@@ -127,7 +127,7 @@ def check_describe(given: Given, views: Collection[str] = VIEWS) -> None:
 
 
 def check_views(given: Given) -> None:
-    """Raise Usage for options that do not belong to the actions: Kafka's tools check this first."""
+    """Raise Usage for a view or filter option that the given action does not accept. Kafka's tools check this first."""
     refuse_options([name for name in (*STREAMS_VIEWS, "verbose", "type") if _is_misplaced(given, name)])
 
 
@@ -144,20 +144,20 @@ def refuse_options(names: Collection[str]) -> None:
 
 
 def check_groups(given: Given, action: str, choices: str) -> None:
-    """Raise Usage if no group is named. `choices` lists the options that name groups, as Kafka's tool does."""
+    """Raise Usage unless --group or --all-groups is given. `choices` lists these options as Kafka's tool does."""
     if not (given.has("group") or given.has("all-groups")):
         raise Usage(f"Option [{action}] takes one of these options: {choices}")
 
 
 def has_execute_or_dry_run(given: Given) -> bool:
-    """Whether --reset-offsets comes with --execute or --dry-run. Raises Usage: with both."""
+    """Return whether --reset-offsets has --execute or --dry-run. Raises Usage if it has both."""
     if given.has("dry-run") and given.has("execute"):
         raise Usage("Option [reset-offsets] only accepts one of [execute] and [dry-run]")
     return given.has("dry-run") or given.has("execute")
 
 
 def require_execute_or_dry_run(given: Given) -> None:
-    """Raise Usage unless --reset-offsets comes with one of the two."""
+    """Raise Usage unless --reset-offsets has either --execute or --dry-run."""
     if not has_execute_or_dry_run(given):
         raise Usage("Option [reset-offsets] takes the option: [execute] or [dry-run]")
 

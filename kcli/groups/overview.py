@@ -1,4 +1,4 @@
-"""Groups of every type in one form, for `kcli groups describe` and for the short forms of the tools for groups."""
+"""A common view of all group types, for `kcli groups describe` and the short forms of the group tools."""
 
 from collections.abc import Mapping, Sequence
 
@@ -30,12 +30,12 @@ STATE = "state"
 
 
 def is_shown(request: GroupsRequest) -> bool:
-    """Whether this view takes the place of Kafka's tables. Only those have the further columns of --verbose."""
+    """Return whether kcli's overview replaces Kafka's tables. Only Kafka's tables have the --verbose columns."""
     return options.shows_terminal_view() and not request.verbose
 
 
 def describe_as_requested(admin: Admin, request: GroupsRequest, kind: lookup.GroupKind | None = None) -> Report:
-    """The view for --describe of the tool for this kind of groups; None: consumer groups."""
+    """Return the overview for --describe of the tool for this `kind` of group (None: consumer groups)."""
     failed: lookup.Failed = {}
     names = lookup.choose_groups(admin, request.group, failed, kind, all_groups=request.all_groups)
     view = MEMBERS if request.members else OFFSETS if request.state is None else STATE
@@ -43,10 +43,10 @@ def describe_as_requested(admin: Admin, request: GroupsRequest, kind: lookup.Gro
 
 
 def describe(admin: Admin, types: Mapping[str, str], view: str, failed: lookup.Failed) -> Report:
-    """Describe groups, whose types are given by name. Raises Refused: none of them exists.
+    """Describe the groups in `types`, which maps group ids to group types. Raises Refused if none of them exists.
 
     view    OFFSETS, MEMBERS or STATE: what follows the summary of each group
-    failed  what is already known to be missing
+    failed  the errors collected so far
     """
     groups = lookup.require_any(admin, _describe_groups(admin, types), failed)
     overviews = []
@@ -56,13 +56,13 @@ def describe(admin: Admin, types: Mapping[str, str], view: str, failed: lookup.F
             overviews.append(GroupOverview(group, partitions))
     text = render.descriptions(overviews, with_members=view == MEMBERS) if overviews or failed else render.NO_GROUPS
     data = {"groups": [*map(render.overview_data, overviews)], "failed": unknown.errors_data(failed)}
-    # As in Kafka's tool, a partition without a leader is no failure. Its row says that it has none.
+    # As in Kafka's tool, a partition without a leader is not a failure. Its row says "no leader".
     failures = {item: error for item, error in failed.items() if error.code != ErrorCode.LEADER_NOT_AVAILABLE}
     return Report(text, data, unknown.error_lines(failures), alarms=render.ALARMS)
 
 
 def types_of_groups(listed: Sequence[GroupListing], names: Sequence[str]) -> dict[str, str]:
-    """The type of each named group. It is empty for a group that is not listed, which is taken for a consumer group."""
+    """Return the type of each group in `names`. An unlisted group gets "", and is treated as a consumer group."""
     types = {group.id: group.type for group in listed}
     return {name: types.get(name, "") for name in sorted({*names})}
 
@@ -70,17 +70,17 @@ def types_of_groups(listed: Sequence[GroupListing], names: Sequence[str]) -> dic
 def _describe_groups(admin: Admin, types: Mapping[str, str]) -> dict[str, Group | Refused]:
     share, streams = ([name for name in types if types[name] == kind] for kind in (SHARE_TYPE, STREAMS_TYPE))
     consumer = [name for name in types if types[name] not in (SHARE_TYPE, STREAMS_TYPE)]
-    answers = {
+    groups = {
         **(admin.describe_groups(consumer) if consumer else {}),
         **(admin.describe_share_groups(share) if share else {}),
     }
-    for name, answer in (admin.describe_streams_groups(streams) if streams else {}).items():
-        answers[name] = answer if isinstance(answer, Refused) else _as_group(answer)
-    return {name: answers[name] for name in types}
+    for name, group in (admin.describe_streams_groups(streams) if streams else {}).items():
+        groups[name] = group if isinstance(group, Refused) else _as_group(group)
+    return {name: groups[name] for name in types}
 
 
 def _as_group(group: StreamsGroup) -> Group:
-    """A streams group whose members are assigned the partitions of their active tasks."""
+    """Convert a streams group to a Group whose members are assigned the partitions of their active tasks."""
     members = tuple(
         GroupMember(member.id, None, member.client_id, member.host, group.partitions(member))
         for member in group.members
@@ -96,36 +96,43 @@ def _as_group(group: StreamsGroup) -> Group:
 
 
 def _partitions(admin: Admin, group: Group, failed: lookup.Failed) -> list[PartitionRow]:
-    """The partitions that are assigned to members of a group, or in which it has an offset."""
+    """Return a row for each partition that is assigned to a member of the group, or for which the group has an
+    offset.
+    """
     list_offsets = admin.list_share_group_offsets if group.type == SHARE_TYPE else admin.list_group_offsets
-    answer = list_offsets([group.id])[group.id]
-    if isinstance(answer, Refused):
-        failed[group.id] = answer
+    group_offsets = list_offsets([group.id])[group.id]
+    if isinstance(group_offsets, Refused):
+        failed[group.id] = group_offsets
         return []
-    failed.update({key: offset for key, offset in answer.items() if isinstance(offset, Refused)})
+    failed.update({partition: offset for partition, offset in group_offsets.items() if isinstance(offset, Refused)})
     offsets: dict[TopicPartition, CommittedOffset | ShareStart] = {
-        key: offset for key, offset in answer.items() if offset is not None and not isinstance(offset, Refused)
+        partition: offset
+        for partition, offset in group_offsets.items()
+        if offset is not None and not isinstance(offset, Refused)
     }
-    members: dict[TopicPartition, list[GroupMember]] = {key: [] for key in answer}
+    members: dict[TopicPartition, list[GroupMember]] = {partition: [] for partition in group_offsets}
     for member in group.members:
-        for key in member.assignment:
-            members.setdefault(key, []).append(member)
+        for partition in member.assignment:
+            members.setdefault(partition, []).append(member)
     ends = lookup.list_offsets(admin, sorted(members), LATEST, failed)
     return [
         PartitionRow(
-            key,
-            offset=offsets[key].offset if key in offsets else None,
-            end=ends.get(key),
-            lag=_lag(offsets.get(key), ends.get(key)),
-            members=members[key],
-            has_leader=key not in failed or failed[key].code != ErrorCode.LEADER_NOT_AVAILABLE,
+            partition,
+            offset=offsets[partition].offset if partition in offsets else None,
+            end=ends.get(partition),
+            lag=_lag(offsets.get(partition), ends.get(partition)),
+            members=members[partition],
+            has_leader=partition not in failed or failed[partition].code != ErrorCode.LEADER_NOT_AVAILABLE,
         )
-        for key in sorted(members)
+        for partition in sorted(members)
     ]
 
 
 def _lag(position: CommittedOffset | ShareStart | None, end: int | None) -> int | None:
-    """A share group may have finished records after its start offset, so only the broker knows its lag."""
+    """Return a group's lag in a partition, or None if it is unknown.
+
+    A share group may have finished records after its start offset, so only the broker knows its lag.
+    """
     if isinstance(position, ShareStart):
         return position.lag
     return None if position is None or end is None else end - position.offset

@@ -20,7 +20,7 @@ Offsets = Mapping[TopicPartition, CommittedOffset]
 
 
 class ResetScenario:
-    """The scenario on the command line. Making one raises Failure if its time or duration is not valid.
+    """The reset scenario from the command line. The constructor raises Failure for an invalid time or duration.
 
     without_record  the partitions that have no record from the requested time or later
     """
@@ -58,52 +58,65 @@ class ResetScenario:
         current  the committed offsets
         """
         scenario = self._scenario
-        all_partitions = sorted({key for keys in partitions.values() for key in keys})
+        all_partitions = sorted(
+            {partition for group_partitions in partitions.values() for partition in group_partitions}
+        )
         if scenario.to_earliest:
             starts = lookup.list_offsets(admin, all_partitions, EARLIEST, failed)
-            return {name: _select(starts, keys) for name, keys in partitions.items()}
+            return {name: _select(starts, group_partitions) for name, group_partitions in partitions.items()}
         if self._time_ms is not None:
             positions = lookup.list_positions(admin, all_partitions, self._time_ms, failed)
             ends = lookup.list_offsets(admin, sorted(positions), LATEST, failed)
             at_time, self.without_record = plan.offsets_at_time(positions, ends)
-            return {name: _select(at_time, keys) for name, keys in partitions.items()}
+            return {name: _select(at_time, group_partitions) for name, group_partitions in partitions.items()}
         if scenario.to_latest or scenario.to_current:
             unchanged = {
-                name: {} if scenario.to_latest else _select(_numbers(current[name]), keys)
-                for name, keys in partitions.items()
+                name: {} if scenario.to_latest else _select(_numbers(current[name]), group_partitions)
+                for name, group_partitions in partitions.items()
             }
-            without_offset = {key for name, keys in partitions.items() for key in keys if key not in unchanged[name]}
+            without_offset = {
+                partition
+                for name, group_partitions in partitions.items()
+                for partition in group_partitions
+                if partition not in unchanged[name]
+            }
             ends = lookup.list_offsets(admin, sorted(without_offset), LATEST, failed)
-            return {name: _select(ends | unchanged[name], keys) for name, keys in partitions.items()}
-        requested = {name: self._requested(name, keys, current) for name, keys in partitions.items()}
+            return {
+                name: _select(ends | unchanged[name], group_partitions) for name, group_partitions in partitions.items()
+            }
+        requested = {
+            name: self._requested(name, group_partitions, current) for name, group_partitions in partitions.items()
+        }
         return _limit(admin, all_partitions, requested, failed)
 
-    def _requested(self, name: str, keys: Sequence[TopicPartition], current: Mapping[str, Offsets]) -> plan.Plan:
+    def _requested(
+        self, name: str, group_partitions: Sequence[TopicPartition], current: Mapping[str, Offsets]
+    ) -> plan.Plan:
         if self._plans is not None:
             return self._plans.get(name, {})
         if self._scenario.shift_by is not None:
-            return plan.shift_offsets(keys, current[name], self._scenario.shift_by)
+            return plan.shift_offsets(group_partitions, current[name], self._scenario.shift_by)
         assert self._scenario.to_offset is not None
-        return dict.fromkeys(keys, self._scenario.to_offset)
+        return dict.fromkeys(group_partitions, self._scenario.to_offset)
 
 
-def _select(offsets: Mapping[TopicPartition, int], keys: Collection[TopicPartition]) -> plan.Plan:
-    return {key: offsets[key] for key in keys if key in offsets}
+def _select(offsets: Mapping[TopicPartition, int], group_partitions: Collection[TopicPartition]) -> plan.Plan:
+    return {partition: offsets[partition] for partition in group_partitions if partition in offsets}
 
 
 def _numbers(committed: Offsets) -> dict[TopicPartition, int]:
-    return {key: offset.offset for key, offset in committed.items()}
+    return {partition: offset.offset for partition, offset in committed.items()}
 
 
 def _limit(
     admin: Admin, all_partitions: Sequence[TopicPartition], requested: Mapping[str, plan.Plan], failed: lookup.Failed
 ) -> dict[str, plan.Plan]:
-    """Limit offsets to those that exist in the partitions, and report the changed ones."""
+    """Clamp offsets to each partition's start and end offsets, and print a note for each changed offset."""
     starts = lookup.list_offsets(admin, all_partitions, EARLIEST, failed)
     ends = lookup.list_offsets(admin, sorted(starts), LATEST, failed)
     limited = {}
     for name, offsets in requested.items():
         limited[name], notes = plan.limit_to_log(_select(offsets, ends.keys() & offsets.keys()), starts, ends)
-        for key in sorted(notes):
-            print_message(notes[key])
+        for partition in sorted(notes):
+            print_message(notes[partition])
     return limited

@@ -15,7 +15,7 @@ from kcli.text.spelling import did_you_mean
 
 
 class PinnedTopics:
-    """The ids of the topics of a reset, each read before anything else about its topic."""
+    """The topic ids of a reset. Each id is read before anything else about its topic."""
 
     def __init__(self, admin: Admin, request: GroupsRequest) -> None:
         self._admin = admin
@@ -24,7 +24,7 @@ class PinnedTopics:
         self._pin({text.partition(":")[0] for text in request.topic} - {""})
 
     def add(self, partitions: Iterable[TopicPartition]) -> None:
-        """Include the topics that only a file or the committed offsets have named."""
+        """Also pin the topics that appear only in a file or in the committed offsets."""
         self._pin({topic for topic, _ in partitions})
 
     def _pin(self, names: set[str]) -> None:
@@ -33,7 +33,7 @@ class PinnedTopics:
 
 
 def require_visible_offsets(admin: Admin, committed: Mapping[str, Collection[TopicPartition]]) -> None:
-    """Check that a reset of all topics does not miss them all. Kafka's own form succeeds then. Raises Failure."""
+    """Raise Failure if ACLs may hide all offsets of an --all-topics reset. With Kafka's syntax, the reset succeeds."""
     if options.is_short_form() and committed and not any(committed.values()) and may_hide_topics(admin):
         raise Failure(
             f"This user can see no offsets of {few_of(committed)}, so nothing was reset",
@@ -42,7 +42,7 @@ def require_visible_offsets(admin: Admin, committed: Mapping[str, Collection[Top
 
 
 def partitions_of_topics(admin: Admin, texts: Iterable[str]) -> tuple[TopicPartition, ...]:
-    """The partitions of `orders` and `orders:0,1`. Raises Failure, in Kafka's words: a topic does not exist."""
+    """Resolve scopes such as `orders` and `orders:0,1`. Raises Failure with Kafka's message for an unknown topic."""
     scopes = plan.parse_scopes(texts)
     topics = lookup.topics_of_scopes(admin, scopes)
     missing = sorted({topic for topic, numbers in scopes if numbers is None} - {topic.name for topic in topics})
@@ -58,5 +58,5 @@ def require_partitions(admin: Admin, partitions: Collection[TopicPartition]) -> 
     missing: lookup.Failed = {}
     lookup.existing_partitions(admin, partitions, missing)
     if missing:
-        names = few_of([unknown.item_name(key) for key in missing], ",")
+        names = few_of([unknown.item_name(item) for item in missing], ",")
         raise Failure(f'The partitions "{names}" do not exist')

@@ -13,19 +13,19 @@ KAFKAS_ERROR = "Error: "
 
 
 def has_own_view(request: GroupsRequest) -> bool:
-    """Whether kcli's one table takes the place of Kafka's. The CSV of --export stays as it is."""
+    """Return whether kcli's single table replaces Kafka's output. The CSV of --export is never replaced."""
     return options.shows_terminal_view() and not request.export
 
 
 def warn_of_new_group(name: str, kind: str, suggestion: str | None) -> None:
-    """A reset creates a group that does not exist. Scripts hear of that only if its name seems mistyped."""
+    """Warn that a reset would create a new group. Scripts get the warning only if the name seems mistyped."""
     if suggestion or options.shows_terminal_view() or confirmation.is_interactive():
         advice = suggestion or "A reset with --topic creates it."
         print_message(f"There is no {kind} {name} yet. {advice}")
 
 
 def show_dry_run(request: GroupsRequest, preview: Sequence[str]) -> None:
-    """Show the preview beside Kafka's output; only its sum if Kafka's table lists the partitions on the same screen."""
+    """Show the preview next to Kafka's output; only its total if Kafka's table is on the same screen."""
     if confirmation.is_interactive() and not has_own_view(request):
         confirmation.show_plan(preview[-1:] if sys.stdout.isatty() and not request.export else preview)
 
@@ -36,7 +36,7 @@ def reset_report(
     """The report of a reset, with the preview once, and a sentence for each group that was changed.
 
     notes   Kafka's messages; its errors are kept
-    counts  for each group, the number of partitions that get or have got new offsets
+    counts  for each group, the number of partitions whose offsets are or would be reset
     """
     if not has_own_view(request):
         return report
@@ -53,7 +53,7 @@ def reset_report(
 
 
 def deletion_report(report: Report, deleted: Collection[str], reasons: Mapping[str, str]) -> Report:
-    """The report of a deletion, with a sentence for each group. `reasons` says why the others were not deleted."""
+    """Add a sentence for each group to a deletion's report. `reasons` says why groups were not deleted."""
     if not options.shows_terminal_view():
         return report
     failures = [f"Group {name} was not deleted. {reason}" for name, reason in reasons.items()]

@@ -1,4 +1,4 @@
-"""Reading the records at which groups are stuck, with their neighbours, to find out why."""
+"""Reads the records at which groups are stuck, and their neighbors, to find the cause."""
 
 from collections.abc import Collection, Mapping
 
@@ -15,8 +15,8 @@ from kcli.records.serialization import KEY, VALUE, Headers, framing
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
-MAX_PLACES = 50  # that are examined; each request returns at least a batch for each
-# Large records come one in a response. So many rounds of requests read those before a place, and so many all.
+MAX_PLACES = 50  # the maximum number of stuck positions to examine; each request returns at least a batch for each
+# Large records arrive one per response. These limit the request rounds for records before a position, and in total.
 ROUNDS_BEFORE = 3
 ROUNDS = 8
 
@@ -24,17 +24,17 @@ ROUNDS = 8
 def stuck_partitions(
     admin: Admin, groups: Collection[plan.GroupOffsets], ends: Mapping[TopicPartition, int], now_ms: int
 ) -> dict[str, tuple[StuckPartition, ...]]:
-    """The partitions in which each group is stuck, those with a record that differs first. Most groups have none."""
+    """Return each group's stuck partitions, first those whose record is unlike its neighbors. Most groups have none."""
     oldest: dict[TopicPartition, int] = {}
     for group in groups:
-        for key, offset in plan.unmoved_offsets(group, ends).items():
-            oldest[key] = min(offset, oldest.get(key, offset))
+        for partition, offset in plan.unmoved_offsets(group, ends).items():
+            oldest[partition] = min(offset, oldest.get(partition, offset))
     if not oldest:
         return {}
-    # This adds to the lag, and is left out where a user has no right to it.
+    # This only supplements the lag, and is left out if the user lacks the permission.
     with request_trace.optional_requests():
         starts = lookup.list_offsets(admin, sorted(oldest), EARLIEST, {})
-        old_ends = _old_ends(admin, {key: oldest[key] for key in starts}, ends, now_ms)
+        old_ends = _old_ends(admin, {partition: oldest[partition] for partition in starts}, ends, now_ms)
         places = [
             place
             for group in groups
@@ -47,20 +47,23 @@ def stuck_partitions(
     for place in places:
         if stuck := plan.diagnose(place, logs[place.partition, place.offset], now_ms):
             by_group.setdefault(place.group, []).append(stuck)
-    return {name: tuple(sorted(rows, key=lambda row: row.difference is None)) for name, rows in by_group.items()}
+    return {
+        name: tuple(sorted(stuck_list, key=lambda stuck_partition: stuck_partition.difference is None))
+        for name, stuck_list in by_group.items()
+    }
 
 
 def _old_ends(
     admin: Admin, offsets: Mapping[TopicPartition, int], ends: Mapping[TopicPartition, int], now_ms: int
 ) -> dict[TopicPartition, list[int]]:
-    """For each of AGES_MS, the end of the records that are so old. A partition's list stops at its offset."""
+    """Return, per partition, the end offset of the records older than each of AGES_MS, stopping at `offsets`."""
     old_ends: dict[TopicPartition, list[int]] = {}
     partitions = sorted(offsets)
     for age_ms in plan.AGES_MS:
         first_younger = lookup.list_offsets(admin, partitions, now_ms - age_ms, {})
-        for key, offset in first_younger.items():
-            old_ends.setdefault(key, []).append(ends[key] if offset < 0 else offset)
-        partitions = [key for key in first_younger if old_ends[key][-1] > offsets[key]]
+        for partition, offset in first_younger.items():
+            old_ends.setdefault(partition, []).append(ends[partition] if offset < 0 else offset)
+        partitions = [partition for partition in first_younger if old_ends[partition][-1] > offsets[partition]]
     return old_ends
 
 
@@ -68,7 +71,9 @@ def _surroundings(
     admin: Admin, places: Collection[Standstill], starts: Mapping[TopicPartition, int]
 ) -> dict[Place, plan.Surroundings]:
     stable = admin.list_offsets({place.partition: LATEST for place in places}, committed_only=True)
-    stable_offsets = {key: position.offset for key, position in stable.items() if not isinstance(position, Refused)}
+    stable_offsets = {
+        partition: position.offset for partition, position in stable.items() if not isinstance(position, Refused)
+    }
     windows = {
         (place.partition, place.offset): range(
             max(starts[place.partition], place.offset - plan.NEIGHBOURS),
@@ -85,15 +90,15 @@ def _surroundings(
 
 
 def _read_windows(admin: Admin, windows: Mapping[Place, range]) -> Mapping[Place, list[RecordOutline] | Failure]:
-    """The records with these offsets around each place, as far as a few requests return them."""
+    """Read the records in the offset window around each place, as far as a few requests return them."""
     outlines: dict[Place, list[RecordOutline]] = {place: [] for place in windows}
     failures: dict[Place, Failure] = {}
     positions = {place: window.start for place, window in windows.items()}
     for number in range(1, ROUNDS + 1):
-        answers = admin.read_records({(place[0], offset) for place, offset in positions.items()}, whole=True)
+        results = admin.read_records({(place[0], offset) for place, offset in positions.items()}, whole=True)
         for place, offset in list(positions.items()):
             try:
-                records, end = _outlines(place[0], answers[place[0], offset], range(offset, windows[place].stop))
+                records, end = _outlines(place[0], results[place[0], offset], range(offset, windows[place].stop))
             except Failure as failure:
                 failures[place] = failure
                 del positions[place]
@@ -108,7 +113,7 @@ def _read_windows(admin: Admin, windows: Mapping[Place, range]) -> Mapping[Place
 
 
 def _outlines(partition: TopicPartition, data: bytes | Refused, offsets: range) -> tuple[list[RecordOutline], int]:
-    """The records with these offsets in the batches of a response, and the offset after those. Raises Failure."""
+    """Outline the fetched records with these offsets, and return the next offset to read. Raises Failure."""
     if isinstance(data, Refused):
         raise data
     outlines = list[RecordOutline]()

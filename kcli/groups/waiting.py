@@ -29,7 +29,7 @@ POLLING_ADVICE = "Consumers only join, rebalance and commit while they poll. Che
 def wait_for_group(cluster: LocalCluster, group: str, members: int | None, timeout_s: float) -> GroupState:
     """Wait until a group is stable, and each partition of its topics has an owner. Raises Failure with its state.
 
-    members  how many it has to have; None: at least one; 0: it has to be empty
+    members  the required number of members; None: at least one; 0: the group has to be empty
     """
     if members is not None and (not isinstance(members, int) or members < 0):
         raise Failure(f"A group cannot have {members!r} members.")
@@ -52,8 +52,8 @@ def wait_until_consumed(
 ) -> dict[TopicPartition, int]:
     """Wait until a group has committed all records that its topics have now. Returns the end offsets.
 
-    topics  empty: those for which the group has committed offsets, and those that are assigned to its members
-    raises  Failure, which names the partitions that are not consumed
+    topics  if empty, the topics with committed offsets of the group and the topics assigned to its members
+    raises  Failure, which lists the partitions that are not consumed
     """
     with connect_to_running(cluster, TIMEOUTS) as admin:
         consumption = _Consumption(cluster, admin, group, topics)
@@ -61,7 +61,7 @@ def wait_until_consumed(
 
 
 def _describe(admin: Admin, group: str) -> GroupState:
-    """Raises Obstacle if the group does not exist."""
+    """Describe a consumer, share or streams group. Raises Obstacle if the group does not exist."""
     for describe in admin.describe_groups, admin.describe_share_groups, admin.describe_streams_groups:
         try:
             description = describe([group])[group]
@@ -102,39 +102,55 @@ class _Consumption:
         self._finished: dict[TopicPartition, list[tuple[int, int]]] = {}
 
     def check(self) -> dict[TopicPartition, int]:
-        """Raises Obstacle, Refused or Unreachable until all is consumed."""
+        """Return the end offsets once the group has consumed everything.
+
+        Until then, raises Obstacle, Refused or Unreachable.
+        """
         state = _describe(self._admin, self._group)
         positions = self._positions(state)
         partitions = self._partitions(self._topics or state.topics | {topic for topic, _ in positions})
-        # What the group writes for itself meanwhile has to be consumed, too. So these ends are read after the offsets.
-        self._read_ends([key for key in partitions if key not in self._ends or key.topic in state.repartition_topics])
-        behind = [key for key in partitions if positions.get(key, 0) < self._ends[key]]
+        # Records that the group writes to its repartition topics count, too, so read their ends after the offsets.
+        self._read_ends(
+            [
+                partition
+                for partition in partitions
+                if partition not in self._ends or partition.topic in state.repartition_topics
+            ]
+        )
+        behind = [partition for partition in partitions if positions.get(partition, 0) < self._ends[partition]]
         obstacles = []
-        for key, start in self._start_offsets(behind).items():
-            if obstacle := self._obstacle_from(key, max(start, positions.get(key, 0))):
-                position = f"committed offset {positions[key]}" if key in positions else "no committed offset"
-                obstacles.append(f"{key} {obstacle} ({position}, end offset {self._ends[key]})")
+        for partition, start in self._start_offsets(behind).items():
+            if obstacle := self._obstacle_from(partition, max(start, positions.get(partition, 0))):
+                position = (
+                    f"committed offset {positions[partition]}" if partition in positions else "no committed offset"
+                )
+                obstacles.append(f"{partition} {obstacle} ({position}, end offset {self._ends[partition]})")
         if obstacles:
             members = count_of(len(state.client_ids), "member")
             raise Obstacle(f"{few_of(obstacles, '; ')}; the group is {state.state} with {members}")
         # During a rebalance, the members may read topics that are not known yet.
         if state.client_ids and not self._topics:
-            unknown = [key for key in _subscribed_partitions(self._admin, state) if key not in self._ends]
+            unknown = [
+                partition for partition in _subscribed_partitions(self._admin, state) if partition not in self._ends
+            ]
             if obstacle := plan.obstacle_to_stability(state, None) or plan.obstacle_in_assignment(state, unknown):
                 raise Obstacle(obstacle)
         if not partitions:
             raise Obstacle("it has neither committed offsets nor members with partitions")
-        return {key: self._ends[key] for key in partitions}
+        return {partition: self._ends[partition] for partition in partitions}
 
     def _positions(self, state: GroupState) -> dict[TopicPartition, int]:
         """For each partition, the first offset that the group has not finished."""
         if state.is_share_group:
-            starts = _answers(_answers(self._admin.list_share_group_offsets([self._group]))[self._group])
-            offsets = {key: start.offset for key, start in starts.items() if start is not None}
+            starts = _unwrap(_unwrap(self._admin.list_share_group_offsets([self._group]))[self._group])
+            offsets = {partition: start.offset for partition, start in starts.items() if start is not None}
             self._finished = finished_offsets(self._cluster, self._group, offsets)
-            return {key: plan.first_unfinished(offset, self._finished.get(key, ())) for key, offset in offsets.items()}
-        committed = _answers(self._admin.list_group_offsets([self._group]))[self._group]
-        return {key: offset.offset for key, offset in committed.items()}
+            return {
+                partition: plan.first_unfinished(offset, self._finished.get(partition, ()))
+                for partition, offset in offsets.items()
+            }
+        committed = _unwrap(self._admin.list_group_offsets([self._group]))[self._group]
+        return {partition: offset.offset for partition, offset in committed.items()}
 
     def _partitions(self, names: frozenset[str]) -> list[TopicPartition]:
         topics = self._admin.describe_topics(sorted(names)) if names else ()
@@ -144,24 +160,26 @@ class _Consumption:
 
     def _read_ends(self, partitions: Collection[TopicPartition]) -> None:
         ends = end_offsets(self._cluster, {topic for topic, _ in partitions}) if partitions else {}
-        self._ends |= {key: ends[key] for key in partitions if key in ends}
-        if leaderless := [str(key) for key in partitions if key not in ends]:
+        self._ends |= {partition: ends[partition] for partition in partitions if partition in ends}
+        if leaderless := [str(partition) for partition in partitions if partition not in ends]:
             raise Obstacle(f"no running node leads {few_of(leaderless)}")
 
     def _start_offsets(self, partitions: Collection[TopicPartition]) -> dict[TopicPartition, int]:
-        positions = _answers(self._admin.list_offsets(dict.fromkeys(partitions, EARLIEST))) if partitions else {}
-        return {key: positions[key].offset for key in partitions}
+        positions = _unwrap(self._admin.list_offsets(dict.fromkeys(partitions, EARLIEST))) if partitions else {}
+        return {partition: positions[partition].offset for partition in partitions}
 
-    def _obstacle_from(self, key: TopicPartition, offset: int) -> str | None:
-        end = self._ends[key]
-        return plan.obstacle_in_log(self._entries(key, offset, end), self._entries(key, max(offset, end), None))
+    def _obstacle_from(self, partition: TopicPartition, offset: int) -> str | None:
+        end = self._ends[partition]
+        return plan.obstacle_in_log(
+            self._entries(partition, offset, end), self._entries(partition, max(offset, end), None)
+        )
 
-    def _entries(self, key: TopicPartition, offset: int, end: int | None) -> Iterator[LogEntry]:
+    def _entries(self, partition: TopicPartition, offset: int, end: int | None) -> Iterator[LogEntry]:
         """The batches from an offset up to `end`, or up to the high watermark. They are read as they are needed."""
         while end is None or offset < end:
-            data = memoryview(_answers(self._admin.read_records([(key, offset)]))[key, offset])
+            data = memoryview(_unwrap(self._admin.read_records([(partition, offset)]))[partition, offset])
             if len(data) < batch.HEADER_SIZE:
-                # A log always keeps its last batch, so one before `end` is only waiting for its replicas.
+                # A log always keeps its last batch, so a missing batch before `end` is only waiting for replication.
                 if end is not None:
                     yield LogEntry(1)
                 return
@@ -169,8 +187,8 @@ class _Consumption:
             for position, header in [*batch.headers(data)] or [(0, batch.header(data))]:
                 if end is not None and header.base_offset >= end:
                     return
-                offset = plan.first_unfinished(max(offset, header.base_offset), self._finished.get(key, ()))
-                yield _entry(FetchedBatch(*key, header, data[position : position + header.size], offset))
+                offset = plan.first_unfinished(max(offset, header.base_offset), self._finished.get(partition, ()))
+                yield _entry(FetchedBatch(*partition, header, data[position : position + header.size], offset))
                 offset = header.next_offset
 
 
@@ -186,11 +204,11 @@ def _entry(fetched: FetchedBatch) -> LogEntry:
     return LogEntry(fetched.count if len(fetched.data) == header.size else header.count, producer_id)
 
 
-def _answers(results: Mapping[K, V | Refused]) -> dict[K, V]:
-    """The results of a call. Raises the first of them that is an error."""
-    answers = {}
+def _unwrap(results: Mapping[K, V | Refused]) -> dict[K, V]:
+    """Return the results of an admin call, or raise the first error among them."""
+    values = {}
     for key, result in results.items():
         if isinstance(result, Refused):
             raise result
-        answers[key] = result
-    return answers
+        values[key] = result
+    return values

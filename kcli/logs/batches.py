@@ -1,6 +1,6 @@
 """Reads a segment batch by batch, as Kafka's tool does: an incomplete last batch is ignored.
 
-Files are read in portions: large segments need little memory, and one that becomes shorter meanwhile causes no error.
+Files are read in chunks: large segments need little memory, and a segment that shrinks meanwhile causes no error.
 Source: KIP-98 (the header).
 """
 
@@ -35,7 +35,7 @@ Read = Callable[[int, int], bytes]  # (position, size) -> bytes; fewer only at t
 
 
 class SegmentBatch(NamedTuple):
-    """A batch, or a message of format 0 or 1: `size` bytes from `at` on in `chunk`; `position` is that in the file."""
+    """A batch, or a format 0 or 1 message: `size` bytes at index `at` of `chunk`, and at `position` in the file."""
 
     chunk: bytes
     at: int
@@ -44,7 +44,7 @@ class SegmentBatch(NamedTuple):
 
     @property
     def magic(self) -> int:
-        """The format as int8, since damaged bytes may be negative."""
+        """The magic byte as a signed int8, since corrupt bytes may be negative."""
         magic = self.chunk[self.at + MAGIC_AT]
         return magic - 256 if magic > 127 else magic
 
@@ -94,7 +94,7 @@ def last_sequence(head: Header) -> int:
 
 
 def _sequence(base: int, delta: int) -> int:
-    """The number after the largest is 0; numbers from damaged bytes overflow as in Java."""
+    """Return `base` + `delta` as a sequence number, which wraps to 0. Corrupt values overflow as in Java."""
     if delta >= 0 and base + delta <= MAX_SEQUENCE:
         return base + delta
     wraps = base > _int(MAX_SEQUENCE - delta)

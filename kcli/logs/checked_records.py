@@ -1,4 +1,4 @@
-"""Reads the records of a batch one by one, up to the first invalid one, with Kafka's error message for that one.
+"""Reads the records of a batch one by one, and reports the first invalid record with Kafka's error message.
 
 Source: KIP-98; the messages are those of Apache Kafka 4.4.0.
 """
@@ -19,7 +19,7 @@ TORN = "Incorrect declared batch size, premature EOF reached"
 class DumpedRecord(NamedTuple):
     """A record with the fields that a dump shows.
 
-    crc, is_valid  of a message of format 0 or 1; None and True for records, which have no CRC of their own
+    crc, is_valid  of a format 0 or 1 message; None and True for format 2 records, which have no separate CRC
     """
 
     offset: int
@@ -81,13 +81,13 @@ def decompressed_records(batch: SegmentBatch, head: Header) -> bytes:
     """The records of a batch, decompressed. Raises UnreadableBatch."""
     if not head.count:  # compaction has removed all records
         return b""
-    return decompress_in_kafkas_words(head.codec, batch.body, "Failed to decompress record stream\n")
+    return decompress_with_kafka_errors(head.codec, batch.body, "Failed to decompress record stream\n")
 
 
-def decompress_in_kafkas_words(codec: int, data: memoryview, before: str) -> bytes:
+def decompress_with_kafka_errors(codec: int, data: memoryview, prefix: str) -> bytes:
     """Decompress the records of a batch.
 
-    Raises UnreadableBatch with Kafka's message if it has one, after the text `before`.
+    Raises UnreadableBatch with Kafka's message, if it has one, after `prefix`.
     """
     try:
         return decoding.decompress_records(codec, data)
@@ -95,7 +95,7 @@ def decompress_in_kafkas_words(codec: int, data: memoryview, before: str) -> byt
         if codec == SNAPPY:
             raise UnreadableBatch("FAILED_TO_UNCOMPRESS(5)") from failure
         words = "Corrupt GZIP trailer" if "checksum" in failure.message else failure.message
-        raise UnreadableBatch(f"{before}{words}") from failure
+        raise UnreadableBatch(f"{prefix}{words}") from failure
 
 
 def read_records(data: bytes, head: Header) -> Iterator[DumpedRecord]:
@@ -130,8 +130,8 @@ def _record(reader: _Reader, size: int, head: Header, compressed: bool) -> Dumpe
         record = _fields(inner, head)
     except _EndOfData:
         raise UnreadableBatch(STRUCTURE) from None
-    except _InvalidNumber as found:
-        raise UnreadableBatch(f"{STRUCTURE}\n{found}") from None
+    except _InvalidNumber as error:
+        raise UnreadableBatch(f"{STRUCTURE}\n{error}") from None
     if inner.at - record_start != size:
         actual = f"but instead read {inner.at - record_start}"
         raise UnreadableBatch(f"Invalid record size: expected to read {size} bytes in record payload, {actual}")

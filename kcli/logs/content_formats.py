@@ -83,7 +83,9 @@ _DECODERS: dict[str, Decode] = {
 
 
 def coordinator_format(schema: str) -> ContentFormat:
-    """For __consumer_offsets, __transaction_state or __share_group_state; see `coordinator_records`."""
+    """Return the format for __consumer_offsets, __transaction_state or __share_group_state; see
+    `coordinator_records`.
+    """
     from kcli.logs.internal_records import consumer_protocol
     from kcli.logs.internal_records import coordinator_records as records
 
@@ -110,7 +112,7 @@ def coordinator_format(schema: str) -> ContentFormat:
 
 
 def cluster_metadata_format() -> ContentFormat:
-    """For __cluster_metadata and its snapshots."""
+    """Return the format for the records of __cluster_metadata and its snapshots."""
     from kcli.logs.internal_records import metadata_records
 
     def decode(record: DumpedRecord) -> Decoded:
@@ -129,7 +131,7 @@ NO_VALUE = (
 
 
 def remote_log_format() -> ContentFormat:
-    """For __remote_log_metadata."""
+    """Return the format for the records of __remote_log_metadata."""
     from kcli.logs.internal_records import remote_log_records
 
     def decode(record: DumpedRecord) -> Decoded:

@@ -4,12 +4,12 @@ from kcli.errors import Failure
 
 
 class DamagedFile(Failure):
-    """Kafka's message, then the file and the position of the damage."""
+    """The error for a corrupt file: Kafka's message, then the file and the position of the corruption."""
 
     framed = False
 
-    def __init__(self, words: str, path: str, position: int, where: str = "") -> None:
-        super().__init__(words, f"{path} cannot be read at position {position}{where}.")
+    def __init__(self, message: str, path: str, position: int, where: str = "") -> None:
+        super().__init__(message, f"{path} cannot be read at position {position}{where}.")
 
 
 class UnreadableBatch(Exception):

@@ -21,15 +21,15 @@ INDEX = ".index"
 NO_TIMESTAMP = NO_OFFSET = -1
 NOT_WRITTEN_YET = "A running kcli server writes the indexes of a new segment with a short delay."
 MAX_INT = 2**31 - 1
-FIRST_BATCH_BYTES = 16 << 10  # an index leads to a batch of which usually only the header is needed
+FIRST_BATCH_BYTES = 16 << 10  # usually only the header of an indexed batch is needed
 AddLine = Callable[[str, dict[str, Any]], None]  # gets a line of text, and the same as JSON values
 Pairs = dict[str, list[tuple[int, int]]]  # by file
 
 
 class DumpMode(NamedTuple):
-    """What is done with an index instead of printing it.
+    """The checks to run on an index instead of printing it.
 
-    sanity  check only what a broker checks at its start
+    sanity  check only what a broker checks at startup
     verify  check the entries
     """
 
@@ -38,7 +38,7 @@ class DumpMode(NamedTuple):
 
 
 class IndexFindings:
-    """The inconsistencies in the files of one call, printed at its end to standard error."""
+    """The inconsistencies found in the files of one dump, which are printed to standard error at the end."""
 
     def __init__(self) -> None:
         self.offsets: dict[str, dict[int, int]] = {}
@@ -49,7 +49,7 @@ class IndexFindings:
 
     @property
     def of_indexes(self) -> bool:
-        """Whether an index is wrong. Gaps between offsets are no error: compaction leaves them."""
+        """Whether an index is wrong. Gaps between offsets are not an error, since compaction leaves them."""
         return bool(self.offsets or self.times or self.order or self.missing)
 
     def lines(self) -> Iterator[str]:
@@ -137,7 +137,7 @@ def dump_time_index(path: str, base: int, mode: DumpMode, add_line: AddLine, fin
 
 
 class _BatchSearch:
-    """Searches for one batch after another. If an index leads too far back, no batch is read twice."""
+    """Finds batches by increasing offset in a segment, reading no batch twice even if the index points too far back."""
 
     def __init__(self, log: OpenFile) -> None:
         self._log = log
@@ -147,7 +147,10 @@ class _BatchSearch:
         self._offset = -1
 
     def reaching(self, offset: int, position: int) -> SegmentBatch | None:
-        """The first batch from `position` on that reaches `offset`. Raises DamagedFile, UnreadableBatch."""
+        """Return the first batch from `position` on whose last offset is at least `offset`.
+
+        Raises DamagedFile, UnreadableBatch.
+        """
         file = self._log
         _check_position(file, file.path, position, MAX_INT)
         if offset >= self._offset and self._start <= position <= self._end:
@@ -210,13 +213,13 @@ def dump_producer_snapshot(path: str, add_line: AddLine) -> None:
 
 
 def _first_sequence(producer: indexes.ProducerEntry) -> int:
-    """The number after the largest sequence number is 0."""
+    """Return the first sequence number of the producer's last batch; sequence numbers wrap to 0 after MAX_INT."""
     first_sequence = producer.last_sequence - producer.offset_delta
     return first_sequence if first_sequence >= 0 else first_sequence + MAX_INT + 1
 
 
 def _sibling(path: str, suffix: str) -> str:
-    """The file of another kind for the same segment."""
+    """Return the path of the same segment's file with another suffix."""
     return os.path.join(os.path.dirname(path), os.path.basename(path).split(".")[0] + suffix)
 
 
@@ -228,7 +231,7 @@ def _index_content(path: str) -> bytes:
 
 
 def _check_position(log: OpenFile, index: str, position: int, size: int) -> None:
-    """Refuse a range that cannot be part of the segment. Raises DamagedFile."""
+    """Reject a range that cannot be part of the segment. Raises DamagedFile."""
     description = f"FileRecords(size={log.size}, file={log.path}, start=0, end={MAX_INT})"
     message = None
     if position < 0:

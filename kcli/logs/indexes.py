@@ -1,7 +1,6 @@
 """The files next to a segment: offset index, time index and transaction index; and producer snapshots.
 
-Apache Kafka reserves space for the indexes of the segment that is being written: an entry of zeros after the first one
-marks the end.
+Apache Kafka preallocates the indexes of the active segment: an entry of zeros after the first entry marks the end.
 Source: KIP-33 (time index), KIP-98 (transaction index, producer snapshots).
 """
 
@@ -25,14 +24,14 @@ OFFSET_BYTES, TIME_BYTES, TXN_BYTES = _OFFSET.size, _TIME.size, _TXN.size
 
 
 class OffsetEntry(NamedTuple):
-    """The last offset of the batch at `position`."""
+    """An offset index entry: the last offset of the batch at `position`."""
 
     offset: int
     position: int
 
 
 class TimeEntry(NamedTuple):
-    """The largest timestamp so far, and the last offset of the batch that has it."""
+    """A time index entry: the largest timestamp so far, and the last offset of the batch that has it."""
 
     timestamp_ms: int
     offset: int
@@ -50,7 +49,7 @@ class AbortedTxn(NamedTuple):
 
 
 class ProducerEntry(NamedTuple):
-    """An entry of a snapshot.
+    """An entry of a producer snapshot.
 
     A field is -1 if there is no batch (last_sequence, last_offset), or no open transaction.
     """
@@ -66,23 +65,23 @@ class ProducerEntry(NamedTuple):
 
 
 class CorruptIndex(Exception):
-    """With Kafka's message."""
+    """An index or producer snapshot is corrupt. The message is Kafka's."""
 
 
 def read_offset_index(data: bytes, base: int) -> list[OffsetEntry]:
-    """The entries of an `.index` file, including reserved space; an incomplete last entry is left out."""
+    """Parse an `.index` file, including preallocated space; an incomplete last entry is omitted."""
     complete_bytes = len(data) // OFFSET_BYTES * OFFSET_BYTES
     return [OffsetEntry(base + relative, position) for relative, position in _OFFSET.iter_unpack(data[:complete_bytes])]
 
 
 def read_time_index(data: bytes, base: int) -> list[TimeEntry]:
-    """The entries of a `.timeindex` file, in the same way."""
+    """Parse a `.timeindex` file, including preallocated space; an incomplete last entry is omitted."""
     complete_bytes = len(data) // TIME_BYTES * TIME_BYTES
     return [TimeEntry(time_ms, base + relative) for time_ms, relative in _TIME.iter_unpack(data[:complete_bytes])]
 
 
 def used_entries(entries: Sequence[Entry], base: int) -> Iterator[Entry]:
-    """The entries before the reserved space."""
+    """Yield the index entries before the preallocated space."""
     for index, entry in enumerate(entries):
         if index and entry.offset == base:
             return
@@ -90,7 +89,7 @@ def used_entries(entries: Sequence[Entry], base: int) -> Iterator[Entry]:
 
 
 def position_before(entries: Sequence[OffsetEntry], offset: int) -> int:
-    """Where the search for an offset starts: at the last entry at or before it, or at 0."""
+    """Return the file position of the last index entry at or before `offset`, or 0 if there is none."""
     index = bisect_right(entries, offset, key=lambda entry: entry.offset)
     return entries[index - 1].position if index else 0
 

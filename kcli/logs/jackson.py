@@ -1,4 +1,6 @@
-"""JSON in one line as Jackson writes it: capitals in `\\u001F`, and numbers as Double.toString has them."""
+"""Single-line JSON as Jackson writes it: uppercase hex in Unicode escapes, and numbers as Double.toString formats
+them.
+"""
 
 import re
 from typing import Any
@@ -12,11 +14,11 @@ def dumps(value: Any) -> str:
     import orjson
 
     text = orjson.dumps(_numbers(value)).decode()
-    return _ESCAPE.sub(lambda found: f"\\u{found[0][2:].upper()}" if found[0][1] == "u" else found[0], text)
+    return _ESCAPE.sub(lambda match: f"\\u{match[0][2:].upper()}" if match[0][1] == "u" else match[0], text)
 
 
 def _numbers(value: Any) -> Any:
-    """`value` with each float as a fragment of JSON."""
+    """Return `value` with each float replaced by a JSON fragment in Java's format."""
     match value:
         case float():
             import orjson

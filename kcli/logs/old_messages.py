@@ -4,12 +4,12 @@ from collections.abc import Iterator
 
 from kcli.client.consumer import old_messages
 from kcli.client.consumer.old_messages import OldMessage, UnreadableMessage
-from kcli.logs.checked_records import DumpedRecord, decompress_in_kafkas_words
+from kcli.logs.checked_records import DumpedRecord, decompress_with_kafka_errors
 from kcli.logs.damage import UnreadableBatch
 
 
 def read_message(data: bytes) -> OldMessage:
-    """The message that these bytes are, even if its CRC is wrong. Raises UnreadableBatch."""
+    """Parse a message of format 0 or 1, even if its CRC is wrong. Raises UnreadableBatch."""
     try:
         return old_messages.read_message(data)
     except UnreadableMessage as error:
@@ -17,7 +17,10 @@ def read_message(data: bytes) -> OldMessage:
 
 
 def message_records(outer: OldMessage) -> Iterator[DumpedRecord]:
-    """The record of a message, or those of the messages inside it. Raises UnreadableBatch."""
+    """Yield the record of an old-format message, or the records of the messages that it wraps.
+
+    Raises UnreadableBatch.
+    """
     try:
         for message in old_messages.unwrapped(outer, _decompress):
             key, value = message.key_and_value()
@@ -29,4 +32,4 @@ def message_records(outer: OldMessage) -> Iterator[DumpedRecord]:
 
 
 def _decompress(codec: int, data: bytes) -> bytes:
-    return decompress_in_kafkas_words(codec, memoryview(data), "")
+    return decompress_with_kafka_errors(codec, memoryview(data), "")

@@ -1,4 +1,6 @@
-"""The folder of a partition, and the search for it: in a given directory, or in those of the local cluster."""
+"""Finds a partition's directory, in a given directory or in the local cluster's log directories, and lists its
+segments.
+"""
 
 import os
 import re
@@ -12,11 +14,11 @@ from kcli.logs.open_files import open_file
 
 _SEGMENT = re.compile(r"(\d{20})\.log")
 _PARTITION = re.compile(r".+-\d+")
-DEPTH = 3  # levels of folders below --dir: the cluster, its nodes, their data
+DEPTH = 3  # levels of directories below --dir: the cluster, its nodes, their data
 
 
 class Segment(NamedTuple):
-    """A segment, whose name is its first offset `base`. `stem` is the path of its files without their suffixes."""
+    """A log segment with the base offset `base`. `stem` is the path of its files without their suffixes."""
 
     base: int
     stem: str
@@ -32,7 +34,7 @@ class Segment(NamedTuple):
 
 
 def find_segments(path: str) -> tuple[Segment, ...]:
-    """The segments in a partition's folder, by offset. Raises Failure: there is none."""
+    """The segments in a partition's directory, by offset. Raises Failure: there is none."""
     try:
         names = [(int(match[1]), match[0]) for match in map(_SEGMENT.fullmatch, os.listdir(path)) if match]
         segments = [(base, name, os.path.getsize(os.path.join(path, name))) for base, name in sorted(names)]
@@ -46,7 +48,10 @@ def find_segments(path: str) -> tuple[Segment, ...]:
 
 
 def batches_from(segments: Iterable[Segment], start: int = 0) -> Iterator[tuple[Segment, SegmentBatch]]:
-    """The batches of a log from the one with offset `start` on. Raises DamagedFile, UnreadableBatch, Setup."""
+    """Yield the batches of a log, starting with the batch that has offset `start`.
+
+    Raises DamagedFile, UnreadableBatch, Setup.
+    """
     segments = list(segments)
     for index, segment in enumerate(segments):
         if index + 1 < len(segments) and segments[index + 1].base <= start:
@@ -58,7 +63,7 @@ def batches_from(segments: Iterable[Segment], start: int = 0) -> Iterator[tuple[
 
 
 def find_partition(partition: str, directory: str | None) -> tuple[str, ...]:
-    """The folders of all replicas of a partition that exist here. `partition` may also be such a folder itself.
+    """The directories of all replicas of a partition that exist here. `partition` may also be such a directory itself.
 
     Raises Failure: there is none.
     """
@@ -85,7 +90,7 @@ def _of_local_cluster() -> list[str]:
 
 
 def _find_folders(directory: str, name: str, depth: int) -> Iterator[str]:
-    """The folders called `name` in a directory and below. Partitions' folders are not searched."""
+    """The directories called `name` in a directory and below. Partitions' directories are not searched."""
     if os.path.basename(os.path.abspath(directory)) == name:
         yield directory
         return

@@ -16,7 +16,7 @@ from kcli.logs.partition_folder import Segment
 from kcli.text.format_timestamps import format_utc
 from kcli_protocol.records.batch import MAGIC
 
-SHOWN_BATCHES = 4  # of a scan: the first ones, and the last
+SHOWN_BATCHES = 4  # how many batches of a scan are shown: the first ones, and the last
 NEAR_BYTES = 64 << 10
 
 
@@ -104,7 +104,7 @@ def find_by_time(segments: Sequence[Segment], moment_ms: int) -> LookupResult:
 
 
 def _from_index(segment: Segment, offset: int, steps: list[LookupStep]) -> int:
-    """Where the scan of a segment starts according to its offset index."""
+    """Return the position at which the offset index starts the scan of a segment, and append this step to `steps`."""
     path = f"{segment.stem}.index"
     name = os.path.basename(path)
     if not os.path.exists(path):
@@ -129,7 +129,7 @@ def _from_index(segment: Segment, offset: int, steps: list[LookupStep]) -> int:
 def _scan(
     segment: Segment, position: int, is_wanted: Callable[[SegmentBatch], bool], goal: str, steps: list[LookupStep]
 ) -> SegmentBatch | None:
-    """Read one batch after another until one is wanted."""
+    """Read batches from `position` until one matches, and append this step to `steps`."""
     lines, passed_batches, result, description = list[str](), 0, None, ""
     with open_file(segment.log) as file:
         if position > file.size:
@@ -197,7 +197,7 @@ def _times(segment: Segment) -> list[indexes.TimeEntry]:
 
 
 def _latest(segment: Segment, entries: Sequence[indexes.TimeEntry]) -> int:
-    """The largest timestamp of a segment, which may not be in the index yet: a broker has it in memory."""
+    """Return a segment's largest timestamp by scanning its tail, since the time index on disk may not have it yet."""
     index_path, start = f"{segment.stem}.index", 0
     if entries and os.path.exists(index_path):
         offsets = list(

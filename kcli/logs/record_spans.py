@@ -1,4 +1,5 @@
-"""Finds the positions of the records in a valid batch quickly. `checked_records` reads all others, and explains errors.
+"""Quickly finds the positions of the records in a valid batch. `checked_records` reads other batches, and explains
+errors.
 
 The text of a segment is cut out at these positions without creating records: 0.8 ms for a thousand of them, where
 `checked_records` needs 4.6 ms.
@@ -14,7 +15,7 @@ NULL = (1, 0)
 
 
 class NeedsCheckedRead(Exception):
-    """These records are unusual or invalid."""
+    """The batch's records are unusual or invalid, so `checked_records` must read them."""
 
 
 def find_spans(data: bytes, count: int) -> Sequence[Span]:
@@ -32,7 +33,7 @@ def find_spans(data: bytes, count: int) -> Sequence[Span]:
             size, position = (
                 (size & 127 | data[position] << 7, position + 1)
                 if data[position] < 128
-                else _rest(data, position, size)
+                else _rest_of_varint(data, position, size)
             )
         record_start, zigzag_size = position, size
         time_delta = data[position + 1]  # after the attributes
@@ -41,7 +42,7 @@ def find_spans(data: bytes, count: int) -> Sequence[Span]:
             time_delta, position = (
                 (time_delta & 127 | data[position] << 7, position + 1)
                 if data[position] < 128
-                else _rest(data, position, time_delta)
+                else _rest_of_varint(data, position, time_delta)
             )
         offset_delta = data[position]
         position += 1
@@ -49,7 +50,7 @@ def find_spans(data: bytes, count: int) -> Sequence[Span]:
             offset_delta, position = (
                 (offset_delta & 127 | data[position] << 7, position + 1)
                 if data[position] < 128
-                else _rest(data, position, offset_delta)
+                else _rest_of_varint(data, position, offset_delta)
             )
         size = data[position]
         position += 1
@@ -57,7 +58,7 @@ def find_spans(data: bytes, count: int) -> Sequence[Span]:
             size, position = (
                 (size & 127 | data[position] << 7, position + 1)
                 if data[position] < 128
-                else _rest(data, position, size)
+                else _rest_of_varint(data, position, size)
             )
         key, key_end = NULL if size & 1 else (position, position + (size >> 1))
         position = key_end or position
@@ -67,7 +68,7 @@ def find_spans(data: bytes, count: int) -> Sequence[Span]:
             size, position = (
                 (size & 127 | data[position] << 7, position + 1)
                 if data[position] < 128
-                else _rest(data, position, size)
+                else _rest_of_varint(data, position, size)
             )
         value, value_end = NULL if size & 1 else (position, position + (size >> 1))
         position = value_end or position
@@ -93,8 +94,8 @@ def find_spans(data: bytes, count: int) -> Sequence[Span]:
     return spans
 
 
-def _rest(data: bytes, position: int, value: int) -> tuple[int, int]:
-    """The second and further bytes of a varint, and the position after it."""
+def _rest_of_varint(data: bytes, position: int, value: int) -> tuple[int, int]:
+    """Finish decoding a varint whose first byte is `value`; return the number and the position after it."""
     value &= 127
     for shift in range(7, 70, 7):
         byte = data[position]
@@ -110,7 +111,7 @@ def _field(data: bytes, position: int) -> tuple[int, int, int]:
     size = data[position]
     position += 1
     if size > 127:
-        size, position = _rest(data, position, size)
+        size, position = _rest_of_varint(data, position, size)
     if size & 1:
         return *NULL, position
     return position, position + (size >> 1), position + (size >> 1)
@@ -119,7 +120,7 @@ def _field(data: bytes, position: int) -> tuple[int, int, int]:
 def _names(data: bytes, position: int) -> tuple[str, int]:
     """The names of the headers, and the position of the last byte of the record."""
     count, position = (
-        _rest(data, position + 1, data[position]) if data[position] > 127 else (data[position], position + 1)
+        _rest_of_varint(data, position + 1, data[position]) if data[position] > 127 else (data[position], position + 1)
     )
     if count & 1 or count >> 1 > len(data) - position:
         raise NeedsCheckedRead

@@ -48,7 +48,7 @@ def record_data(record: Record) -> dict[str, Any]:
 
 
 def bytes_data(name: str, content: bytes | None) -> dict[str, Any]:
-    """A field with bytes as text. If they are not UTF-8, they are encoded, and the name ends with `_base64`."""
+    """Return a JSON field for bytes: as text, or, if they are not UTF-8, as base64 under a name ending in `_base64`."""
     try:
         return {name: None if content is None else content.decode()}
     except UnicodeDecodeError:

@@ -31,9 +31,9 @@ _RECORD = {"offset": "offset", "timestamp_ms": "timestamp", "key": "key", "value
 
 
 class Difference(NamedTuple):
-    """The first difference: in the batch at `positions` of `files`, or in its record at `offset`.
+    """The first difference between two replicas: in the batch at `positions` of `files`, or in its record at `offset`.
 
-    sound  whether the CRC of each batch is correct: if one is damaged, the other one has the original data
+    sound  whether the CRC of each batch is correct: if one is corrupt, the other one has the original data
     """
 
     offset: int
@@ -47,9 +47,9 @@ class Difference(NamedTuple):
 class Comparison(NamedTuple):
     """How far two replicas agree.
 
-    start       the first offset that both may have
-    same_until  the offset after the last one at which they are equal
-    ends        the offset after the last one of each
+    start       the first offset that both replicas may have
+    same_until  the offset after the last offset up to which the replicas are equal
+    ends        the log end offset of each replica
     """
 
     start: int
@@ -93,7 +93,7 @@ def _end(segments: Sequence[Segment]) -> int:
 
 
 def _difference(first: SegmentBatch, second: SegmentBatch) -> tuple[int, str, tuple[Any, Any]]:
-    """The offset, the field and its values."""
+    """Return the offset, field name and both values of the first difference between two batches."""
     if first.magic < MAGIC or second.magic < MAGIC:
         return min(first.last_offset, second.last_offset), "message", (f"magic {first.magic}", f"magic {second.magic}")
     headers = first.head(), second.head()
@@ -102,7 +102,7 @@ def _difference(first: SegmentBatch, second: SegmentBatch) -> tuple[int, str, tu
         values = getattr(headers[0], name), getattr(headers[1], name)
         if values[0] != values[1]:
             return offset, kafka_name, values
-    record_difference = _within(first, second, headers)
+    record_difference = _record_difference(first, second, headers)
     if record_difference:
         return record_difference
     position = next(
@@ -112,10 +112,12 @@ def _difference(first: SegmentBatch, second: SegmentBatch) -> tuple[int, str, tu
     return offset, f"byte {position} of the batch", (first.whole[position], second.whole[position])
 
 
-def _within(
+def _record_difference(
     first: SegmentBatch, second: SegmentBatch, headers: tuple[Header, Header]
 ) -> tuple[int, str, tuple[Any, Any]] | None:
-    """The first record that differs; None if the records are equal, or cannot be read."""
+    """Return the offset, field and values of the first differing record; None if the records are equal or
+    unreadable.
+    """
     for first_record, second_record in zip(_records(first, headers[0]), _records(second, headers[1]), strict=False):
         for name, kafka_name in _RECORD.items():
             values = getattr(first_record, name), getattr(second_record, name)
@@ -125,7 +127,7 @@ def _within(
 
 
 def _records(batch: SegmentBatch, header: Header) -> list[DumpedRecord]:
-    """The records before the first unreadable one."""
+    """Return the records of a batch, up to the first unreadable record."""
     records: list[DumpedRecord] = []
     with suppress(UnreadableBatch):
         records.extend(checked_records.read_records(checked_records.decompressed_records(batch, header), header))

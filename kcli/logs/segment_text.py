@@ -28,7 +28,7 @@ class TextOptions(NamedTuple):
 
 
 class SegmentText:
-    """Passes the text of a segment to `out` in portions.
+    """Formats the batches of a segment as text, and passes the text to `write` in portions.
 
     gaps  pairs of offsets between which offsets are missing; the first is -1
     """
@@ -181,7 +181,7 @@ class SegmentText:
 
 
 def _contents_text(characters: str, key: int, key_end: int, value: int, value_end: int) -> str:
-    """The key and the value of a record, as far as it has them."""
+    """Format the key and the value of a record, omitting either if it is null."""
     text = f" key: {characters[key:key_end]}" if key_end >= key else ""
     return f"{text} payload: {characters[value:value_end]}" if value_end >= value else text
 

@@ -10,13 +10,16 @@ from kcli.clock import wall_clock_ms
 from kcli.errors import Refused, few_of
 from kcli.manifests.plan.access import Use
 
-# A topic with a record of this age has producers.
+# A topic with a record at most this old counts as having producers.
 RECENT_MINUTES = 10
 MAX_NAMED_MEMBERS = 3
 
 
 def group_uses(admin: Admin) -> list[Use]:
-    """The groups that have members, and the topics that they read. Raises Failure: some are unknown."""
+    """Return the groups that have members, and the topics that they read.
+
+    Raises Failure if a group cannot be described.
+    """
     active = [group for group in admin.list_groups() if group.state not in (EMPTY, DEAD)]
     shares = [group.id for group in active if group.type == SHARE_TYPE]
     streams = [group.id for group in active if group.type == STREAMS_TYPE]
@@ -26,7 +29,7 @@ def group_uses(admin: Admin) -> list[Use]:
     groups += admin.describe_groups(consumers).values() if consumers else ()
     groups += admin.describe_share_groups(shares).values() if shares else ()
     groups += admin.describe_streams_groups(streams).values() if streams else ()
-    # Such as the workers of Kafka Connect, whose assignments are no topics.
+    # Groups of other protocols, such as Kafka Connect workers, whose assignments are not topics.
     uses = [Use("READ", "GROUP", g.id, f"group {g.id}") for g in others if g.protocol not in (CONSUMER_PROTOCOL, "")]
     for group in groups:
         if isinstance(group, Refused):
@@ -49,11 +52,15 @@ def _uses_of_group(group: str, members: Sequence[GroupMember | StreamsMember], t
 
 
 def producer_uses(admin: Admin, topics: Collection[str]) -> list[Use]:
-    """Those of these topics that were written to a moment ago, and the transactional ids. Raises Failure."""
-    keys = [
-        TopicPartition(topic.name, row.id) for topic in admin.describe_topics([*topics]) for row in topic.partitions
+    """Return the topics among `topics` that were written to recently, and all transactional ids. Raises Failure."""
+    partitions = [
+        TopicPartition(topic.name, partition.id)
+        for topic in admin.describe_topics([*topics])
+        for partition in topic.partitions
     ]
-    positions = admin.list_offsets(dict.fromkeys(keys, wall_clock_ms() - RECENT_MINUTES * 60_000)) if keys else {}
+    positions = (
+        admin.list_offsets(dict.fromkeys(partitions, wall_clock_ms() - RECENT_MINUTES * 60_000)) if partitions else {}
+    )
     written = set[str]()
     for (topic, _), position in positions.items():
         if isinstance(position, Refused):
@@ -62,4 +69,6 @@ def producer_uses(admin: Admin, topics: Collection[str]) -> list[Use]:
             written.add(topic)
     producers = f"a producer of the last {RECENT_MINUTES} minutes"
     uses = [Use("WRITE", "TOPIC", topic, producers) for topic in sorted(written)]
-    return uses + [Use("WRITE", "TRANSACTIONAL_ID", row.id, "a producer") for row in admin.list_transactions()]
+    return uses + [
+        Use("WRITE", "TRANSACTIONAL_ID", transaction.id, "a producer") for transaction in admin.list_transactions()
+    ]

@@ -1,4 +1,4 @@
-"""Apply a manifest, or the plan of an undo: show the plan, ask, carry it out, and report."""
+"""Apply a manifest, or the plan of an undo: show the plan, prompt for confirmation, execute it, and report."""
 
 import os
 import sys
@@ -21,21 +21,21 @@ from kcli.manifests.kinds.kind import Credentials
 from kcli.manifests.model import USERS, Edits, Manifest, Plan, Resource, State
 from kcli.manifests.notation import names
 from kcli.manifests.plan import diff, pruning
-from kcli.manifests.plan.pruning import Login
+from kcli.manifests.plan.pruning import Authentication
 from kcli.manifests.plan.undo import NOT_RESTORED
 from kcli.polling import Polling
 from kcli.printing import is_text_output, print_message
 from kcli.reassignments.apply_options import ApplyOptions
 from kcli.report import Report
 
-# How long and how often a plan is made again while the controller knows more than the brokers.
+# How long and how often to plan again while the brokers' metadata lags behind the controller's.
 OUTDATED_S = 5.0
 RETRY_S = 0.2
 BROKERS_MECHANISM = "sasl.mechanism.inter.broker.protocol"
 
 
 class Mode(NamedTuple):
-    """What the user has chosen. `moves` sets the pace of reassignments."""
+    """The user's options for applying a manifest. `moves` sets the pace of reassignments."""
 
     dry_run: bool = False
     yes: bool = False
@@ -45,12 +45,12 @@ class Mode(NamedTuple):
 
 
 class Target(NamedTuple):
-    """The cluster of a command, and the login that the command uses there."""
+    """The cluster that a command works on, and the identity with which the command authenticates there."""
 
     admin: Admin
     cluster_id: str | None
     address: str
-    login: Login
+    login: Authentication
 
     @property
     def description(self) -> str:
@@ -58,8 +58,8 @@ class Target(NamedTuple):
 
 
 def target_of(admin: Admin, connection: Connection) -> Target:
-    login = Login(sasl.principal(connection.settings), connection.settings.get("sasl.mechanism"))
-    return Target(admin, admin.cluster_id(), connection.named, login)
+    identity = Authentication(sasl.principal(connection.settings), connection.settings.get("sasl.mechanism"))
+    return Target(admin, admin.cluster_id(), connection.named, identity)
 
 
 def plan_for(target: Target, manifest: Manifest, mode: Mode, *, is_applied: bool = False) -> Plan:
@@ -72,7 +72,7 @@ def plan_for(target: Target, manifest: Manifest, mode: Mode, *, is_applied: bool
     plan = diff.make_plan(manifest, state, prune=mode.prune, set_passwords=mode.set_passwords)
     plan = plan._replace(warnings=warnings)
     if mode.prune:
-        plan = pruning.with_safeguards(plan, manifest, target.login, _login_of_brokers(target.admin, plan))
+        plan = pruning.with_safeguards(plan, manifest, target.login, _broker_identity(target.admin, plan))
     return preview.with_effects(target.admin, plan, target.login.principal)
 
 
@@ -83,18 +83,24 @@ def _has_result(manifest: Manifest, state: State, mode: Mode, resource: Resource
     return is_controlled and value == state.get(resource, {}).get(field)
 
 
-def _login_of_brokers(admin: Admin, plan: Plan) -> Login:
-    """Brokers report only their mechanism. The name is the one in the clusters that kcli sets up."""
+def _broker_identity(admin: Admin, plan: Plan) -> Authentication:
+    """Return the brokers' inter-broker principal and mechanism, as far as they are known.
+
+    Brokers report only their mechanism; the user name is assumed to be that of the clusters that kcli sets up.
+    """
     if Resource(USERS, NODE) not in plan.seen:
-        return Login(None)
+        return Authentication(None)
     broker = ConfigResource("broker", str(admin.describe_cluster().brokers[0].id))
     settings = admin.describe_configs([broker], [BROKERS_MECHANISM])[broker]
     mechanism = None if isinstance(settings, Refused) else next((setting.value for setting in settings), None)
-    return Login(names.USER_TYPE + NODE, mechanism)
+    return Authentication(names.USER_TYPE + NODE, mechanism)
 
 
 def validated(admin: Admin, make_plan: Callable[[], Plan]) -> Plan:
-    """A plan with all that the cluster would refuse. A request of a run that was killed may still be on its way."""
+    """Return a plan that the cluster has validated, including everything that it would reject.
+
+    Plans again while the state is outdated, since a request of a killed run may still be in flight.
+    """
     polling = Polling(OUTDATED_S, RETRY_S)
     while True:
         plan, is_outdated = preview.with_validation(admin, make_plan())
@@ -103,9 +109,9 @@ def validated(admin: Admin, make_plan: Callable[[], Plan]) -> Plan:
 
 
 class Job(NamedTuple):
-    """A plan that is ready to be carried out.
+    """A plan that is ready to be executed.
 
-    expected  what the cluster has to have at the end, besides the results of the changes
+    expected  the state that the cluster must have at the end, besides the results of the changes
     """
 
     task: Task
@@ -115,7 +121,10 @@ class Job(NamedTuple):
 
 
 def prepare(target: Target, manifest: Manifest, paths: Sequence[str], mode: Mode) -> Job:
-    """Everything that can go wrong before the first change has gone wrong here. Raises Failure."""
+    """Plan and validate a job, so that every failure that can be foreseen occurs before the first change.
+
+    Raises Failure.
+    """
     plan = validated(target.admin, lambda: plan_for(target, manifest, mode, is_applied=True))
     credentials, errors = files.credentials(manifest, plan.changes)
     # A job that checks a pull request has no secrets.
@@ -128,7 +137,7 @@ def prepare(target: Target, manifest: Manifest, paths: Sequence[str], mode: Mode
 
 
 def carry_out(target: Target, job: Job, mode: Mode) -> Report:
-    """Show a plan, ask, and carry it out. Raises Failure: the user does not agree."""
+    """Show a plan, prompt for confirmation, and execute it. Raises Failure if the user declines."""
     plan = job.plan
     text = render.plan_text(job.plan, target.description)
     data = render.plan_data(job.task.what, target.cluster_id, plan)
@@ -148,7 +157,7 @@ def carry_out(target: Target, job: Job, mode: Mode) -> Report:
         recorder = Recorder(target.cluster_id, job.task, continued)
         result = Execution(target.admin, plan, recorder, mode.moves).run(job.credentials, job.expected)
     if job.task.undoes and plan.changes and not result.failures:
-        # The notes of an undo's plan are what it leaves different.
+        # The notes of an undo's plan list what it does not restore.
         finish_undo(journal.JOURNAL, result.entry, [note.removeprefix(NOT_RESTORED) for note in plan.notes])
     return _report(result, plan, text, data)
 
@@ -158,7 +167,7 @@ def _show(text: str, mode: Mode) -> None:
         if is_text_output() or not mode.yes:
             print_message(text, on_stdout=True, required=True)
         if is_text_output() and not mode.yes and sys.stdin.isatty() and not sys.stdout.isatty():
-            # Nobody should agree to a plan that went into a file.
+            # The user should not confirm a plan that only went into a file.
             print_message(text, required=True)
     except BrokenPipeError:
         # For other commands, a closed output is a success.

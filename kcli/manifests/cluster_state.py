@@ -1,4 +1,4 @@
-"""Read what a cluster has, as the same kind of value as a manifest. What cannot be read is a failure, never empty."""
+"""Reads a cluster's state in the same form as a manifest. Anything unreadable is a failure, never an empty result."""
 
 from collections.abc import Collection
 
@@ -19,13 +19,13 @@ NO_AUTHORIZER = "ACLs need a cluster with an authorizer, such as that of 'kcli c
 
 
 def read_state(admin: Admin, named: Collection[Resource], scope: Scope | None = None) -> State:
-    """The resources that are named or lie inside a scope, and perhaps others. Raises Failure: some cannot be read."""
+    """Read the resources in `named` or within `scope`, and possibly others. Raises Failure if some cannot be read."""
     state, _ = read_state_and_omissions(admin, named, scope or {})
     return state
 
 
 def read_state_and_omissions(admin: Admin, named: Collection[Resource], scope: Scope) -> tuple[State, list[str]]:
-    """The same as `read_state`, and a line for each thing that the cluster has and a manifest cannot say."""
+    """Like `read_state`, but also return a line for everything in the cluster that a manifest cannot express."""
     state = dict[Resource, Values]()
     omitted = list[str]()
     for section, kind in KINDS.items():

@@ -1,6 +1,7 @@
-"""Carry out a plan, batch by batch: look again, write the journal, send, and wait until the cluster shows the result.
+"""Carries out a plan batch by batch: reread the state, write the journal, send, and wait until the cluster shows the
+result.
 
-The first refusal or conflict ends the run, since later steps rely on earlier ones: nothing is revoked after a grant
+The first rejection or conflict ends the run, since later steps rely on earlier ones: nothing is revoked after a grant
 that failed.
 """
 
@@ -26,7 +27,7 @@ from kcli.reassignments.apply_options import ApplyOptions
 from kcli.reassignments.stop_requests import Stopped, StopRequests
 from kcli_protocol.special_timestamps import LATEST
 
-# A batch has about this many values. The client cuts it into requests that controllers accept.
+# A batch has about this many values. The client splits it into requests that controllers accept.
 BATCH_FIELDS = 10_000
 # A failure lists at most this many lines.
 MAX_LINES = 20
@@ -36,7 +37,9 @@ Field = tuple[Resource, str]
 
 
 class Result(NamedTuple):
-    """The changes that the cluster has accepted, and why the run has stopped; no `failures` if it is done."""
+    """The result of a run: the changes that the cluster accepted, and why the run stopped (no `failures` if it
+    completed).
+    """
 
     made: tuple[Change, ...] = ()
     failures: tuple[str, ...] = ()
@@ -45,7 +48,7 @@ class Result(NamedTuple):
 
 
 class _BatchValues(ClusterResources[Field, str | None]):
-    """The values of a batch. `state` is what the last read has found."""
+    """The fields of one batch of changes, as `ClusterResources`. `state` is the cluster state from the last read."""
 
     def __init__(self, admin: Admin, batch: Batch, state: State, stop_requests: StopRequests) -> None:
         super().__init__(admin)
@@ -55,7 +58,7 @@ class _BatchValues(ClusterResources[Field, str | None]):
         self.state = state
         self.refusals: Refusals = []
         self.new = {key: change.new[key[1]] for change in batch.changes for key in _keys(change)}
-        # A new password looks like the former one, so no read can settle it.
+        # A new password looks like the previous one, so no read can confirm it.
         self.former = {} if batch.changes[0].step == Step.SET_PASSWORDS else self._values(self.new)
 
     def read(self, keys: Collection[Field]) -> dict[Field, str | None]:
@@ -65,7 +68,9 @@ class _BatchValues(ClusterResources[Field, str | None]):
         return self._values(keys)
 
     def _values(self, keys: Collection[Field]) -> dict[Field, str | None]:
-        """The requested value where the state has that, which may be any id, or the absence of a whole topic."""
+        """Return each field's requested value if the state matches it (even as any id, or an absent topic), otherwise
+        OTHER.
+        """
         values = {}
         for resource, field in keys:
             expected = self._expected[resource]
@@ -92,11 +97,13 @@ class Execution:
         self._options = options
         self._made = list[Change]()
         self._is_unknown = False
-        self._unreported = set[Resource]()  # a warning has listed these
+        self._unreported = set[Resource]()  # resources that a warning has already listed as not visible in the cluster
         self._stop_requests = StopRequests()
 
     def run(self, credentials: Credentials, expected: Edits) -> Result:
-        """Carry out the plan. `expected` has to be in the cluster at the end, besides the results of its changes."""
+        """Carry out the plan, then verify that the cluster has both the results of its changes and the `expected`
+        values.
+        """
         failures = tuple[str, ...]()
         exit_code = SUCCESS
         outcome = journal.STOPPED
@@ -125,7 +132,10 @@ class Execution:
         replicas.clear_throttles(self._admin, undo.moved_topics(self._recorder.record))
 
     def _apply(self, batch: Sequence[Change], credentials: Credentials, progress: str) -> None:
-        """Make a batch of changes, unless somebody else has changed their resources. Raises Failure, Stopped."""
+        """Apply a batch of changes, unless another client has changed their resources since the plan.
+
+        Raises Failure, Stopped.
+        """
         state = read_state(self._admin, [change.resource for change in batch])
         changes, conflicts = diff.still_to_do(batch, self._plan.seen, state)
         conflicts += self._no_longer_empty(changes)
@@ -143,7 +153,10 @@ class Execution:
             self._send(Batch(changes, credentials), state)
 
     def _send(self, batch: Batch, state: State) -> None:
-        """Values whose requests have no clear answer stay in the entry: the cluster may have them."""
+        """Send a batch, and read it back.
+
+        Values with an unknown outcome stay in the journal, since the cluster may have them.
+        """
         values = _BatchValues(self._admin, batch, state, self._stop_requests)
         delivery = Delivery(values, values.former, values.new)
         try:
@@ -159,7 +172,9 @@ class Execution:
             raise _failure("The cluster rejected these changes:", render.refusals(refusals))
 
     def _no_longer_empty(self, changes: Sequence[Change]) -> list[str]:
-        """The user has agreed to delete these topics because they had no records."""
+        """Return a conflict for each topic to delete that may have records now, although it was empty when the user
+        confirmed.
+        """
         deletions = (change for change in changes if change.step == Step.DELETE_TOPICS)
         empty = [change.resource.name for change in deletions if self._plan.costs[change.key].records == 0]
         counts = count_records(self._admin, dict.fromkeys(empty, LATEST))
@@ -173,7 +188,7 @@ class Execution:
             raise _failure("The reassignment did not complete.", report.failures)
 
     def _compare(self, expected: Edits) -> None:
-        """Read all resources once more. Raises Failure: a value that needed no change is different now."""
+        """Read all resources once more. Raises Failure if a value that needed no change is different now."""
         results = diff.outcome(self._plan.changes, {})
         awaited = {resource: fields for resource, fields in results.items() if resource not in self._unreported}
         for pause_s in pauses(READ_BACK_S):
@@ -194,7 +209,7 @@ class Execution:
 
 
 def fill_empty_cluster(admin: Admin, manifest: Manifest) -> None:
-    """Create what a manifest says in a cluster that has nothing to lose, without a journal. Raises Failure."""
+    """Create a manifest's resources in a cluster that has no data to lose, without a journal. Raises Failure."""
     plan = diff.make_plan(manifest, read_state(admin, manifest.resources), set_passwords=True)
     credentials, errors = files.credentials(manifest, plan.changes)
     if problems := [*plan.refusals, *errors]:
@@ -209,7 +224,10 @@ def _failure(heading: str, lines: Sequence[str]) -> Failure:
 
 
 def _batches(changes: Sequence[Change]) -> Iterator[list[Change]]:
-    """Replicas move in one reassignment, which has batches of its own."""
+    """Split changes into batches by step and size.
+
+    Replica changes stay in one batch: a reassignment does its own batching.
+    """
     for step, of_step in groupby(changes, key=lambda change: change.step):
         batch = list[Change]()
         size = 0
@@ -228,7 +246,7 @@ def _keys(change: Change) -> list[Field]:
 
 
 def _parts(changes: Sequence[Change], keys: Collection[Field]) -> list[Change]:
-    """The changes with only these values."""
+    """Return the changes reduced to the fields in `keys`, omitting changes that have none of them."""
     return [
         change.part(fields)
         for change in changes

@@ -15,7 +15,10 @@ from kcli.printing import print_message
 
 
 def read(paths: Sequence[str]) -> Manifest:
-    """The manifest of files and folders, with its problems. Raises Setup: a file cannot be read, or is not YAML."""
+    """Read a manifest from files and directories, and collect its problems.
+
+    Raises Setup: a file is unreadable or not YAML.
+    """
     sources = list[list[Node]]()
     gaps = list[Gap]()
     for path in paths:
@@ -23,20 +26,23 @@ def read(paths: Sequence[str]) -> Manifest:
         for file in yaml_nodes.files_of(path):
             text, _ = yaml_nodes.read_text(file)
             documents = yaml_nodes.parse(text, file)
-            # Its last value may be cut, too: a retention of 604800000 would become a much shorter one.
-            if documents and pruning.has_lost_its_end(text, documents) and not text.endswith(("\n", "\r")):
+            # The last value may be cut off too: a retention of 604800000 would become a much shorter one.
+            if documents and pruning.is_truncated_export(text, documents) and not text.endswith(("\n", "\r")):
                 advice = "Export it again. If it is complete, remove its first line."
                 raise Setup(f"{file} is an export that is truncated in the middle of a line", advice)
             sources[-1] += documents
             gaps += pruning.gaps_of(file, text, documents)
-        # This is what is left of `export > file` after a failure.
+        # A failed `export > file` leaves an empty file.
         if not sources[-1]:
             raise Setup(f"{path} is empty", "'kcli manifest export' writes the manifest of a running cluster.")
     return reading.read_manifest(sources, os.environ, catalog())._replace(gaps=tuple(gaps))
 
 
 def load(paths: Sequence[str], refused_from: Severity = Severity.BROKEN_RULE) -> Manifest:
-    """The same; lesser problems are printed. Raises Setup: there are problems of this severity, or worse ones."""
+    """Read a manifest, and print its minor problems as warnings.
+
+    Raises Setup for problems of the given severity or worse.
+    """
     manifest = read(paths)
     if serious := [problem for problem in manifest.problems if problem.severity >= refused_from]:
         raise Setup("\n".join(render.problems(serious)))
@@ -46,7 +52,9 @@ def load(paths: Sequence[str], refused_from: Severity = Severity.BROKEN_RULE) ->
 
 
 def credentials(manifest: Manifest, changes: Iterable[Change]) -> tuple[dict[tuple[str, str], NewScram], list[str]]:
-    """The new credentials by user and mechanism, and a line for each password that cannot be read."""
+    """Return the new SCRAM credentials by user and mechanism, and an error line for each password that cannot be
+    read.
+    """
     salted = dict[tuple[str, str], NewScram]()
     errors = list[str]()
     for change in changes:
@@ -61,7 +69,9 @@ def credentials(manifest: Manifest, changes: Iterable[Change]) -> tuple[dict[tup
 
 
 def _password(node: Node) -> str:
-    """Only the file can name a file: the value of a variable is the password itself, even if it begins with @."""
+    """Resolve a password. Only the manifest itself can refer to an @file: a variable's value is literal, even with a
+    leading @.
+    """
     text = str(node.value)
     expanded = layers.expand(text, os.environ)
     return properties.read_secret(expanded) if text.startswith("@") else expanded

@@ -26,12 +26,12 @@ class Consent(Enum):
 
     ASK = auto()
     AGREE = auto()
-    # Without a question, and only if no change loses records.
+    # Without a prompt, and only if no change loses records.
     ONLY_HARMLESS = auto()
 
 
 class InitialManifest:
-    """The manifest that a new cluster is to get. Raises Setup if the files have mistakes."""
+    """A manifest to apply to a new cluster. Raises Setup if its files have errors."""
 
     def __init__(self, paths: Sequence[str]) -> None:
         self._paths = paths
@@ -39,27 +39,30 @@ class InitialManifest:
 
     @property
     def brokers(self) -> int:
-        """How many brokers the topics need."""
+        """The number of brokers that the manifest's topics need."""
         return max((int(fields.get(REPLICAS, 1)) for fields in self._manifest.resources.values()), default=1)
 
     def apply_to_local(self, report: Report, nodes: Sequence[LocalNode], settings_file: str | None) -> Report:
-        """Add the result to the report of `cluster up`, which asks no questions."""
+        """Apply the manifest without prompting, and add the result to the report of `kcli cluster up`."""
         manifest = self._for_local_cluster()
         connection = connection_to(nodes)
         use_cluster(connection.named, settings_file)
         return self._apply(report, connection, manifest, Consent.ONLY_HARMLESS)
 
     def fill(self, cluster: LocalCluster) -> None:
-        """Apply it to a local cluster that is new or was reset, and wait until all nodes know that. Raises Failure."""
+        """Apply the manifest to a new or reset local cluster, and wait until all nodes have the metadata.
+
+        Raises Failure.
+        """
         manifest = self._for_local_cluster()
         with connect_to_running(cluster) as admin:
             fill_empty_cluster(admin, manifest if has_authorizer(admin) else _without_security(manifest))
         sync_metadata(cluster)
 
     def _for_local_cluster(self) -> Manifest:
-        """The manifest may be that of production, so what belongs to that one cluster is left out.
+        """Return the manifest without what is specific to one cluster, since it may be a production manifest.
 
-        That is its id, its feature levels, and the settings of single brokers.
+        That omits the cluster id, the feature levels, and per-broker configs.
         """
         resources = {
             resource: fields
@@ -71,12 +74,12 @@ class InitialManifest:
         return self._manifest._replace(resources=resources, cluster_id=None)
 
     def apply_to_hosts(self, report: Report, connection: Connection, *, yes: bool) -> Report:
-        """Add the result to the report of `hosts up`."""
+        """Apply the manifest to a cluster on remote hosts, and add the result to the report of `kcli hosts up`."""
         use_cluster(connection.named, None)
         return self._apply(report, connection, self._manifest, Consent.AGREE if yes else Consent.ASK)
 
     def _apply(self, report: Report, connection: Connection, manifest: Manifest, consent: Consent) -> Report:
-        # The guard and the journal have to ask about this cluster, not about that of the current context.
+        # The guard and the journal must refer to this cluster, not to the current context's.
         connection = protection.use_connection(connection)
         try:
             with options.open_admin(connection) as admin:

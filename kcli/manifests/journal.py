@@ -1,7 +1,7 @@
 """The journal of manifests: one entry for each run, however often it is interrupted and continued.
 
 Changes are written into the entry before they are sent. So after a kill it may have changes that were never made;
-`undo` finds their former values in place, and skips them.
+`undo` finds their previous values in place, and skips them.
 """
 
 import fcntl
@@ -35,7 +35,7 @@ STOPPED = "stopped"
 class Run(NamedTuple):
     """An entry of the journal.
 
-    goal        a digest that is the same for runs that continue one another
+    goal        a digest that is the same for a run and the runs that resume it
     outcome     RUNNING, DONE or STOPPED; a run that was killed stays RUNNING
     is_partial  whether this is an undo that could not restore everything
     """
@@ -53,7 +53,7 @@ class Run(NamedTuple):
 
 
 class Task(NamedTuple):
-    """What a run is for; the fields are those of its entry."""
+    """The purpose of a run, as its journal entry records it."""
 
     what: str
     goal: str
@@ -62,13 +62,13 @@ class Task(NamedTuple):
 
 
 def goal_of(manifest: Manifest) -> str:
-    """A digest of what a manifest says. Passwords are not part of it."""
+    """Return a digest of a manifest's resources and scope. Passwords are not included."""
     resources = sorted((resource, sorted(fields.items())) for resource, fields in manifest.resources.items())
     return hashlib.sha256(json.dumps([resources, manifest.scope]).encode()).hexdigest()
 
 
 def rows_of(record: Record) -> list[list[str | None]]:
-    """A row with COLUMNS for each value."""
+    """Return the journal rows for a record: one list of COLUMNS for each changed value."""
     return [[*resource, field, *sides] for resource, fields in record.items() for field, sides in fields.items()]
 
 
@@ -83,7 +83,7 @@ def _read(entry: str, document: Document) -> Run:
 
 
 def _is_valid(document: Any) -> bool:
-    """A quick check for entries with many changes; only the rest is checked against the schema."""
+    """Validate a journal entry quickly: check its many changes directly, and only the rest against the schema."""
     rows = document.get("changes") if isinstance(document, dict) else None
     if not isinstance(rows, list) or not all(map(_is_valid_row, rows)):
         return False
@@ -104,7 +104,7 @@ JOURNAL = Journal(
 
 
 def unfinished_run(cluster_id: str | None, task: Task) -> Run | None:
-    """The last run on a cluster, if it was for the same task and has not reached its end."""
+    """Return the last run on a cluster if it was for the same task and did not finish, otherwise None."""
     last = JOURNAL.newest_readable(cluster_id)
     return last if last and last.outcome != DONE and (last.what, last.goal) == (task.what, task.goal) else None
 
@@ -112,9 +112,9 @@ def unfinished_run(cluster_id: str | None, task: Task) -> Run | None:
 def with_last_run(
     cluster_id: str | None, state: State, is_reverted: Callable[[Resource, str], bool]
 ) -> tuple[State, tuple[str, ...]]:
-    """The state with the values of the last run that a lagging broker may not report yet, and a warning about them.
+    """Return the state plus the last run's values that a lagging broker may not report yet, and a warning about them.
 
-    is_reverted  whether the next plan sets a field back. Without the run's value, it would have nothing to send
+    is_reverted  whether the next plan reverts a field; without the last run's value, it would see nothing to send
     """
     last = JOURNAL.newest_readable(cluster_id)
     if last is None or last.outcome == RUNNING:
@@ -133,9 +133,12 @@ def with_last_run(
 
 @contextmanager
 def only_run(cluster_id: str | None) -> Iterator[None]:
-    """Keep other runs of this user away from a cluster: they would take this one for interrupted. Raises Failure."""
+    """Lock out this user's other runs on a cluster, which would mistake this run for an interrupted one.
+
+    Raises Failure.
+    """
     with ExitStack() as stack:
-        # Without a folder or locks there is no journal either, which `Recorder` reports.
+        # Without a directory or locks there is no journal either, which `Recorder` reports.
         with suppress(OSError):
             os.makedirs(JOURNAL.folder, exist_ok=True)
             name = hashlib.sha256(str(cluster_id).encode()).hexdigest()[:16]
@@ -160,7 +163,7 @@ class Recorder:
         self._reported = {(resource, field) for resource, fields in self.record.items() for field in fields}
 
     def intend(self, changes: Iterable[Change], state: State) -> None:
-        """Write changes that are about to be sent."""
+        """Record changes in the journal before they are sent."""
         self.record = undo.with_topic_ids(undo.with_changes(self._confirmed, changes), state)
         if self.entry is not None:
             self._update(self.entry, RUNNING)
@@ -171,7 +174,7 @@ class Recorder:
             self._is_writable = self.entry is not None
 
     def confirm(self, changes: Iterable[Change], state: State) -> None:
-        """Keep only these of the intended changes; the others were refused."""
+        """Keep only `changes` out of the intended changes; the others were rejected."""
         self._reported.update(
             (resource, field) for resource in state if resource.section == BROKERS for field in state[resource]
         )
@@ -182,7 +185,10 @@ class Recorder:
         JOURNAL.mark_active(entry)
 
     def _rows(self) -> list[list[str | None]]:
-        """As for brokers, a config that Kafka does not know is secret, unless the cluster reports its value."""
+        """Return the journal rows, hiding the values of broker configs that may be secret.
+
+        As on brokers, a config that Kafka does not know is secret, unless the cluster reports its value.
+        """
         record = dict(self.record)
         for resource in [resource for resource in record if resource.section == BROKERS]:
             record[resource] = {

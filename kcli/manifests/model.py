@@ -1,7 +1,7 @@
-"""Manifests: what files say that a cluster should have, what it has, and the changes between the two.
+"""The data model of manifests: the desired state in files, a cluster's actual state, and the changes between them.
 
-Both sides are a `State`: for each resource its fields, with exact values as text. The file of each kind in `kinds` says
-what its names and fields are.
+Both sides are a `State`: each resource's fields, with canonical values as strings. The module of each kind in `kinds`
+defines its names and fields.
 """
 
 from collections.abc import Callable, Collection, Mapping
@@ -22,10 +22,10 @@ ID = "id"
 PARTITIONS = "partitions"
 REPLICAS = "replicas"
 GRANTED = "granted"
-# Stands for the id of a topic that is yet to be created, and for iterations that a file does not name.
+# Stands for the id of a topic that is yet to be created, and for SCRAM iterations that a file does not specify.
 UNSPECIFIED = ""
 ALL_BROKERS = "default"
-# Stands between the fewest and the most replicas of a topic whose partitions differ: 2..3
+# Separates the lowest and highest replica count of a topic whose partitions differ: 2..3
 RANGE = ".."
 # The replicas of a topic in a cluster that does not report them: a range without limits.
 UNKNOWN_REPLICAS = RANGE
@@ -46,7 +46,7 @@ Path = tuple[str, ...]
 
 
 class Node(NamedTuple):
-    """A value in a YAML file, with its place. Numbers and booleans stay text, as they were written."""
+    """A value in a YAML file, with its location. Numbers and booleans stay strings, as they were written."""
 
     value: "str | tuple[Node, ...] | Mapping[str, Node] | None"
     file: str
@@ -54,9 +54,9 @@ class Node(NamedTuple):
 
 
 class Severity(IntEnum):
-    """How bad a problem is.
+    """The severity of a problem in a manifest.
 
-    DOUBT means that Apache Kafka of today would refuse a value, but another cluster may not. `check` fails then, and
+    DOUBT means that the current Apache Kafka would reject a value, but another cluster may not. `check` then fails, and
     `apply` lets the cluster decide.
     """
 
@@ -67,7 +67,7 @@ class Severity(IntEnum):
 
 
 class Problem(NamedTuple):
-    """Something to say about a place in a file, whose path is a text such as topics.orders.replicas."""
+    """An error or warning at a location in a manifest file. `path` is a string such as topics.orders.replicas."""
 
     file: str
     line: int
@@ -77,10 +77,10 @@ class Problem(NamedTuple):
 
 
 class Catalog(NamedTuple):
-    """What Apache Kafka defines.
+    """The configs and releases that Apache Kafka defines, for validating manifests.
 
-    types     for topics, groups and brokers the type of each setting, in lower case: long, list, password
-    refusal   why a section's setting cannot have a value, or None if it can
+    types     for topics, groups and brokers the type of each config, in lower case: long, list, password
+    refusal   why a section's config cannot have a value, or None if it can
     releases  the level of metadata.version for each release name, such as 4.1-IV1
     """
 
@@ -94,21 +94,21 @@ Scope = Mapping[str, tuple[str, ...]]
 
 
 class Gap(NamedTuple):
-    """A sign that a file is incomplete. If it names a section, only that section may lack something."""
+    """Evidence that a manifest file is incomplete. If `section` is set, only that section may be affected."""
 
     message: str
     section: str | None = None
 
 
 class Manifest(NamedTuple):
-    """What some files say together.
+    """The combined contents of one or more manifest files.
 
-    scope            what `manages` says, or None if they do not have it
-    passwords        for each user and mechanism what the file says; variables and files are read only to set a password
+    scope            the patterns in `manages`, or None if the files have no `manages`
+    passwords        the unresolved password of each user and mechanism; it is resolved only when it is set
     defaults         the fields that topics have unless they say otherwise; they are in `resources` already
     cluster_id       the only cluster that the files are for
     empty_sections   the sections that are written as {}
-    ends_with_scope  whether each `manages` is the last name of its document
+    ends_with_scope  whether each `manages` is the last key of its document
     """
 
     resources: State
@@ -125,9 +125,9 @@ class Manifest(NamedTuple):
 class Step(IntEnum):
     """The kinds of changes, in the order in which they are made.
 
-    Settings come after new replicas and before fewer, so that min.insync.replicas can always be met. New partitions
-    get as many replicas as the old ones, so they come later. Limits and denials are in place before access is granted,
-    and a user can log in only after that. Nothing is taken away before all of this is done.
+    Configs change after replicas are added and before replicas are removed, so that min.insync.replicas can always be
+    met. New partitions get as many replicas as the old ones, so they come later. Quotas and denials are in place before
+    access is granted, and a user can authenticate only after that. Nothing is removed before all of this is done.
     """
 
     FEATURES = 1
@@ -175,13 +175,13 @@ class Change(NamedTuple):
 
 
 class Cost(NamedTuple):
-    """What a change does besides changing values.
+    """The side effects of a change: lost records, copied bytes, and affected groups.
 
     deletes_records  whether records are lost, or may be
     records          how many records are lost at once, or None if that is unknown
     bytes_to_copy    the bytes that brokers copy, or None if that is unknown or no replicas change
     groups           the groups whose members read the topic now
-    notes            all of it in sentences
+    notes            these effects as sentences
     """
 
     deletes_records: bool = False
@@ -192,15 +192,15 @@ class Cost(NamedTuple):
 
 
 class Plan(NamedTuple):
-    """The way from the state of a cluster to another one.
+    """The changes that take a cluster from its current state to a desired state.
 
     seen      the state that the plan was made from
     extras    deletions that --prune would add
-    unowned   deletions that it would not: of resources that the files name, outside `manages`
+    unowned   deletions that --prune would not make: of resources that the files list, but outside `manages`
     refusals  why the plan cannot be carried out
-    notes     what it leaves as it is, and why
+    notes     what the plan leaves unchanged, and why
     warnings  which clients may stop working
-    inherited the values in effect for settings that a change sets for the first time
+    inherited the values in effect for configs that a change sets for the first time
     losses    what new configs do to records, as the costs show it
     """
 

@@ -9,7 +9,7 @@ if TYPE_CHECKING:
 
 
 def _read(ctx: click.Context, param: click.Parameter, paths: tuple[str, ...]) -> "InitialManifest | None":
-    """Mistakes in the files are reported before anything is started."""
+    """Read the --manifest files while options are parsed, so that mistakes are reported before anything is started."""
     if not paths or ctx.resilient_parsing:
         return None
     from kcli.manifests.initial_manifest import InitialManifest

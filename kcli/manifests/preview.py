@@ -1,4 +1,7 @@
-"""Find out what a plan will cost, whom it may lock out, and what the cluster would refuse. Nothing is changed."""
+"""Find out what a plan will cost, which clients it may lock out, and what the cluster would reject.
+
+Nothing is changed.
+"""
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
@@ -36,7 +39,7 @@ Costs = dict[tuple[Step, Resource], Cost]
 
 
 def with_effects(admin: Admin, plan: Plan, principal: str | None) -> Plan:
-    """The plan with costs and warnings, by requests that only read. `principal` is this command's, if it is known."""
+    """Return the plan with costs and warnings, using only read requests. `principal` is this command's, if known."""
     return _Preview(admin, plan).complete(principal)
 
 
@@ -50,7 +53,9 @@ def _config_changes(plan: Plan) -> ConfigChanges:
 
 
 def with_validation(admin: Admin, plan: Plan) -> tuple[Plan, bool]:
-    """The plan with what the cluster would refuse, and whether a newer state of the cluster may be the reason."""
+    """Validate the plan on the cluster; return it with the rejections, and whether an outdated read may explain
+    them.
+    """
     if plan.refusals:
         return plan, False
     refusals = Refusals()
@@ -91,14 +96,14 @@ class _Preview:
         return [change for change in self._plan.changes if change.step in steps]
 
     def _inherited(self) -> State:
-        """The values in effect now for the settings that change, and for those that their effects depend on."""
+        """The values in effect now for the configs that change, and for those that their effects depend on."""
         changes = self._changes(*SETTINGS_STEPS, *replicas.STEPS)
         resources = {config_resource(change.resource): change.resource for change in changes}
         names = sorted({MIN_ISR, *(name for change in changes for name in change.new)} - {REPLICAS})
         responses = self._admin.describe_configs([*resources], names) if resources else {}
         state = dict[Resource, dict[str, str]]()
-        for key, settings in responses.items():
-            resource = resources[key]
+        for config_key, settings in responses.items():
+            resource = resources[config_key]
             for name, value, *_ in () if isinstance(settings, Refused) else settings:
                 # A value of another type than in Apache Kafka is not shown.
                 with suppress(ValueError):
@@ -128,7 +133,9 @@ class _Preview:
         return {change.key: by_topic[change.resource.name] for change in changes if change.resource.name in by_topic}
 
     def _refuse_partitions_of_moving_topics(self) -> None:
-        """New partitions would get as many replicas as the first one has in the middle of its move."""
+        """Reject adding partitions during a reassignment: they would get the first partition's inflated replica
+        count.
+        """
         growing = {change.resource for change in self._changes(Step.ADD_PARTITIONS)}
         # Topics whose replicas the plan changes wait for their moves.
         growing -= {change.resource for change in self._changes(*replicas.STEPS)}
@@ -139,7 +146,10 @@ class _Preview:
         ]
 
     def _refuse_harm_to_internal_topics(self) -> None:
-        """`defaults` reach an internal topic that the files name, and --yes would agree to that unseen."""
+        """Reject adding partitions to an internal topic, or disabling its compaction.
+
+        `defaults` apply to an internal topic that the files list, and --yes would accept that unseen.
+        """
         harmed = (
             change.resource.name
             for change in self._changes(Step.ADD_PARTITIONS, Step.TOPIC_SETTINGS)

@@ -25,18 +25,21 @@ SETTINGS_STEPS = {kind.settings_step for kind in KINDS.values() if isinstance(ki
 ACTIVITIES = {step: activity for kind in KINDS.values() for step, activity in kind.activities.items()}
 
 
-def problems(rows: Sequence[Problem], *, as_warnings: bool = False) -> list[str]:
+def problems(file_problems: Sequence[Problem], *, as_warnings: bool = False) -> list[str]:
     def line(problem: Problem) -> str:
         label = "warning: " if as_warnings or problem.severity == Severity.WARNING else ""
         path = f"{problem.path}: " if problem.path else ""
         text = printable(f"{problem.file}, line {problem.line}: {label}{path}{problem.message}")
         return text if len(text) <= MAX_PROBLEM_LENGTH else f"{text[:MAX_PROBLEM_LENGTH]} ..."
 
-    return few_lines([*map(line, rows)], MAX_PROBLEMS)
+    return few_lines([*map(line, file_problems)], MAX_PROBLEMS)
 
 
 def action(change: Change) -> str:
-    """Settings of something that exists are changed, even if they are set for the first time."""
+    """Return ADD, CHANGE or REMOVE for a change.
+
+    A config set for the first time on an existing resource is a CHANGE.
+    """
     if all(value is None for value in change.new.values()):
         return REMOVE
     is_new = all(value is None for value in change.old.values())
@@ -45,7 +48,7 @@ def action(change: Change) -> str:
 
 
 def _shown_action(change: Change) -> str:
-    """A setting that returns to its default must not look like a deleted topic."""
+    """Return the action to display: resetting a config is a CHANGE, so that it does not look like a deleted topic."""
     return CHANGE if change.step in SETTINGS_STEPS else action(change)
 
 
@@ -71,8 +74,8 @@ def plan_text(plan: Plan, cluster: str) -> str:
 
 
 def _block(heading: str, lines: Iterable[str]) -> list[str]:
-    rows = [*lines]
-    return [heading, *rows] if rows else []
+    body = [*lines]
+    return [heading, *body] if body else []
 
 
 def _extra_lines(changes: Iterable[Change]) -> Iterator[str]:
@@ -106,7 +109,7 @@ def _lines(change: Change, sign: str, inherited: Values) -> list[str]:
 
 
 def _count(changes: Iterable[Change]) -> Counter[str]:
-    """A topic that is created or deleted counts once; of others each ACL and each value counts."""
+    """Count changes by action. A created or deleted topic counts once; otherwise each ACL and each value counts."""
     counts = Counter[str]()
     for change in changes:
         counts[_shown_action(change)] += (
@@ -135,32 +138,32 @@ def summary(plan: Plan) -> str:
 
 
 def losses(plan: Plan) -> list[str]:
-    """The topics that a plan deletes or that lose records, for a question of their own; empty if no record is lost."""
-    rows = [
+    """Return the lines for a separate prompt on topics that are deleted or lose records; empty if no record is lost."""
+    losing = [
         (change, cost)
         for change in plan.changes
         if (cost := plan.costs.get(change.key, Cost())).deletes_records or change.step == Step.DELETE_TOPICS
     ]
-    if not any(cost.deletes_records for _, cost in rows):
+    if not any(cost.deletes_records for _, cost in losing):
         return []
-    rows.sort(key=lambda row: (row[1].records is not None, -(row[1].records or 0)))
-    lines = [f"  {title(change.resource)}: {'; '.join(cost.notes)}" for change, cost in rows]
-    total = count_of(sum(cost.records or 0 for _, cost in rows), "record")
-    if any(cost.records is None for _, cost in rows):
+    losing.sort(key=lambda loss: (loss[1].records is not None, -(loss[1].records or 0)))
+    lines = [f"  {title(change.resource)}: {'; '.join(cost.notes)}" for change, cost in losing]
+    total = count_of(sum(cost.records or 0 for _, cost in losing), "record")
+    if any(cost.records is None for _, cost in losing):
         total = (
             f"{total} and an unknown number"
-            if any(cost.records for _, cost in rows)
+            if any(cost.records for _, cost in losing)
             else "an unknown number of records"
         )
-    deleted = sum(change.step == Step.DELETE_TOPICS for change, _ in rows)
+    deleted = sum(change.step == Step.DELETE_TOPICS for change, _ in losing)
     topics = f"{count_of(deleted, 'topic')} and " if deleted else ""
     return [f"This deletes {topics}{total}:", *few_lines(lines, MAX_LOSSES)]
 
 
-def refusals(rows: Iterable[tuple[Change, Refused]]) -> list[str]:
-    """A line for each reason."""
+def refusals(rejected_changes: Iterable[tuple[Change, Refused]]) -> list[str]:
+    """Return a line for each distinct rejection message, with the resources that it applies to."""
     by_reason = dict[str, dict[str, None]]()
-    for change, refusal in rows:
+    for change, refusal in rejected_changes:
         by_reason.setdefault(refusal.message, {})[title(change.resource)] = None
     return [f"{few_of(titles)}: {printable(reason)}" for reason, titles in by_reason.items()]
 
@@ -175,7 +178,7 @@ def refused(plan: Plan) -> tuple[str, ...]:
 
 
 def progress(step: Step, number: int, total: int) -> str:
-    """The line for the batch that begins, whose `number` is from 1 to `total`."""
+    """Return the progress line for a batch that is starting, whose `number` is from 1 to `total`."""
     return f"[{number}/{total}] {ACTIVITIES[step]}"
 
 

@@ -23,7 +23,7 @@ STEPS = (Step.ADD_REPLICAS, Step.REMOVE_REPLICAS)
 
 
 def plan_moves(admin: Admin, changes: Sequence[Change]) -> tuple[ClusterLayout, Moves]:
-    """Where the replicas are, and where they will be.
+    """Return the current replica layout, and the moves that give the topics their new replication factors.
 
     A reassignment in progress that leads to the right number is taken over: an interrupted run has left it.
     Raises Failure: there are other reassignments, or too few brokers.
@@ -31,19 +31,29 @@ def plan_moves(admin: Admin, changes: Sequence[Change]) -> tuple[ClusterLayout, 
     factors = {change.resource.name: int(str(change.new[REPLICAS])) for change in changes}
     in_progress = moves_in_progress(admin)
     current = query_layout(admin, window_ms=None)
-    begun = {key: tuple(b for b in move.replicas if b not in move.removing) for key, move in in_progress.items()}
-    if others := sorted(key for key, replicas in begun.items() if factors.get(key.topic) != len(replicas)):
+    begun = {
+        partition: tuple(broker for broker in move.replicas if broker not in move.removing)
+        for partition, move in in_progress.items()
+    }
+    if others := sorted(
+        partition for partition, replicas in begun.items() if factors.get(partition.topic) != len(replicas)
+    ):
         raise Failure(
             f"Cannot change the replication factor while another reassignment is in progress: {partition_names(others)}"
         )
     brokers = frozenset(current.layout.brokers)
     placements = {
-        key: Placement(brokers, factors[key.topic]) for key in current.layout.partitions if key.topic in factors
+        partition: Placement(brokers, factors[partition.topic])
+        for partition in current.layout.partitions
+        if partition.topic in factors
     }
     policy = standing_policy(current_connection(), current.cluster_id, current.layout)
     layout = current.layout.after(begun)._replace(policy=policy)
-    moves = place_replicas(layout, {key: placements[key] for key in placements.keys() - begun})
-    before = {key: tuple(b for b in move.replicas if b not in move.adding) for key, move in in_progress.items()}
+    moves = place_replicas(layout, {partition: placements[partition] for partition in placements.keys() - begun})
+    before = {
+        partition: tuple(broker for broker in move.replicas if broker not in move.adding)
+        for partition, move in in_progress.items()
+    }
     return current._replace(layout=current.layout.after(before)), moves | begun
 
 

@@ -1,4 +1,4 @@
-"""The settings and releases that Apache Kafka defines, for manifests."""
+"""The configs and releases that Apache Kafka defines, for manifests."""
 
 from functools import cache
 

@@ -30,10 +30,10 @@ QUOTES_ADVICE = 'Quote values that begin with @, *, ! or >, or that contain ${..
 
 
 def files_of(path: str) -> list[str]:
-    """A file itself, or the YAML files below a folder, sorted, without hidden ones.
+    """Return `path` if it is a file; otherwise the YAML files below that directory, sorted, without hidden files.
 
     Symbolic links are followed: a prune would delete what a skipped directory declares.
-    Raises Setup: there are none, or a directory cannot be read.
+    Raises Setup if there are no such files, or a directory cannot be read.
     """
     if not os.path.isdir(path):
         return [path]
@@ -79,7 +79,7 @@ def load(path: str) -> list[Node]:
 
 
 def parse(text: str, file: str) -> list[Node]:
-    """The documents of a text, without empty ones. Raises Setup."""
+    """Parse YAML text into its documents, omitting empty documents. Raises Setup."""
     text = text.removeprefix("\ufeff")
     if marker := CONFLICT_MARKER.search(text):
         line = text.count("\n", 0, marker.start()) + 1
@@ -174,7 +174,7 @@ class _Builder:
             yield event
 
     def _mapping(self, depth: int) -> dict[str, Node]:
-        """Each value gets the line of its name."""
+        """Read a mapping. Each value gets the line number of its key."""
         items = dict[str, Node]()
         merged = dict[str, Node]()
         for key in self._children():

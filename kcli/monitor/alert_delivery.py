@@ -1,4 +1,4 @@
-"""Deliver alerts, with a thread for each receiver: a slow one delays neither the polls nor other receivers.
+"""Delivers alerts, with a thread for each receiver: a slow receiver delays neither the polls nor other receivers.
 
 Each receiver is a program that reads an alert from standard input and exits with 0 if it has accepted it: the user's
 command, or `kcli/monitor/alert_sender.py`. A program that takes too long is killed, with all processes it has started.
@@ -18,7 +18,7 @@ from typing import NamedTuple
 from kcli.monitor.alert_rules import AlertNews
 
 DELIVERY_TIMEOUT_S = 30.0  # for each alert
-MAX_WAITING = 100  # undelivered alerts; older ones are dropped
+MAX_WAITING = 100  # undelivered alerts; beyond this, the oldest are dropped
 SENDER = (sys.executable, "-P", "-m", "kcli.monitor.alert_sender")
 
 
@@ -27,7 +27,7 @@ class Undelivered(Exception):
 
 
 class AlertReceiver(NamedTuple):
-    """A program that delivers alerts, with its name for messages. `document` makes the text that it reads."""
+    """A program that delivers alerts, with its name for messages. `document` builds the program's standard input."""
 
     name: str
     program: Sequence[str]
@@ -60,7 +60,7 @@ class AlertDelivery:
             self._run_requested.clear()
 
     def deliver_waiting(self) -> None:
-        """Deliver the waiting alerts, up to the first one that is not accepted."""
+        """Deliver the waiting alerts in order, and stop at the first alert that is not accepted."""
         while self._waiting and not self._stopped.is_set():
             news = self._waiting[0]
             try:

@@ -19,13 +19,10 @@ BEGUN, OVER = "begun", "over"
 
 
 class AlertRule(NamedTuple):
-    """A row of the user's file.
+    """An alert rule from the user's file.
 
-    `when` is one of the words above, and `above` is in records, seconds, partitions, or percent.
-
-    `when` is one of the words above, and `above` is in records, seconds, partitions, or percent.
-
-    `when` is one of the words above, and `above` is in records, seconds, partitions, or percent.
+    `when` is the kind of condition, such as LAG or DISK, and `above` is its threshold in records, seconds, partitions,
+    or percent.
 
     group, topic  regular expressions that must match whole names
     lasting       seconds; None: the value for all rules
@@ -41,7 +38,7 @@ class AlertRule(NamedTuple):
 class Alert(NamedTuple):
     """An alert `about` a group, a topic or a disk, or about the whole cluster if that is empty.
 
-    `lasting` is that of its rule.
+    `lasting` is how many seconds the condition must last, from the alert's rule.
     """
 
     when: str
@@ -49,7 +46,7 @@ class Alert(NamedTuple):
     lasting: float | None = None
 
 
-Conditions = dict[Alert, str | None]  # with a text, or None if the value is unknown
+Conditions = dict[Alert, str | None]  # the message of each alert, or None if the value is unknown
 
 
 class ActiveAlert(NamedTuple):
@@ -100,7 +97,7 @@ def update_alerts(
     """The active alerts after a poll, and the alerts to send.
 
     lasting_s  how long a condition must last before its alert is sent, if its rule does not say
-    is_quiet   send nothing now; what is still true later is sent then
+    is_quiet   send nothing now; conditions that are still true after the quiet hours are sent then
     """
     still_active: dict[Alert, ActiveAlert] = {}
     news = []
@@ -132,9 +129,9 @@ def is_quiet_time(quiet_hours: Iterable[str], time_of_day: str) -> bool:
     )
 
 
-def parse_rules(rows: Sequence[Mapping[str, object]]) -> tuple[AlertRule, ...]:
-    """The rules of a file that matches schemas/monitor-alerts.schema.json. Raises re.error: a regular expression."""
-    rules = tuple(AlertRule(**row) for row in rows)  # type: ignore[arg-type]  # the schema has checked the types
+def parse_rules(entries: Sequence[Mapping[str, object]]) -> tuple[AlertRule, ...]:
+    """Parse rules that match schemas/monitor-alerts.schema.json. Raises re.error for an invalid regular expression."""
+    rules = tuple(AlertRule(**entry) for entry in entries)  # type: ignore[arg-type]  # the schema has checked the types
     for rule in rules:
         re.compile(rule.group)
         re.compile(rule.topic)

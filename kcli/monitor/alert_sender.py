@@ -1,7 +1,7 @@
 """Send one alert to a webhook or by mail: `python -m kcli.monitor.alert_sender` reads it from standard input.
 
-This is a process of its own, because the monitor can kill a process, but not a thread that waits for a name server or
-for a server that answers one byte at a time.
+This is a separate process, because the monitor can kill a process, but not a thread that waits for a name server or for
+a server that responds one byte at a time.
 """
 
 import json
@@ -17,7 +17,7 @@ SOCKET_TIMEOUT_S = 10.0
 
 
 class _NoRedirects(urllib.request.HTTPRedirectHandler):
-    """A redirect would be followed with a request that has no alert in it."""
+    """Disables HTTP redirects, which would be followed with a request that lacks the alert."""
 
     def redirect_request(
         self, req: urllib.request.Request, fp: IO[bytes], code: int, msg: str, headers: Message, newurl: str
@@ -26,7 +26,7 @@ class _NoRedirects(urllib.request.HTTPRedirectHandler):
 
 
 def send(document: Mapping[str, Any]) -> None:
-    """Send the document's `alert` to its `webhook`, or by its `mail` settings. Raises OSError, HTTPException."""
+    """Send the document's `alert` to its `webhook`, or by its `mail` configs. Raises OSError, HTTPException."""
     alert = json.dumps(document["alert"], ensure_ascii=False).encode() + b"\n"
     if "webhook" in document:
         headers = {"content-type": "application/json", "user-agent": "kcli-monitor"}

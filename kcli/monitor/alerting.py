@@ -21,7 +21,7 @@ MAX_SENT = 100  # sent alerts that the page shows
 
 
 class MailSettings(NamedTuple):
-    """Where alerts are mailed. `server` is host:port of a mail server that needs no login."""
+    """Where alerts are mailed. `server` is the host:port of a mail server that needs no authentication."""
 
     server: str
     sender: str
@@ -64,9 +64,9 @@ class Alerting:
         self.settings = settings
         self._cluster_name = cluster_name
         self.active: Mapping[Alert, ActiveAlert] = {}
-        self.sent: tuple[AlertNews, ...] = ()  # those that at least one receiver has accepted; the newest last
+        self.sent: tuple[AlertNews, ...] = ()  # alerts that at least one receiver has accepted; the newest last
         self._lock = threading.Lock()
-        # Each receiver has its own queue, so that one that is down does not delay or repeat alerts for the others.
+        # Each receiver has a separate queue, so that an outage of one does not delay or repeat alerts for the others.
         self.deliveries = tuple(AlertDelivery(receiver, self._on_delivery) for receiver in self._receivers())
 
     @property

@@ -31,21 +31,21 @@ PAGE_FILES = Path(__file__).parent / "page"
 KEY_HEADER = "x-kcli-key"
 JSON = "application/json"
 MAX_BODY_BYTES = 4 << 20  # of a form
-# The status of refused requests; other failures are 503, because the cluster does not answer.
+# The HTTP status of rejected requests; other failures are 503, because the cluster does not respond.
 STATUS = {NotFound: 404, Usage: 400, Setup: 400, ChangesNotAllowed: 403, AlreadyChanging: 409, TooManyCommands: 429}
 
 
 class Access(NamedTuple):
-    """Who may change the clusters, if that is allowed: users with the editor's password, and those who have the key.
+    """Who may change the clusters, if changes are allowed: users with the editor's password, or with the key.
 
-    key  is part of the printed address, and unknown to other web pages; None: only editors may
+    key  a secret in the printed URL, unknown to other web pages; if None, only editors may make changes
     """
 
     allows_changes: bool = False
     key: str | None = None
 
     def editor(self, request: Request) -> Editor:
-        """Who makes the change that a request asks for. Raises ChangesNotAllowed, with what the user can do."""
+        """Return the editor who sent a request. Raises ChangesNotAllowed, with advice for the user."""
         user: User | None = request.scope.get("user")
         if not self.allows_changes:
             raise ChangesNotAllowed("This monitor does not allow changes", "Start it with --allow-changes.")
@@ -68,7 +68,7 @@ class Access(NamedTuple):
 
 
 def read_endpoints(endpoints: Endpoints, released: ReleasedRoutes) -> Mapping[str, Callable[[QueryParams], Row]]:
-    """The endpoints below /api/ that everybody may use, by name."""
+    """Return the endpoints below /api/ that all users may call, by name."""
     queries = endpoints.queries
     return {
         "findings": endpoints.findings,
@@ -96,7 +96,7 @@ def read_endpoints(endpoints: Endpoints, released: ReleasedRoutes) -> Mapping[st
 
 
 def stream_endpoints(endpoints: Endpoints) -> Mapping[str, Callable[[QueryParams], Events]]:
-    """The endpoints for everybody that take long, and report events meanwhile."""
+    """Return the long-running endpoints for all users, which stream events while they run."""
     queries = endpoints.queries
     return {"records": queries.records, "sql": queries.sql, "dead-letters": queries.dead_letters}
 
@@ -118,9 +118,11 @@ class _Routes:
         }
 
     def session(self, request: Request) -> Response:
-        """The clusters, who the user is, why the user may not change anything, and the mark of the shown cluster."""
+        """Return the clusters, the user, why changes are not allowed (if so), and the shown cluster's protection
+        mark.
+        """
         user: User | None = request.scope.get("user")
-        # The page reports a cluster that this monitor does not show when it asks for its data.
+        # An unknown cluster is reported later, when the page requests its data.
         shown = self._clusters.get(request.query_params.get("cluster", ""), next(iter(self._clusters.values())))
         mark = shown.commands.mark()
         return _json(
@@ -137,7 +139,7 @@ class _Routes:
         )
 
     def sign_in(self, request: Request) -> Response:
-        """Lets the browser ask a viewer for another password."""
+        """Make the browser prompt a viewer for another password."""
         user: User | None = request.scope.get("user")
         return password_request() if user and user.role == VIEWER else RedirectResponse("/", 303)
 
@@ -151,13 +153,13 @@ class _Routes:
         if request.method == "POST" and (change := change_endpoints(endpoints).get(name)):
             editor = self._access.editor(request)
             body = await _body(request)
-            # Like the type of a form, the key's header cannot be sent from another origin.
+            # Like a JSON content type, the key header cannot be sent from another origin.
             if not body and KEY_HEADER in request.headers and name in released.change_endpoints():
                 return _json(await run_in_threadpool(released.change_endpoints()[name], request.query_params, editor))
             return _json(await run_in_threadpool(change, _form(request, body), editor))
         if name == "running":
             return _json(released.running(is_editor=self._access.refusal(request) is None))
-        if name == "records" and _asks_for_one_document(request):
+        if name == "records" and _wants_single_document(request):
             return _json(await run_in_threadpool(released.records, request.query_params))
         if read := read_endpoints(endpoints, released).get(name):
             return _json(await run_in_threadpool(read, await _fields(request)))
@@ -177,8 +179,8 @@ def create_application(
 ) -> Starlette:
     """The web application.
 
-    clusters   by name; a request without a name is for the first one
-    is_ending  whether the monitor is about to end, so that searches and queries have to
+    clusters   the endpoints of each cluster, by name; a request without a name is for the first cluster
+    is_ending  whether the monitor is shutting down, so that searches and queries have to stop
     """
     routes = _Routes(clusters, access, is_ending)
     return Starlette(
@@ -187,7 +189,8 @@ def create_application(
             Route("/sign-in", routes.sign_in),
             Route("/metrics", routes.metrics),
             Route("/api/session", routes.session),
-            Route("/api/clusters", lambda request: _json([*clusters])),  # for scripts; the page asks for the session
+            # For scripts; the page requests the session instead.
+            Route("/api/clusters", lambda request: _json([*clusters])),
             Route("/api/{name}", routes.api, methods=["GET", "POST"]),
             Mount("/page", StaticFiles(directory=PAGE_FILES)),
         ],
@@ -202,7 +205,7 @@ def _local_user() -> str:
         return f"uid {os.getuid()}"
 
 
-def _asks_for_one_document(request: Request) -> bool:
+def _wants_single_document(request: Request) -> bool:
     accepts_stream = EventStream.media_type in request.headers.get("accept", "")
     return request.method == "GET" and RECORD_PARAMETERS.issuperset(request.query_params) and not accepts_stream
 
@@ -223,7 +226,7 @@ async def _body(request: Request) -> bytearray:
 
 def _form(request: Request, body: bytearray) -> QueryParams:
     """The fields in a JSON object of strings. Raises Failure."""
-    # A browser sends this type from another origin only if the server agrees, which this one never does.
+    # A browser sends this content type from another origin only if the server allows it, which the monitor never does.
     if request.headers.get("content-type") != JSON:
         raise ChangesNotAllowed(f"A POST request must have the type {JSON}")
     try:
@@ -241,7 +244,7 @@ def _failure_response(request: Request, failure: Exception) -> Response:
 
 
 def _no_response(request: Request, error: Exception) -> Response:
-    """The tab was closed, or has given up its request, before the form had arrived."""
+    """Handle a client that disconnected before its form arrived, such as a closed browser tab."""
     return Response(status_code=400)
 
 

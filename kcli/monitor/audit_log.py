@@ -9,7 +9,7 @@ from kcli.clock import wall_clock_ms
 from kcli.errors import Failure
 from kcli.text.format_timestamps import format_utc
 
-READ_BYTES = 1 << 20  # the page shows the changes in so much of the file's end
+READ_BYTES = 1 << 20  # the page shows the changes in this many bytes at the end of the file
 STARTED = "started"
 Row = dict[str, Any]
 
@@ -25,7 +25,7 @@ class AuditedCommand(NamedTuple):
 
 
 class AuditLog:
-    """Monitors of several clusters share one file; lines are only added."""
+    """An append-only log of the commands run from the monitor. The monitors of several clusters share one file."""
 
     def __init__(self, state_folder: str) -> None:
         self.path = os.path.join(state_folder, "monitor", "audit.jsonl")
@@ -47,9 +47,9 @@ class AuditLog:
     def commands(self, cluster: str) -> list[Row]:
         """The last commands for a cluster, the newest first, with start time and last event. Raises Failure."""
         commands: dict[str, Row] = {}
-        for row in map(_parse, self._last_lines()):
-            if row and row["cluster"] == cluster:
-                commands[row["id"]] = {**row, "time": commands.get(row["id"], row)["time"]}
+        for entry in map(_parse, self._last_lines()):
+            if entry and entry["cluster"] == cluster:
+                commands[entry["id"]] = {**entry, "time": commands.get(entry["id"], entry)["time"]}
         return [*reversed(commands.values())]
 
     def _last_lines(self) -> list[bytes]:
@@ -64,9 +64,9 @@ class AuditLog:
 
 
 def _parse(line: bytes) -> Row | None:
-    """None: the line is incomplete, as the first one that is read usually is."""
+    """Parse an audit log line. Returns None if it is incomplete, as the first line that is read usually is."""
     try:
-        row = orjson.loads(line)
+        entry = orjson.loads(line)
     except orjson.JSONDecodeError:
         return None
-    return row if isinstance(row, dict) and row.keys() >= {"time", "event", *AuditedCommand._fields} else None
+    return entry if isinstance(entry, dict) and entry.keys() >= {"time", "event", *AuditedCommand._fields} else None

@@ -1,4 +1,4 @@
-"""The load of each broker as the page shows it: the picture of the preview of `kcli reassign balance`."""
+"""The load of each broker for the monitor's page, as in the preview of `kcli reassign balance`."""
 
 from collections.abc import Mapping
 

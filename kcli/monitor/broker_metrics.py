@@ -1,4 +1,4 @@
-"""Reads the brokers' traffic counters during a poll: our brokers offer them if `metrics.listener` is set."""
+"""Reads the brokers' traffic counters during a poll. kcli's brokers offer them if `metrics.listener` is set."""
 
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -13,7 +13,7 @@ from kcli.errors import Failure, Refused
 from kcli.monitor import traffic
 from kcli.monitor.traffic import TrafficCounters
 
-SETTINGS_INTERVAL_MS = 60_000  # between two requests for the settings
+SETTINGS_INTERVAL_MS = 60_000  # between two requests for the configs
 SETTINGS_TIMEOUT_MS, METRICS_TIMEOUT_S = 2_000, 2.0
 
 
@@ -25,7 +25,7 @@ class BrokerMetricsReader:
         self._settings_read_at: int | None = None
 
     def request(self, brokers: Sequence[Broker], now_ms: int) -> Callable[[], dict[int, TrafficCounters]]:
-        """Ask all brokers in parallel. Returns a function that waits for the answers, and leaves out missing ones.
+        """Query all brokers in parallel. Returns a function that waits for the responses and omits missing brokers.
 
         Requests go only to the addresses that the brokers have in the cluster.
         """
@@ -40,30 +40,33 @@ class BrokerMetricsReader:
         }
         pending = parallel.start_all(requests)
 
-        def wait_for_answers() -> dict[int, TrafficCounters]:
-            answers = pending.results(METRICS_TIMEOUT_S) if pending else {}
-            return {broker: counters for broker, counters in answers.items() if counters}
+        def wait_for_responses() -> dict[int, TrafficCounters]:
+            responses = pending.results(METRICS_TIMEOUT_S) if pending else {}
+            return {broker: counters for broker, counters in responses.items() if counters}
 
-        return wait_for_answers
+        return wait_for_responses
 
     def _metrics_ports(self, brokers: Sequence[Broker]) -> tuple[dict[int, int], bool]:
-        """The ports of the brokers' metrics listeners, and whether all brokers returned their settings."""
+        """The ports of the brokers' metrics listeners, and whether all brokers returned their configs."""
         resources = {ConfigResource("broker", str(broker.id)): broker for broker in brokers}
         with self._admin.within(SETTINGS_TIMEOUT_MS):
-            answers = self._admin.describe_configs([*resources], [jmx.LISTENER]) if brokers else {}
+            results = self._admin.describe_configs([*resources], [jmx.LISTENER]) if brokers else {}
         ports = {}
-        for resource, settings in answers.items():
+        for resource, settings in results.items():
             broker = resources[resource]
             if not isinstance(settings, Refused):
                 with suppress(Failure):  # it has no metrics listener
-                    ports[broker.id] = jmx.metrics_address(broker, {row.name: row.value for row in settings}).port
-        return ports, not any(isinstance(settings, Refused) for settings in answers.values())
+                    ports[broker.id] = jmx.metrics_address(
+                        broker, {config.name: config.value for config in settings}
+                    ).port
+        return ports, not any(isinstance(settings, Refused) for settings in results.values())
 
 
 def _read_counters(host: str, port: int) -> TrafficCounters | None:
-    """None: the broker does not answer with its counters, so the traffic is estimated."""
+    """Fetch a broker's traffic counters. Returns None on failure, in which case the traffic is estimated."""
     try:
         page = metrics_listener.samples(host, port, traffic.METRICS, METRICS_TIMEOUT_S)
         return traffic.parse_counters(page, time.monotonic_ns() // 1_000_000)
-    except (Failure, ValueError, IndexError):  # the parser raises both for a text that it cannot read
+    # The parser raises ValueError or IndexError for a page that it cannot read.
+    except (Failure, ValueError, IndexError):
         return None

@@ -10,7 +10,7 @@ from kcli.monitor.state import Poll
 GOOD = "good"
 NEUTRAL = "neutral"
 BAD = "bad"
-PartitionKey = tuple[TopicPartition, str]  # with the topic's id: a topic that was deleted and created again is another
+PartitionKey = tuple[TopicPartition, str]  # with the topic id, since a deleted and recreated topic is a different topic
 Changes = list[tuple[str, str]]  # tone and text of each
 
 
@@ -93,14 +93,18 @@ def _groups(before: Poll, after: Poll) -> Changes:
 
 
 def _partitions_by_key(poll: Poll) -> dict[PartitionKey, Partition]:
-    return {(TopicPartition(topic.name, row.id), topic.id): row for topic in poll.topics for row in topic.partitions}
+    return {
+        (TopicPartition(topic.name, partition.id), topic.id): partition
+        for topic in poll.topics
+        for partition in topic.partitions
+    }
 
 
 def _partition_change(tone: str, what: str, keys: Collection[PartitionKey]) -> Changes:
-    return _change(tone, what, "Partition", [str(key) for key, _ in sorted(keys)])
+    return _change(tone, what, "Partition", [str(partition) for partition, _ in sorted(keys)])
 
 
 def _change(tone: str, what: str, noun: str, names: Collection[str]) -> Changes:
-    """Topic deleted: a; 2 topics deleted: a, b; nothing without names."""
+    """Format a change such as "Topic deleted: a" or "2 topics deleted: a, b". Returns nothing without names."""
     subject = noun if len(names) == 1 else f"{len(names)} {noun.lower()}s"
     return [(tone, f"{subject} {what}: {few_of(names)}")] if names else []

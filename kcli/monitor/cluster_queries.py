@@ -1,4 +1,4 @@
-"""The endpoints that send requests of their own to the cluster: for what is too large or too rare for each poll."""
+"""The monitor's endpoints that query the cluster on demand, for data that is too large or too rarely needed to poll."""
 
 import threading
 from collections.abc import Callable, Iterator
@@ -17,7 +17,7 @@ from kcli.errors import Failure, Refused, Usage
 from kcli.groups import unread_records
 from kcli.groups.render.lag import partitions_data
 from kcli.monitor import poller, rates, security_rows, setting_rows
-from kcli.monitor.dead_letters import letter_events
+from kcli.monitor.dead_letters import dead_letter_events
 from kcli.monitor.event_streams import Events, limited
 from kcli.monitor.forms.command import Fields, OutgoingRecord, choice, topic_name
 from kcli.monitor.forms.security import access_question
@@ -33,7 +33,7 @@ from kcli.text.shell_commands import line
 from kcli.topics.plan.selection import LEGAL
 
 REQUEST_TIMEOUT_MS = 10_000  # for requests to the cluster while a user waits
-# How many may run concurrently.
+# Limits on concurrent operations.
 MAX_CONNECTIONS = 4
 MAX_SEARCHES = 10
 MAX_SQL_QUERIES = 2
@@ -48,7 +48,10 @@ class NotFound(Failure):
 
 
 class ClusterQueries:
-    """Most results are a table: `rows`, or `refused` with the brokers' reason; and `line`, which shows the same."""
+    """Queries the cluster on demand for the monitor's web page.
+
+    Most results have `rows` (or `refused`, the brokers' error message) and `line`, the equivalent kcli command.
+    """
 
     def __init__(self, poll_loop: PollLoop, cluster: MonitoredCluster) -> None:
         self._poll_loop = poll_loop
@@ -59,7 +62,7 @@ class ClusterQueries:
         self._letter_reads = threading.Semaphore(MAX_LETTER_READS)
 
     def settings(self, fields: Fields) -> Row:
-        """All settings of a topic or broker, or the log levels of a broker."""
+        """All configs of a topic or broker, or the log levels of a broker."""
         kind = fields.get("kind", "")
         name = fields.get("name", "")
         entity_option = choice(fields, "kind", SETTING_OPTIONS, "There are no configs of this kind")
@@ -74,17 +77,22 @@ class ClusterQueries:
         return self._table(read, "configs", "--describe", entity_option, name, "--all")
 
     def producers(self, fields: Fields) -> Row:
-        """The idempotent and transactional producers that the partitions of a topic remember."""
+        """Return a table of the idempotent and transactional producers that have state in a topic's partitions."""
         name = topic_name(fields, "name")
 
         def read(admin: Admin) -> list[Row]:
             topics = admin.describe_topics([name])
             led = [
-                TopicPartition(name, row.id) for topic in topics for row in topic.partitions if row.leader is not None
+                TopicPartition(name, partition.id)
+                for topic in topics
+                for partition in topic.partitions
+                if partition.leader is not None
             ]
-            answers = admin.describe_producers(led) if led else {}
-            producers = {key.partition: rows for key, rows in answers.items() if not isinstance(rows, Refused)}
-            if refusals := [rows for rows in answers.values() if isinstance(rows, Refused) and not producers]:
+            results = admin.describe_producers(led) if led else {}
+            producers = {
+                partition.partition: result for partition, result in results.items() if not isinstance(result, Refused)
+            }
+            if refusals := [result for result in results.values() if isinstance(result, Refused) and not producers]:
                 raise refusals[0]
             return producer_rows(producers, admin.list_transactions({}) if any(producers.values()) else ())
 
@@ -111,25 +119,28 @@ class ClusterQueries:
         return {"rows": rows, "refused": None}
 
     def check_record(self, outgoing: OutgoingRecord, line: str) -> tuple[str, ...]:
-        """What the user should know before a record is sent. Raises Failure: it cannot be sent."""
+        """Return the warnings to show before a record is produced. Raises Failure if it cannot be produced."""
         with self._admin() as admin:
             topic = next(iter(admin.describe_topics([outgoing.topic])), None)
         return tuple(sending.check_record(outgoing, line, topic, self._cluster.connection))
 
     def group_delays(self, fields: Fields) -> Row:
-        """A group's partitions, with the age of their oldest unread records. A poll looks at only one of them."""
+        """Return a group's partitions with the age of each one's oldest unread record.
+
+        A regular poll checks only one partition.
+        """
         poll = self._poll_loop.current_state().poll
         name = fields.get("name", "")
         positions = poller.unread_positions(poll, name)[: poller.MAX_PARTITIONS_READ]
         with self._admin() as admin:
-            pieces = unread_records.read_pieces(admin, {key: (offset,) for _, key, offset in positions}, {})
+            pieces = unread_records.read_pieces(admin, {partition: (offset,) for _, partition, offset in positions}, {})
         only_this_group = poll._replace(groups={name: poll.groups[name]} if name in poll.groups else {})
         lags = rates.group_lags(None, only_this_group, pieces)
         return {"rows": [row for lag in lags for row in partitions_data(lag)]}
 
     def dead_letters(self, fields: Fields) -> Events:
         refusal = Failure(f"{MAX_LETTER_READS} dead letter topics are being read", "Wait for one of them.")
-        return limited(letter_events(self._cluster, fields), self._letter_reads, refusal)
+        return limited(dead_letter_events(self._cluster, fields), self._letter_reads, refusal)
 
     def require_topic(self, name: str) -> None:
         """Check that the cluster has this topic now; it may be newer than the last poll. Raises NotFound."""
@@ -151,17 +162,19 @@ class ClusterQueries:
         return limited(query_events(self._cluster, fields), self._sql_queries, refusal)
 
     def broker_differences(self, fields: Fields) -> Row:
-        """The versions of the brokers, and the settings that differ between them."""
+        """The versions of the brokers, and the configs that differ between them."""
         alive = self._poll_loop.current_state().poll.alive
         with self._admin() as admin:
             resources = [ConfigResource("broker", str(broker)) for broker in alive]
-            answers = admin.describe_configs(resources) if alive else {}
+            results = admin.describe_configs(resources) if alive else {}
             versions = {str(broker): _release(admin.describe_features(broker)) for broker in alive}
-        settings = {int(resource.name): rows for resource, rows in answers.items() if not isinstance(rows, Refused)}
+        settings = {
+            int(resource.name): configs for resource, configs in results.items() if not isinstance(configs, Refused)
+        }
         return {
             "versions": versions,
             "rows": setting_rows.differing_settings(settings),
-            "silent": len(answers) - len(settings),
+            "silent": len(results) - len(settings),
         }
 
     def features(self, fields: Fields) -> Row:
@@ -172,7 +185,9 @@ class ClusterQueries:
         return self._table(lambda admin: security_rows.users(admin.describe_user_scram_credentials()), *words)
 
     def acls(self, fields: Fields) -> Row:
-        """All ACLs, or those that apply to a topic or a group; and the operations of each kind of resource."""
+        """Return all ACLs, or the ACLs that apply to one topic or group, and the valid operations of each resource
+        type.
+        """
         kind = fields.get("kind")
         name = fields.get("name", "")
         if kind is not None and kind not in rights.OPTIONS:
@@ -183,7 +198,7 @@ class ClusterQueries:
         return {**table, "operations": OPERATIONS}
 
     def access(self, fields: Fields) -> Row:
-        """Whether a user may do something, as kcli acls check decides it."""
+        """Return whether a principal may perform an operation on a resource, as `kcli acls check` decides it."""
         question = access_question(fields)
         with self._admin() as admin:
             verdict = authorizer.judge_access(admin, question, authorizer.settings(admin))
@@ -192,8 +207,8 @@ class ClusterQueries:
 
     def quotas(self, fields: Fields) -> Row:
         def read(admin: Admin) -> list[Row]:
-            answers = (admin.describe_client_quotas(dict.fromkeys(parts, True)) for parts in QUOTA_ENTITIES)
-            return [row for quotas in answers for row in security_rows.quotas(quotas)]
+            results = (admin.describe_client_quotas(dict.fromkeys(parts, True)) for parts in QUOTA_ENTITIES)
+            return [row for quotas in results for row in security_rows.quotas(quotas)]
 
         return self._table(read, "configs", "--describe", "--entity-type", "users")
 
@@ -244,6 +259,8 @@ def _level_name(feature: str, level: int) -> str:
 
 
 def _release(features: Features) -> str | None:
-    """The release of a broker, by the newest metadata version that it supports; None if it is too old to have one."""
+    """Return a broker's release, inferred from its highest supported metadata.version, or None if it has no such
+    feature.
+    """
     newest = next((feature.highest for feature in features.features if feature.name == METADATA_VERSION), None)
     return None if newest is None else _level_name(METADATA_VERSION, newest)

@@ -1,8 +1,8 @@
 """A kcli command as a child process of the monitor.
 
-Changes run in a pseudo-terminal. So a command behaves as it does for a person: it shows its plan, asks, reports its
-progress, and stops cleanly when it is interrupted. Passwords are passed in files without names: other users of the
-machine can read the arguments of a process.
+Changes run in a pseudo-terminal, so that a command behaves as it does for a user: it shows its plan, prompts, reports
+its progress, and stops cleanly when interrupted. Passwords are passed in unnamed files, because other users of the
+machine can read a process's arguments.
 """
 
 import errno
@@ -38,9 +38,10 @@ ANSWERED_QUESTION = re.compile(r"^[^\n]* \[[yY]/[nN]\]: [yn]\n", re.MULTILINE)
 
 
 def kcli_arguments(words: Sequence[str], connection: Connection, files: ExitStack) -> tuple[list[str], int]:
-    """The arguments of a kcli process for this cluster, and the descriptor that it has to inherit.
+    """Return the argv of a kcli process for this cluster, and the file descriptor of the client config that it must
+    inherit.
 
-    connection  the monitor's own, so that a changed context cannot lead to another cluster
+    connection  the monitor's own connection, so that a changed context cannot lead to another cluster
     """
     settings = files.enter_context(unnamed_file(_properties(connection.settings))).fileno()
     cluster = ("--bootstrap-server", connection.named, "--command-config", f"/dev/fd/{settings}")
@@ -57,7 +58,7 @@ def unnamed_file(text: str) -> IO[bytes]:
 
 
 class CommandProcess:
-    """A command in a terminal. Raises Failure: it cannot be started.
+    """A kcli command running in a pseudo-terminal. Raises Failure if it cannot be started.
 
     receipts  a file to which the command adds the entries that it writes to a journal
     """
@@ -103,7 +104,7 @@ class CommandProcess:
 
     @property
     def screen(self) -> tuple[str, str | None]:
-        """The text of the terminal without questions, and the question that waits for an answer."""
+        """The terminal's text without its yes/no prompts, and the pending prompt, if any."""
         output = self._output
         text = ANSWERED_QUESTION.sub("", visible_text(output))
         question = QUESTION.search(text[-1000:])
@@ -113,7 +114,10 @@ class CommandProcess:
         return text.removesuffix(question[0]), question[1] if is_waiting else None
 
     def answer(self, *, yes: bool) -> None:
-        """Answer the question, if there is one. Each is answered once, even if the user clicks twice."""
+        """Respond to the pending yes/no prompt, if any.
+
+        Each prompt gets one response, even if the user clicks twice.
+        """
         with self._lock:
             if self.screen[1] is not None:
                 self._answered_output = self._output
@@ -121,11 +125,14 @@ class CommandProcess:
                 os.write(self._terminal, b"y\n" if yes else b"n\n")
 
     def interrupt(self) -> None:
-        """Do what Ctrl-C does."""
+        """Send SIGINT to the command, as Ctrl-C does."""
         self._process.send_signal(signal.SIGINT)
 
     def wait(self, question_timeout_s: float) -> int:
-        """The exit code. A question that has waited for this long is answered with no."""
+        """Wait for the command to exit, and return its exit code.
+
+        A prompt pending for `question_timeout_s` is declined.
+        """
         while self._reader.is_alive():
             self._reader.join(question_timeout_s / 10)
             if time.monotonic() - self._last_output_s >= question_timeout_s:
@@ -148,13 +155,13 @@ class CommandProcess:
 
 
 def visible_text(output: bytes) -> str:
-    """The text that a terminal shows: a carriage return replaces the line before it."""
+    """Return the text that a terminal would show for `output`: a carriage return overwrites the current line."""
     text = ESCAPE_SEQUENCE.sub("", output.decode(errors="replace")).replace("\r\n", "\n")
     return "\n".join(line.rstrip("\r").rpartition("\r")[2] for line in text.split("\n"))
 
 
 def _properties(settings: Mapping[str, str]) -> str:
-    """Settings in the format of a properties file."""
+    """Configs in the format of a properties file."""
     escaped = {
         name: value.replace("\\", "\\\\").replace("\n", "\\n").replace("\r", "\\r") for name, value in settings.items()
     }

@@ -1,4 +1,6 @@
-"""Requests of the page about changes: show the command of a form, run it, answer its question, stop it, list them."""
+"""Handles the web page's change requests: show a form's command, run it, respond to its prompt, stop it, list
+changes.
+"""
 
 import secrets
 from collections.abc import Callable
@@ -17,7 +19,7 @@ from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.poll_loop import PollLoop
 
 Row = dict[str, Any]
-# The field of every form with the name of a protected context.
+# The form field in which the user types the name of a protected context.
 CONTEXT_NAME = "contextName"
 
 
@@ -26,7 +28,7 @@ class ChangesNotAllowed(Failure):
 
 
 class Editor(NamedTuple):
-    """Somebody who may change the cluster, and the address that the request came from."""
+    """A user who may change the cluster, and the address that the request came from."""
 
     name: str
     address: str
@@ -41,7 +43,7 @@ class CommandRequests:
         self._log = log
 
     def show_command(self, fields: Fields, build: Callable[[Fields], FormCommand]) -> Row:
-        """The command for a form, or what is missing in the form."""
+        """Return the command line for a form, or a message about what the form still lacks."""
         try:
             command = build(fields)
         except Usage as usage:
@@ -49,7 +51,7 @@ class CommandRequests:
         return {"line": command.line(self._cluster.cluster_options), "missing": None, "meaning": command.meaning}
 
     def changes(self, fields: Fields) -> Row:
-        """The commands of the audit log. `started` stays the last event of one whose monitor was killed."""
+        """Return the commands in the audit log. A command's last event remains `started` if its monitor was killed."""
         rows = self._log.commands(self._cluster_id)
         for row in rows:
             change = self.runner.get(row["id"])
@@ -58,18 +60,18 @@ class CommandRequests:
         return {"rows": rows, "file": self._log.path}
 
     def run(self, fields: Fields, editor: Editor) -> Row:
-        """Begin with the preview of a form's command."""
+        """Start a form's command, beginning with its preview, and return its status."""
         return _status(self.start(self.command(fields), editor, fields))
 
     def mark(self) -> Mark | None:
-        """Whether the cluster is read-only or protected now."""
+        """Return the cluster's current read-only or protected mark, or None if it has neither."""
         connection = self._original_cluster.connection
         state = self._poll_loop.status.state
         cluster_id = state.poll.cluster.id if state else None
         return protection.find_mark(connection.context, connection.bootstrap, lambda: cluster_id)
 
     def refusal(self) -> ChangesNotAllowed | None:
-        """Why nobody may change the cluster, if it is read-only."""
+        """Return the error to raise for any change if the cluster is read-only, otherwise None."""
         try:
             protection.refuse_read_only(self.mark())
         except ChangeRefused as refusal:
@@ -77,7 +79,9 @@ class CommandRequests:
         return None
 
     def start(self, command: FormCommand, editor: Editor, fields: Fields) -> Change:
-        """Raises ChangesNotAllowed: the cluster is read-only, or it is protected and `fields` lack its name."""
+        """Start a command. Raises ChangesNotAllowed if the cluster is read-only, or protected and `fields` lack the
+        context name.
+        """
         if refusal := self.refusal():
             raise refusal
         if mark := self.mark():
@@ -93,17 +97,20 @@ class CommandRequests:
         # Records stay out of the audit log.
         line = command._replace(stdin=None).line(cluster.cluster_options)
         audited = AuditedCommand(secrets.token_hex(8), editor.name, editor.address, self._cluster_id, line)
-        return self.runner.start(command.asking_about(self._original_cluster.description), audited, cluster)
+        return self.runner.start(command.with_cluster_in_prompt(self._original_cluster.description), audited, cluster)
 
     def command(self, fields: Fields) -> FormCommand:
-        """The command of a form, or of a finding. Raises Usage."""
+        """Return the command for a submitted form, or the command that fixes a doctor finding. Raises Usage."""
         if fields.get("form") != "fix":
             return form_command(fields)
         result = self._poll_loop.doctor_loop.result
         return fix_command(result.findings if result else (), fields.get("line", ""), self._cluster.cluster_options)
 
     def status(self, fields: Fields, editor: Editor) -> Row:
-        """Only for editors: the output may have a secret, such as that of a new token."""
+        """Return a command's status and output.
+
+        Only for editors, since the output may contain a secret, such as a new token's.
+        """
         return _status(self._change(fields))
 
     def answer(self, fields: Fields, editor: Editor) -> Row:

@@ -1,4 +1,4 @@
-"""Carries out the changes of the page: the preview, the question, the command, and the lines in the audit log."""
+"""Runs the changes requested on the web page: preview, confirmation prompt, the command itself, and audit logging."""
 
 import os
 import threading
@@ -16,7 +16,7 @@ from kcli.monitor.monitored_cluster import MonitoredCluster
 
 MAX_RUNNING = 10
 MAX_REMEMBERED = 50
-QUESTION_TIMEOUT_S = 600.0  # a preview that is older may no longer be true
+QUESTION_TIMEOUT_S = 600.0  # an older preview may be out of date
 STOP_TIMEOUT_S = 10  # for commands that are interrupted because the monitor ends
 RUNNING = "running"
 ASKING = "asking"
@@ -31,7 +31,7 @@ class TooManyCommands(Failure):
 
 
 class ChangeStatus(NamedTuple):
-    """How far a change has come.
+    """The progress of a change.
 
     `undo` has the fields of the form that reverts it, or is None if nothing can be undone.
     """
@@ -43,9 +43,9 @@ class ChangeStatus(NamedTuple):
 
 
 class Change:
-    """One command from its preview to its end, in a thread of its own.
+    """Runs one command, from its preview to its exit, in a dedicated thread.
 
-    exit_code  that of the change, once it has ended; 1 if it was not made
+    exit_code  the command's exit code once it has ended; 1 if the change was not made
     """
 
     def __init__(
@@ -74,7 +74,7 @@ class Change:
 
     @property
     def status(self) -> ChangeStatus:
-        state = self._state  # first: the output of a command that has ended is complete
+        state = self._state  # read first: once the state is final, the output is complete
         output, question = self._process.screen if self._process else ("", None)
         question = self._question or question
         return ChangeStatus(ASKING if question else state, output + self._error, question, self._undo)
@@ -89,7 +89,7 @@ class Change:
                 self._process.answer(yes=yes)
 
     def stop(self) -> None:
-        """Decline the question, or do what Ctrl-C does."""
+        """Decline the pending prompt, or else interrupt the command as Ctrl-C does."""
         if self.status.state == ASKING:
             self.answer(yes=False)
             return
@@ -114,7 +114,7 @@ class Change:
             self._state = state
 
     def _preview(self, receipts: IO[bytes]) -> str | None:
-        """The final state, if the change ends with its preview or its question."""
+        """Run the dry run and the prompt. Return the final state if the change ends there, or None to proceed."""
         command = self.command
         if command.dry_run and (state := self._execute("--dry-run", receipts=receipts)) != DONE:
             return state
@@ -141,7 +141,7 @@ class Change:
     def _log_end(self, state: str) -> None:
         try:
             self._log.add(self.audited, state, undo=self._undo)
-        except Failure as failure:  # the change has been made all the same
+        except Failure as failure:  # the change has been made regardless
             self._error = f"{failure.message}\n"
 
     def _execute(self, *options: str, receipts: IO[bytes]) -> str:
@@ -159,7 +159,9 @@ class Change:
 
 
 def _undo_form(receipts: IO[bytes]) -> dict[str, str] | None:
-    """For the last entry that the command has written to a journal, unless it removed it because it was refused."""
+    """Return the undo form's fields for the command's last journal entry that still exists (rejected ones are
+    removed).
+    """
     receipts.seek(0)
     for line in reversed(receipts.read().decode().splitlines()):
         journal, _, entry = line.partition(" ")
@@ -169,7 +171,10 @@ def _undo_form(receipts: IO[bytes]) -> dict[str, str] | None:
 
 
 class CommandRunner:
-    """The changes of one cluster. `after_command` polls the cluster before a command counts as ended."""
+    """Runs and tracks the changes to one cluster.
+
+    `after_command` polls the cluster before a command counts as ended.
+    """
 
     def __init__(self, log: AuditLog, after_command: Callable[[], None]) -> None:
         self._log = log
@@ -186,14 +191,16 @@ class CommandRunner:
         return self._changes.get(change_id)
 
     def start(self, command: FormCommand, audited: AuditedCommand, cluster: MonitoredCluster) -> Change:
-        """If too many are running, the oldest question is declined: its tab may be closed. Raises TooManyCommands."""
+        """Start a change. At MAX_RUNNING, decline the oldest pending prompt (its tab may be closed), or raise
+        TooManyCommands.
+        """
         with self._lock:
             ended = [change_id for change_id, change in self._changes.items() if not change.thread.is_alive()]
             if len(self._changes) - len(ended) >= MAX_RUNNING:
-                asking = next((change for change in self._changes.values() if change.status.state == ASKING), None)
-                if asking is None:
+                prompting = next((change for change in self._changes.values() if change.status.state == ASKING), None)
+                if prompting is None:
                     raise TooManyCommands(f"{MAX_RUNNING} changes are running", "Wait for one, or stop one.")
-                asking.answer(yes=False)
+                prompting.answer(yes=False)
             for change_id in ended[:-MAX_REMEMBERED]:
                 del self._changes[change_id]
             change = self._changes[audited.id] = Change(command, audited, cluster, self._log, self._after_command)
@@ -202,13 +209,16 @@ class CommandRunner:
 
     def answer(self, change: Change, *, yes: bool) -> None:
         if yes and change.status.state == ASKING:
-            for other in self._running():
-                if other is not change and other.command.words[0] == change.command.stops:
-                    other.stop()
+            for running in self._running():
+                if running is not change and running.command.words[0] == change.command.stops:
+                    running.stop()
         change.answer(yes=yes)
 
     def stop(self) -> None:
-        """Interrupt all commands, and wait a while until they have cleaned up; then they continue on their own."""
+        """Interrupt all commands, and wait up to STOP_TIMEOUT_S for them to clean up.
+
+        Slower commands are left running.
+        """
         changes = self._running()
         for change in changes:
             change.stop()

@@ -30,7 +30,7 @@ class ClosableConnection(H11Protocol):
         super().data_received(data)
 
     def _longest_idle(self) -> "ClosableConnection | None":
-        """None: all connections have a request in progress."""
+        """Return the connection that has been idle longest, or None if all have a request in progress."""
         connections = cast("set[ClosableConnection]", self.connections)
         idle = [connection for connection in connections if connection._is_idle()]
         return min(idle, key=lambda connection: connection.last_received_at, default=None)

@@ -1,4 +1,4 @@
-"""The groups of a dead letter topic for the page, as kcli dead-letters finds them."""
+"""Summarizes a dead-letter topic's records for the web page, grouped as `kcli dead-letters` groups them."""
 
 import subprocess
 import time
@@ -10,16 +10,19 @@ from kcli.errors import Failure, Usage
 from kcli.monitor.command_process import kcli_arguments
 from kcli.monitor.event_streams import Events
 from kcli.monitor.forms.command import Fields
-from kcli.monitor.forms.dead_letters import letter_options
+from kcli.monitor.forms.dead_letters import dead_letter_options
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.text import shell_commands
 
 TIME_LIMIT_S, EVENT_INTERVAL_S = 60.0, 0.25
 
 
-def letter_events(cluster: MonitoredCluster, fields: Fields) -> Events:
-    """The first event has `line`, and the last one `count`, `groups` and `notices`. Raises Failure."""
-    words = ("dead-letters", *letter_options(fields))
+def dead_letter_events(cluster: MonitoredCluster, fields: Fields) -> Events:
+    """Run `kcli dead-letters`, and yield events: `line` first, and `count`, `groups` and `notices` last.
+
+    Raises Failure.
+    """
+    words = ("dead-letters", *dead_letter_options(fields))
     yield {"line": shell_commands.line(words, cluster.cluster_options)}
     deadline_s = time.monotonic() + TIME_LIMIT_S
     with ExitStack() as resources:

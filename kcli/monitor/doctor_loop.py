@@ -14,7 +14,7 @@ from kcli.monitor.state import DoctorResult
 
 INTERVAL_S = 60
 MIN_INTERVAL_S = 10
-COMPARE_AFTER_MS = 300_000  # the age of a snapshot to compare with: an active group has committed since
+COMPARE_AFTER_MS = 300_000  # the minimum age of a snapshot to compare with: any active group has committed since
 DISK_SPACE_INTERVAL_MS = 600_000  # between two measurements that are kept
 
 
@@ -23,7 +23,9 @@ def run_checks(snapshot: Snapshot) -> DoctorResult:
 
 
 class SnapshotMemory:
-    """Keeps what later checks compare with: two snapshots, because each takes megabytes, and the space of disks."""
+    """Keeps the history that later checks compare with: disk space, and only two older snapshots, since each takes
+    megabytes.
+    """
 
     def __init__(self) -> None:
         self._previous: Snapshot | None = None
@@ -41,7 +43,7 @@ class SnapshotMemory:
     def add(self, snapshot: Snapshot) -> None:
         snapshot = snapshot._replace(earlier=NO_EARLIER_SNAPSHOTS)
         now_ms = snapshot.seen_ms
-        if snapshot.cluster:  # otherwise it has nothing to compare with
+        if snapshot.cluster:  # a snapshot of an unreachable cluster is useless for comparison
             self._previous = snapshot
         if not self._older or now_ms - self._older[0].seen_ms >= COMPARE_AFTER_MS:
             self._older = (snapshot, *self._older[:1])
@@ -54,12 +56,12 @@ class SnapshotMemory:
 
 
 class DoctorLoop:
-    """Runs the checks repeatedly, in a thread of its own.
+    """Runs the checks of kcli doctor repeatedly, in a dedicated thread.
 
-    result    of the last run, replaced as a whole; None: the first run has not ended
-    snapshot  the last one in which a broker answered
-    error     why the last run has no result; None: it has one
-    resets    what the polls have found, replaced as a whole
+    result    the last run's result, replaced atomically; None until the first run ends
+    snapshot  the last snapshot in which a broker responded
+    error     why the last run failed; None if it succeeded
+    resets    the offset resets that polling has detected, replaced atomically
     """
 
     def __init__(self, take_snapshot: Callable[[EarlierSnapshots], Snapshot]) -> None:
@@ -83,11 +85,11 @@ class DoctorLoop:
         memory = self._memory
         try:
             snapshot = self._take_snapshot(memory.earlier_snapshots(time.monotonic_ns() // 1_000_000, self.resets))
-        except Failure as failure:  # the brokers went down between two requests: the next run says why
+        except Failure as failure:  # the brokers went down between two requests: the next run reports why
             self.result = self.result and self.result._replace(unknown=(f"{failure}",))
             self.error = failure
             return
-        if memory is not self._memory:  # the snapshot may be one of the former cluster
+        if memory is not self._memory:  # the snapshot may be of the previous cluster
             return
         self.error = None
         self.result = run_checks(snapshot)
@@ -95,7 +97,7 @@ class DoctorLoop:
         memory.add(snapshot)
 
     def start_over(self) -> None:
-        """Forget the former cluster, and run the checks soon."""
+        """Forget the previous cluster, and run the checks soon."""
         self._memory = SnapshotMemory()
         self.result = self.snapshot = self.error = None
         self.resets = Resets()

@@ -1,4 +1,6 @@
-"""The endpoints of one cluster that answer from its last poll: JSON for the page, and metrics for Prometheus."""
+"""The endpoints of one cluster that are served from its last poll: JSON for the web page, and metrics for
+Prometheus.
+"""
 
 from collections.abc import Iterable, Sequence
 
@@ -29,7 +31,10 @@ CHART_HOURS = {1, 24, 24 * 7, 24 * 365}
 
 
 class Endpoints:
-    """The answers for one cluster. `queries` and `commands` have those that need more than the last poll."""
+    """The monitor's HTTP endpoints for one cluster.
+
+    Endpoints that need more than the last poll are in `queries` and `commands`.
+    """
 
     def __init__(self, poll_loop: PollLoop, cluster: MonitoredCluster, audit_log: AuditLog) -> None:
         self.poll_loop = poll_loop
@@ -82,7 +87,7 @@ class Endpoints:
         }
 
     def balance(self, query: QueryParams) -> Row:
-        """The loads of the brokers when the checks last ran; no rows before that."""
+        """Return the brokers' loads as of the last run of the doctor checks. There are no rows before the first run."""
         snapshot = self.poll_loop.doctor_loop.snapshot
         if snapshot and (self._balance_rows is None or self._balance_rows[0] is not snapshot):
             self._balance_rows = snapshot, balance_rows(snapshot) if snapshot.topics is not None else []
@@ -136,7 +141,9 @@ class Endpoints:
         }
 
     def history(self, query: QueryParams) -> Row:
-        """The values of a chart: of a kind (cluster, topic, group or broker), its name, and measures."""
+        """Return a chart's time series for the query's `kind` (cluster, topic, group or broker), `name` and
+        measures.
+        """
         hours = _number(query.get("hours", ""))
         span_ms = (hours if hours in CHART_HOURS else 1) * HOUR
         kind = query.get("kind", "")
@@ -158,7 +165,7 @@ class Endpoints:
         return json_output.moves(self.poll_loop.current_state().poll)
 
     def metrics(self) -> Response:
-        """For Prometheus; an error while the cluster does not answer."""
+        """Return the Prometheus metrics, or status 503 while the cluster is unreachable."""
         state = self.poll_loop.status.state
         error = self.poll_loop.error
         if state is None or error is not None:
@@ -166,7 +173,9 @@ class Endpoints:
         return Response(exporter.metrics_page(state), media_type="text/plain; version=0.0.4; charset=utf-8")
 
     def _earlier_sample(self, state: ClusterState) -> Sample:
-        """The values that trends compare with. A group that was reset since has no trend."""
+        """Return the earlier sample that trends compare with, without the lag of groups whose offsets were reset
+        since.
+        """
         history = self.poll_loop.history
         sample = history.sample_before(state.poll.at_ms - TREND_MS) if history else {}
         reset_groups = self.poll_loop.resets.since(state.poll.clock_ms - TREND_MS - MINUTE)

@@ -17,20 +17,21 @@ from kcli.monitor.json_output import Row, failure_row
 Events = Generator[Row, None, None]
 
 
-def limited(events: Events, places: threading.Semaphore, refusal: Failure) -> Events:
-    """The same events, if one of the places is free while they last. Raises the refusal."""
-    if not places.acquire(blocking=False):
+def limited(events: Events, slots: threading.Semaphore, refusal: Failure) -> Events:
+    """Yield `events` while holding one of the semaphore's slots. Raise the given Failure if no slot is free."""
+    if not slots.acquire(blocking=False):
         raise refusal
     try:
         yield from events
     finally:
-        places.release()
+        slots.release()
 
 
 class EventStream(Response):
-    """A Failure of the events becomes the last line, as `failure`. The events are made in threads.
+    """An HTTP response that streams events as JSON lines, produced in worker threads. A Failure becomes a final
+    `failure` line.
 
-    is_ending  whether the monitor is about to end
+    is_ending  returns whether the monitor is shutting down
     """
 
     media_type: str = "application/x-ndjson"

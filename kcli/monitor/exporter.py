@@ -22,7 +22,7 @@ def metrics_page(state: ClusterState) -> bytes:
 
 
 class _PollCollector(Collector):
-    """Yields one metric after another: in a large cluster, most have a line for each partition."""
+    """Yields the metric families of a poll one at a time, since in a large cluster most have a sample per partition."""
 
     def __init__(self, poll: Poll) -> None:
         self._poll = poll
@@ -38,29 +38,33 @@ class _PollCollector(Collector):
         yield _offsets("kafka_topic_partition_current_offset", "The end offset of a partition.", poll.ends.items())
         yield _offsets("kafka_topic_partition_oldest_offset", "The start offset of a partition.", poll.starts.items())
         for name, help_text, value in PARTITION_GAUGES:
-            rows = (
-                ([topic.name, str(row.id)], value(row))
+            samples = (
+                ([topic.name, str(partition.id)], value(partition))
                 for topic in poll.topics
-                for row in topic.partitions
-                if row.replicas or name == "leader"  # some services do not report replicas
+                for partition in topic.partitions
+                if partition.replicas or name == "leader"  # some services do not report replicas
             )
-            yield _gauge(f"kafka_topic_partition_{name}", help_text, ["topic", "partition"], rows)
+            yield _gauge(f"kafka_topic_partition_{name}", help_text, ["topic", "partition"], samples)
         yield from _groups(poll)
 
 
 PARTITION_GAUGES: tuple[tuple[str, str, Callable[[Partition], float]], ...] = (
-    ("leader", "The leader of a partition; -1: none.", lambda row: -1 if row.leader is None else row.leader),
+    (
+        "leader",
+        "The leader of a partition; -1: none.",
+        lambda partition: -1 if partition.leader is None else partition.leader,
+    ),
     (
         "leader_is_preferred",
         "Whether the preferred replica leads a partition.",
-        lambda row: float(row.replicas[:1] == (row.leader,)),
+        lambda partition: float(partition.replicas[:1] == (partition.leader,)),
     ),
-    ("replicas", "Replicas of a partition.", lambda row: len(row.replicas)),
-    ("in_sync_replica", "Replicas of a partition that are in sync.", lambda row: len(row.isr)),
+    ("replicas", "Replicas of a partition.", lambda partition: len(partition.replicas)),
+    ("in_sync_replica", "Replicas of a partition that are in sync.", lambda partition: len(partition.isr)),
     (
         "under_replicated_partition",
         "Whether replicas of a partition are out of sync.",
-        lambda row: float(len(row.isr) < len(row.replicas)),
+        lambda partition: float(len(partition.isr) < len(partition.replicas)),
     ),
 )
 
@@ -74,20 +78,20 @@ def _groups(poll: Poll) -> Iterator[GaugeMetricFamily]:
     ):
         labels = ["consumergroup", "topic", "partition"]
         values = partial(_group_values, poll, value)
-        rows = (([group, topic, str(index)], number) for group, (topic, index), number in values())
-        yield _gauge(f"kafka_consumergroup_{name}", help_text, labels, rows)
+        samples = (([group, topic, str(index)], number) for group, (topic, index), number in values())
+        yield _gauge(f"kafka_consumergroup_{name}", help_text, labels, samples)
         sums: dict[tuple[str, str], float] = {}
         for group, (topic, _), number in values():
             if name != "lag" or number != NO_COMMIT:
                 sums[group, topic] = sums.get((group, topic), 0) + number
-        sum_rows = ((list(key), number) for key, number in sums.items())
-        yield _gauge(f"kafka_consumergroup_{name}_sum", f"{help_text} Sum over a topic.", labels[:2], sum_rows)
+        sum_samples = ((list(key), number) for key, number in sums.items())
+        yield _gauge(f"kafka_consumergroup_{name}_sum", f"{help_text} Sum over a topic.", labels[:2], sum_samples)
 
 
 def _group_values(
     poll: Poll, value: Callable[[Poll, str, TopicPartition], float | None]
 ) -> Iterator[tuple[str, TopicPartition, float]]:
-    """A value for each group and partition, if it is known.
+    """Yield (group, partition, value) for each group and partition whose value is known.
 
     The partitions are those with a committed offset, and assigned ones of the same topics. Topics for which the group
     has committed nothing are left out, as in kafka_exporter.
@@ -115,12 +119,12 @@ def _lag(poll: Poll, group: str, partition: TopicPartition) -> float | None:
 
 
 def _offsets(name: str, help_text: str, offsets: Iterable[tuple[TopicPartition, int]]) -> GaugeMetricFamily:
-    rows = (([topic, str(index)], float(offset)) for (topic, index), offset in offsets)
-    return _gauge(name, help_text, ["topic", "partition"], rows)
+    samples = (([topic, str(index)], float(offset)) for (topic, index), offset in offsets)
+    return _gauge(name, help_text, ["topic", "partition"], samples)
 
 
-def _gauge(name: str, help_text: str, labels: list[str], rows: Iterable[Sample]) -> GaugeMetricFamily:
+def _gauge(name: str, help_text: str, labels: list[str], samples: Iterable[Sample]) -> GaugeMetricFamily:
     gauge = GaugeMetricFamily(name, help_text, labels=labels)
-    for label_values, number in rows:
+    for label_values, number in samples:
         gauge.add_metric(label_values, number)
     return gauge

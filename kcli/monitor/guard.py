@@ -1,7 +1,7 @@
 """Protects the monitor's pages: checks the host name, the password, and where a browser's request comes from.
 
-A web page that the user visits can send requests to localhost, also under a host name of its own that resolves to this
-machine (DNS rebinding). So the Host header is checked, and the headers that tell which page a request comes from.
+A web page that the user visits can send requests to localhost, even under its own host name if that resolves to this
+machine (DNS rebinding). So the Host header is checked, as are the Sec-Fetch headers that identify a request's origin.
 """
 
 import ipaddress
@@ -37,7 +37,7 @@ def is_loopback(host: str) -> bool:
 
 
 def refusal(path: str, headers: Mapping[str, str], hosts: Collection[str] | None) -> str | None:
-    """Why a request is refused; None if it is allowed.
+    """Return the reason for rejecting an HTTP request, or None if it is allowed.
 
     hosts  the allowed host names; None: all, because a request with the right password is meant for this monitor
     """
@@ -53,7 +53,7 @@ def refusal(path: str, headers: Mapping[str, str], hosts: Collection[str] | None
 
 
 class Guard:
-    """Refuses requests that are not allowed, and adds security headers to all responses. Sets `user` of the scope."""
+    """Rejects requests that are not allowed, and adds security headers to all responses. Sets `user` of the scope."""
 
     def __init__(self, app: ASGIApp, hosts: Collection[str] | None, passwords: Passwords | None) -> None:
         self._app, self._hosts, self._passwords = app, hosts, passwords
@@ -68,7 +68,7 @@ class Guard:
         await (refused or self._app)(scope, receive, send_with_security_headers)
 
     async def _refuse(self, scope: Scope) -> Response | None:
-        """The response to a request that is not allowed; None if it is."""
+        """Return the error response for a request that is not allowed, or None if it is allowed."""
         headers = Headers(scope=scope)
         reason = refusal(scope["path"], headers, self._hosts)
         if reason:
@@ -83,6 +83,6 @@ class Guard:
 
 
 def password_request() -> Response:
-    """The response that lets a browser ask for a name and a password."""
+    """Return the 401 response that makes a browser prompt for a user name and password."""
     challenge = {"www-authenticate": 'Basic realm="kcli monitor", charset="UTF-8"'}
     return PlainTextResponse("Your name and a password are required.\n", 401, challenge)

@@ -17,7 +17,10 @@ def problems(findings: Sequence[Finding]) -> list[Finding]:
 
 
 def summary(state: ClusterState, findings: Sequence[Finding] | None) -> str:
-    """Brokers that are down, else the most serious problem, or that all is well. `findings` None: not known yet."""
+    """Summarize health in one sentence: an outage, else the worst problem, else all is well.
+
+    `findings` is None while the checks are still running.
+    """
     if sentence := outage(state.poll):
         return sentence
     if findings and (serious := problems(findings)):
@@ -39,11 +42,11 @@ def summary(state: ClusterState, findings: Sequence[Finding] | None) -> str:
 
 
 def outage(poll: Poll) -> str | None:
-    """The brokers that are down, and then what follows from that; None if all are up."""
+    """Describe the brokers that are down and the effect on partitions; None if all brokers are up."""
     down = sorted(poll.broker_ids.difference(poll.alive))
     if not down:
         return None
-    silent = [broker for broker in down if broker in poll.not_answering]
+    silent = [broker for broker in down if broker in poll.unresponsive]
     causes = (
         _brokers([broker for broker in down if broker not in silent], "is down", "are down"),
         _brokers(silent, "does not answer", "do not answer"),
@@ -65,10 +68,9 @@ def _brokers(ids: Sequence[int], singular: str, plural: str) -> str | None:
 
 
 def is_out_of_sync(partition: Partition) -> bool:
-    """Whether it has a leader, and replicas that lag behind."""
+    """Return whether a partition has a leader and an ISR that lacks some replicas."""
     return partition.leader is not None and len(partition.isr) < len(partition.replicas)
 
 
 def has_no_controller(poll: Poll) -> bool:
-    """Whether there is no active controller."""
     return poll.quorum_unavailable or (poll.quorum is not None and poll.quorum.leader < 0)

@@ -19,7 +19,7 @@ from kcli.monitor.samples import Sample, Series
 MINUTE = 60_000
 HOUR = 60 * MINUTE
 DAY = 24 * HOUR
-# How long samples are kept, by the time that they cover; 0: a single poll.
+# How long samples are kept, by the time span that they cover; 0 is a single poll.
 SINGLE_POLL = 0
 RETENTION = {SINGLE_POLL: HOUR, MINUTE: 7 * DAY, HOUR: 365 * DAY}
 CHANGES_RETENTION = 7 * DAY
@@ -35,7 +35,7 @@ create table changes (at_ms integer, tone text, text text, unique (at_ms, text))
 
 
 class History:
-    """Every method raises Failure if the file cannot be read or written."""
+    """The SQLite history file of one cluster. Every method raises Failure if the file cannot be read or written."""
 
     def __init__(self, path: str) -> None:
         self._path = path
@@ -83,7 +83,9 @@ class History:
     def values(
         self, series: Sequence[Series], since_ms: int, now_ms: int
     ) -> tuple[list[int], list[list[float | None]]]:
-        """Times, and for each series its values then (None: unknown), in the finest resolution that is still kept."""
+        """Return sample times and each series' values at those times (None: unknown), in the finest retained
+        resolution.
+        """
         span = next((span for span, retention in RETENTION.items() if now_ms - since_ms <= retention), HOUR)
         query = "select at_ms from samples where span = ? and at_ms >= ? order by at_ms"
         with self._errors_as_failures(), self._lock:
@@ -93,7 +95,7 @@ class History:
         return times, [[row[column] for row in rows] for column in range(len(series))]
 
     def sample_before(self, at_ms: int) -> Mapping[Series, float]:
-        """The last sample before a time, or else the first one after it; empty if there is none."""
+        """Return the last sample before a time, or else the first sample after it; empty if there are no samples."""
         query = (
             "select coalesce(max(case when at_ms <= :at then at_ms end), min(at_ms)) from samples where span = :span"
         )
@@ -103,7 +105,7 @@ class History:
             return {series: values[id_] for series, id_ in self._ids.items() if id_ in values}
 
     def changes(self, since_ms: int) -> list[ClusterChange]:
-        """The newest first."""
+        """Return the cluster changes since a time, newest first."""
         query = "select at_ms, tone, text from changes where at_ms >= ? order by at_ms desc, rowid limit ?"
         with self._errors_as_failures(), self._lock:
             return [ClusterChange(*row) for row in self._database.execute(query, (since_ms, MAX_CHANGES))]
@@ -132,7 +134,7 @@ class History:
 
     @contextmanager
     def _transaction(self) -> Iterator[None]:
-        """Write everything or nothing."""
+        """Run a block in an SQLite transaction, holding the lock."""
         with self._lock:
             previous_ids = dict(self._ids)
             self._database.execute("begin immediate")

@@ -1,6 +1,6 @@
 """The state of a cluster as JSON values: for the monitor's pages, and for --output json.
 
-Names are as the cluster has them: whatever shows them escapes them. Unknown values are null.
+Names are not escaped here: the code that displays them escapes them. Unknown values are null.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -30,8 +30,8 @@ from kcli.topics.plan.internal_topics import is_internal, warning
 Row = dict[str, Any]
 PAGE_SIZE = 100  # rows that a page gets at a time
 OVERVIEW_GROUPS = 8
-MAX_MOVES = MAX_PRODUCERS = 1_000  # that are listed
-MAX_ERRORS = 20  # that the overview lists
+MAX_MOVES = MAX_PRODUCERS = 1_000  # the maximum number that is listed
+MAX_ERRORS = 20  # the maximum number that the overview lists
 
 
 def whole_state(state: ClusterState, doctor_result: DoctorResult, cluster_options: Sequence[str]) -> Row:
@@ -46,7 +46,7 @@ def whole_state(state: ClusterState, doctor_result: DoctorResult, cluster_option
 
 
 def overview(state: ClusterState, doctor_result: DoctorResult | None, cluster_options: Sequence[str]) -> Row:
-    """The health of the cluster, its totals, and its quorum. `doctor_result` None: the checks have not ended yet."""
+    """Return the cluster's health, totals and quorum. `doctor_result` is None until the checks have finished."""
     poll = state.poll
     findings = doctor_result.findings if doctor_result else ()
     partitions = poll.partitions
@@ -80,7 +80,7 @@ def overview(state: ClusterState, doctor_result: DoctorResult | None, cluster_op
 
 
 def finding_row(finding: Finding, cluster_options: Sequence[str]) -> Row:
-    """A finding as kcli doctor prints it; with --output json, doctor has all of its facts."""
+    """Return a finding as JSON with kcli doctor's wording. Unlike doctor's --output json, it omits the facts."""
     lines = doctor.command_lines(finding, cluster_options)
     return {
         "check": finding.check,
@@ -152,7 +152,7 @@ def _broker_traffic(rates: TrafficRates | None) -> Row:
 
 
 def quorum(quorum: Quorum | None) -> Row | None:
-    """Null: the cluster has no quorum, or does not report it."""
+    """Return the controller quorum as JSON, or None if the cluster has no quorum or does not report it."""
     if quorum is None:
         return None
     leader = next((voter for voter in quorum.voters if voter.id == quorum.leader), None)
@@ -179,7 +179,7 @@ def quorum(quorum: Quorum | None) -> Row | None:
 
 
 def alerts(rules: Iterable[AlertRule], active: Mapping[Alert, ActiveAlert], sent: Sequence[AlertNews]) -> Row:
-    """The rules, the active alerts, and the alerts that were sent, of which `sent` has the newest last."""
+    """Return the alert rules, the active alerts and the sent alerts as JSON. `sent` is ordered oldest first."""
     return {
         "rules": [rule._asdict() for rule in rules],
         "standing": [
@@ -214,10 +214,10 @@ def moves(poll: Poll) -> Row:
 
 
 def _progress(move: Reassignment, poll: Poll) -> float | None:
-    """The share of the bytes that the new replicas have."""
-    key = move.key
-    size = poll.sizes.get(key)
-    copied = total(poll.copied.get((key, broker)) for broker in move.adding)
+    """Return the fraction of a reassigned partition's bytes that its new replicas have, or None if unknown."""
+    partition = move.key
+    size = poll.sizes.get(partition)
+    copied = total(poll.copied.get((partition, broker)) for broker in move.adding)
     return min(1.0, copied / (size * len(move.adding))) if size and copied is not None and move.adding else None
 
 
@@ -244,7 +244,7 @@ def producer_rows(
 
 
 def topic_row(topic: Topic, state: ClusterState) -> Row:
-    row = state.topics[topic.name]
+    topic_rates = state.topics[topic.name]
     replica_spread = rates.replica_spread(topic, state.poll.alive)
     return {
         "topic": topic.name,
@@ -253,11 +253,11 @@ def topic_row(topic: Topic, state: ClusterState) -> Row:
         "replicationFactor": (len(topic.partitions[0].replicas) or None) if topic.partitions else None,
         "partitionsWithoutLeader": sum(partition.leader is None for partition in topic.partitions),
         "partitionsOutOfSync": sum(map(health_summary.is_out_of_sync, topic.partitions)),
-        "records": row.records,
-        "bytes": row.size,
-        "recordsInPerSecond": row.records_in,
-        "bytesInPerSecond": row.bytes_in,
-        "bytesOutPerSecond": row.bytes_out,
+        "records": topic_rates.records,
+        "bytes": topic_rates.size,
+        "recordsInPerSecond": topic_rates.records_in,
+        "bytesInPerSecond": topic_rates.bytes_in,
+        "bytesOutPerSecond": topic_rates.bytes_out,
         "bytesAreCounted": state.traffic is not None,
         "spread": replica_spread.spread,
         "skew": replica_spread.skew,
@@ -267,7 +267,9 @@ def topic_row(topic: Topic, state: ClusterState) -> Row:
 
 def topic_details(topic: Topic, state: ClusterState, earlier: Sample, cluster_options: Sequence[str]) -> Row:
     """A topic with its partitions and its groups."""
-    groups = [group for group in state.groups if any(row.topic == topic.name for row in group.partitions or ())]
+    groups = [
+        group for group in state.groups if any(partition.topic == topic.name for partition in group.partitions or ())
+    ]
     commands = {
         "describe": ("topics", "--describe", "--topic", topic.name),
         "records": ("console-consumer", "--topic", topic.name, "--offset", "-10", "--until", "latest"),
@@ -311,7 +313,7 @@ def group_details(lag: GroupLag, state: ClusterState, earlier: Sample, cluster_o
                 "instance": member.instance_id,
                 "client": member.client_id,
                 "host": member.host,
-                "partitions": [str(key) for key in member.assignment],
+                "partitions": [str(partition) for partition in member.assignment],
             }
             for member in (group.members if group else ())
         ],
@@ -320,7 +322,7 @@ def group_details(lag: GroupLag, state: ClusterState, earlier: Sample, cluster_o
 
 
 def stuck_by_group(snapshot: Snapshot | None) -> dict[str, Sequence[StuckPartition]]:
-    """Where the doctor has found groups stuck. That a group has no members is shown by its state."""
+    """Return each group's stuck partitions from the doctor's snapshot, except where the group merely has no members."""
     groups = snapshot.groups or () if snapshot else ()
     return {group.group: [stuck for stuck in group.stuck if not stuck.is_only_stopped] for group in groups}
 
@@ -328,10 +330,13 @@ def stuck_by_group(snapshot: Snapshot | None) -> dict[str, Sequence[StuckPartiti
 def stuck_rows(
     lag: GroupLag, stuck_partitions: Mapping[str, Sequence[StuckPartition]], cluster_options: Sequence[str]
 ) -> list[Row]:
-    """Those partitions of `stuck_by_group` in which this group has not moved since."""
+    """Return a group's partitions from `stuck_by_group` whose committed offset has not moved since the snapshot."""
     stuck_of_group = stuck_partitions.get(lag.group, ())
     committed = (
-        {TopicPartition(row.topic, row.partition): row.committed for row in lag.partitions or ()}
+        {
+            TopicPartition(partition.topic, partition.partition): partition.committed
+            for partition in lag.partitions or ()
+        }
         if stuck_of_group
         else {}
     )
@@ -356,7 +361,7 @@ def error_lines(poll: Poll) -> list[str]:
 
 
 def page(rows: Iterable[Row], name_field: str, *, search: str, sort: str | None, descending: bool, start: int) -> Row:
-    """One page of the rows whose names contain a text. Unknown values are sorted last.
+    """Return one page of the rows whose names contain `search`. Unknown values are sorted last.
 
     sort   the field to sort by; None: keep the order
     start  the first row of the page
@@ -370,15 +375,15 @@ def page(rows: Iterable[Row], name_field: str, *, search: str, sort: str | None,
 
 
 def _partition(topic: str, partition: Partition, poll: Poll) -> Row:
-    key = TopicPartition(topic, partition.id)
+    tp = TopicPartition(topic, partition.id)
     return {
         "partition": partition.id,
         "leader": partition.leader,
         "replicas": partition.replicas,
         "isr": partition.isr,
-        "start": poll.starts.get(key),
-        "end": poll.ends.get(key),
-        "bytes": poll.sizes.get(key),
+        "start": poll.starts.get(tp),
+        "end": poll.ends.get(tp),
+        "bytes": poll.sizes.get(tp),
     }
 
 

@@ -7,22 +7,25 @@ import os
 import resource
 import sys
 
-# DuckDB keeps its tables and results within --memory, but does not count single values, such as a long text.
+# DuckDB keeps its tables and results within --memory, but does not count single values, such as a long string.
 MAX_MEMORY_BYTES = 1 << 30
 MAX_FILE_BYTES = 2 << 30
-# These also end a process whose monitor was killed.
-MAX_PROCESSOR_S = 150
+# These limits also end a process whose monitor was killed.
+MAX_CPU_S = 150
 
 
 def run_limited(arguments: list[str]) -> None:
-    """RLIMIT_DATA counts the memory that can be written. RLIMIT_AS would also count reserved addresses."""
+    """Set the resource limits and exec the program.
+
+    RLIMIT_DATA counts writable memory; RLIMIT_AS would also count reserved addresses.
+    """
     limits = {
         resource.RLIMIT_DATA: MAX_MEMORY_BYTES,
         resource.RLIMIT_FSIZE: MAX_FILE_BYTES,
-        resource.RLIMIT_CPU: MAX_PROCESSOR_S,
+        resource.RLIMIT_CPU: MAX_CPU_S,
         resource.RLIMIT_CORE: 0,
     }
-    # macOS refuses such a limit on memory, and would not apply it to mapped memory.
+    # macOS rejects such a limit on memory, and would not apply it to mapped memory.
     if sys.platform == "darwin":
         del limits[resource.RLIMIT_DATA]
     for kind, limit in limits.items():

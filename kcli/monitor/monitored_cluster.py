@@ -1,4 +1,4 @@
-"""A cluster that the monitor shows: its name, how to connect to it, and how kcli commands name it."""
+"""A cluster that the monitor shows: its name, how to connect to it, and how kcli commands select it."""
 
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
@@ -15,7 +15,7 @@ from kcli.doctor.snapshot import take_snapshot
 class MonitoredCluster(NamedTuple):
     """The cluster that a monitor watches.
 
-    cluster_options  the options that name it in a command
+    cluster_options  the options that select the cluster in a command
     client           opens a connection
     """
 
@@ -31,15 +31,15 @@ class MonitoredCluster(NamedTuple):
 
     @property
     def description(self) -> str:
-        """How a question names it: by its context, if it has one, and its addresses."""
+        """The cluster's name in a prompt: its context, if any, and its addresses."""
         return cluster_name(self.cluster_options, self.connection.named)
 
     def connect(self, addresses: Sequence[Address] = ()) -> Admin:
-        """Connect to the brokers at `addresses`, or else to those that the user named."""
+        """Connect to the brokers at `addresses`, or else to the user's bootstrap servers."""
         return self.client(self.connection._replace(bootstrap=tuple(addresses) or self.connection.bootstrap))
 
     def pin_again(self) -> bool:
-        """Pin the cluster that answers at the user's addresses now; returns whether it is another. Raises Failure."""
+        """Pin the cluster that is now at the bootstrap addresses, and return whether it changed. Raises Failure."""
         with self.client(self.connection._replace(pin=None)) as admin:
             cluster_id = admin.cluster_id()
         pin = self.connection.pin
@@ -49,7 +49,7 @@ class MonitoredCluster(NamedTuple):
         return True
 
     def with_working_address(self, snapshot: Snapshot | None) -> "MonitoredCluster":
-        """The same cluster, with addresses of brokers that answer if those of the user do not work now."""
+        """Return this cluster with the addresses of reachable brokers if the bootstrap addresses do not work now."""
         if snapshot is None or doctor.has_working_address(snapshot):
             return self
         connection = self.connection._replace(bootstrap=snapshot.reachable_addresses)

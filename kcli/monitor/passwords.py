@@ -49,7 +49,7 @@ def hash_password(password: str, role: str | None = None) -> str:
 
 
 class Passwords:
-    """The right passwords, from their hashes. Raises Setup: the lines are not from `hash_password`."""
+    """Verifies passwords against the hashes of a password file. Raises Setup for lines not from `hash_password`."""
 
     def __init__(self, text: str) -> None:
         self._hashes: dict[str | None, _Hash] = {}
@@ -66,14 +66,14 @@ class Passwords:
         self._lock = asyncio.Lock()
         self._waiting = 0
         self._key = os.urandom(32)
-        self._known: dict[bytes, str | None] = {}  # the roles of right passwords that were sent, by a fast digest
+        self._known: dict[bytes, str | None] = {}  # the roles of correct passwords that were sent, by a fast digest
 
     @property
     def roles(self) -> frozenset[str | None]:
         return frozenset(self._hashes)
 
     async def user(self, header: str) -> User | None:
-        """Who an Authorization header belongs to.
+        """Authenticate an HTTP Basic Authorization header, and return its user.
 
         Returns None if its password is wrong. Raises TooManyPasswordChecks.
         """
@@ -98,16 +98,16 @@ class Passwords:
         self._waiting += 1
         try:
             async with self._lock:
-                # A page sends several requests at once: the first one may have proved the password right by now.
+                # A page sends several requests at once: the first request may have verified the password by now.
                 if fast_digest not in self._known:
                     await asyncio.to_thread(self._check, password, fast_digest)
         finally:
             self._waiting -= 1
 
     def _check(self, password: bytes, fast_digest: bytes) -> None:
-        for role in (VIEWER, None, EDITOR):  # a password that two roles share gives the lesser one
-            right = self._hashes.get(role)
-            if right and hmac.compare_digest(_digest(password, right.salt), right.digest):
+        for role in (VIEWER, None, EDITOR):  # a password that two roles share gives the lesser role
+            stored = self._hashes.get(role)
+            if stored and hmac.compare_digest(_digest(password, stored.salt), stored.digest):
                 self._known[fast_digest] = role
                 return
 

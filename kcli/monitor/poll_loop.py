@@ -36,7 +36,7 @@ class PollStatus(NamedTuple):
     state           None: no poll has succeeded yet
     error           of the last poll; None: it succeeded
     failing_since   when the first of several failed polls ended, in ms
-    history_error   why the history could not be written; None: it was
+    history_error   why the history could not be written; None if it was written
     """
 
     state: ClusterState | None = None
@@ -72,7 +72,7 @@ class PollLoop:
         """Poll with `admin`.
 
         state_folder  where the history is kept
-        cluster       to connect to again if the broker behind `admin` is down, cut off, or of another cluster
+        cluster       used to reconnect if the broker behind `admin` is down, cut off, or in another cluster
         """
         self.status = PollStatus()
         self.doctor_loop = doctor_loop
@@ -82,7 +82,7 @@ class PollLoop:
         self.bug: Exception | None = None  # an unexpected error that has ended one of the threads
         self._poller = Poller(admin)
         self._cluster = cluster
-        self._own_admin = ExitStack()  # the one that has replaced `admin`
+        self._own_admin = ExitStack()  # closes the admin client that has replaced `admin`
         self._cluster_changed: str | None = None  # the message for the history of the new cluster
         self._state_folder = state_folder
         self._avoided_brokers = frozenset[int]()
@@ -104,14 +104,14 @@ class PollLoop:
         return self.status.error
 
     def current_state(self) -> ClusterState:
-        """The state of the last poll that has succeeded. Raises Failure: there is none."""
+        """Return the state of the last successful poll. Raises Failure if no poll has succeeded yet."""
         status = self.status
         if status.state is None:
             raise status.error or Failure("The first poll of the cluster has not finished yet")
         return status.state
 
     def poll_now(self) -> None:
-        """Wait a while for a new poll of everything, because the cluster was changed."""
+        """Trigger a full poll after the cluster was changed, and wait up to POLL_NOW_TIMEOUT_S for it."""
         has_polled = threading.Event()
         self._waiting.put(has_polled)
         self._poll_requested.set()
@@ -120,13 +120,13 @@ class PollLoop:
         self.doctor_loop.run_soon()
 
     def announce_reset(self, group: str) -> None:
-        """Take the next change of a group's offsets for a reset."""
+        """Treat the next change of a group's committed offsets as a reset."""
         self._announced_resets.add(group)
 
     def start(self, on_end: Callable[[], object]) -> None:
-        """Poll, run the checks and deliver alerts, each in a thread of its own.
+        """Start polling, running the checks and delivering alerts, each in a separate thread.
 
-        on_end  called when one of the threads ends, so that old data is not shown for ever
+        on_end  called when one of the threads ends, so that old data is not shown forever
         """
 
         def run_thread(run: Callable[[], None]) -> None:
@@ -172,7 +172,7 @@ class PollLoop:
             self.alerting.update(self.status.state, self.status.error)
 
     def _choose_broker(self) -> None:
-        """Connect to brokers that know the current state, if the present one does not answer or may be cut off."""
+        """Reconnect to up-to-date brokers if the current broker does not respond or may be cut off."""
         snapshot = self.doctor_loop.snapshot
         if self._cluster is None or snapshot is None:
             return
@@ -185,7 +185,9 @@ class PollLoop:
         self._poller = Poller(self._own_admin.enter_context(admin))
 
     def _start_over(self, change: ClusterChanged) -> bool:
-        """If the user's addresses lead to another cluster now, forget all about the former one, and return True."""
+        """If the bootstrap addresses now lead to another cluster, discard the previous cluster's state and return
+        True.
+        """
         try:
             if self._cluster is None or not self._cluster.pin_again():
                 return False
@@ -229,7 +231,7 @@ class PollLoop:
         self.status = PollStatus(state, history_error=history_error)
 
     def _notice_resets(self, poll: Poll) -> None:
-        """Keep resets out of the rates, and out of the checks that look for progress."""
+        """Detect offset resets, and keep them out of the rates and of the checks for progress."""
         if self._previous is None:
             return
         self.resets = self.doctor_loop.resets = self.resets.after(self._previous, poll, self._announced_resets)

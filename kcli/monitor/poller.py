@@ -1,6 +1,6 @@
 """Polls a cluster: all requests that the monitor sends regularly.
 
-If a single broker, group or partition does not answer, its error is added to the poll's `failed`.
+If a single broker, group or partition does not respond, its error is added to the poll's `failed`.
 """
 
 import time
@@ -23,9 +23,9 @@ from kcli.topics.plan.selection import MIN_ISR
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
-SLOW_INTERVAL_MS = 60_000  # between requests for settings and log starts, which rarely change
-MAX_PARTITIONS_READ = 100  # partitions that a poll reads records of: for the groups that lag the most
-REQUEST_TIMEOUT_MS = 5_000  # brokers that are down must not delay a poll, because it shows the others
+SLOW_INTERVAL_MS = 60_000  # between requests for configs and log starts, which rarely change
+MAX_PARTITIONS_READ = 100  # partitions whose records a poll reads, for the groups that lag the most
+REQUEST_TIMEOUT_MS = 5_000  # brokers that are down must not delay a poll, which also reports the other brokers
 SHORT_TIMEOUT_MS = 2_000  # for the quorum, and for the disks of each broker
 Answer = TypeVar("Answer")
 Failed = dict[FailedItem, Refused]
@@ -45,12 +45,12 @@ class Poller:
         self._pieces: dict[TopicPartition, tuple[tuple[int, ...], list[LogPiece]]] = {}
 
     def poll(self) -> Poll:
-        """Read the state of the cluster. Raises Unreachable or Refused if the cluster as a whole does not answer."""
+        """Read the state of the cluster. Raises Unreachable or Refused if the cluster as a whole does not respond."""
         with self._admin.within(REQUEST_TIMEOUT_MS):
             return self._poll(self._admin, {})
 
     def forget_slow_values(self) -> None:
-        """Let the next poll request settings and log starts, too."""
+        """Make the next poll request configs and log start offsets, too."""
         self._slow_poll_at = None
 
     def _poll(self, admin: Admin, failed: Failed) -> Poll:
@@ -61,7 +61,10 @@ class Poller:
         topics = admin.describe_topics()
         self._forget_replaced_topics(topics)
         led = [
-            TopicPartition(topic.name, row.id) for topic in topics for row in topic.partitions if row.leader is not None
+            TopicPartition(topic.name, partition.id)
+            for topic in topics
+            for partition in topic.partitions
+            if partition.leader is not None
         ]
         groups = _groups(admin, failed)
         committed = _successful(admin.list_group_offsets(list(groups)) if groups else {}, failed)
@@ -93,7 +96,7 @@ class Poller:
         )
 
     def _forget_replaced_topics(self, topics: Iterable[Topic]) -> None:
-        """The configs, log starts and records of a topic are not those of a new one with its name."""
+        """Discard the cached configs, log start offsets and records if a topic was deleted or recreated."""
         topic_ids = {topic.name: topic.id for topic in topics}
         if any(topic_ids.get(name) != topic_id for name, topic_id in self._topic_ids.items()):
             self.forget_slow_values()
@@ -116,9 +119,9 @@ class Poller:
             self._slow_poll_at = clock_ms
 
     def read_unread_records(self, poll: Poll) -> Mapping[TopicPartition, list[LogPiece]]:
-        """Pieces of the logs where groups read next, which show how long the records there have been waiting.
+        """Read the log pieces at the groups' next offsets, which show how long the records there have been waiting.
 
-        They are read again only when a group has moved on, so a group that makes no progress costs one request.
+        A piece is read again only when a group has advanced, so a group that makes no progress costs one request.
         """
         positions: dict[TopicPartition, set[int]] = {}
         for partition, offset in largest_lags(poll)[:MAX_PARTITIONS_READ]:
@@ -164,47 +167,50 @@ def _groups(admin: Admin, failed: Failed) -> Mapping[str, Group]:
     errors: Failed = {}
     names = [listing.id for listing in groups_plan.only_consumer_groups(admin.list_groups(errors))]
     failed |= groups_plan.incomplete_list_errors(errors)
-    answers = admin.describe_groups(names) if names else {}
+    results = admin.describe_groups(names) if names else {}
     # A group may have been deleted since it was listed.
     existing = {
-        name: answer
-        for name, answer in answers.items()
-        if not (isinstance(answer, Refused) and answer.code == ErrorCode.GROUP_ID_NOT_FOUND)
+        name: result
+        for name, result in results.items()
+        if not (isinstance(result, Refused) and result.code == ErrorCode.GROUP_ID_NOT_FOUND)
     }
     return _successful(existing, failed)
 
 
-def _successful(answers: Mapping[str, Answer | Refused], failed: Failed) -> dict[str, Answer]:
-    """The successful answers; errors are added to `failed`."""
-    failed.update({name: answer for name, answer in answers.items() if isinstance(answer, Refused)})
-    return {name: answer for name, answer in answers.items() if not isinstance(answer, Refused)}
+def _successful(results: Mapping[str, Answer | Refused], failed: Failed) -> dict[str, Answer]:
+    """Return the successful results, and add the errors to `failed`."""
+    failed.update({name: result for name, result in results.items() if isinstance(result, Refused)})
+    return {name: result for name, result in results.items() if not isinstance(result, Refused)}
 
 
 def _offsets(
     admin: Admin, partitions: Iterable[TopicPartition], place: int, failed: Failed
 ) -> dict[TopicPartition, int]:
     offsets = {}
-    for partition, answer in admin.list_offsets(dict.fromkeys(partitions, place)).items():
-        if not isinstance(answer, Refused):
-            offsets[partition] = answer.offset
-        elif answer.code != ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:  # that one was deleted since it was listed
-            failed[partition] = answer
+    for partition, result in admin.list_offsets(dict.fromkeys(partitions, place)).items():
+        if not isinstance(result, Refused):
+            offsets[partition] = result.offset
+        # An unknown partition was deleted after it was listed.
+        elif result.code != ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
+            failed[partition] = result
     return offsets
 
 
 def _settings(admin: Admin, topics: Iterable[Topic]) -> dict[str, tuple[Setting, ...]]:
-    """The settings of topics; empty for those whose settings this user may not see."""
+    """Return the configs of each topic; empty for topics whose configs the user may not describe."""
     resources = [ConfigResource("topic", topic.name) for topic in topics]
-    answers = admin.describe_configs(resources, defaults=(MIN_ISR,)) if resources else {}
-    return {resource.name: () if isinstance(answer, Refused) else answer for resource, answer in answers.items()}
+    results = admin.describe_configs(resources, defaults=(MIN_ISR,)) if resources else {}
+    return {resource.name: () if isinstance(result, Refused) else result for resource, result in results.items()}
 
 
 def _disks(
     admin: Admin, brokers: Iterable[int], topics: Iterable[Topic], moves: Iterable[Reassignment], failed: Failed
 ) -> tuple[dict[int, tuple[Disk, ...]], dict[TopicPartition, int], dict[tuple[TopicPartition, int], int]]:
-    """The disks of the brokers, the sizes of the leaders' replicas, and those of replicas that are being added."""
+    """Return the brokers' disks, the sizes of leader replicas, and the sizes of replicas that are being added."""
     adding = {(move.key, broker) for move in moves for broker in move.adding}
-    leaders = {TopicPartition(topic.name, row.id): row.leader for topic in topics for row in topic.partitions}
+    leaders = {
+        TopicPartition(topic.name, partition.id): partition.leader for topic in topics for partition in topic.partitions
+    }
     disks = {}
     sizes = {}
     copied = {}
@@ -214,8 +220,8 @@ def _disks(
             with admin.within(SHORT_TIMEOUT_MS):
                 directories = admin.describe_log_dirs(broker)
         except (Unreachable, Refused) as error:
-            no_answer = Refused(ErrorCode.NETWORK_EXCEPTION, error.message)
-            errors[broker] = error if isinstance(error, Refused) else no_answer
+            no_response = Refused(ErrorCode.NETWORK_EXCEPTION, error.message)
+            errors[broker] = error if isinstance(error, Refused) else no_response
             continue
         disks[broker] = tuple(map(_disk, directories))
         for replica in (replica for directory in directories for replica in directory.replicas):
@@ -249,7 +255,7 @@ def _moves(admin: Admin) -> tuple[Reassignment, ...] | None:
 
 
 def _quorum(admin: Admin) -> tuple[Quorum | None, bool]:
-    """The quorum, if the cluster has one and this user may see it; and whether no active controller answers."""
+    """Return the quorum (None if absent or not permitted), and whether the active controller is unreachable."""
     try:
         with admin.within(SHORT_TIMEOUT_MS):
             return admin.describe_quorum(), False

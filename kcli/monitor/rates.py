@@ -21,9 +21,9 @@ MIN_TREND_RECORDS = 100  # and the change in records
 class ReplicaSpread(NamedTuple):
     """How evenly a topic is spread over the live brokers; each value is a share of the brokers, from 0 to 1.
 
-    spread       brokers that have replicas of it
+    spread       brokers that have replicas of the topic
     skew         brokers that have more replicas than the average, rounded up
-    leader_skew  the same for the partitions that they lead
+    leader_skew  brokers that lead more partitions than the average, rounded up
     """
 
     spread: float
@@ -36,7 +36,7 @@ def compute_state(
 ) -> ClusterState:
     """The state after a poll; with rates, if there is an earlier poll.
 
-    pieces  parts of the logs, where groups read next
+    pieces  the parts of the logs at the groups' next offsets
     """
     traffic_by_broker = _traffic_by_broker(before, after) if before else {}
     is_complete = bool(traffic_by_broker) and all(
@@ -89,7 +89,7 @@ def trend(before: float | None, after: float | None) -> str | None:
 
 
 def total(values: Iterable[float | None]) -> float | None:
-    """The sum of the known values; None if there are none, or all are 0 and the unknown ones may be more."""
+    """Sum the known values. Returns None if none is known, or if the sum is 0 and some values are unknown."""
     all_values = [*values]
     known = [value for value in all_values if value is not None]
     is_complete = len(known) == len(all_values)
@@ -154,10 +154,12 @@ def _estimate_bytes(records_per_second: float, records: float | None, size: floa
 
 
 def _bytes_read(groups: Iterable[GroupLag], topics: Mapping[str, TopicRates]) -> dict[str, float]:
-    """An estimate of the bytes that each group reads per second; unknown ones are missing."""
+    """Estimate the bytes that each group reads per second; groups without an estimate are left out."""
     rates = {}
     for group in groups:
-        topics_read = [topics[name] for name in {row.topic for row in group.partitions or ()} if name in topics]
+        topics_read = [
+            topics[name] for name in {partition.topic for partition in group.partitions or ()} if name in topics
+        ]
         if group.rate_out is not None:
             records = total(topic.records for topic in topics_read)
             estimate = _estimate_bytes(group.rate_out, records, total(topic.size for topic in topics_read))

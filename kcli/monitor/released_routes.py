@@ -1,4 +1,4 @@
-"""The requests and fields of release 0.2 that today's page does not use. Scripts may still depend on them."""
+"""The HTTP routes and fields of release 0.2 that the current page does not use. Scripts may still depend on them."""
 
 import time
 from collections.abc import Callable, Mapping
@@ -22,11 +22,11 @@ UNDO_JOURNALS = {"undo": "consumer-groups", "rollback": "reassign-partitions"}
 
 
 class AlreadyChanging(Failure):
-    """These routes name no command by an id, so they run one at a time."""
+    """Another change is running. The 0.2 routes have no command ids, so they run one change at a time."""
 
 
 class ReleasedRoutes:
-    """The routes of one cluster. `allows_changes` says whether the monitor has --allow-changes."""
+    """The 0.2 routes of one cluster. `allows_changes` says whether the monitor has --allow-changes."""
 
     def __init__(self, endpoints: Endpoints, *, allows_changes: bool) -> None:
         self._endpoints = endpoints
@@ -35,15 +35,15 @@ class ReleasedRoutes:
         self._own_change: Change | None = None
 
     def read_endpoints(self) -> Mapping[str, Callable[[Fields], Row]]:
-        """These answer with the fields of today's endpoints, too."""
+        """Return the read-only 0.2 endpoints, whose responses also include the fields of the current endpoints."""
         return {"overview": self._overview, "topic": self._topic, "alike": self._alike, "line": self._line}
 
     def change_endpoints(self) -> Mapping[str, Callable[[Fields, Editor], Row]]:
-        """These take POST requests without a body, whose fields are in the address."""
-        return {"run": self._run, "answer": self._answer, "stop": self._stop}
+        """Return the 0.2 endpoints for changes, which take POST requests with their fields in the URL and no body."""
+        return {"run": self._run, "answer": self._reply_to_prompt, "stop": self._stop}
 
     def records(self, fields: Fields) -> Row:
-        """The newest records in one document: of one `partition`, with the text `find`."""
+        """Return a topic's newest records in one document, optionally filtered by the `partition` and `find` fields."""
         name = fields.get("name", "")
         partition = fields.get("partition", "")
         self._endpoints.queries.require_topic(name)
@@ -65,7 +65,10 @@ class ReleasedRoutes:
         return {"records": records[:MAX_RECORDS], "failed": failed}
 
     def running(self, *, is_editor: bool) -> Row:
-        """The command that was started last. The output of the page's commands may have secrets: it is for editors."""
+        """Return the status of the most recent command.
+
+        The output of a command that the page started may contain secrets, so only editors get it.
+        """
         change = self._commands.runner.latest
         if change is None:
             return {"line": None}
@@ -85,9 +88,13 @@ class ReleasedRoutes:
         topic = self._endpoints.topic(fields)
         name = fields["name"]
         settings = self._endpoints.poll_loop.current_state().poll.settings.get(name, ())
-        rows = [{"name": row.name, "value": row.value, "source": row.source} for row in settings if not row.default]
+        configs = [
+            {"name": config.name, "value": config.value, "source": config.source}
+            for config in settings
+            if not config.default
+        ]
         describe = self._endpoints.command_line("configs", "--describe", "--topic", name)
-        return {**topic, "settings": rows, "commands": {**topic["commands"], "settings": describe}}
+        return {**topic, "settings": configs, "commands": {**topic["commands"], "settings": describe}}
 
     def _alike(self, fields: Fields) -> Row:
         differences = self._endpoints.queries.broker_differences(fields)
@@ -106,7 +113,7 @@ class ReleasedRoutes:
         self._own_change = self._commands.start(command, editor, fields)
         return self.running(is_editor=True)
 
-    def _answer(self, fields: Fields, editor: Editor) -> Row:
+    def _reply_to_prompt(self, fields: Fields, editor: Editor) -> Row:
         if self._own_change:
             self._commands.answer({**fields, "id": self._own_change.audited.id}, editor)
         return self.running(is_editor=True)
@@ -118,7 +125,7 @@ class ReleasedRoutes:
 
 
 def _order_command(fields: Fields) -> FormCommand:
-    """The command that the field `order` names. Raises Usage."""
+    """Return the command that the request's `order` field selects. Raises Usage."""
     order = fields.get("order", "")
     if order in ("drain", "balance"):
         return form_command({**fields, "form": order})

@@ -1,6 +1,6 @@
-"""Samples of a cluster's numbers for the history: packed small, and averaged over longer times.
+"""Samples of a cluster's metrics for the monitor's history: compressed, and averaged over longer periods.
 
-A sample has a number for each series that is known at that time; unknown ones are missing, never 0.
+A sample has a value for each series that is known at that time; unknown values are missing, never 0.
 """
 
 import zlib
@@ -19,11 +19,11 @@ CLUSTER, TOPIC, GROUP, BROKER = "cluster", "topic", "group", "broker"
 RECORDS_IN, RECORDS_OUT, BYTES_IN, BYTES_OUT = "records in", "records out", "bytes in", "bytes out"
 REQUESTS = "requests"
 SIZE, LAG, BEHIND, OUT_OF_SYNC, OFFLINE = "size", "lag", "seconds behind", "out of sync", "offline"
-COMPRESSION_LEVEL = 1  # a higher one takes four times as long and saves a tenth
+COMPRESSION_LEVEL = 1  # a higher level takes four times as long and saves only 10%
 
 
 class Series(NamedTuple):
-    """A measure of a cluster, topic, group or broker. The name of the cluster is empty."""
+    """A time series: one metric of a cluster, topic, group or broker. `name` is empty for the cluster."""
 
     kind: str
     name: str
@@ -34,7 +34,7 @@ Sample = Mapping[Series, float]
 
 
 def take_sample(state: ClusterState) -> dict[Series, float]:
-    """The numbers of a state that are kept."""
+    """Return the metrics of a cluster state that the history stores."""
     partitions = state.poll.partitions
     values: dict[Series, float | None] = {
         Series(CLUSTER, "", RECORDS_IN): total(topic.records_in for topic in state.topics.values()),
@@ -66,7 +66,7 @@ def take_sample(state: ClusterState) -> dict[Series, float]:
 
 
 def pack(values: Mapping[int, float]) -> bytes:
-    """Pack numbers by the id of their series: the differences between ids, which compress well, then the values."""
+    """Compress a sample keyed by series id: first the deltas between ids, which compress well, then the values."""
     ids = sorted(values)
     differences = array("I", [id_ - previous for previous, id_ in zip([0, *ids], ids, strict=False)])
     return zlib.compress(differences.tobytes() + array("f", [values[id_] for id_ in ids]).tobytes(), COMPRESSION_LEVEL)
@@ -76,13 +76,13 @@ def unpack(data: bytes) -> dict[int, float]:
     return dict(zip(*_columns(data), strict=True))
 
 
-def pick(data: bytes, wanted_ids: Sequence[int | None]) -> list[float | None]:
+def pick(data: bytes, series_ids: Sequence[int | None]) -> list[float | None]:
     """The values of some series of a packed sample, with None for a series that has no value."""
     ids, values = _columns(data)
-    positions = [None if id_ is None else bisect_left(ids, id_) for id_ in wanted_ids]
+    positions = [None if id_ is None else bisect_left(ids, id_) for id_ in series_ids]
     return [
         values[position] if position is not None and position < len(ids) and ids[position] == id_ else None
-        for position, id_ in zip(positions, wanted_ids, strict=True)
+        for position, id_ in zip(positions, series_ids, strict=True)
     ]
 
 
@@ -96,7 +96,7 @@ def _columns(data: bytes) -> tuple[list[int], Sequence[float]]:
 
 
 def average(samples: Sequence[Mapping[int, float]]) -> dict[int, float]:
-    """One sample instead of several: for each series the mean of its known values."""
+    """Merge samples into one that has the mean of each series' known values."""
     sums: dict[int, float] = {}
     counts: dict[int, int] = {}
     for values in samples:
@@ -107,7 +107,7 @@ def average(samples: Sequence[Mapping[int, float]]) -> dict[int, float]:
 
 
 def thin_out(times: Iterable[int], max_count: int) -> list[int]:
-    """At most so many of the times, evenly spaced, including the newest."""
+    """Return at most `max_count` of the times, evenly spaced, including the newest."""
     newest_first = [*times][::-1]
     stride = max(1, -(-len(newest_first) // max_count))
     return newest_first[::stride][::-1]

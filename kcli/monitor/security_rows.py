@@ -1,6 +1,6 @@
-"""Users, ACLs, quotas and tokens as rows of the page. No row has a secret. Pure.
+"""Users, ACLs, quotas and tokens as table rows for the monitor's page. No row has a secret. Does no I/O.
 
-A sentence is a list of texts, of which the second, fourth and so on are names: the page marks these.
+A sentence is a list of strings in which every second string is a name, which the page highlights.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -22,7 +22,7 @@ from kcli.monitor.json_output import Row
 from kcli.monitor.sentences import marked, parts
 from kcli_protocol.acls import EVERYBODY
 
-# In place of a name: the entities without a quota of their own.
+# Shown instead of a name for a default quota entity.
 DEFAULT = "(default)"
 VERBS = {
     "ALL": "do everything with",
@@ -49,7 +49,7 @@ CAVEATS = {
 
 
 def users(credentials: Mapping[str, Sequence[Scram] | Refused]) -> list[Row]:
-    """A row for each password."""
+    """Return a row for each SCRAM credential."""
     return [
         {"user": user, "mechanism": scram.mechanism, "iterations": scram.iterations}
         for user, scrams in sorted(credentials.items())
@@ -59,7 +59,9 @@ def users(credentials: Mapping[str, Sequence[Scram] | Refused]) -> list[Row]:
 
 
 def acls(all_acls: Iterable[Acl]) -> list[Row]:
-    """A row for the ACLs that differ in their operations only, with the fields of the form that removes them."""
+    """Return a row for each set of ACLs that differ only in operation, with the fields of the form that removes
+    them.
+    """
     operations: dict[Acl, list[str]] = {}
     for pattern, entry in sorted(all_acls, key=lambda acl: (acl.entry.principal, acl)):
         operations.setdefault(Acl(pattern, entry._replace(operation="")), []).append(entry.operation)
@@ -78,21 +80,24 @@ def acls(all_acls: Iterable[Acl]) -> list[Row]:
     ]
 
 
-def verdict(question: AccessQuestion, answer: AccessVerdict) -> Row:
-    """`allowed` None: that depends on something that brokers do not report."""
-    by_acls = answer.allowed or (answer.by is not None and answer.by.entry.permission == "ALLOW")
+def verdict(question: AccessQuestion, result: AccessVerdict) -> Row:
+    """Return the result of an authorization check, with a sentence that explains it.
+
+    `allowed` is None if the result depends on something that brokers do not report.
+    """
+    by_acls = result.allowed or (result.by is not None and result.by.entry.permission == "ALLOW")
     action = _action(ResourcePattern(question.kind, question.name, "LITERAL"), [question.operation], question.host)
     text = f"{marked(question.principal)} {'may' if by_acls else 'may not'} {action}"
-    if answer.hosts:
-        text += f", {'but not' if by_acls else 'except'} from {few_of([*map(marked, answer.hosts)])}"
+    if result.hosts:
+        text += f", {'but not' if by_acls else 'except'} from {few_of([*map(marked, result.hosts)])}"
     reason = "No ACL allows it."
-    if answer.by:
-        reason = f"This ACL decides: {_sentence(answer.by, [answer.by.entry.operation])}"
-    elif answer.reason:
-        reason = f"The reason: {answer.reason}."
-    caveats = [CAVEATS[name] for name in answer.unknown if name in CAVEATS]
+    if result.by:
+        reason = f"This ACL decides: {_sentence(result.by, [result.by.entry.operation])}"
+    elif result.reason:
+        reason = f"The reason: {result.reason}."
+    caveats = [CAVEATS[name] for name in result.unknown if name in CAVEATS]
     scope = "By the ACLs, " if caveats else ""
-    return {"allowed": answer.allowed, "sentence": parts(" ".join([f"{scope}{text}.", reason, *caveats]))}
+    return {"allowed": result.allowed, "sentence": parts(" ".join([f"{scope}{text}.", reason, *caveats]))}
 
 
 def _sentence(acl: Acl, operations: Sequence[str]) -> str:

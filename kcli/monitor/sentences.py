@@ -1,4 +1,4 @@
-"""Sentences in which the page marks names as names. Pure."""
+"""Sentences in which the monitor's page highlights resource names. Does no I/O."""
 
 from kcli.report import printable
 
@@ -6,7 +6,7 @@ MARK = "\0"  # a name cannot contain it once it is printable
 
 
 def marked(name: str) -> str:
-    """A name for a sentence that `parts` splits."""
+    """Enclose a name in marks, so that `parts` can split it from the rest of its sentence."""
     return f"{MARK}{printable(name)}{MARK}"
 
 
@@ -16,5 +16,5 @@ def count(number: int) -> str:
 
 
 def parts(sentence: str) -> list[str]:
-    """The texts of a sentence and its names, in turn; it begins with a text, which may be empty."""
+    """Split a sentence into plain text and names, alternating. The first item is plain text, which may be empty."""
     return sentence.split(MARK)

@@ -32,7 +32,7 @@ from kcli.monitor.passwords import EDITOR, Passwords
 from kcli.monitor.poll_loop import PollLoop
 from kcli.printing import print_result
 
-MAX_OPEN_FILES = 65_536  # so that idle connections, even before the TLS handshake, do not use them up
+MAX_OPEN_FILES = 65_536  # so that idle connections, even before the TLS handshake, do not exhaust the file descriptors
 MAX_PASSWORD_FILE_BYTES = 1 << 16
 SHUTDOWN_TIMEOUT_S = 1  # for responses that are being sent when the monitor ends
 
@@ -86,7 +86,7 @@ def serve(
         hosts = {*LOOPBACK, address.host.lower(), f"[{address.host.lower()}]"} if passwords is None else None
         application = create_application(endpoints, access, lambda: server.should_exit)
         server: uvicorn.Server = uvicorn.Server(server_settings(Guard(application, hosts, passwords), address))
-        # Requests that still wait for the cluster are cancelled at the end, which is no error.
+        # Requests that still wait for the cluster are canceled at shutdown, which is not an error.
         logging.getLogger("uvicorn.error").addFilter(lambda record: not server.should_exit)
         url = address.url(listener.getsockname()[1]) + (f"#key={access.key}" if access.key else "")
         print_result(f"{url}\nPress Ctrl-C to end the monitor.")
@@ -105,7 +105,7 @@ def serve(
 
 
 def server_settings(application: ASGIApp, address: ListenAddress | None = None) -> uvicorn.Config:
-    """The settings of uvicorn. The caller opens the socket."""
+    """Return uvicorn's configuration. The caller opens the socket."""
     return uvicorn.Config(
         application,
         lifespan="off",
@@ -145,7 +145,10 @@ def _listen(address: ListenAddress) -> socket.socket:
 
 
 def _access(passwords: Passwords | None, *, allow_changes: bool) -> Access:
-    """A key is needed unless the roles say who may change something. Raises Setup: nobody could."""
+    """Return the access rules for changes, with a generated key unless password roles decide who may make changes.
+
+    Raises Setup if changes are allowed but no password permits them.
+    """
     roles = passwords.roles if passwords else {None}
     if allow_changes and not {None, EDITOR} & roles:
         raise Setup(

@@ -1,4 +1,4 @@
-"""Settings as rows of the page: each with its meaning, its default, and where its value comes from. Pure."""
+"""Configs as table rows for the monitor's page, each with its meaning, default and source. Does no I/O."""
 
 from collections.abc import Iterable, Mapping
 
@@ -6,7 +6,7 @@ from kcli.client.model import Setting, SettingManual
 from kcli.monitor.json_output import Row
 from kcli.topics.render.configs import COMMON_CONFIGS, source_name
 
-PER_BROKER_SETTINGS = {  # that every broker needs to have for itself
+PER_BROKER_SETTINGS = {  # expected to differ between brokers
     *("node.id", "broker.id", "broker.rack", "process.roles", "listeners", "advertised.listeners", "metrics.listener"),
     *("log.dir", "log.dirs", "metadata.log.dir", "schema.registry.listener"),
 }
@@ -17,14 +17,17 @@ CHANGED_SOURCES = {
 NO_MANUAL = SettingManual(None, None)
 
 
-def settings(kind: str, rows: Iterable[Setting], manuals: Mapping[str, SettingManual]) -> list[Row]:
-    """Changed settings first, then those that people often need, then by name."""
+def settings(kind: str, configs: Iterable[Setting], manuals: Mapping[str, SettingManual]) -> list[Row]:
+    """Return a row for each config: dynamic overrides first, then commonly used configs, then by name."""
     changed = CHANGED_SOURCES.get(kind, ())
 
     def rank(setting: Setting) -> tuple[bool, bool, bool, str]:
         return setting.source not in changed, setting.name not in COMMON_CONFIGS, setting.default, setting.name
 
-    return [_setting(row, manuals.get(row.name, NO_MANUAL), row.source in changed) for row in sorted(rows, key=rank)]
+    return [
+        _setting(config, manuals.get(config.name, NO_MANUAL), config.source in changed)
+        for config in sorted(configs, key=rank)
+    ]
 
 
 def _setting(setting: Setting, manual: SettingManual, is_changed: bool) -> Row:
@@ -42,7 +45,10 @@ def _setting(setting: Setting, manual: SettingManual, is_changed: bool) -> Row:
 
 
 def _value_after_reset(setting: Setting, manual: SettingManual) -> str | None:
-    """The value of the next level, which may be in another unit, such as log.retention.hours for retention.ms."""
+    """Return the value that a config would inherit if its override were deleted.
+
+    The inherited config may have another unit, such as log.retention.hours for retention.ms, and is converted.
+    """
     inherited = next((synonym for synonym in setting.synonyms if synonym.source != setting.source), None)
     if inherited is None or inherited.value is None:
         return manual.default
@@ -51,10 +57,10 @@ def _value_after_reset(setting: Setting, manual: SettingManual) -> str | None:
 
 
 def differing_settings(by_broker: Mapping[int, Iterable[Setting]]) -> list[Row]:
-    """The settings that differ between brokers, without those that every broker has for itself."""
+    """Return the configs that differ between brokers, except per-broker configs such as node.id."""
     values: dict[str, dict[int, str | None]] = {}
-    for broker, rows in by_broker.items():
-        for setting in rows:
+    for broker, configs in by_broker.items():
+        for setting in configs:
             if setting.name not in PER_BROKER_SETTINGS and not setting.sensitive:
                 values.setdefault(setting.name, {})[broker] = setting.value
     return [

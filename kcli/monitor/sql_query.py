@@ -25,16 +25,19 @@ from kcli.text.json_value import JsonValue
 TIME_LIMIT_S, EVENT_INTERVAL_S = 30.0, 0.25
 MAX_ROWS, MAX_OUTPUT_BYTES, MAX_CELL_CHARACTERS, MAX_MESSAGE_BYTES = 1_000, 16 << 20, 2_000, 10_000
 LIMITS = ("--read-only", "--max-size", "1GB", "--memory", "256MB", "--max-temp-size", "2GB")
-# Of the monitor's environment, a query gets what Python needs to start, and what a login needs, if there is one.
+# A query inherits only the environment variables that Python needs to start, and that authentication needs, if used.
 PYTHON_VARIABLES = re.compile(r"PYTHON(PATH|HOME)|(DY)?LD_LIBRARY_PATH")
 LOGIN_VARIABLES = re.compile(r"HOME|PATH|KAFKA_OPTS|AWS_\w+|KRB5\w+|SSL_CERT_(FILE|DIR)|(?i:(https?|no)_proxy)")
-# Libraries would otherwise reserve memory in advance, some of it for each processor.
+# Libraries would otherwise reserve memory in advance, some of it per CPU.
 SMALL_LIBRARIES = {"ARROW_DEFAULT_MEMORY_POOL": "system", "OPENBLAS_NUM_THREADS": "1", "OMP_NUM_THREADS": "2"}
 NARROW_IT = "Narrow it by timestamp, partition or offset, or run it in a terminal."
 
 
 def query_events(cluster: MonitoredCluster, fields: Fields) -> Generator[Row, None, None]:
-    """The first event has `line`, later ones `columns` and `rows` of texts, and the last `notices`. Raises Failure."""
+    """Run a SQL query and yield its events: first `line`, then `columns` and `rows` of strings, and last `notices`.
+
+    Raises Failure.
+    """
     query = text(fields, "query", "Enter a query")
     yield {"line": shell_commands.line(("sql", *cluster.cluster_options, "--", query))}
     with ExitStack() as resources:
@@ -83,8 +86,8 @@ def _start(cluster: MonitoredCluster, query: str, messages: IO[bytes], resources
 
 
 def query_environment(environment: Mapping[str, str], settings: Mapping[str, str]) -> dict[str, str]:
-    """The environment of a query, given the settings of the connection to the cluster."""
-    has_login = settings.get("security.protocol", "PLAINTEXT").upper() != "PLAINTEXT" or URL in settings
+    """The environment of a query, given the configs of the connection to the cluster."""
+    is_secured = settings.get("security.protocol", "PLAINTEXT").upper() != "PLAINTEXT" or URL in settings
     # Without HOME, Python might not find what was installed with pip install --user.
     user_packages = {"PYTHONUSERBASE": site.getuserbase()} if site.ENABLE_USER_SITE else {}
     return (
@@ -93,13 +96,16 @@ def query_environment(environment: Mapping[str, str], settings: Mapping[str, str
         | {
             name: value
             for name, value in environment.items()
-            if PYTHON_VARIABLES.fullmatch(name) or (has_login and LOGIN_VARIABLES.fullmatch(name))
+            if PYTHON_VARIABLES.fullmatch(name) or (is_secured and LOGIN_VARIABLES.fullmatch(name))
         }
     )
 
 
 def _lines(output: IO[bytes]) -> Iterator[list[bytes]]:
-    """The lines that have arrived, possibly none, at least every EVENT_INTERVAL_S. Raises Usage at a limit."""
+    """Yield the output lines that have arrived, possibly none, at least every EVENT_INTERVAL_S.
+
+    Raises Usage if the time limit or size limit is exceeded.
+    """
     deadline_s, rest, size = time.monotonic() + TIME_LIMIT_S, b"", 0
     with selectors.DefaultSelector() as selector:
         selector.register(output, selectors.EVENT_READ)

@@ -26,20 +26,20 @@ class Disk(NamedTuple):
 
 
 class Poll(NamedTuple):
-    """What the cluster answered at one time.
+    """The result of one poll of a cluster.
 
-    at_ms               the time since 1970
+    at_ms               the wall-clock time, in ms since the epoch
     clock_ms            the same time by a monotonic clock, which rates are computed with
     took_ms             how long the poll took
-    quorum_unavailable  whether no active controller answers: too few controllers are up to elect one
-    starts, ends        the offsets of partitions, if their leaders answered
-    committed           by group, if its coordinator answered
-    disks               by broker, if it answered
-    sizes               the bytes of the leader's replica, by partition, if the leader answered
+    quorum_unavailable  whether no active controller responds: too few controllers are up to elect one
+    starts, ends        the start and end offsets of the partitions whose leaders responded
+    committed           the committed offsets of the groups whose coordinators responded
+    disks               the log directories of the brokers that responded
+    sizes               the bytes of the leader's replica, by partition, if the leader responded
     moves               the reassignments in progress; None: this user may not see them
-    copied              the bytes of the replicas that they add, by partition and broker, if the broker answered
-    settings            of topics: those that were changed, and min.insync.replicas in any case
-    traffic             by broker, if it offers metrics
+    copied              the bytes of the replicas being added, by partition and broker, if the broker responded
+    settings            the configs of each topic: its overrides, and always min.insync.replicas
+    traffic             the traffic counters of the brokers that expose metrics
     failed              requests that failed, with the errors
     """
 
@@ -64,20 +64,20 @@ class Poll(NamedTuple):
 
     @property
     def alive(self) -> tuple[int, ...]:
-        """The brokers that are alive according to the cluster, and answer."""
+        """The brokers that are alive according to the cluster, and respond to the monitor."""
         return tuple(
-            broker.id for broker in self.cluster.brokers if not broker.fenced and broker.id not in self.not_answering
+            broker.id for broker in self.cluster.brokers if not broker.fenced and broker.id not in self.unresponsive
         )
 
     @property
     def broker_ids(self) -> frozenset[int]:
-        """The brokers that are registered, or have replicas: older clusters do not list those that are down."""
-        replicas = (broker for topic in self.topics for row in topic.partitions for broker in row.replicas)
+        """The brokers that are registered or have replicas; older clusters do not list brokers that are down."""
+        replicas = (broker for topic in self.topics for partition in topic.partitions for broker in partition.replicas)
         return frozenset(broker.id for broker in self.cluster.brokers).union(replicas)
 
     @property
-    def not_answering(self) -> frozenset[int]:
-        """The brokers that did not answer the monitor."""
+    def unresponsive(self) -> frozenset[int]:
+        """The brokers that did not respond to the monitor."""
         return frozenset(
             item
             for item, error in self.failed.items()
@@ -91,12 +91,12 @@ class Poll(NamedTuple):
 
     def leaderless(self, name: str) -> frozenset[int]:
         """The partitions of a topic that have no leader."""
-        partitions = (row for topic in self.topics if topic.name == name for row in topic.partitions)
-        return frozenset(row.id for row in partitions if row.leader is None)
+        partitions = (partition for topic in self.topics if topic.name == name for partition in topic.partitions)
+        return frozenset(partition.id for partition in partitions if partition.leader is None)
 
 
 class TopicRates(NamedTuple):
-    """A topic as a whole. A value is None if it is not known for all partitions, or there was only one poll.
+    """A topic's totals and rates. A value is None if it is not known for all partitions, or there was only one poll.
 
     records      in the topic, counted in offsets
     records_in   per second
@@ -113,7 +113,7 @@ class TopicRates(NamedTuple):
 
 
 class ClusterState(NamedTuple):
-    """A poll, and what follows from it and an earlier one.
+    """A poll of a cluster, with the rates and lags computed from it and an earlier poll.
 
     bytes_out          by group, estimated from the average size of a record on disk
     traffic_by_broker  for brokers that offer metrics

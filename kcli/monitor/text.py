@@ -20,10 +20,10 @@ MAX_GROUPS = 10
 def state_text(
     state: ClusterState, doctor_result: DoctorResult | None, cluster_options: Sequence[str], columns: int | None = None
 ) -> str:
-    """The most serious problem with its commands, the numbers, the groups that lag the most, and other problems.
+    """Format the most serious problem with its commands, the totals, the most lagging groups, and other findings.
 
-    doctor_result  None: the checks have not ended yet
-    columns        the width of the terminal; None: lines stay whole
+    doctor_result  None: the checks have not finished yet
+    columns        the width of the terminal; None: lines are not wrapped
     """
     findings = doctor_result.findings if doctor_result else ()
     problems = health_summary.problems(findings)

@@ -14,11 +14,11 @@ BytesByTopic = Mapping[str, float]
 
 
 class TrafficCounters(NamedTuple):
-    """What a broker has counted since it started.
+    """A broker's traffic counters, cumulative since it started.
 
     clock_ms   when this was read
     bytes_in   by topic, and for ALL_TOPICS. A topic is missing until it has traffic
-    delay_ms   the longest delay in the broker's event loop during the last minutes; None: it does not report it
+    delay_ms   the longest recent delay in the broker's event loop; None: the broker does not report it
     """
 
     clock_ms: int
@@ -29,7 +29,7 @@ class TrafficCounters(NamedTuple):
 
 
 class TrafficRates(NamedTuple):
-    """The same, per second."""
+    """Bytes in, bytes out and requests per second, and the longest event loop delay."""
 
     bytes_in: BytesByTopic
     bytes_out: BytesByTopic
@@ -38,7 +38,7 @@ class TrafficRates(NamedTuple):
 
 
 def parse_counters(page: str, clock_ms: int) -> TrafficCounters:
-    """Read the traffic counters from a page of metrics. Raises ValueError for a text that has none."""
+    """Parse the traffic counters from a page of Prometheus metrics. Raises ValueError if the page has none."""
     bytes_by_metric: dict[str, dict[str, float]] = {BYTES_IN: {}, BYTES_OUT: {}}
     requests, delays = 0.0, list[float]()
     for sample in (sample for family in text_string_to_metric_families(page) for sample in family.samples):
@@ -82,7 +82,7 @@ def cluster_rates(rates: Collection[TrafficRates]) -> TrafficRates:
 
 
 def _increase(before: float, after: float) -> float:
-    """A broker that has restarted counts from 0 again."""
+    """Return a counter's increase, allowing for a broker restart that has reset the counter to 0."""
     return after - before if after >= before else after
 
 

@@ -1,9 +1,9 @@
-"""Measured runs: what the performance tools share, on top of the pipeline.
+"""Benchmark runs: the code that the performance tools share, on top of the client pipeline.
 
 payloads                 the contents of records
-producer_run             one process that writes, measured
-parallel_producers       several processes that write
-consumer_run             one process that reads, measured
+producer_run             a measured producer in one process
+parallel_producers       producers in several processes
+consumer_run             a measured consumer in one process
 kafka_python             the producer's and the consumer's run with kafka-python; client_option chooses it
 share_consumer_run       share consumers, measured
 latency_run              one record at a time, written and read back
@@ -13,6 +13,6 @@ disk_use, disk_check     how much a run writes, and whether that fits
 progress                 the output during a run
 machine                  the machine and versions of a result
 json_results             the JSON result of a run
-plot                     a picture of a run
+plot                     a chart of a run
 kafka_metrics            measurements under the names of Kafka's metrics
 """

@@ -29,11 +29,11 @@ from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 MAX_WAIT_MS = 500.0
 POLL_RECORDS = 500  # records in a poll of Kafka's consumer: its tool counts whole polls
-JOIN_MS = 5_000.0  # the minimum time for joining the group, whatever the task's time-out is
+JOIN_MS = 5_000.0  # the minimum time for joining the group, whatever the task's timeout is
 
 
 class ConsumerTask(NamedTuple):
-    """What to read; `timeout_ms` is the longest wait for records."""
+    """What a consumer benchmark reads; `timeout_ms` is the longest wait for records."""
 
     selection: TopicSelection
     records: int
@@ -46,13 +46,13 @@ class ConsumerTask(NamedTuple):
 
 
 class ConsumerResult(NamedTuple):
-    """The result of a run.
+    """The result of a consumer benchmark.
 
     batches         None if the client does not report them
-    joined_ms       when the partitions were known
+    joined_ms       the time from the start until the consumer had partitions
     timed_out       whether no records came for too long
-    waits           for each record, the time from asking for more records until it was there
-    client_metrics  the metrics of a client that has its own, instead of `measurements`
+    waits           for each record, the time from the start of the poll until it arrived
+    client_metrics  the client library's own metrics, if it has any, instead of `measurements`
     """
 
     records: int
@@ -62,7 +62,7 @@ class ConsumerResult(NamedTuple):
     joined_ms: float
     windows: list[StatsWindow]
     timed_out: bool
-    started_ms: int  # since 1970
+    started_ms: int  # since the epoch
     measurements: Measurements  # empty without --print-metrics
     stopped: BaseException | None
     count_only: bool
@@ -72,7 +72,7 @@ class ConsumerResult(NamedTuple):
 
 
 class ConsumerStats:
-    """The counts of a run that begins now, and when the run must end, whichever client fetches its records.
+    """Collects the statistics of a consumer benchmark that starts now, and decides when it ends, for any client.
 
     `on_window` gets each interval, the totals so far, and how much of the interval was spent on joining.
     """
@@ -209,7 +209,7 @@ class ConsumerRun:
         self._end_ms = 0.0
 
     def run(self) -> ConsumerResult:
-        """Run it. Raises Failure if it cannot start; later errors are in the result."""
+        """Run the benchmark. Raises Failure if it cannot start; later errors are in the result."""
         stopped: BaseException | None = None
         network_settings = NetworkSettings.of(self._connection.settings)
         with Network(self._connection, network_settings, notice=self._notice, metered=self._metered) as self._network:
@@ -244,21 +244,23 @@ class ConsumerRun:
         fetcher = Fetcher(network, self._settings)
         if task.group is None:
             start_offset: int = LATEST if task.from_latest else EARLIEST
-            self._read_of(
+            self._read_from(
                 fetcher, Subscription(network, fetcher, task.selection, lambda k: dict.fromkeys(k, start_offset))
             )
             return
         with DeferredStop(network.wake) as stop:
             member = GroupReader(network, fetcher, task.selection, task.group)
             try:
-                self._read_of(fetcher, member, stop)
+                self._read_from(fetcher, member, stop)
             finally:
                 self._end_ms = network.now_ms()
                 if network.meter:
                     network.meter.set(CLIENT, "assigned", member.partition_count)
                 member.leave()
 
-    def _read_of(self, fetcher: Fetcher, source: Subscription | GroupReader, stop: DeferredStop | None = None) -> None:
+    def _read_from(
+        self, fetcher: Fetcher, source: Subscription | GroupReader, stop: DeferredStop | None = None
+    ) -> None:
         stats = self._stats
         receive = None if self._task.count_only else record_bytes
         while not stats.is_over:

@@ -1,4 +1,4 @@
-"""Before a run: asks the brokers how they store its topics and how much room they have, and tells the user."""
+"""Before a benchmark, queries the brokers' topic configs and free disk space, and reports the expected disk use."""
 
 import os
 import socket
@@ -15,7 +15,7 @@ from kcli.perf import disk_use
 from kcli.perf.disk_use import Room, TopicStorage, Writing
 from kcli.printing import print_message
 
-# A smaller run starts without a look at the disks.
+# A smaller run skips the disk check.
 MIN_CHECKED_BYTES = 10**7
 LOOK_MS = 3000
 
@@ -35,7 +35,7 @@ class Disk(NamedTuple):
 
 
 def check_room(connection: Connection, topics: Sequence[str], writing: Writing) -> Room:
-    """Say how much a large run writes. Raises Setup if it cannot fit on the disk of a local cluster."""
+    """Print how much disk space a large run needs. Raises Setup if the run cannot fit on a local cluster's disk."""
     if writing.bytes < MIN_CHECKED_BYTES:
         return Room()
     storage = list[TopicStorage]()
@@ -50,7 +50,8 @@ def check_room(connection: Connection, topics: Sequence[str], writing: Writing) 
                 free_bytes = bytes_until_full(disks)
                 check_ms = broker_number(admin, brokers[0], disk_use.RETENTION_CHECK, check_ms)
     except Failure:
-        # A producer needs none of these requests. If the brokers do not answer it either, the run reports that.
+        # A producer needs none of these requests. If the brokers do not respond to the producer either, the run reports
+        # that.
         free_bytes = None
     room = disk_use.find_room(writing, storage, free_bytes, check_ms)
     for notice in room.notices:
@@ -59,14 +60,14 @@ def check_room(connection: Connection, topics: Sequence[str], writing: Writing) 
 
 
 def topic_storage(admin: Admin, names: Sequence[str]) -> list[TopicStorage]:
-    """How the topics store records. A missing topic counts as the brokers would create it."""
+    """Return the storage parameters of each topic, using the brokers' defaults for a topic that does not exist."""
     existing = [topic for topic in admin.describe_topics(names) if topic.partitions]
     resources = [ConfigResource("topic", topic.name) for topic in existing]
     settings = admin.describe_configs(resources, disk_use.TOPIC_SETTINGS) if resources else {}
     storage = []
     for topic, resource in zip(existing, resources, strict=True):
-        rows = settings[resource]
-        values = {} if isinstance(rows, Refused) else {row.name: row.value for row in rows}
+        configs = settings[resource]
+        values = {} if isinstance(configs, Refused) else {config.name: config.value for config in configs}
         storage.append(TopicStorage.of(len(topic.partitions), len(topic.partitions[0].replicas), values))
     if missing := sorted({*names} - {topic.name for topic in existing}):
         storage += [
@@ -78,35 +79,37 @@ def topic_storage(admin: Admin, names: Sequence[str]) -> list[TopicStorage]:
 
 
 def broker_number(admin: Admin, broker: Broker, name: str, default: int) -> int:
-    """A numeric setting of a broker; Kafka's default if this user may not read it."""
+    """A numeric config of a broker; Kafka's default if this user may not read it."""
     resource = ConfigResource("broker", str(broker.id))
     settings = admin.describe_configs([resource], [name])[resource]
-    values = [] if isinstance(settings, Refused) else [row.value for row in settings if row.name == name]
+    values = [] if isinstance(settings, Refused) else [config.value for config in settings if config.name == name]
     return int(values[0]) if values and values[0] else default
 
 
 def describe_disks(admin: Admin, brokers: Sequence[Broker], topics: Sequence[str]) -> list[Disk]:
-    """The brokers' disks. Empty if a broker does not report them: it is too old, or this user lacks the permission."""
+    """Return the brokers' disks; none if a broker is too old to report them, or this user is not authorized."""
     try:
         by_broker = {broker.id: admin.describe_log_dirs(broker.id) for broker in brokers}
     except Failure:
         return []
-    directories = [(broker, row) for broker, rows in by_broker.items() for row in rows if not row.error_code]
-    if any(row.usable_bytes < 0 for _, row in directories):
+    directories = [
+        (broker, log_dir) for broker, log_dirs in by_broker.items() for log_dir in log_dirs if not log_dir.error_code
+    ]
+    if any(log_dir.usable_bytes < 0 for _, log_dir in directories):
         return []
     # Directories of one machine that have the same capacity are taken to share a disk.
     is_one_machine = runs_here(brokers)
     by_disk: dict[tuple[int | None, int], list[tuple[int, LogDirectory]]] = {}
-    for broker, row in directories:
-        by_disk.setdefault((None if is_one_machine else broker, row.total_bytes), []).append((broker, row))
+    for broker, log_dir in directories:
+        by_disk.setdefault((None if is_one_machine else broker, log_dir.total_bytes), []).append((broker, log_dir))
     return [
         Disk(
-            free_bytes=min(row.usable_bytes for _, row in rows),
-            brokers=frozenset(broker for broker, _ in rows),
-            replicas=sum(replica.topic in topics for _, row in rows for replica in row.replicas),
-            is_local=is_one_machine and all(os.path.isdir(row.path) for _, row in rows),
+            free_bytes=min(log_dir.usable_bytes for _, log_dir in log_dirs),
+            brokers=frozenset(broker for broker, _ in log_dirs),
+            replicas=sum(replica.topic in topics for _, log_dir in log_dirs for replica in log_dir.replicas),
+            is_local=is_one_machine and all(os.path.isdir(log_dir.path) for _, log_dir in log_dirs),
         )
-        for rows in by_disk.values()
+        for log_dirs in by_disk.values()
     ]
 
 
@@ -127,7 +130,7 @@ def runs_here(brokers: Sequence[Broker]) -> bool:
 
 
 def _is_own_address(host: str) -> bool:
-    """A socket can be bound only to an address of this machine. Nothing is sent."""
+    """Return whether `host` is an address of this machine, by binding a socket to it. Nothing is sent."""
     try:
         family, _, _, _, address = socket.getaddrinfo(host, 0, type=socket.SOCK_DGRAM)[0]
         with socket.socket(family, socket.SOCK_DGRAM) as probe:

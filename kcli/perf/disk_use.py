@@ -1,4 +1,4 @@
-"""How much of the brokers' disks a run takes, and what to say about that before it begins."""
+"""Estimates the broker disk space that a performance run needs, and the warnings to print before it begins."""
 
 from collections.abc import Mapping, Sequence
 from math import inf
@@ -10,10 +10,10 @@ from kcli.text.units import format_duration, format_size
 ANNOUNCED_BYTES = 10**9
 # What a log needs for a record besides its key, value and headers.
 RECORD_FRAME_BYTES = 9
-# The bytes per second of a run without a given rate: the least that is assumed, and an example for the user.
+# Bytes per second for a run without a given rate: the assumed minimum, and an example for the user.
 SLOW_RATE = 10**7
 TYPICAL_RATE = 10**8
-# A run that only its time ends may take this share of the free space.
+# A run that is limited only by its duration may use this share of the free space.
 USABLE_SHARE = 0.9
 RETENTION_CHECK = "log.retention.check.interval.ms"
 DEFAULT_RETENTION_CHECK_MS = 300_000
@@ -21,7 +21,7 @@ TOPIC_SETTINGS = ("cleanup.policy", "retention.bytes", "retention.ms", "segment.
 
 
 class Writing(NamedTuple):
-    """What a run writes: `records` of `record_bytes` each, or fewer if `duration_ms` ends it.
+    """What a run writes: `records` of `record_bytes` each, or fewer if `duration_ms` elapses first.
 
     throughput  in records per second; negative: as fast as possible
     """
@@ -42,13 +42,13 @@ class Writing(NamedTuple):
 
     @property
     def bytes(self) -> float:
-        """The most that it writes, before replication and compression."""
+        """The maximum number of bytes that the run writes, before replication and compression."""
         records = min(self.records, self.throughput * self.duration_ms / 1000) if self.throughput > 0 else self.records
         return records * self.stored_record_bytes
 
 
 class TopicStorage(NamedTuple):
-    """How a topic stores records. A retention that is negative has no limit."""
+    """A topic's partitions, replication and retention. A negative retention is unlimited."""
 
     partitions: int
     replication_factor: int
@@ -73,9 +73,9 @@ class TopicStorage(NamedTuple):
         )
 
     def peak_bytes(self, size: float, bytes_per_s: float, check_ms: int) -> float:
-        """The most that all replicas hold while `size` bytes are written.
+        """Return the peak disk usage of all replicas while `size` bytes are written.
 
-        Brokers delete only whole segments, and look for them every `check_ms`.
+        Brokers delete only whole segments, and check for expired segments every `check_ms`.
         """
         retained = min(
             self.partitions * self.retention_bytes if self.retention_bytes >= 0 else inf,
@@ -86,34 +86,34 @@ class TopicStorage(NamedTuple):
 
 
 class Room(NamedTuple):
-    """What to say before a run, and the number of records after which it has to end since the disk is nearly full."""
+    """The notices to print before a run, and the number of records after which it must end to avoid a full disk."""
 
     notices: tuple[str, ...] = ()
     records: int | None = None
 
     def limit(self, records: int, runs: int = 1) -> int:
-        """The number of records of one of several runs or processes, which would send `records`."""
+        """Cap `records` at this run's share of the disk space, which `runs` runs or processes share equally."""
         return records if self.records is None else min(records, max(self.records // runs, 1))
 
     def failures(self, sent: int, runs: int = 1) -> tuple[str, ...]:
-        """The message if one of several runs, or the only one, has used up its room."""
+        """Return a failure message if a run has used up its share of the disk space."""
         if self.records is None or sent < self.records // runs:
             return ()
         return ("The run ended early: the disk of the local cluster is nearly full.",)
 
 
 def describe_size(size: float, replicated: float) -> str:
-    """The bytes that a run writes, and those of all replicas."""
+    """Format the bytes that a run writes, and their size with all replicas."""
     return format_size(int(size)) + (
         f" ({format_size(int(replicated))} with all replicas)" if replicated > size else ""
     )
 
 
 def find_room(writing: Writing, topics: Sequence[TopicStorage], free_bytes: int | None, check_ms: int) -> Room:
-    """Decide about a run that writes to these topics in turn. Raises Setup if it cannot fit.
+    """Check whether a run that writes to these topics in turn fits on the disk. Raises Setup if it cannot fit.
 
-    topics      empty if nothing is known about them
-    free_bytes  of a local cluster; None for any other, whose owner may have plans that kcli does not know
+    topics      empty if nothing is known about the topics
+    free_bytes  the free space of a local cluster; None for other clusters, whose operators may have other plans
     """
     topics = topics or [TopicStorage(1, 1)]
     copies = sum(topic.replication_factor for topic in topics) / len(topics)

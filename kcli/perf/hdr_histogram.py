@@ -1,8 +1,8 @@
 """Histograms in the form of HdrHistogram's tools: its encoding V2, deflated, in base64.
 
-A histogram has buckets, each of which covers values twice as large as the one before, with the same number of slots.
-The encoding lists the count of each slot as a zigzag varint; a negative number stands for so many empty slots.
-Four significant digits keep 15 bits of a value, more than `Latencies` does, so what is written comes back exactly.
+Each bucket of a histogram covers values twice as large as the previous bucket, with the same number of slots. The
+encoding lists the count of each slot as a zigzag varint; a negative number stands for that many empty slots. Four
+significant digits keep 15 bits of a value, more than `Latencies` does, so a round trip is exact.
 
 Source: AbstractHistogram.encodeIntoCompressedByteBuffer of HdrHistogram.
 """
@@ -19,7 +19,8 @@ from kcli_protocol.records.body import put_varint, varint
 DIGITS = 4
 MAX_DIGITS = 5
 LOWEST_VALUE = 1
-# A day in microseconds. Some libraries cannot add a histogram to one with a smaller range, so all declare this one.
+# A day in microseconds. Some libraries cannot add histograms to a histogram with a smaller range, so all use this
+# range.
 HIGHEST_VALUE = 86_400_000_000
 MAX_INFLATED_BYTES = 64 << 20  # more than the counts of any histogram take
 
@@ -52,7 +53,10 @@ def encoded(counts: Iterable[tuple[int, int]]) -> str:
 
 
 def decoded(text: str) -> list[tuple[int, int]]:
-    """The lowest value and the count of each slot that is not empty, by value. Raises ValueError for other text."""
+    """Decode a histogram into (lowest value, count) for each non-empty slot, ascending.
+
+    Raises ValueError if invalid.
+    """
     try:
         return _counts(_inflated(base64.b64decode(text)))
     except (ValueError, IndexError, struct.error, zlib.error, Rejected) as error:
@@ -86,5 +90,8 @@ def _counts(data: bytes) -> list[tuple[int, int]]:
 
 
 def _slot_bits(digits: int) -> int:
-    """A bucket has 2 to this power slots, which is enough for so many decimal digits. The first has twice as many."""
+    """Return log2 of the slots per bucket for this many significant digits.
+
+    The first bucket has twice as many slots.
+    """
     return int(10**digits - 1).bit_length()

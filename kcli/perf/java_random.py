@@ -14,11 +14,11 @@ _MASK = (1 << 64) - 1
 _LANE_BYTES = 16
 _LETTERS = 26
 _HALVES = 1 << 31  # a number below a bound is made from the upper 31 bits of a draw
-_DRAWN_AGAIN = 0  # in a block of letters: this draw gives no letter
+_DRAWN_AGAIN = 0  # marks a draw that yields no letter in a block of letters
 
 
 class _Constants(NamedTuple):
-    """For a block of draws: a number for each lane."""
+    """Precomputed constants for a block of draws, each with one number per 128-bit lane."""
 
     ones: int
     low_halves: int  # of the lanes
@@ -27,7 +27,7 @@ class _Constants(NamedTuple):
     steps: int  # from the state before a block to that of each draw
     next_block: int
     remainders: tuple[bytes, ...]  # of the four bytes of a draw: what each adds to the remainder by 52
-    letters: bytes  # by the sum of these
+    letters: bytes  # the letter for each sum of `remainders`
 
 
 @cache
@@ -49,7 +49,10 @@ def _constants() -> _Constants:
 
 
 class SplittableRandom:
-    """Use the methods in the order in which the Java program draws."""
+    """Java's SplittableRandom.
+
+    Call the methods in the order in which the Java program draws, to get the same values.
+    """
 
     def __init__(self, seed: int) -> None:
         self._constants = constants = _constants()
@@ -71,7 +74,7 @@ class SplittableRandom:
         return b"".join(pieces)
 
     def numbers(self, bound: int, count: int) -> list[int]:
-        """Numbers from 0 up to `bound`, without it: each is `nextInt(bound)`."""
+        """Return `count` numbers from 0 up to but excluding `bound`; each is Java's `nextInt(bound)`."""
         numbers: list[int] = []
         # All numbers are equally likely: draws above the last multiple of the bound do not count.
         limit = _HALVES - _HALVES % bound

@@ -24,7 +24,7 @@ COUNTS = ("start_ms", "elapsed_ms", "records", "bytes")
 
 
 def latency_data(latencies: Latencies) -> dict[str, float | None]:
-    """In ms; null without records."""
+    """Return the average, maximum and percentile latencies in ms, which are null without records."""
     percentiles = dict(zip(SHARE_NAMES, latencies.percentiles(SHARES), strict=True))
     return {
         "avg": finite_or_none(latencies.average_ms),
@@ -66,17 +66,17 @@ def histogram(latencies: Latencies) -> dict[str, Any]:
 
 
 def settings(texts: Mapping[str, str]) -> dict[str, str]:
-    """The client's settings without secrets."""
+    """The client's configs without secrets."""
     return {name: HIDDEN if SECRET.search(name) else hide_url_passwords(text) for name, text in sorted(texts.items())}
 
 
 def metrics(measurements: Mapping[str, float | str]) -> dict[str, Any]:
     """The metrics of --print-metrics, under Kafka's names; empty without it."""
-    rows = {
+    values = {
         name: finite_or_none(value) if isinstance(value, float) else value
         for name, value in sorted(measurements.items())
     }
-    return {"metrics": rows} if rows else {}
+    return {"metrics": values} if values else {}
 
 
 def machine_data(client: object = None) -> dict[str, Any]:
@@ -103,7 +103,7 @@ def latency_result(run: LatencyResult, options: Mapping[str, object], client: Ma
 
 
 def producer_result(run: ProducerResult, options: Mapping[str, object], client: Mapping[str, str]) -> dict[str, Any]:
-    """The result of producer-perf-test, with the options of the run and the settings of its `client`."""
+    """The result of producer-perf-test, with the options of the run and the configs of its `client`."""
     stats = run.stats
     return {
         "tool": "producer-perf-test",
@@ -128,7 +128,7 @@ def producer_result(run: ProducerResult, options: Mapping[str, object], client: 
 
 
 def consumer_result(run: ConsumerResult, options: Mapping[str, object], client: Mapping[str, str]) -> dict[str, Any]:
-    """The result of consumer-perf-test, with the options of the run and the settings of its `client`."""
+    """The result of consumer-perf-test, with the options of the run and the configs of its `client`."""
     return {
         "tool": "consumer-perf-test",
         **machine_data(options.get("client")),
@@ -140,7 +140,7 @@ def consumer_result(run: ConsumerResult, options: Mapping[str, object], client: 
         "measured": "count" if run.count_only else "records",
         "joined_ms": round(run.joined_ms, 3),
         "timed_out": run.timed_out,
-        "series": [{name: row[name] for name in COUNTS} for row in series(run.windows)],
+        "series": [{name: window[name] for name in COUNTS} for window in series(run.windows)],
         "latency_ms": latency_data(run.waits),
         "histogram": histogram(run.waits),
     }
@@ -149,7 +149,7 @@ def consumer_result(run: ConsumerResult, options: Mapping[str, object], client: 
 def share_consumer_result(
     run: ShareConsumersResult, options: Mapping[str, object], client: Mapping[str, str]
 ) -> dict[str, Any]:
-    """The result of share-consumer-perf-test, with the options of the run and the settings of its `client`."""
+    """The result of share-consumer-perf-test, with the options of the run and the configs of its `client`."""
     records, size = (
         sum(consumer.records for consumer in run.consumers),
         sum(consumer.bytes for consumer in run.consumers),

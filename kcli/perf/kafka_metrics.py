@@ -26,7 +26,7 @@ NODE, TOPIC, PARTITION = "node-id=", "topic=", ", partition="  # these distingui
 
 
 class _Metric(NamedTuple):
-    """One of Kafka's metrics: the value `of` of the measurement `word`, multiplied by `factor`."""
+    """One of Kafka's metrics: the statistic `of` (such as "average") of the measurement `word`, times `factor`."""
 
     name: str
     word: str
@@ -34,38 +34,37 @@ class _Metric(NamedTuple):
     factor: float = 1.0
 
 
-def _both(name: str, word: str, of: str) -> tuple[_Metric, ...]:
-    """A total and its rate."""
+def _total_and_rate(name: str, word: str, of: str) -> tuple[_Metric, ...]:
     return _Metric(f"{name}-total", word, of), _Metric(f"{name}-rate", word, f"{of} a second")
 
 
-def _spread(name: str, word: str) -> tuple[_Metric, ...]:
+def _avg_and_max(name: str, word: str) -> tuple[_Metric, ...]:
     return _Metric(f"{name}-avg", word, "average"), _Metric(f"{name}-max", word, "largest")
 
 
 _TRAFFIC = (
-    *_both("incoming-byte", "response", "total"),
-    *_both("outgoing-byte", "request", "total"),
-    *_both("request", "request", "times"),
-    *_both("response", "response", "times"),
-    *_spread("request-size", "request"),
+    *_total_and_rate("incoming-byte", "response", "total"),
+    *_total_and_rate("outgoing-byte", "request", "total"),
+    *_total_and_rate("request", "request", "times"),
+    *_total_and_rate("response", "response", "times"),
+    *_avg_and_max("request-size", "request"),
 )
-_OF_A_NODE = (*_TRAFFIC, *_spread("request-latency", "latency"))
+_OF_A_NODE = (*_TRAFFIC, *_avg_and_max("request-latency", "latency"))
 _RECORDS = (
-    *_both("record-error", "error", "total"),
-    *_both("record-retry", "retry", "total"),
-    *_both("record-send", "records", "total"),
+    *_total_and_rate("record-error", "error", "total"),
+    *_total_and_rate("record-retry", "retry", "total"),
+    *_total_and_rate("record-send", "records", "total"),
 )
 _NETWORK = (
     *_TRAFFIC,
-    *_both("successful-authentication", "authenticated", "times"),
-    *_both("successful-reauthentication", "again", "times"),  # always zero: connections do not reauthenticate
-    *_both("failed-reauthentication", "again", "times"),
-    *_spread("reauthentication-latency", "again"),
-    *_both("connection-close", "connection-close", "times"),
-    *_both("connection-creation", "connection-creation", "times"),
-    *_both("select", "wait", "times"),
-    *_both("network-io", "operation", "times"),
+    *_total_and_rate("successful-authentication", "authenticated", "times"),
+    *_total_and_rate("successful-reauthentication", "again", "times"),  # always zero: connections do not reauthenticate
+    *_total_and_rate("failed-reauthentication", "again", "times"),
+    *_avg_and_max("reauthentication-latency", "again"),
+    *_total_and_rate("connection-close", "connection-close", "times"),
+    *_total_and_rate("connection-creation", "connection-creation", "times"),
+    *_total_and_rate("select", "wait", "times"),
+    *_total_and_rate("network-io", "operation", "times"),
     _Metric("connection-count", "connections", "total"),
     _Metric("io-wait-time-ns-avg", "wait", "average", NS_PER_MS),
     _Metric("io-wait-time-ns-total", "wait", "total", NS_PER_MS),
@@ -77,11 +76,11 @@ _NETWORK = (
 _CLIENT = (
     *_NETWORK,
     *_RECORDS,
-    *_spread("request-latency", "latency"),
-    *_spread("batch-size", "batch"),
-    *_both("batch-split", "split", "times"),
-    *_spread("produce-throttle-time", "produce throttle"),
-    *_spread("record-queue-time", "queue"),
+    *_avg_and_max("request-latency", "latency"),
+    *_avg_and_max("batch-size", "batch"),
+    *_total_and_rate("batch-split", "split", "times"),
+    *_avg_and_max("produce-throttle-time", "produce throttle"),
+    *_avg_and_max("record-queue-time", "queue"),
     _Metric("buffer-available-bytes", "buffer-available", "total"),
     _Metric("buffer-total-bytes", "buffer-total", "total"),
     _Metric("bufferpool-wait-time-ns-total", "room", "total", NS_PER_MS),
@@ -96,50 +95,54 @@ _CLIENT = (
     *(_Metric(f"txn-{what}-time-ns-total", f"txn {what}", "total", NS_PER_MS) for what in TRANSACTIONS),
     _Metric("waiting-threads", "waiting", "total"),  # only one thread uses the producer
 )
-_OF_A_TOPIC = (*_RECORDS, *_both("byte", "batch", "total"), _Metric("compression-rate", "compression", "average"))
+_OF_A_TOPIC = (
+    *_RECORDS,
+    *_total_and_rate("byte", "batch", "total"),
+    _Metric("compression-rate", "compression", "average"),
+)
 
 
 # The metrics about fetched records, for the client, a topic or a partition.
 _READ = (
-    *_both("bytes-consumed", "bytes", "total"),
-    *_both("records-consumed", "records", "total"),
-    *_spread("fetch-size", "fetched"),
+    *_total_and_rate("bytes-consumed", "bytes", "total"),
+    *_total_and_rate("records-consumed", "records", "total"),
+    *_avg_and_max("fetch-size", "fetched"),
     _Metric("records-per-request-avg", "records", "a request"),
 )
 _FETCHES = (
     *_READ,
-    *_both("fetch", "Fetch", "times"),
-    *_spread("fetch-latency", "Fetch"),
-    *_spread("fetch-throttle-time", "fetch throttle"),
+    *_total_and_rate("fetch", "Fetch", "times"),
+    *_avg_and_max("fetch-latency", "Fetch"),
+    *_avg_and_max("fetch-throttle-time", "fetch throttle"),
     _Metric("records-lag-max", "lag", "largest"),
     _Metric("records-lead-min", "lead", "largest", -1),
 )
-_POLLS = (*_spread("time-between-poll", "between polls"), _Metric("last-poll-seconds-ago", "poll ago", "total"))
+_POLLS = (*_avg_and_max("time-between-poll", "between polls"), _Metric("last-poll-seconds-ago", "poll ago", "total"))
 _OF_A_PARTITION = (
     _Metric("preferred-read-replica", "near", "node"),
     _Metric("records-lag", "lag now", "total"),
-    *_spread("records-lag", "lag"),
+    *_avg_and_max("records-lag", "lag"),
     _Metric("records-lead", "lead now", "total"),
     _Metric("records-lead-avg", "lead", "average", -1),
     _Metric("records-lead-min", "lead", "largest", -1),
 )
 _MEMBER = (
     _Metric("assigned-partitions", "assigned", "total"),
-    *_both("commit", "OffsetCommit", "times"),
-    *_spread("commit-latency", "OffsetCommit"),
-    *_both("heartbeat", "Heartbeat", "times"),
+    *_total_and_rate("commit", "OffsetCommit", "times"),
+    *_avg_and_max("commit-latency", "OffsetCommit"),
+    *_total_and_rate("heartbeat", "Heartbeat", "times"),
     _Metric("heartbeat-response-time-max", "Heartbeat", "largest"),
-    *_both("join", "JoinGroup", "times"),
-    *_spread("join-time", "JoinGroup"),
-    *_both("sync", "SyncGroup", "times"),
-    *_spread("sync-time", "SyncGroup"),
+    *_total_and_rate("join", "JoinGroup", "times"),
+    *_avg_and_max("join-time", "JoinGroup"),
+    *_total_and_rate("sync", "SyncGroup", "times"),
+    *_avg_and_max("sync-time", "SyncGroup"),
     _Metric("last-heartbeat-seconds-ago", "heartbeat ago", "total"),
 )
 _REBALANCES = (
     _Metric("rebalance-total", "rebalance", "times"),
     _Metric("rebalance-rate-per-hour", "rebalance", "times a second", 3600),
     _Metric("rebalance-latency-total", "rebalance", "total"),
-    *_spread("rebalance-latency", "rebalance"),
+    *_avg_and_max("rebalance-latency", "rebalance"),
     _Metric("last-rebalance-seconds-ago", "rebalance ago", "total"),
 )
 
@@ -147,7 +150,7 @@ _REBALANCES = (
 def producer_metrics(
     counted: Measurements, client: Mapping[str, str], elapsed_ms: float, started_ms: int
 ) -> Mapping[str, float | str]:
-    """The metrics of a producer with the settings `client`, by their full names, `group:name:{tags}`."""
+    """The metrics of a producer with the configs `client`, by their full names, `group:name:{tags}`."""
     lists = {"": ("producer-metrics", _CLIENT), NODE: ("producer-node-metrics", _OF_A_NODE)}
     lists[TOPIC] = "producer-topic-metrics", _OF_A_TOPIC
     return _all([lists], counted, client, elapsed_ms, started_ms)
@@ -156,7 +159,7 @@ def producer_metrics(
 def consumer_metrics(
     counted: Measurements, client: Mapping[str, str], elapsed_ms: float, started_ms: int, *, protocol: str | None
 ) -> Mapping[str, float | str]:
-    """As `producer_metrics`, for a consumer. `protocol` is that of its group, if it has one."""
+    """Like `producer_metrics`, for a consumer. `protocol` is its group protocol, or None without a group."""
     network = {"": ("consumer-metrics", _NETWORK + _POLLS), NODE: ("consumer-node-metrics", _OF_A_NODE)}
     group = "consumer-fetch-manager-metrics"
     fetches = {"": (group, _FETCHES), TOPIC: (group, _READ), PARTITION: (group, _OF_A_PARTITION)}

@@ -20,7 +20,7 @@ from kcli.perf.producer_run import wait_for_topics
 from kcli_protocol.records.batch import Record
 from kcli_protocol.special_timestamps import LATEST
 
-PATIENCE_MS = 60_000.0  # how long to wait for a record
+READ_TIMEOUT_MS = 60_000.0  # how long to wait for a record
 _LETTERS = bytes(65 + value % 26 for value in range(256))
 
 
@@ -42,7 +42,7 @@ class LatencyResult(NamedTuple):
 
 
 class LatencyRun:
-    """`on_latency` gets the index and the latency in ns of every record."""
+    """An end-to-end latency measurement. `on_latency` gets the index and the latency in ns of every record."""
 
     def __init__(
         self,
@@ -78,15 +78,20 @@ class LatencyRun:
             Network(self._connection, network_settings, notice=self._notice) as network,
             Network(self._connection, network_settings, notice=self._notice) as reader_network,
         ):
-            # A broker answers requests in order, so the reader needs its own connection.
+            # A broker handles a connection's requests in order, so the reader needs a separate connection.
             for connection_loop in (network, reader_network):
                 connection_loop.start()
                 wait_for_topics(connection_loop, [self._topic])
             producer = Producer(network, self._settings, failed=self._on_failed)
             fetcher = Fetcher(reader_network, self._fetch)
-            keys = [TopicPartition(self._topic, index) for index in reader_network.topology.topics[self._topic].leaders]
+            partitions = [
+                TopicPartition(self._topic, index) for index in reader_network.topology.topics[self._topic].leaders
+            ]
             fetcher.assign(
-                {key: row.offset for key, row in fetcher.look_up_offsets(dict.fromkeys(keys, LATEST)).items()}
+                {
+                    partition: position.offset
+                    for partition, position in fetcher.look_up_offsets(dict.fromkeys(partitions, LATEST)).items()
+                }
             )
             start_ms = network.now_ms()
             try:
@@ -108,14 +113,14 @@ class LatencyRun:
         producer.flush()
         if self._failed:
             raise Failure(self._failed[0])
-        deadline = reader_network.now_ms() + PATIENCE_MS
+        deadline = reader_network.now_ms() + READ_TIMEOUT_MS
         records: list[Record] = []
         while not records:
             remaining_ms = deadline - reader_network.now_ms()
             if remaining_ms <= 0:
                 raise Failure("poll() timed out before finding a result (timeout:[60000ms])")
-            blocks, _ = fetcher.poll(remaining_ms)
-            records = [record for block in blocks for record in block.records()]
+            batches, _ = fetcher.poll(remaining_ms)
+            records = [record for batch in batches for record in batch.records()]
         latency_ns = time.monotonic_ns() - start_ns
         self._check(records, (key, value, tuple(headers)))
         return latency_ns

@@ -35,7 +35,7 @@ class Quantity(NamedTuple):
 
 
 def _duration_ms(text: str) -> float:
-    """A bare number is seconds."""
+    """Parse a duration into ms; a bare number is seconds. Raises ValueError for zero."""
     duration_ms = quantities.parse_duration_ms(f"{text}s" if re.fullmatch(NUMBER, text) else text)
     if not duration_ms:
         raise ValueError(text)
@@ -43,7 +43,7 @@ def _duration_ms(text: str) -> float:
 
 
 def _latency_ms(text: str) -> float:
-    """A bare number is milliseconds. Unlike other durations, a latency may have a fraction of one."""
+    """Parse a latency into ms; a bare number is milliseconds, and unlike other durations may have a fraction."""
     match = re.fullmatch(f"({NUMBER}) *(?:ms)?", text.strip())
     return float(match[1] if match else quantities.parse_duration_ms(text))
 
@@ -68,7 +68,7 @@ min_rate = RATE.option(
 
 
 def limits(latency: str, run: str = "the run") -> Decorator:
-    """The three options. `latency` names the latency that --max-p99 is about, `run` what --duration ends."""
+    """Add --duration, --max-p99 and --min-rate. `latency` and `run` name their subjects in the help texts."""
     return together(
         DURATION.option("--duration", help=f"End {run} after this time, such as 60s, or after --num-records."),
         LATENCY.option("--max-p99", help=f"Exit with {MISSED} if the 99th percentile of {latency} is higher."),

@@ -9,7 +9,7 @@ from kcli.report import Report
 from kcli.text.units import format_size
 
 MISSED = 2
-# The number of records of a run that only its duration ends.
+# The number of records of a run that is limited only by its duration.
 ENDLESS = 1 << 62
 RECORDS_PER_S = "records/s"
 BYTES_PER_S = "bytes/s"
@@ -56,11 +56,11 @@ class Limits(NamedTuple):
 
     @property
     def run_data(self) -> dict[str, float]:
-        """What they add to the options in a JSON result."""
+        """The fields that these limits add to the options in a JSON result."""
         return {} if self.duration is None else {"duration_ms": self.duration}
 
     def record_count(self, typed: int | None, default: int = 0) -> int:
-        """The number of records after which a run ends. With --duration, only a typed number counts."""
+        """Return the number of records after which a run ends. With --duration, the default count does not apply."""
         if typed is not None:
             return typed
         return default if self.duration is None else ENDLESS
@@ -74,9 +74,9 @@ class Limits(NamedTuple):
                 CheckedLimit("max-p99", "ms", self.max_p99, p99_ms, p99_ms is not None and p99_ms <= self.max_p99)
             )
         if self.min_rate is not None:
-            least, unit = self.min_rate
+            minimum, unit = self.min_rate
             rate = round(per_second(size if unit == BYTES_PER_S else records, elapsed_ms), 3) if elapsed_ms else None
-            checks.append(CheckedLimit("min-rate", unit, least, rate, rate is not None and rate >= least))
+            checks.append(CheckedLimit("min-rate", unit, minimum, rate, rate is not None and rate >= minimum))
         return checks
 
 
@@ -92,7 +92,7 @@ def limits_data(checks: Sequence[CheckedLimit]) -> dict[str, Any]:
 
 
 def with_complaints(report: Report, complaints: Sequence[str]) -> Report:
-    """The report of a run that has missed these limits. A failure or a signal keeps its own exit code."""
+    """Add the messages about missed limits to a run's report. A failure or a signal keeps its exit code."""
     if not complaints:
         return report
     exit_code = report.exit_code or (0 if report.failures or report.failed else MISSED)

@@ -12,7 +12,7 @@ from typing import NamedTuple, Self
 SHARES = (0.5, 0.95, 0.99, 0.999)
 KEPT_BITS = 14
 MB = 1 << 20
-# Records that were due within this time get the same latency: counting each one would cost more than sending it.
+# Records that were due within this time get the same latency: counting each record would cost more than sending it.
 SAME_DUE_MS = 0.1
 
 
@@ -73,7 +73,7 @@ class Latencies:
 
     @property
     def average_ms(self) -> float:
-        """NaN if there are no records."""
+        """The average latency in ms; NaN if there are no records."""
         return self.total_us / self.records / 1000 if self.records else float("nan")
 
     @property
@@ -82,11 +82,11 @@ class Latencies:
 
     @property
     def p99_ms(self) -> float | None:
-        """None if there are no records."""
+        """The 99th percentile latency in ms; None if there are no records."""
         return self.percentiles((0.99,))[0] if self.records else None
 
     def percentiles(self, shares: Sequence[float] = SHARES) -> list[float]:
-        """The latencies in ms at these shares, which must ascend; 0 if there are no records."""
+        """Return the latencies in ms at these ascending quantiles (0 to 1); zeros if there are no records."""
         percentiles: list[float] = []
         indexes = [int(share * self.records) for share in shares]
         counted = 0
@@ -150,8 +150,8 @@ class RunStats:
         if latency_ms > self._max:
             self._max = latency_ms
 
-    def turned(self, now_ms: float) -> StatsWindow | None:
-        """The current window if it is over; it is then closed."""
+    def close_if_due(self, now_ms: float) -> StatsWindow | None:
+        """Close and return the current window if its interval has elapsed, else return None."""
         return self.close(now_ms) if now_ms - self._since >= self._interval_ms else None
 
     def close(self, now_ms: float) -> StatsWindow:

@@ -1,4 +1,4 @@
-"""Several producers in one run, each in a process of its own, since one uses a whole core. Their results are merged."""
+"""Runs several producers, each in a separate process since a producer uses a whole core, and merges their results."""
 
 import multiprocessing
 import signal
@@ -44,8 +44,8 @@ def run_producers(
     notice: Callable[[str], None],
     on_progress: OnProgress,
 ) -> ProducerResult:
-    """Run all loads at the same time. Raises Failure: one of them cannot start."""
-    # Child processes cannot ask the user; they inherit the answer.
+    """Run all loads in parallel processes. Raises Failure if any load cannot start."""
+    # Child processes cannot prompt the user; they inherit the approval.
     guard.approve_change(connection)
     context = multiprocessing.get_context("fork")  # child processes share the payloads
     children = []
@@ -85,7 +85,7 @@ def run_producers(
 
 @contextmanager
 def signals_of_a_child() -> Iterator[None]:
-    """For a process that was forked with signals blocked: in this block, only its parent's SIGTERM stops it."""
+    """In a process forked with signals blocked, unblock them so that only the parent's SIGTERM stops this block."""
     with stop_on_signals():
         # A terminal sends these to all processes, but only the parent handles them.
         for number in (signal.SIGINT, signal.SIGHUP):
@@ -140,7 +140,10 @@ class _ProcessMessages:
         self._printed_notices: set[str] = set()
 
     def collect(self) -> None:
-        """Take the reports of all processes until they end. Raises Failure if one could not start, or ended early."""
+        """Receive the messages of all processes until they end.
+
+        Raises Failure if a process cannot start or ends early.
+        """
         while self._open:
             for pipe in wait(self._open):
                 assert isinstance(pipe, Pipe), "nothing else is waited for"
@@ -151,8 +154,8 @@ class _ProcessMessages:
                         raise Failure("A producer process ended unexpectedly") from error
                     self._ended.add(pipe)  # it had not started when it was stopped
             while self._open and all(self._windows[pipe] for pipe in self._open):
-                rows = [self._windows[pipe].pop(0) for pipe in self._pipes if self._windows[pipe]]
-                self._on_window(_merge_windows([row[0] for row in rows]), any(row[1] for row in rows))
+                windows = [self._windows[pipe].pop(0) for pipe in self._pipes if self._windows[pipe]]
+                self._on_window(_merge_windows([entry[0] for entry in windows]), any(entry[1] for entry in windows))
 
     @property
     def _open(self) -> list[Pipe]:
@@ -217,10 +220,10 @@ def merge_results(runs: Sequence[ProducerResult]) -> ProducerResult:
 
 def _merge_stats(all_stats: Sequence[RunStats]) -> RunStats:
     first, *others = all_stats
-    for other in others:
-        first.latencies.join(other.latencies)
-        first.bytes += other.bytes
-        for index, window in enumerate(other.windows):
+    for stats in others:
+        first.latencies.join(stats.latencies)
+        first.bytes += stats.bytes
+        for index, window in enumerate(stats.windows):
             if index < len(first.windows):
                 first.windows[index] = first.windows[index].plus(window)
             else:

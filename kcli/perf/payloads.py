@@ -1,13 +1,13 @@
 """The values and keys of the records of a run: random letters, lines of a file, or increasing numbers.
 
 New random bytes for each record would cost more than sending it. Random values consist of the letters A to Z, as in
-Kafka's tool. Some thousand values are created before the run and sent in turn, starting at a random one. With
+Kafka's tool. A few thousand values are created before the run and sent in turn, starting at a random value. With
 compression, values are slices at random positions of a large pool: they rarely overlap within a batch, so codecs find
 no more repetitions than in Kafka's payloads.
 
-With a seed, values and random keys are those of Kafka's tool: in the order in which it draws them, a key after its
-value. Letters take long to draw in this way. So they are drawn before the run, for as many records as take a second;
-then the values repeat, and the keys go on with other random numbers.
+With a seed, values and random keys match Kafka's tool, which draws each key after its value. Letters are slow to draw
+in this way, so they are drawn before the run, for as many records as can be drawn in a second. After that the values
+repeat, and the keys continue with other random numbers.
 """
 
 import random
@@ -23,11 +23,11 @@ from kcli.perf.plan import split_payloads
 POOL_BYTES = 1 << 16
 WIDE_POOL_BYTES = 1 << 24
 # The values that are generated before a run.
-MADE_BYTES = 1 << 20
-MOST_MADE = 4096
-FEWEST_MADE = 8
+PREPARED_BYTES = 1 << 20
+MAX_PREPARED = 4096
+MIN_PREPARED = 8
 
-MOST_BYTES = 1 << 27  # of those few, if they are large: the limit of their total size
+MAX_PREPARED_BYTES = 1 << 27  # the limit on their total size, which overrides the minimum count for large values
 MAX_RECORD_BYTES = 1 << 30
 _LETTERS = bytes(65 + value % 26 for value in range(256))
 
@@ -40,8 +40,8 @@ Values = Callable[[int, int], list[bytes]]  # (index of the first record, count)
 class Payloads(NamedTuple):
     """The values of a run's records, the size of each if all are equal, and the largest size.
 
-    keys  the keys of the same records, called after `values`; None: they have none
-    mean  of sizes that vary, if it is known
+    keys  generates the keys of the same records, called after `values`; None if records have no keys
+    mean  the mean size if sizes vary and it is known
     """
 
     values: Values
@@ -84,12 +84,12 @@ def random_letters(size: int, largest: int = 0, *, seed: int = 0, wide: bool = F
 
     def of_random_sizes(first: int, count: int) -> list[bytes]:
         sizes = [size + int((max_size + 1 - size) * rng.random()) for _ in range(count)]
-        return [pool[start : start + each] for start, each in zip(starts(count), sizes, strict=True)]
+        return [pool[start : start + length] for start, length in zip(starts(count), sizes, strict=True)]
 
     if largest > size:
         return Payloads(of_random_sizes, None, max_size, mean=(size + max_size) / 2)
-    min_count = max(1, min(FEWEST_MADE, MOST_BYTES // max(size, 1)))
-    prepared_values = [] if wide else slices(0, max(min_count, min(MOST_MADE, MADE_BYTES // max(size, 1))))
+    min_count = max(1, min(MIN_PREPARED, MAX_PREPARED_BYTES // max(size, 1)))
+    prepared_values = [] if wide else slices(0, max(min_count, min(MAX_PREPARED, PREPARED_BYTES // max(size, 1))))
     return Payloads(slices if wide else from_prepared, size, size)
 
 
@@ -120,7 +120,7 @@ def drawn_letters(size: int, records: int, seed: int, key_range: int = 0) -> Pay
 
 
 def read_pieces(path: str, delimiter: str) -> list[bytes]:
-    """The pieces of a file. Raises Setup, Failure.
+    """Read a payload file and split it at the delimiter. Raises Setup, Failure.
 
     Bytes that are not UTF-8 are sent unchanged; Kafka's tool replaces them by question marks (U+FFFD).
     """
@@ -139,9 +139,9 @@ def read_pieces(path: str, delimiter: str) -> list[bytes]:
 
 
 def drawn_pieces(pieces: Sequence[bytes], seed: int, key_range: int = 0) -> Payloads:
-    """Pieces in the order in which Kafka's tool draws them with this seed.
+    """Return payloads that pick from `pieces` in the same order as Kafka's tool with this seed.
 
-    With `key_range`, they have random keys below it.
+    With `key_range`, the records have random keys below that number.
     """
     rng = SplittableRandom(seed)
     draw_keys = random_keys(rng, key_range) if key_range else None

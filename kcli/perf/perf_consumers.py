@@ -1,4 +1,4 @@
-"""What consumer-perf-test and share-consumer-perf-test share: options, usage rules, parts of the report."""
+"""Options, usage checks and report helpers shared by consumer-perf-test and share-consumer-perf-test."""
 
 from collections.abc import Mapping
 from typing import NamedTuple
@@ -40,7 +40,7 @@ client = together(
 
 
 class ConsumerOptions(NamedTuple):
-    """The options that both tools have, except for --topic."""
+    """The options that consumer-perf-test and share-consumer-perf-test share, except for --topic."""
 
     bootstrap_server: str | None
     num_records: int | None
@@ -60,7 +60,7 @@ class ConsumerOptions(NamedTuple):
 
 
 def reporting_options(metrics: str, details: str) -> Decorator:
-    """What is reported, and how long the run waits.
+    """Declare the options that control reporting, and --timeout.
 
     metrics  the help of --print-metrics
     details  the help of --show-detailed-stats
@@ -94,25 +94,25 @@ def reporting_options(metrics: str, details: str) -> Decorator:
     )
 
 
-def check_records(given: Given) -> None:
-    """Raise Usage unless the number of records is given, once. With --duration, none is needed."""
-    counts = given.has("messages") + given.has("num-records")
-    if counts > 1 or not (counts or given.has("duration")):
+def check_records(parsed: Given) -> None:
+    """Raise Usage unless exactly one of --num-records and --messages is given. With --duration, both may be omitted."""
+    counts = parsed.has("messages") + parsed.has("num-records")
+    if counts > 1 or not (counts or parsed.has("duration")):
         advice = None if counts else "Add --num-records N, or --duration 60s."
         raise Usage("Exactly one of the following arguments is required: [messages], [num-records]", advice)
 
 
-def warn_of_old_names(given: Given) -> None:
-    """Report old names of options. Raises Usage: the new one was given, too."""
-    given.forbid("consumer.config", "command-config")
+def warn_of_deprecated_options(parsed: Given) -> None:
+    """Warn about deprecated options. Raises Usage if both --consumer.config and --command-config are given."""
+    parsed.forbid("consumer.config", "command-config")
     # If the output is data, notices go to standard error.
     for old, new in {"messages": "num-records", "consumer.config": "command-config"}.items():
-        if given.has(old):
-            given.print_deprecation(f"Warning: --{old} is deprecated. Use --{new} instead.")
+        if parsed.has(old):
+            parsed.print_deprecation(f"Warning: --{old} is deprecated. Use --{new} instead.")
 
 
 def check_numbers(shared: ConsumerOptions) -> None:
-    """Raise Usage for a number that makes no sense."""
+    """Raise Usage if --reporting-interval, --timeout or --fetch-size is out of range."""
     if shared.reporting_interval <= 0:
         raise Usage("Reporting interval must be greater than 0.")
     if shared.timeout < 0:
@@ -122,17 +122,17 @@ def check_numbers(shared: ConsumerOptions) -> None:
 
 
 def record_count(shared: ConsumerOptions) -> int:
-    """How many records are to be read."""
+    """Return the number of records to consume."""
     return shared.limits.record_count(shared.messages if shared.num_records is None else shared.num_records)
 
 
 def is_incomplete(shared: ConsumerOptions, records: int, elapsed_ms: float) -> bool:
-    """Whether a run has ended before it had its records, and before its time was over, or has read nothing in it."""
+    """Whether the run consumed fewer records than requested, and either ended before --duration or consumed none."""
     return records < record_count(shared) and (elapsed_ms < shared.limits.duration_ms or not records)
 
 
 def idle_notice(shared: ConsumerOptions, last_record_ms: float, elapsed_ms: float) -> str | None:
-    """The notice if a run has waited out its --duration at the end of a topic, which lowers its rate."""
+    """Return a notice if the run spent the end of its --duration waiting for records, which lowers its rate."""
     if not last_record_ms and elapsed_ms >= shared.limits.duration_ms:
         return "No records arrived during the run."
     idle_ms = elapsed_ms - last_record_ms
@@ -142,30 +142,30 @@ def idle_notice(shared: ConsumerOptions, last_record_ms: float, elapsed_ms: floa
 
 
 def run_data(shared: ConsumerOptions) -> dict[str, float | None]:
-    """What ends the run, for the options in its JSON result."""
+    """Return the limits that end the run (record count, timeout, duration), for the options in its JSON result."""
     count = record_count(shared)
     return {"num_records": None if count == ENDLESS else count, "timeout_ms": shared.timeout, **shared.limits.run_data}
 
 
 def connect_to(shared: ConsumerOptions) -> Connection:
-    """The connection that the options name. Raises Setup."""
+    """Return the connection that the options specify. Raises Setup."""
     config = shared.command_config or shared.consumer_config
     return options.connect_to(shared.bootstrap_server, config, shared.command_property)
 
 
 def with_buffer_size(settings: Mapping[str, str], size: int | None) -> dict[str, str]:
-    """The settings with that of --socket-buffer-size."""
+    """Return the configs with receive.buffer.bytes set to `size` (--socket-buffer-size), if that is given."""
     return dict(settings) if size is None else {**settings, "receive.buffer.bytes": str(size)}
 
 
 def start_and_end(elapsed_ms: float, date_format: str) -> str:
-    """The start and the end of something that has just ended."""
+    """Format the start and end times of an interval that lasted `elapsed_ms` and ends now."""
     end_ms = wall_clock_ms()
     return f"{format_local_time(end_ms - elapsed_ms, date_format)}, {format_local_time(end_ms, date_format)}"
 
 
 def timeout_warning(timeout_ms: int) -> str:
-    """Kafka's message after a timeout."""
+    """Return the warning that Kafka's tool prints when it times out before consuming all records."""
     from kcli.command_line.script_failures import TOO_FEW_RECORDS  # most runs end without a timeout
 
     return TOO_FEW_RECORDS.format(waited_ms=timeout_ms) + "\n"

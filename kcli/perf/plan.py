@@ -7,7 +7,10 @@ MIN_PAUSE_MS = 2.0  # of a throttled producer, as in Kafka's tool
 
 
 class Pace:
-    """How many records may have been sent at a time. `target` is in records per second; a negative one is no limit."""
+    """The send schedule of a throttled producer.
+
+    `target` is in records per second; a negative target means no limit.
+    """
 
     def __init__(self, target: float) -> None:
         self.target = target
@@ -19,23 +22,26 @@ class Pace:
     def due(self, elapsed_ms: float) -> int:
         return int(self.target * elapsed_ms / 1000) + 1
 
-    def records_in(self, duration_ms: float, most: int) -> int:
-        """How many records a run of this duration sends at this pace, if it ends after `most`."""
+    def records_in(self, duration_ms: float, max_records: int) -> int:
+        """Return the number of records that a run of this duration sends at this pace, up to `max_records`."""
         if not self.limited or duration_ms == inf:
-            return most
-        return ceil(min(self.target * duration_ms / 1000, most))
+            return max_records
+        return ceil(min(self.target * duration_ms / 1000, max_records))
 
     def moment_ms(self, index: int) -> float:
-        """When the record with this index is due, after the start."""
+        """Return the time, in ms after the start, at which the record with this index is due."""
         return index * 1000 / self.target
 
     def next_ms(self, elapsed_ms: float, sent: int) -> float:
-        """When to continue, after the start, if so many are sent. Sending few records costs as much as sending many."""
+        """Return the time of the next send, in ms after the start, given `sent` records so far.
+
+        There is a minimum pause, because sending few records costs as much as sending many.
+        """
         return max(self.moment_ms(sent), elapsed_ms + MIN_PAUSE_MS)
 
 
 def split_payloads(text: str, delimiter: str) -> list[str]:
-    """Split a text as Java's Scanner does, which ignores delimiters at the start and at the end. Raises re.error."""
+    """Split `text` as Java's Scanner does, which ignores delimiters at the start and at the end. Raises re.error."""
     pattern, payloads, position = re.compile(delimiter), list[str](), 0
     while True:
         if skipped := pattern.match(text, position):

@@ -13,12 +13,12 @@ from kcli.text.libraries import missing_libraries
 SIZE_INCHES = (9, 9)
 DOTS_PER_INCH = 120
 PLAIN_NUMBER = "{x:,.10g}"
-# On the axis of percentiles, a share is at 1 / (1 - share). With a log scale, each further nine then has the same room.
+# On the percentile axis, quantile q is at 1 / (1 - q). On a log scale, 90, 99 and 99.9 are then evenly spaced.
 PERCENTILE_TICKS = {1: "0", 2: "50", 10: "90", 100: "99", 1000: "99.9", 10_000: "99.99", 100_000: "99.999"}
 
 
 def new_figure(size_inches: tuple[int, int]) -> Any:
-    """An empty figure of matplotlib. Raises Setup if that is not installed."""
+    """Return an empty matplotlib figure. Raises Setup if matplotlib is not installed."""
     try:
         importlib.import_module("matplotlib").use("agg")  # without a window
         figures = importlib.import_module("matplotlib.figure")
@@ -35,8 +35,8 @@ def save(figure: Any, path: str) -> None:
         raise Setup(f"Cannot write {path}: {error.strerror}") from error
 
 
-def check_possible(path: str) -> None:
-    """Before a long run, raise Setup if its picture could not be drawn. The library is not imported yet."""
+def check_can_plot(path: str) -> None:
+    """Raise Setup if matplotlib is missing or `path` is not writable, so a long run fails early. Imports nothing."""
     if importlib.util.find_spec("matplotlib") is None:
         raise missing_libraries("--png", ["matplotlib"])
     if os.path.isdir(path) or not os.access(os.path.dirname(path) or ".", os.W_OK):
@@ -54,7 +54,7 @@ def finish_latency_axes(axes: Any) -> None:
 
 
 def stored_latencies(run: Mapping[str, Any], name: str) -> Latencies:
-    """The histogram of a result; empty if it has none. Raises Setup."""
+    """Return the latency histogram stored in a run's result; empty if there is none. Raises Setup."""
     try:
         return Latencies(hdr_histogram.decoded(run["histogram"]["hdr"]) if "histogram" in run else [])
     except ValueError as error:
@@ -62,7 +62,7 @@ def stored_latencies(run: Mapping[str, Any], name: str) -> Latencies:
 
 
 def percentile_curve(latencies: Latencies) -> list[tuple[float, float]]:
-    """For each latency: the position on the axis of percentiles from which it applies, and its value in ms."""
+    """Return the points of the percentile plot: (position on the percentile axis, latency in ms)."""
     curve = []
     remaining = latencies.records
     for us, count in sorted(latencies.counts.items()):
@@ -72,21 +72,25 @@ def percentile_curve(latencies: Latencies) -> list[tuple[float, float]]:
 
 
 def draw(run: Mapping[str, Any], title: str, path: str) -> None:
-    """Write a PNG of the result of a run. Raises Setup: no library, no such folder, an invalid result."""
+    """Write a PNG of the result of a run. Raises Setup: no library, no such directory, an invalid result."""
     figure = new_figure(SIZE_INCHES)
     latencies = stored_latencies(run, title)
-    rows = [row for row in run["series"] if row["elapsed_ms"]]
-    latency_rows = [row for row in rows if row.get("avg_ms")]
-    panels = iter(figure.subplots(1 + bool(latency_rows) + bool(latencies.records), squeeze=False)[:, 0])
+    windows = [window for window in run["series"] if window["elapsed_ms"]]
+    latency_windows = [window for window in windows if window.get("avg_ms")]
+    panels = iter(figure.subplots(1 + bool(latency_windows) + bool(latencies.records), squeeze=False)[:, 0])
     axes = next(panels)
-    axes.plot(_middles_s(rows), [row["bytes"] / MB / row["elapsed_ms"] * 1000 for row in rows], marker=".")
+    axes.plot(
+        _midpoints_s(windows), [window["bytes"] / MB / window["elapsed_ms"] * 1000 for window in windows], marker="."
+    )
     axes.set(title=title, xlabel="seconds", ylabel="MB/s", xlim=(0, None))
     axes.set_ylim(0, 1.05 * axes.get_ylim()[1])
     axes.grid(visible=True, alpha=0.3)
-    if latency_rows:
+    if latency_windows:
         axes = next(panels)
         for field, label in (("max_ms", "max"), ("avg_ms", "average")):
-            axes.plot(_middles_s(latency_rows), [row[field] for row in latency_rows], marker=".", label=label)
+            axes.plot(
+                _midpoints_s(latency_windows), [window[field] for window in latency_windows], marker=".", label=label
+            )
         axes.set(xlabel="seconds", xlim=(0, None))
         finish_latency_axes(axes)
     if latencies.records:
@@ -94,8 +98,8 @@ def draw(run: Mapping[str, Any], title: str, path: str) -> None:
     save(figure, path)
 
 
-def _middles_s(rows: Sequence[Mapping[str, Any]]) -> list[float]:
-    return [(row["start_ms"] + row["elapsed_ms"] / 2) / 1000 for row in rows]
+def _midpoints_s(windows: Sequence[Mapping[str, Any]]) -> list[float]:
+    return [(window["start_ms"] + window["elapsed_ms"] / 2) / 1000 for window in windows]
 
 
 def _draw_percentiles(axes: Any, latencies: Latencies) -> None:

@@ -51,7 +51,10 @@ class ProduceAndConsumeResult(NamedTuple):
 
 
 class ProduceAndConsumeRun:
-    """One run. `on_window` gets each interval of the producer, `on_progress` what has been read back."""
+    """A run that produces records and reads them back.
+
+    `on_window` receives the producer's statistics for each interval, and `on_progress` the totals consumed so far.
+    """
 
     def __init__(
         self,
@@ -97,9 +100,14 @@ class ProduceAndConsumeRun:
             crc32c(b"")
             producer = Producer(self._network, self._settings, failed=self._on_failed, delivered=self._on_delivered)
             fetcher = Fetcher(reader_network, self._fetch)
-            keys = [TopicPartition(self._topic, index) for index in reader_network.topology.topics[self._topic].leaders]
+            partitions = [
+                TopicPartition(self._topic, index) for index in reader_network.topology.topics[self._topic].leaders
+            ]
             fetcher.assign(
-                {key: row.offset for key, row in fetcher.look_up_offsets(dict.fromkeys(keys, LATEST)).items()}
+                {
+                    partition: listed.offset
+                    for partition, listed in fetcher.look_up_offsets(dict.fromkeys(partitions, LATEST)).items()
+                }
             )
             self._stats = RunStats(self._network.now_ms(), self._interval_ms)
             self._last_accepted_ms = self._stats.start_ms
@@ -152,7 +160,7 @@ class ProduceAndConsumeRun:
                 deadline_ms = now_ms() + QUIET_MS
             elif now_ms() > deadline_ms:
                 raise Failure(f"{count - self._read.records - self._failed} records were sent but not read back")
-        # Without the time after the last record, the rate would be above the pace.
+        # Wait out the duration; otherwise the reported rate would exceed the target.
         while count < max_count and (remaining_ms := self._stats.start_ms + duration_ms - now_ms()) > 0:
             producer.poll(remaining_ms)
 
@@ -173,7 +181,7 @@ class ProduceAndConsumeRun:
         for chunk, indexes in batch.marks:
             assert isinstance(chunk, SentRecords), "every record is sent with one"
             self._stats.add(now_ms - chunk.sent_ms, len(indexes), chunk.bytes(indexes))
-        window = self._stats.turned(now_ms)
+        window = self._stats.close_if_due(now_ms)
         if window:
             self._on_window(window)
 

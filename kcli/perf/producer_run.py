@@ -33,7 +33,7 @@ NEW_TOPIC_MS = 2_000.0  # how long a new topic may take to be in all brokers' me
 MAX_CHUNK = 4096
 CHUNK_BYTES = 1 << 18
 
-SAME_MOMENT_MS = 0.1  # responses within this time count as one moment
+SAME_MOMENT_MS = 0.1  # responses that arrive within this time share one timestamp
 MAX_REASONS = 10  # failure reasons that are reported one by one
 STOP_TIMEOUT_MS = 2_000.0  # how long a stopped run waits for the responses to sent batches
 
@@ -60,7 +60,7 @@ class ProducerResult(NamedTuple):
     steady_from_due  their latencies from the time at which they were due
     stopped          why it ended early, if it did
     batch_bytes      the size of the delivered batches, after compression; 0 if the client does not report it
-    client_metrics   the metrics of a client that has its own, instead of `measurements`
+    client_metrics   the metrics that the client itself reports, if any; they replace `measurements`
     """
 
     stats: RunStats
@@ -72,7 +72,7 @@ class ProducerResult(NamedTuple):
     sent: int
     failed: int
     started_ms: int  # since 1970
-    measurements: Measurements  # nothing, unless the run was metered
+    measurements: Measurements  # empty unless the run was metered
     stopped: BaseException | None
     batch_bytes: int = 0
     client_metrics: Mapping[str, float] | None = None
@@ -129,7 +129,7 @@ class ProducerStats:
                 self._steady_due.add_paced(from_due_ms, self._pace.moment_ms(1), indexes)
 
     def add_failed(self, reason: str | None) -> None:
-        """Count a failed record, and report its reason once. None: the end of the run explains the failure."""
+        """Count a failed record, and report each distinct reason once. `reason` is None if the run was aborted."""
         self.failed += 1
         if reason is None or reason in self._reasons:
             return
@@ -141,11 +141,14 @@ class ProducerStats:
             self._notice("Further failures are not reported.")
 
     def report(self, now_ms: float) -> None:
-        """Report the progress, and an interval that is over; once records of the steady state arrive, only theirs."""
+        """Report the progress and any completed interval.
+
+        After the warm-up, intervals cover only steady-state records.
+        """
         steady = self._steady
         is_first = steady is not None and not steady.windows
-        steady_window = steady.turned(now_ms) if steady and steady.latencies.records else None
-        window = self._total.turned(now_ms)
+        steady_window = steady.close_if_due(now_ms) if steady and steady.latencies.records else None
+        window = self._total.close_if_due(now_ms)
         if steady_window:
             self._on_window(steady_window, is_first)
         elif window and steady is None:
@@ -203,7 +206,7 @@ class ProducerRun:
         self._acknowledged_ms = self._moment_end_ms = 0.0
 
     def run(self) -> ProducerResult:
-        """Run it. Raises Failure if it cannot start; later errors are in the result."""
+        """Send the load. Raises Failure if the run cannot start; later errors are in the result."""
         stopped: BaseException | None = None
         network_settings = NetworkSettings.of(self._connection.settings)
         with Network(self._connection, network_settings, notice=self._notice, metered=self._metered) as self._network:
@@ -245,7 +248,7 @@ class ProducerRun:
         return result._replace(measurements=self._meter.rows if self._meter else {}, batch_bytes=self._batch_bytes)
 
     def _measure_end_state(self, producer: Producer, now_ms: float) -> None:
-        """Measure the state at the end."""
+        """Record the final buffer, connection and metadata metrics, if the run is metered."""
         if self._meter:
             buffer_memory = self._settings.buffer_memory
             network = self._network
@@ -299,7 +302,7 @@ class ProducerRun:
             topic_index += 1
             if now_ms >= end_ms:
                 return
-        # Without the time after the last record, the rate would be above the pace.
+        # Wait out the duration; otherwise the reported rate would exceed the target.
         while records < load.records and (remaining_ms := end_ms - self._now()) > 0:
             producer.poll(remaining_ms)
 
@@ -317,7 +320,7 @@ class ProducerRun:
         self._acknowledged += batch.marks
 
     def _count_acknowledged(self) -> None:
-        """Count the records that were acknowledged last, all at the same time."""
+        """Add the newly acknowledged records to the statistics, all with the same acknowledgement time."""
         for chunk, indexes in merge_marks(self._acknowledged):
             assert isinstance(chunk, SentRecords), "every record is sent with one"
             self._stats.add_acknowledged(chunk, indexes, self._acknowledged_ms)
@@ -339,9 +342,9 @@ class ProducerRun:
             self._stats.add_failed(None if self._is_aborting and reason == ABANDONED else prefix + reason)
 
 
-def brokers_failure(failed: FailedRecords, untaken_ms: float, limit_ms: int) -> Failure | None:
-    """The failure if no broker has accepted a record for that long; None if there is another reason."""
-    if failed.error != ErrorCode.REQUEST_TIMED_OUT or untaken_ms < limit_ms:
+def brokers_failure(failed: FailedRecords, stalled_ms: float, limit_ms: int) -> Failure | None:
+    """Return a Failure if the records timed out and no broker has accepted a record for `limit_ms`; otherwise None."""
+    if failed.error != ErrorCode.REQUEST_TIMED_OUT or stalled_ms < limit_ms:
         return None
     return delivery_timeout_failure(limit_ms)
 
@@ -354,9 +357,9 @@ def delivery_timeout_failure(limit_ms: int) -> Failure:
 
 
 def wait_for_topics(network: Network, topics: Sequence[str], *, create: bool = False) -> None:
-    """Wait until all topics are in the metadata. Raises Failure: one does not exist.
+    """Wait until all topics are in the metadata. Raises Failure if a topic does not exist.
 
-    create  let brokers create missing topics, if they do that (auto.create.topics.enable)
+    create  let brokers create missing topics, if auto.create.topics.enable allows it
     """
     network.keep_metadata_of(topics)
     start_ms = network.now_ms()

@@ -16,7 +16,7 @@ WARNING_INTERVAL_S = 5.0
 
 
 class ProgressBar(ProgressLine):
-    """`total` records fill the bar, and so does `duration_ms`."""
+    """A progress bar that is full after `total` records or after `duration_ms`, whichever comes first."""
 
     def __init__(self, total: int, duration_ms: float = inf, *, clock: Callable[[], float] = time.monotonic) -> None:
         super().__init__(clock)
@@ -32,7 +32,7 @@ class ProgressBar(ProgressLine):
             self.show(f"{format_bar(percent, 100, BAR_WIDTH)} {percent:3}%  {rate:,.1f} MB/sec")
 
     def window(self, window: StatsWindow, steady: bool) -> None:
-        """Print the results of an interval, which is `steady` if it is the first one of the steady state."""
+        """Print the results of an interval. `steady` is true for the first interval after the warm-up."""
         if steady:
             print_message("In steady state.", on_stdout=True)
         print_message(render.window(window), on_stdout=True)

@@ -17,7 +17,7 @@ MAX_KEYS = 1 << 20
 MAX_HEADERS = 1000
 MAX_HEADER_BYTES = 1 << 20
 KEY_PATTERN = b"key-%07d"
-MAX_KEY_BYTES = len(KEY_PATTERN % MAX_KEYS)  # those of --record-key-range are shorter
+MAX_KEY_BYTES = len(KEY_PATTERN % MAX_KEYS)  # the keys of --record-key-range are shorter
 TRANSACTION_MS = 3000
 
 payload_file = together(
@@ -73,7 +73,7 @@ class KeysAndHeaders(Protocol):
 
 
 def check_key_range(request: KeysAndHeaders) -> None:
-    """Check the options that Kafka's tool has, in its order. Raises Usage."""
+    """Validate --record-key-range and --key-distribution in the same order as Kafka's tool. Raises Usage."""
     key_count = request.record_key_range
     has_keys = request.key_distribution != NO_KEYS
     if key_count is not None and key_count <= 0:
@@ -85,7 +85,7 @@ def check_key_range(request: KeysAndHeaders) -> None:
 
 
 def check_keys_and_headers(request: KeysAndHeaders) -> None:
-    """Check the options that Kafka's tool does not have. Raises Usage."""
+    """Validate --keys, --headers and --header-size, which Kafka's tool does not have. Raises Usage."""
     for name, number, high in (
         ("keys", request.keys, MAX_KEYS),
         ("headers", request.headers, MAX_HEADERS),

@@ -17,7 +17,7 @@ UNLIKELY_COMPRESSION = 0.05
 
 
 def decimal(value: float, places: int) -> str:
-    """Java's %.Nf, which rounds halves up, based on the shortest text of the number."""
+    """Format like Java's %.Nf, which rounds half up from the shortest decimal representation of the number."""
     if value != value:
         return "NaN"
     if value in (float("inf"), float("-inf")):
@@ -36,7 +36,7 @@ def window(stats: StatsWindow) -> str:
 
 
 def total(latencies: Latencies, size: int, elapsed_ms: float, *, steady: bool = False) -> str:
-    """The summary at the end. `size` is in bytes."""
+    """Format the producer's final summary line. `size` is in bytes."""
     count = latencies.records
     rate = per_second(count, elapsed_ms)
     speed = per_second(size / MB, elapsed_ms)
@@ -72,7 +72,7 @@ def metrics(values: Mapping[str, float | str]) -> str:
 
 
 def consumed(size: int, records: int, elapsed_ms: float, joining_ms: int) -> str:
-    """The columns after the times in the consumer's only row. `size` is in bytes."""
+    """Format the columns that follow the start and end times in the consumer's summary row. `size` is in bytes."""
     fetching = int(elapsed_ms) - joining_ms
     columns = [
         decimal(size / MB, 4),
@@ -91,7 +91,7 @@ SHARED = "start.time, end.time, data.consumed.in.MB, MB.sec, nMsg.sec, data.cons
 
 
 def shared(size: int, records: int, elapsed_ms: float, since: tuple[int, int] = (0, 0)) -> str:
-    """The columns after the times in a share consumer's row, in the order of its tool.
+    """Format the columns that follow the times in a row of share-consumer-perf-test.
 
     since  bytes and records before the interval, which do not count for the rates
     """
@@ -106,7 +106,7 @@ def shared(size: int, records: int, elapsed_ms: float, since: tuple[int, int] = 
 
 
 def consumed_since(size: int, records: int, interval: StatsWindow, joining_ms: int) -> str:
-    """The columns after the time in a detailed row: the totals up to now, and the rates of the interval."""
+    """Format the columns that follow the time in a --show-detailed-stats row: running totals and interval rates."""
     fetching = int(interval.elapsed_ms) - joining_ms
     speed = interval.bytes / MB
     rate = float(interval.records)
@@ -140,7 +140,7 @@ def latency_summary(latencies: Latencies, total_ns: int) -> str:
 
 
 def end_to_end(latencies: Latencies) -> str:
-    """The time between sending and reading records, if a test does both."""
+    """Format the summary of end-to-end latencies, for a test that both produces and consumes."""
     p50, p95, p99, p999 = latencies.percentiles()
     return (
         f"{latencies.records} records read end to end, {decimal(latencies.average_ms, 2)} ms avg latency, "
@@ -150,7 +150,7 @@ def end_to_end(latencies: Latencies) -> str:
 
 
 def compression_notice(counted_bytes: int, batch_bytes: int) -> str | None:
-    """A line for a run whose records are so repetitive that its MB/sec says little about the brokers."""
+    """Return a notice if the records compressed so well that the run's MB/sec says little about the brokers."""
     if not 0 < batch_bytes < counted_bytes * UNLIKELY_COMPRESSION:
         return None
     return (

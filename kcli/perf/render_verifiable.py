@@ -14,7 +14,7 @@ from kcli.text import utf8
 
 
 def event(timestamp_ms: int, name: str, **fields: Any) -> bytes:
-    """One line, with the fields in the order of the arguments."""
+    """Return one event as a JSON line, with the fields in the order of the arguments."""
     return orjson.dumps({"timestamp": timestamp_ms, "name": name, **fields}, option=orjson.OPT_APPEND_NEWLINE)
 
 
@@ -34,13 +34,13 @@ def sent(timestamp_ms: int, key: bytes | None, value: bytes | None, place: Topic
     return event(timestamp_ms, "producer_send_success", **fields)
 
 
-def not_sent(timestamp_ms: int, topic: str, key: bytes | None, value: bytes | None, error: int, why: str) -> bytes:
+def not_sent(timestamp_ms: int, topic: str, key: bytes | None, value: bytes | None, error: int, message: str) -> bytes:
     fields = {
         "topic": topic,
         "key": text(key),
         "value": text(value),
         "exception": f"class {exception_class(error)}",
-        "message": why,
+        "message": message,
     }
     return event(timestamp_ms, "producer_send_error", **fields)
 
@@ -51,33 +51,33 @@ def producer_total(timestamp_ms: int, sent_: int, acked: int, target: int, elaps
     return event(timestamp_ms, "tool_data", **fields)
 
 
-def record(timestamp_ms: int, key: bytes | None, value: bytes | None, place: TopicPartition, offset: int) -> bytes:
+def record(timestamp_ms: int, key: bytes | None, value: bytes | None, partition: TopicPartition, offset: int) -> bytes:
     fields = {
         "key": text(key),
         "value": text(value),
-        "topic": place.topic,
-        "partition": place.partition,
+        "topic": partition.topic,
+        "partition": partition.partition,
         "offset": offset,
     }
     return event(timestamp_ms, "record_data", **fields)
 
 
-def partitions(timestamp_ms: int, name: str, keys: Iterable[TopicPartition]) -> bytes:
-    """`partitions_assigned` or `partitions_revoked`."""
-    rows = [{"topic": topic, "partition": partition} for topic, partition in sorted(keys)]
-    return event(timestamp_ms, name, partitions=rows)
+def partitions(timestamp_ms: int, name: str, topic_partitions: Iterable[TopicPartition]) -> bytes:
+    """Return a `partitions_assigned` or `partitions_revoked` event."""
+    entries = [{"topic": topic, "partition": partition} for topic, partition in sorted(topic_partitions)]
+    return event(timestamp_ms, name, partitions=entries)
 
 
 def consumed(timestamp_ms: int, count: int, offsets: Mapping[TopicPartition, tuple[int, int, int]]) -> bytes:
-    """The event for `count` polled records.
+    """Return the `records_consumed` event for `count` polled records.
 
     For each partition, `offsets` has the number of used records, and their first and last offset.
     """
-    rows = [
+    entries = [
         {"topic": topic, "partition": partition, "count": used, "minOffset": first, "maxOffset": last}
         for (topic, partition), (used, first, last) in offsets.items()
     ]
-    return event(timestamp_ms, "records_consumed", count=count, partitions=rows)
+    return event(timestamp_ms, "records_consumed", count=count, partitions=entries)
 
 
 def shared(
@@ -87,20 +87,20 @@ def shared(
     error: str | None = None,
     counts_by_type: Mapping[str, int] | None = None,
 ) -> bytes:
-    """`records_consumed` or `offsets_acknowledged` of a share consumer, with every offset."""
-    rows = [
+    """Return a share consumer's `records_consumed` or `offsets_acknowledged` event, which lists every offset."""
+    entries = [
         {"topic": topic, "partition": partition, "count": len(numbers), "offsets": list(numbers)}
         for (topic, partition), numbers in offsets.items()
     ]
     result: dict[str, object] = {} if name == "records_consumed" else {"success": error is None}
     result |= {} if error is None else {"error": error}
     result |= {} if counts_by_type is None else {"ackTypeCounts": counts_by_type}
-    return event(timestamp_ms, name, count=sum(map(len, offsets.values())), partitions=rows, **result)
+    return event(timestamp_ms, name, count=sum(map(len, offsets.values())), partitions=entries, **result)
 
 
 def committed(timestamp_ms: int, offsets: Mapping[TopicPartition, int], error: str | None) -> bytes:
-    rows = [
+    entries = [
         {"topic": topic, "partition": partition, "offset": offset} for (topic, partition), offset in offsets.items()
     ]
     error_field = {} if error is None else {"error": error}
-    return event(timestamp_ms, "offsets_committed", offsets=rows, **error_field, success=error is None)
+    return event(timestamp_ms, "offsets_committed", offsets=entries, **error_field, success=error is None)

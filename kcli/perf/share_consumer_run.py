@@ -1,6 +1,6 @@
 """Share consumers that read as fast as possible, each in a thread with its own connections.
 
-Every record is created and accepted. The consumers stop together when they have read enough.
+Every record is materialized and acknowledged with ACCEPT. The consumers stop together when they have read enough.
 """
 
 import threading
@@ -21,7 +21,7 @@ from kcli.errors import Failure
 from kcli.perf.model import Latencies, StatsWindow
 
 POLL_MS = 100.0
-JOIN_MS = 5_000.0  # the minimum time for joining the group, whatever the task's time-out is
+JOIN_MS = 5_000.0  # the minimum time for joining the group, whatever the task's timeout is
 
 
 class ShareConsumerTask(NamedTuple):
@@ -36,7 +36,7 @@ class ShareConsumerTask(NamedTuple):
 
 
 class ShareConsumerResult(NamedTuple):
-    """What one consumer has read."""
+    """The totals and metrics of one share consumer."""
 
     client_id: str
     records: int
@@ -47,9 +47,9 @@ class ShareConsumerResult(NamedTuple):
 class ShareConsumersResult(NamedTuple):
     """The result of a run.
 
-    timed_out  whether no records came for too long
+    timed_out  whether the wait for records exceeded the timeout
     stopped    what ended the run early
-    waits      for each record, the time from asking for more records until it was there
+    waits      for each record, the time from requesting more records until it arrived
     """
 
     consumers: tuple[ShareConsumerResult, ...]
@@ -65,7 +65,7 @@ OnWindow = Callable[[int, StatsWindow, int, int], None]  # index of the consumer
 
 
 class ShareConsumerRun:
-    """`on_window` gets each interval of each consumer."""
+    """A run of one or more share consumers. `on_window` receives each consumer's statistics for each interval."""
 
     def __init__(
         self,
@@ -92,7 +92,7 @@ class ShareConsumerRun:
         self._end_s = self._last_record_ms = 0.0
 
     def run(self) -> ShareConsumersResult:
-        """Run it; errors that end it early are in the result."""
+        """Run the share consumers. An error that ends the run early is returned in the result."""
         stopped: BaseException | None = None
         started_ms = wall_clock_ms()
         start_s = time.monotonic()

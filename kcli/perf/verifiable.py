@@ -1,4 +1,4 @@
-"""What the verifiable consumers share: printing events as fast as they are read, and leaving the group at the end."""
+"""The base of the verifiable consumers: prints events as fast as stdout is read, and leaves the group at the end."""
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable
@@ -17,7 +17,7 @@ STDOUT = 1
 
 
 class VerifiableRun(ABC):
-    """Events are collected, and written later: there may be many while a slow program reads them."""
+    """A run of a verifiable consumer. Events are buffered, because the reader of standard output may be slow."""
 
     def __init__(self) -> None:
         self._shutdown_requested = False
@@ -90,7 +90,7 @@ class VerifiableRun(ABC):
                 keep_membership()
 
     def finish(self) -> int:
-        """Write the rest as long as it is read; return how many bytes are left."""
+        """Write the buffered events while standard output is still being read; return the number of unwritten bytes."""
         try:
             del self._pending[: write_rest(self._out, bytes(self._pending), self._now_ms)]
         except OSError:

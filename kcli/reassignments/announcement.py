@@ -1,8 +1,8 @@
-"""What the user is told before a run: its moves, its warnings, and the confirmation prompt."""
+"""What the user sees before a reassignment run: its moves, its warnings, and the confirmation prompt."""
 
 from kcli.client.admin import Admin
 from kcli.command_line import prompts
-from kcli.command_line.confirmation import Subject, ask
+from kcli.command_line.confirmation import Subject, prompt_yes_no
 from kcli.errors import Setup
 from kcli.printing import print_message
 from kcli.reassignments import cordons, render, render_runs, throttles
@@ -16,7 +16,7 @@ from kcli.reassignments.preparation import PreparedRun
 
 
 def planned_changes(admin: Admin, run: PreparedRun) -> list[str]:
-    """What is left to do of the plan, for a dry run. Its warnings are printed."""
+    """Return the remaining steps of the plan, for a dry run, and print its warnings."""
     _warn_of_lost_replicas(run)
     _show_duration(run)
     for line in render_runs.skipped_partitions(run.preview.skipped):
@@ -35,8 +35,8 @@ def planned_changes(admin: Admin, run: PreparedRun) -> list[str]:
     ]
 
 
-def ask_user(admin: Admin, run: PreparedRun) -> None:
-    """Show what will move, unless a planner has done that, and ask the user. Raises Setup: the user does not agree."""
+def confirm_run(admin: Admin, run: PreparedRun) -> None:
+    """Show the moves, unless a planner already has, and prompt for confirmation. Raises Setup if the user declines."""
     if not run.has_moves:
         return
     title = run.task.title
@@ -50,12 +50,12 @@ def ask_user(admin: Admin, run: PreparedRun) -> None:
         return
     _show_duration(run)
     subject = Subject(admin, {topic for topic, _ in run.first.partitions})
-    if not run.task.yes and prompts.can_prompt() and not ask("Apply this plan?", subject=subject):
+    if not run.task.yes and prompts.can_prompt() and not prompt_yes_no("Apply this plan?", subject=subject):
         raise Setup("Nothing was changed.")
 
 
 def describe_start(admin: Admin, run: PreparedRun) -> None:
-    """Say what the run finds in the cluster."""
+    """Print notices about the state of the cluster at the start of a run, such as moves in progress."""
     preview = run.preview
     cluster = run.first
     if run.state.health.ignored and run.options.pace.abort_on != NEVER and run.has_moves:

@@ -1,4 +1,4 @@
-"""What the user has asked of a run: its limits, and what its plan is for."""
+"""The options of a reassignment run: its limits, and the purpose of its plan."""
 
 from typing import NamedTuple
 
@@ -15,7 +15,7 @@ RATE_ADVICE = "Examples: 50000000, 50MB, 1GiB/s."
 
 
 def parse_rate_option(option: str, text: str) -> int:
-    """Read bytes per second. Raises Failure: like Kafka's tool, after the connection has been opened."""
+    """Parse a rate in bytes per second. Raises Failure, which as in Kafka's tool happens after connecting."""
     try:
         return parse_rate(text)
     except ValueError as error:
@@ -39,8 +39,8 @@ class ApplyOptions(NamedTuple):
     disk_limit        the value of --max-disk
     watch             print the progress from the start, even without a terminal
     elect             elect the preferred leaders that the plan has changed
-    interval_ms       between two queries
-    force             even if the plan is for another cluster, or the cluster has changed since
+    interval_ms       the time between two polls of the cluster
+    force             run even if the plan is for another cluster, or the cluster has changed since
     """
 
     limits: RunLimits = RunLimits()
@@ -73,7 +73,7 @@ class ApplyOptions(NamedTuple):
         return self.effective_throttle if isinstance(self.effective_throttle, int) else None
 
     def inheriting(self, entry: RecordedReassignment | None) -> "ApplyOptions":
-        """These options, with the limits of an earlier run wherever they specify none."""
+        """Return these options, with the limits of an earlier run filling in any that are not specified."""
         if entry is None:
             return self
         return self._replace(
@@ -84,15 +84,15 @@ class ApplyOptions(NamedTuple):
 
 
 class Task(NamedTuple):
-    """What a plan is applied for.
+    """The purpose of a reassignment run, such as a rollback or a step of a manifest.
 
     resume          the words of a command that resumes it, e.g. apply FILE; if empty, `apply` with the journal's entry
     undone          the entry that is rolled back
-    title           the heading of the moves, which are shown before the user is asked; None if that has been done
-    yes             whether to continue without asking
+    title           the heading of the moves, which are shown before the prompt; None if they were already shown
+    yes             whether to continue without a prompt
     of_manifest     whether it is a step of a manifest, which is resumed and undone as a whole
-    former_cordons  the cordons that brokers get back first, since no replica can move to a cordoned place
-    leaders         partitions that their preferred replica must lead in the end, whether or not the plan has them
+    former_cordons  the cordons that are restored first, since no replica can move to a cordoned directory
+    leaders         partitions that must end up led by their preferred replica, whether or not the plan has them
     dry_run         whether the moves are only shown
     """
 

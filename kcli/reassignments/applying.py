@@ -1,4 +1,6 @@
-"""Apply a plan: prepare the run, ask the user, write the journal entry, let the loop work, and record the outcome."""
+"""Apply a reassignment plan: prepare the run, prompt the user, write the journal entry, run it, and record the
+outcome.
+"""
 
 from kcli.client.admin import Admin
 from kcli.client.model.moves import ANY, NO_CORDONS, ReassignmentPlan, ReplicaKey, TargetReplicas
@@ -27,13 +29,13 @@ from kcli.report import Report
 
 
 def apply_plan(admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, task: Task) -> Report:
-    """Apply a plan, or the rest of it. Raises Failure: it does not fit the cluster, or the user does not agree."""
+    """Apply a plan, or the rest of it. Raises Failure if it does not fit the cluster, or the user declines."""
     options = options._replace(default_throttle=policy.default_throttle(current_connection()))
     prepared = prepare(admin, plan, options, task)
     if task.dry_run:
         return dry_runs.report(announcement.planned_changes(admin, prepared))
     prepared = _with_write_rates(admin, prepared)
-    announcement.ask_user(admin, prepared)
+    announcement.confirm_run(admin, prepared)
     if task.undone and live_entry.is_running(task.undone.id):
         print_message(f"Stopping the run {task.undone.id}.")
         live_entry.stop_runs([task.undone.id])
@@ -52,7 +54,9 @@ def apply_plan(admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, task
 
 
 def _with_write_rates(admin: Admin, prepared: PreparedRun) -> PreparedRun:
-    """Measuring takes a moment, so it is done only if there is a throttle which the writes could use up."""
+    """Add measured write rates to the run, but only if it has a throttle that writes could use up: measuring takes
+    time.
+    """
     leaders = {partition: copy.leader for partition, copy in prepared.copies.items() if copy.receivers}
     if leaders and prepared.state.throttle.rate is not None:
         return prepared.with_write_rates(current_write_rates(admin, leaders))
@@ -60,7 +64,7 @@ def _with_write_rates(admin: Admin, prepared: PreparedRun) -> PreparedRun:
 
 
 class Job:
-    """A run with its journal entry and its cordons. Creating it writes the entry and changes the cordons.
+    """A reassignment run with its journal entry and cordons. Creating a Job writes the entry and changes the cordons.
 
     Raises Failure.
     """
@@ -101,7 +105,7 @@ class Job:
         return bool(prepared.has_moves or is_unfinished or is_first_rollback or is_new_purpose)
 
     def _record(self, state: RunState, new_cordons: list[cordons.CordonChange]) -> LiveEntry | None:
-        """The entry has the present log directory of each replica for which the plan names one."""
+        """Save the run's journal entry, including the current log directory of each replica that the plan places."""
         prepared = self._prepared
         task = prepared.task
         targets = [target for target in state.targets if target.key not in prepared.preview.skipped]
@@ -141,7 +145,7 @@ class Job:
             journal.forget_cordons(self.entry.id, rejected)
 
     def end(self, cause: Stopped | Failure | None = None) -> Report:
-        """Record and report the end of the run; `cause` has kept it from finishing."""
+        """Record and report the end of the run. `cause` is what kept the run from finishing, if anything."""
         try:
             return self._end(cause)
         finally:
@@ -164,10 +168,10 @@ class Job:
             print_message(line)
         rejected = run.rejected_elections
         for line in render_runs.not_elected(
-            {key: rejected[key].message for key in rejected.keys() - self._check.leaders.keys()}
+            {partition: rejected[partition].message for partition in rejected.keys() - self._check.leaders.keys()}
         ):
             print_message(line)
-        # `stop` records its own outcome when it has cancelled the moves that are left.
+        # `stop` records its own outcome when it has canceled the remaining moves.
         entry_id = self._record_outcome("interrupted" if isinstance(cause, Stopped) and moving else outcome, cause)
         if entry_id and not (self._prepared.task.of_manifest or isinstance(cause, StoppedByCommand)):
             self._suggest_commands(entry_id, outcome, is_moving=bool(moving))
@@ -183,16 +187,19 @@ class Job:
         if isinstance(cause, StoppedByCommand):
             return "stopped"
         if cause is not None:
-            # Without a rejection, it is open what the cluster has done.
-            is_open = isinstance(cause, Stopped | ClusterChanged) or queries.is_transient(cause)
-            return "interrupted" if is_open else "failed"
+            # Without a rejection, it is unknown what the cluster has done.
+            is_uncertain = isinstance(cause, Stopped | ClusterChanged) or queries.is_transient(cause)
+            return "interrupted" if is_uncertain else "failed"
         if state.is_stopping or state.given_up:
             return "stopped"
         has_failed = state.failed.keys() - self.run.decision.skipped.keys()
         return "failed" if has_failed or self._failures or self._check.failures or self._check.leaders else "done"
 
     def _record_outcome(self, outcome: str, cause: Stopped | Failure | None) -> str | None:
-        """Returns the id of the entry. Nothing remains of a new run that has failed without changing anything."""
+        """Record the outcome and return the entry's id.
+
+        The entry of a new run that failed without changes is removed.
+        """
         if self.entry is None:
             return None
         prepared = self._prepared
@@ -217,21 +224,24 @@ class Job:
         return not failures
 
     def _release_earlier_entries(self) -> None:
-        """This run has taken over some of their throttles. Their other throttles are no more needed than its own."""
+        """Clear the remaining throttles of earlier runs, some of whose throttles this run has taken over."""
         try:
             throttles.release_entries(self._admin, journal.recent_entries(self._prepared.cluster.id))
         except Failure as failure:
             print_message(f"Earlier runs may have left throttles behind: {failure.message}")
 
     def _suggest_commands(self, entry_id: str, outcome: str, *, is_moving: bool) -> None:
-        """A resumed run and a rollback need no limits, since the entry has them."""
+        """Print how to resume, cancel or roll back an unfinished run.
+
+        The commands need no limits: the entry has them.
+        """
         if outcome == "done":
             return
         prepared = self._prepared
         undone = prepared.task.undone
         resume = prepared.task.resume or ("apply", entry_id)
         if self._check.failures and prepared.plan.cordons and not self.run.state.failed:
-            # The plan is done, so the replicas that are left need a new one.
+            # The plan is done, so the remaining replicas need a new plan.
             throttle = self.run.state.throttle
             rate = () if throttle.rate is None else ("--throttle", AUTO if throttle.auto else str(throttle.rate))
             resume = ("drain", *cordons.place_arguments(prepared.plan.cordons), "--execute", *rate)
@@ -246,7 +256,7 @@ class Job:
 
 
 def _with_first_auto_throttle(prepared: PreparedRun) -> RunState:
-    """The first state of the run. An automatic throttle begins above the write rate of the first moves."""
+    """Return the run's initial state, with an automatic throttle set above the write rate of the first moves."""
     state = prepared.state
     if not (state.throttle.auto and prepared.has_moves):
         return state

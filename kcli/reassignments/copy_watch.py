@@ -1,4 +1,4 @@
-"""Watch the copies of a run: show their progress, name those that fall behind, and steer `--throttle auto`."""
+"""Watch the replica copies of a run: show progress, warn of copies that fall behind, and steer `--throttle auto`."""
 
 from collections.abc import Collection
 
@@ -16,7 +16,7 @@ from kcli.reassignments.plan.run_state import Decision, RunState
 
 
 class CopyWatch:
-    """Follows the sizes that the rounds read."""
+    """Tracks the progress of replica copies from the sizes that each round of a run reads."""
 
     def __init__(self, admin: Admin, meter: ProgressMeter, bar: ProgressBar) -> None:
         self._admin = admin
@@ -33,15 +33,21 @@ class CopyWatch:
     def look(
         self, state: RunState, decision: Decision, cluster: Observation, topics: Collection[Topic], now_ms: int
     ) -> RunState:
-        """Take a reading. Returns the state with the measured write rates, and with the next automatic throttle.
+        """Record a round's replica sizes. Return the state with the measured write rates and the next automatic
+        throttle.
 
-        topics  those whose replicas have to keep up
+        topics  the topics whose replicas have to keep up
         """
         if self._fixed_rate != state.throttle.fixed_rate:
             self._fixed_rate = state.throttle.fixed_rate
             self._meter.restart()
         self._meter.record(decision.moving, decision.done, sizes_at(cluster.log_dirs, now_ms))
-        waiting = {key for wait, keys in decision.waits.items() if wait.broker is not None for key in keys}
+        waiting = {
+            partition
+            for wait, partitions in decision.waits.items()
+            if wait.broker is not None
+            for partition in partitions
+        }
         self._warn_of_falling_behind(waiting)
         if stalled := {*self._meter.stalled()} - waiting - self._reported_stalls:
             self._reported_stalls |= stalled
@@ -59,7 +65,7 @@ class CopyWatch:
     def _adjust_throttle(
         self, state: RunState, cluster: Observation, topics: Collection[Topic], now_ms: int
     ) -> RunState:
-        """Only this needs the sizes of all replicas in the cluster."""
+        """Take one step of the automatic throttle. Only this step needs the sizes of all replicas in the cluster."""
         with self._admin.within(queries.QUERY_TIMEOUT_MS):
             measurable = {*cluster.controller.alive} if any(cluster.log_dirs.values()) else set()
             sizes = sizes_at(queries.describe_log_dirs(self._admin, measurable - cluster.silent), now_ms)

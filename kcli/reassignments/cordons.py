@@ -17,7 +17,7 @@ from kcli.reassignments import queries
 
 # This is metadata.version 4.3-IV0.
 FIRST_LEVEL_WITH_CORDONS = 30
-# Apache Kafka confirms the change of a cordon before its broker has applied it, and has told the controller.
+# Apache Kafka confirms a cordon change before the broker has applied it and reported it to the controller.
 LIFT_TIMEOUT_S = 5.0
 LIFT_POLL_S = 0.05
 
@@ -31,7 +31,7 @@ class CordonChange(NamedTuple):
 
     @property
     def name(self) -> str:
-        """What is cordoned or released, in a sentence."""
+        """The broker or directories that are cordoned or released, as a phrase for messages."""
         paths = sorted({*self.before} ^ {*self.after})
         is_whole = ALL_LOG_DIRS in paths or not paths
         return f"broker {self.broker}" if is_whole else f"{few_of(paths)} on broker {self.broker}"
@@ -57,7 +57,7 @@ def _has_cordons(admin: Admin) -> bool:
 
 
 def _live_brokers(admin: Admin, brokers: Collection[int]) -> list[int]:
-    """Only a broker itself can change its cordons."""
+    """Return the live brokers among `brokers`, since only a broker itself can change its cordons."""
     return sorted(broker.id for broker in admin.describe_cluster().brokers if broker.id in brokers)
 
 
@@ -78,7 +78,7 @@ def additions(admin: Admin, requested: Cordons) -> list[CordonChange]:
 
 
 def restorations(admin: Admin, former: Cordons) -> list[CordonChange]:
-    """The changes that give the live brokers their former cordons."""
+    """The changes that give the live brokers their previous cordons."""
     brokers = _live_brokers(admin, former) if former else []
     current = cordoned_log_dirs(admin, brokers) if brokers else {}
     return [
@@ -89,9 +89,9 @@ def restorations(admin: Admin, former: Cordons) -> list[CordonChange]:
 
 
 def removals(admin: Admin, places: Cordons, previous: Cordons) -> list[CordonChange]:
-    """The changes that remove the cordons of these places. Raises Failure: a cordoned broker is not alive.
+    """Return the changes that remove the cordons of these places. Raises Failure if a cordoned broker is not alive.
 
-    previous  the cordons that each broker had before a drain has cordoned it. They stay
+    previous  the cordons that each broker had before a drain cordoned it, which are kept
     """
     brokers = _live_brokers(admin, places) if _has_cordons(admin) else []
     if dead := previous.keys() - {*brokers}:
@@ -106,7 +106,10 @@ def removals(admin: Admin, places: Cordons, previous: Cordons) -> list[CordonCha
 
 
 def add_cordons(admin: Admin, changes: Iterable[CordonChange]) -> Cordons:
-    """Return the former cordons of the brokers that may have agreed. A drain also works without, so a failure warns."""
+    """Apply cordon changes, and return the previous cordons of the brokers that may have accepted them.
+
+    A drain also works without cordons, so a failure only prints a warning.
+    """
     former = {}
     for change in changes:
         try:
@@ -125,7 +128,10 @@ def add_cordons(admin: Admin, changes: Iterable[CordonChange]) -> Cordons:
 
 
 def restore_cordons(admin: Admin, changes: Iterable[CordonChange]) -> list[str]:
-    """Returns a line for each cordon that stays. The moves to other brokers do not depend on it."""
+    """Restore previous cordons, and return a message for each cordon that may remain.
+
+    Moves to other brokers do not depend on this.
+    """
     failures = []
     for change in changes:
         try:
@@ -139,7 +145,7 @@ def restore_cordons(admin: Admin, changes: Iterable[CordonChange]) -> list[str]:
 
 @contextlib.contextmanager
 def without_cordons(admin: Admin, directories: Collection[tuple[int, str]]) -> Iterator[None]:
-    """Lift the cordons of these directories, each a broker and a path, for the time of a `with` block."""
+    """Lift the cordons of these (broker, path) directories for the duration of a `with` block."""
     with contextlib.ExitStack() as restoring:
         for broker, before in cordoned_log_dirs(admin, sorted({broker for broker, _ in directories})).items():
             after = tuple(path for path in before if path != ALL_LOG_DIRS and (broker, path) not in directories)
@@ -157,18 +163,22 @@ def _lift(admin: Admin, change: CordonChange) -> None:
 def _is_still_cordoned(admin: Admin, change: CordonChange) -> bool:
     directories = queries.describe_log_dirs(admin, [change.broker])[change.broker] or ()
     return ALL_LOG_DIRS not in change.after and any(
-        row.is_cordoned and row.path not in change.after for row in directories
+        directory.is_cordoned and directory.path not in change.after for directory in directories
     )
 
 
 def reassign_after_lift(
     admin: Admin, targets: Mapping[TopicPartition, Sequence[int]]
 ) -> dict[TopicPartition, Refused | None]:
-    """Submit reassignments, and repeat those that the controller refuses because it still knows a lifted cordon."""
+    """Submit reassignments, and repeat those that the controller rejects because it still knows a lifted cordon."""
     responses = dict(admin.alter_partition_reassignments(targets))
     polling = Polling(LIFT_TIMEOUT_S, LIFT_POLL_S)
     while not polling.has_timed_out():
-        early = {key: targets[key] for key, refusal in responses.items() if refusal and "cordoned" in refusal.message}
+        early = {
+            partition: targets[partition]
+            for partition, refusal in responses.items()
+            if refusal and "cordoned" in refusal.message
+        }
         if not early:
             break
         polling.pause()
@@ -184,4 +194,4 @@ def _set_cordons(admin: Admin, change: CordonChange) -> None:
     except (Refused, Unreachable) as failure:
         if not queries.is_transient(failure):
             raise
-        queries.change_settings(admin, changes)  # the request names the wanted state, so it can be repeated
+        queries.change_settings(admin, changes)  # the request is idempotent, so it can be repeated

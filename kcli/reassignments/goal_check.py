@@ -20,7 +20,7 @@ METADATA_LAG_MS = 30_000
 
 
 class GoalCheck:
-    """Reads the cluster in each `step` until `is_finished`.
+    """Checks that a run has achieved its purpose, reading the cluster in each `step` until `is_finished`.
 
     failures  a line for each part of the purpose that is not achieved
     leaders   why each partition does not have its intended leader
@@ -44,7 +44,10 @@ class GoalCheck:
         rejected_elections: Mapping[TopicPartition, Refused],
         now_ms: int,
     ) -> list[TopicPartition]:
-        """Returns the partitions to elect before the next step. Raises Failure."""
+        """Check the cluster once, and return the partitions that need an election before the next step.
+
+        Raises Failure.
+        """
         # The run reports these partitions already.
         reported = decision.state.failed.keys() | decision.skipped.keys()
         purpose = self._purpose._replace(leaders=self._purpose.leaders - reported)
@@ -82,7 +85,7 @@ class GoalCheck:
         return elections[: goal.pace.batch_size]
 
     def _is_electable(self, partition: TopicPartition, state: Partition, goal: Goal, waits: Waits) -> bool:
-        """Whether the preferred replica can take over now. If not, this records why, and waits if that may help."""
+        """Return whether the preferred replica can be elected now. If not, record why, and wait if that may help."""
         preferred = state.replicas[0]
         if preferred in self._purpose.demoted:
             self.leaders[partition] = "Still led by a demoted broker."
@@ -98,7 +101,9 @@ class GoalCheck:
         return False
 
     def _hidden_topics(self, topics: Collection[str]) -> list[str]:
-        """Which of these topics the user may not describe. A broker may also still have the logs of a deleted topic."""
+        """Return the topics that the user is not authorized to describe, as opposed to deleted topics with leftover
+        logs.
+        """
         hidden = []
         for topic in topics:
             try:

@@ -1,6 +1,6 @@
 """The journal of reassignments: what was started on which cluster, and where the replicas were before.
 
-An entry is written before the first change. It is also the intent of its run, which reads it in every round
+An entry is written before the first change. It also holds the intent of its run, which reads it in every round
 (`live_entry`): other commands on this machine change the throttle or stop the run by changing the entry.
 """
 
@@ -18,7 +18,7 @@ from kcli.reassignments.plan.documents import cordons_document, is_valid_journal
 from kcli.reassignments.plan.throttle_claims import Claims
 
 AUTO = "auto"
-# The entries of a cluster that are searched for runs to resume, and for their throttles and cordons. Each may be large.
+# How many of a cluster's entries are searched for runs to resume, and for throttles and cordons. Each may be large.
 RECENT_ENTRIES = 50
 
 
@@ -44,7 +44,7 @@ def new_entry(
 
 
 def save(entry: RecordedReassignment) -> str | None:
-    """Write or update an entry, and return its id; None if it cannot be written. The reassignment continues then.
+    """Write or update an entry and return its id, or None if it cannot be written; the reassignment still continues.
 
     Raises ChangeRefused: the guard allows no change.
     """
@@ -98,7 +98,7 @@ def _claims_document(claims: Claims) -> list[Document]:
 
 
 def recent_entries(cluster_id: str | None) -> list[RecordedReassignment]:
-    """The last readable entries of a cluster, the newest first. `history` reports those that are corrupt."""
+    """Return a cluster's most recent readable entries, newest first. `history` reports corrupt entries."""
     entries = list[RecordedReassignment]()
     try:
         entry_ids = JOURNAL.ids()
@@ -114,24 +114,29 @@ def recent_entries(cluster_id: str | None) -> list[RecordedReassignment]:
 
 
 def unfinished_entry(cluster_id: str | None, moving: Collection[TopicPartition]) -> RecordedReassignment | None:
-    """The last entry that has started one of these moves, unless it is done."""
+    """Return the most recent entry that started any of the `moving` partitions, or None if that entry is done."""
     for entry in recent_entries(cluster_id):
         if any(target.key in moving for target in entry.plan):
             return None if entry.outcome == "done" else entry
     return None
 
 
-def record_cancellation(cluster_id: str | None, keys: Collection[TopicPartition]) -> None:
+def record_cancellation(cluster_id: str | None, partitions: Collection[TopicPartition]) -> None:
     """Record that `--cancel` has stopped the last `--execute`, if these are all of its partitions."""
     entry = JOURNAL.newest_readable(cluster_id)
-    if entry and entry.action == "execute" and entry.outcome is None and {row.key for row in entry.plan} <= {*keys}:
+    if (
+        entry
+        and entry.action == "execute"
+        and entry.outcome is None
+        and {target.key for target in entry.plan} <= {*partitions}
+    ):
         JOURNAL.complete(entry.id, outcome="stopped")
 
 
 def _read(entry: str, document: Document) -> RecordedReassignment:
     claims = {
-        ConfigKey(*map(row.get, ConfigKey._fields)): ThrottleClaim(*map(row.get, ThrottleClaim._fields))
-        for row in document.get("claims", ())
+        ConfigKey(*map(claim.get, ConfigKey._fields)): ThrottleClaim(*map(claim.get, ThrottleClaim._fields))
+        for claim in document.get("claims", ())
     }
     return RecordedReassignment(
         entry,

@@ -18,7 +18,7 @@ from kcli.reassignments.rates import WINDOW_MS, write_rates
 
 
 def query_layout(admin: Admin, *, window_ms: int | None = WINDOW_MS) -> ClusterLayout:
-    """Where all replicas are, and what they weigh.
+    """Read the placement, sizes and write rates of all replicas in the cluster.
 
     window_ms  the time over which write rates are measured; None: leave them unknown, which saves time
     """
@@ -29,25 +29,25 @@ def query_layout(admin: Admin, *, window_ms: int | None = WINDOW_MS) -> ClusterL
     partitions = {
         TopicPartition(topic.name, partition.id): partition for topic in topics for partition in topic.partitions
     }
-    leaders = {key: partition.leader for key, partition in partitions.items()}
-    answering = {key: leader for key, leader in leaders.items() if leader is not None and log_dirs.get(leader)}
+    leaders = {tp: partition.leader for tp, partition in partitions.items()}
+    responsive = {tp: leader for tp, leader in leaders.items() if leader is not None and log_dirs.get(leader)}
     layout = build_layout(cluster.brokers, partitions, log_dirs)
     release = query_release(admin)
-    rates = WriteRates() if window_ms is None else write_rates(admin, answering, window_ms)
+    rates = WriteRates() if window_ms is None else write_rates(admin, responsive, window_ms)
     layout = layout._replace(
         rates=rates.by_partition,
         sampled=rates.sampled,
         release=release,
         unregistered=unregistered_brokers(admin, release, layout.dead_brokers),
     )
-    leaderless = frozenset(key for key, leader in leaders.items() if leader is None)
+    leaderless = frozenset(tp for tp, leader in leaders.items() if leader is None)
     topic_ids = {topic.name: topic.id for topic in topics}
     directories = [directory for broker_directories in log_dirs.values() for directory in broker_directories or ()]
     return ClusterLayout(cluster.id, layout, leaderless, topic_ids, has_hidden_topics(admin, directories, topic_ids))
 
 
 def query_release(admin: Admin) -> Release:
-    """The release whose rules the controller follows, judged by the broker that answers."""
+    """Return the release whose rules the controller follows, judging by the features of the responding broker."""
     for feature in admin.describe_features().features:
         if feature.name == METADATA_VERSION:
             return release_of(finalized_level=feature.level, highest_level=feature.highest)
@@ -55,7 +55,7 @@ def query_release(admin: Admin) -> Release:
 
 
 def unregistered_brokers(admin: Admin, release: Release, dead_brokers: Set[int]) -> frozenset[int]:
-    """Those of the dead brokers that have no registration. Older releases do not list fenced brokers."""
+    """Return the dead brokers that have no registration; none on older releases, which do not list fenced brokers."""
     if not dead_brokers or release not in (Release.KRAFT_4_3, Release.KRAFT_4_4):
         return frozenset()
     return frozenset(dead_brokers - {broker.id for broker in admin.describe_cluster(fenced=True).brokers})
@@ -64,12 +64,12 @@ def unregistered_brokers(admin: Admin, release: Release, dead_brokers: Set[int])
 def build_layout(
     live_brokers: Iterable[Broker], partitions: Mapping[TopicPartition, Partition], log_dirs: LogDirs
 ) -> ReplicaLayout:
-    """The layout that these answers of a cluster describe, without write rates."""
+    """The layout that these responses of a cluster describe, without write rates."""
     layout = ReplicaLayout(
         {broker.id: broker for broker in live_brokers},
-        {key: partition.replicas for key, partition in partitions.items()},
-        _sizes(log_dirs, {key: partition.leader for key, partition in partitions.items()}),
-        {key: partition.isr for key, partition in partitions.items()},
+        {tp: partition.replicas for tp, partition in partitions.items()},
+        _sizes(log_dirs, {tp: partition.leader for tp, partition in partitions.items()}),
+        {tp: partition.isr for tp, partition in partitions.items()},
         cordoned=cordoned_brokers(log_dirs),
     )
     log_dirs = broker_health.after_catching_up(log_dirs, broker_health.lagging_replicas(layout), layout.sizes)
@@ -79,12 +79,14 @@ def build_layout(
 
 
 def _sizes(log_dirs: LogDirs, leaders: Mapping[TopicPartition, int | None]) -> dict[TopicPartition, int]:
-    """Bytes of each partition: of the leader's replica if it is known, else of the largest one."""
+    """Return the bytes of each partition: of the leader's replica if it is known, or else of the largest replica."""
     sizes = dict[TopicPartition, tuple[bool, int]]()  # whether it is the leader's, and the size
     for broker, directories in log_dirs.items():
         for directory in directories or ():
             for stored in directory.replicas:
-                key = stored.key
+                partition = stored.key
                 if not stored.future:
-                    sizes[key] = max(sizes.get(key, (False, 0)), (leaders.get(key) == broker, stored.size))
-    return {key: size for key, (_, size) in sizes.items()}
+                    sizes[partition] = max(
+                        sizes.get(partition, (False, 0)), (leaders.get(partition) == broker, stored.size)
+                    )
+    return {partition: size for partition, (_, size) in sizes.items()}

@@ -18,13 +18,13 @@ from kcli.reassignments import journal, policy
 from kcli.reassignments.journal import JOURNAL
 from kcli.reassignments.plan.throttle_claims import Claims
 
-# A run that takes longer to end is suspended or sleeping. It reads its entry before it starts another move.
+# A run that takes longer to stop is suspended or sleeping. It rereads its entry before it starts another move.
 STOP_TIMEOUT_S = 10.0
 STOP_POLL_S = 0.05
 
 
 class LiveEntry:
-    """An entry that this process has just saved, and runs until `close`."""
+    """The journal entry of a run in this process, locked from when it is saved until `close`."""
 
     def __init__(self, entry: RecordedReassignment) -> None:
         self.id = entry.id
@@ -40,7 +40,10 @@ class LiveEntry:
             fcntl.flock(self._lock, fcntl.LOCK_SH)
 
     def read_if_changed(self) -> RecordedReassignment | None:
-        """None if the entry is as it was last read. If it has become unreadable, the run keeps its last intent."""
+        """Return the entry if it has changed since the last read, or else None.
+
+        An unreadable entry also gives None, so the run keeps its last intent.
+        """
         try:
             with open(entry_path(JOURNAL.tool, self.id), "rb") as file:
                 content = file.read()
@@ -88,7 +91,7 @@ def running_entries(cluster_id: str | None) -> list[RecordedReassignment]:
 
 
 def request_stop(entry_ids: Collection[str]) -> None:
-    """Tell the runs of these entries to end. Their moves in progress continue. Raises ChangeRefused."""
+    """Request that the runs of these entries end. Their moves in progress continue. Raises ChangeRefused."""
     for entry_id in entry_ids:
         guard.approve_change()
         JOURNAL.complete(entry_id, stop_requested=True)

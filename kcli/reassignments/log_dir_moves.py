@@ -13,16 +13,16 @@ from kcli.reassignments.plan.partition_status import future_replica_sizes, log_d
 from kcli_protocol.errors import ErrorCode
 
 RETRY_S = 0.1
-# How long moves between log directories may take to start, or to end when they are cancelled.
+# How long moves between log directories may take to start, or to end when they are canceled.
 LOG_DIRS_TIMEOUT_MS = 10_000
-# A broker that does not answer must not delay a command that stops or slows down the moves of the others.
+# A broker that does not respond must not delay a command that stops or slows down the moves of other brokers.
 QUERY_TIMEOUT_MS = 5_000
 
 
 def log_dir_moves_in_progress(admin: Admin) -> dict[ReplicaKey, str]:
-    """The replicas that are moving between log directories, each with the one that it leaves.
+    """Return the replicas that are moving between log directories, each with its source directory.
 
-    Managed clusters do not describe their log directories; nobody can move replicas between them, either.
+    Managed clusters do not describe their log directories, and do not allow moves between them either.
     """
     brokers = [broker.id for broker in admin.describe_cluster().brokers]
     try:
@@ -37,7 +37,7 @@ def log_dir_moves_in_progress(admin: Admin) -> dict[ReplicaKey, str]:
 def move_log_dirs(admin: Admin, moves: Mapping[ReplicaKey, str], timeout_ms: int, *, is_shown: bool = True) -> None:
     """Have brokers move replicas to other log directories. Retries for replicas that the broker does not have yet.
 
-    Raises PlainFailure: some moves have not started in time; Failure: a broker refuses.
+    Raises PlainFailure if some moves have not started in time, or Failure if a broker rejects a move.
     """
     pending = dict(moves)
     polling = Polling(timeout_ms / 1000, RETRY_S)
@@ -46,14 +46,14 @@ def move_log_dirs(admin: Admin, moves: Mapping[ReplicaKey, str], timeout_ms: int
         for broker in sorted({replica.broker for replica in pending}):
             of_broker = {replica.key: path for replica, path in pending.items() if replica.broker == broker}
             for (topic, partition), refused in admin.alter_replica_log_dirs(broker, of_broker).items():
-                key = ReplicaKey(topic, partition, broker)
+                replica_key = ReplicaKey(topic, partition, broker)
                 if refused is None:
-                    started[key] = pending[key]
+                    started[replica_key] = pending[replica_key]
                 elif refused.code != ErrorCode.REPLICA_NOT_AVAILABLE:
                     print_result(render.log_dir_moves_started(started) if is_shown else "", nl=False, text_only=True)
-                    raise Failure(f"Failed to alter dir for {key}", refused.message)
+                    raise Failure(f"Failed to alter dir for {replica_key}", refused.message)
         print_result(render.log_dir_moves_started(started) if is_shown else "", nl=False, text_only=True)
-        pending = {key: path for key, path in pending.items() if key not in started}
+        pending = {replica: path for replica, path in pending.items() if replica not in started}
         if not pending:
             return
         if not polling.pause():
@@ -63,10 +63,10 @@ def move_log_dirs(admin: Admin, moves: Mapping[ReplicaKey, str], timeout_ms: int
 def cancel_log_dir_moves(
     admin: Admin, present: Mapping[ReplicaKey, str], timeout_ms: int = LOG_DIRS_TIMEOUT_MS, *, is_shown: bool = False
 ) -> None:
-    """Cancel the moves of replicas away from their present directories.
+    """Cancel the moves of replicas away from their current directories.
 
-    A broker cancels a move when it is told to move the replica to where it is. It refuses that for a cordoned
-    directory, such as one that is being drained, so the cordon is lifted for a moment.
+    A broker cancels a move when it gets a request to move the replica to its current directory. It rejects that for a
+    cordoned directory, such as one that is being drained, so the cordon is lifted briefly.
     """
     with cordons.without_cordons(admin, {(broker, path) for (_, _, broker), path in present.items()}):
         move_log_dirs(admin, present, timeout_ms, is_shown=is_shown)

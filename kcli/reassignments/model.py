@@ -17,7 +17,7 @@ MAX_DISK = 0.95
 
 
 class Release(Enum):
-    """The releases whose controllers differ. Each stands for the later ones, too, up to the next.
+    """The Kafka releases whose controllers behave differently. Each value covers later releases up to the next value.
 
     A plan for an UNKNOWN release follows the rules of all of them.
     """
@@ -41,7 +41,7 @@ class BrokerProblem(Enum):
 
 
 class Disk(NamedTuple):
-    """The bytes that the log directories of a broker can hold in all, and how many of them are free."""
+    """The total and free bytes of a broker's log directories."""
 
     capacity: int
     free: int
@@ -55,14 +55,14 @@ class TopicRule(NamedTuple):
 
 
 class Policy(NamedTuple):
-    """What the operator wants of every plan.
+    """The operator's constraints for every reassignment plan.
 
     tolerance  how much more than its fair share of a load a broker may have
-    max_disk   the part of a log directory that moves may fill
+    max_disk   the fraction of a log directory that moves may fill
     excluded   the brokers that keep the replicas and leaders that they have, and get no others
-    demoted    the brokers that lead only what no other broker can lead
+    demoted    the brokers that lead only partitions that no other broker can lead
     drained    the brokers that get no replicas, although they have no cordon
-    rules      by topic
+    rules      the placement rules, by topic
     """
 
     tolerance: float = TOLERANCE
@@ -84,7 +84,7 @@ class ReplicaLayout(NamedTuple):
     sampled       the partitions whose rates were measured over less than a minute
     disks         the disks of the brokers that report them. Here and in `log_dirs`, lagging replicas have full size
     cordoned      the brokers that accept no new replicas
-    log_dirs      the log directories of the live brokers; None for one that does not report them
+    log_dirs      the log directories of the live brokers; None for a broker that does not report them
     release       the release of the controller
     unregistered  the brokers that have replicas, but are known to have no registration
     moving        the partitions that are being reassigned
@@ -122,11 +122,11 @@ class ReplicaLayout(NamedTuple):
         return frozenset[int]().union(*self.partitions.values()).difference(self.brokers)
 
     def rack(self, broker: int) -> str | int:
-        """A broker without a rack, or one that is down, counts as a rack of its own."""
+        """Return a broker's rack. A broker without a rack, or that is down, counts as a separate rack."""
         return (broker in self.brokers and self.brokers[broker].rack) or broker
 
     def allowed_brokers(self, topic: str, brokers: frozenset[int]) -> frozenset[int]:
-        """Those of the brokers that the placement rules allow for a topic."""
+        """Return the subset of `brokers` that the placement rules allow for a topic."""
         rule = self.policy.rules.get(topic)
         return brokers if rule is None else brokers & rule.brokers
 
@@ -152,7 +152,7 @@ class PlacementRule(NamedTuple):
     """A rule for the placement of some topics' partitions.
 
     topics   a regular expression that matches whole names
-    brokers  the allowed brokers; None: all live ones
+    brokers  the allowed brokers; None: all live brokers
     racks    the allowed racks; None: all
     factor   the replication factor; None: no change
     leaders  the preferred leaders, in order of preference; empty: any
@@ -168,7 +168,7 @@ class PlacementRule(NamedTuple):
 class Placement(NamedTuple):
     """Where the replicas of one partition have to be.
 
-    brokers  those that may hold a replica
+    brokers  the brokers that may hold a replica
     factor   the number of replicas
     """
 

@@ -1,4 +1,4 @@
-"""Read the part of a cluster that a plan concerns, once for each round of a run."""
+"""Read the part of a cluster that a plan affects, once in each round of a run."""
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -19,22 +19,22 @@ from kcli.reassignments.plan.disk_order import replica_places
 from kcli.reassignments.plan.observation import Observation
 from kcli.reassignments.plan.partition_status import LogDirs, future_replica_sizes, replicas_if_cancelled
 
-# On average, a round spends one page of DescribeTopicPartitions on looking at the rest of the cluster.
+# On average, a round spends one page of DescribeTopicPartitions on surveying the rest of the cluster.
 SURVEYED_PARTITIONS_PER_ROUND = 2_000
 ROUNDS_PER_FULL_LISTING = 30
 
 
 class Observer:
-    """Reads the plan's partitions in each round, and all others in a *survey*, which is the rarer the more there are.
+    """Reads the plan's partitions in each round, and all other partitions in a *survey*, less often the more there are.
 
     surveyed_topics  all topics, as of the last survey; empty without `surveys`
     """
 
-    def __init__(self, admin: Admin, keys: Collection[TopicPartition], *, surveys: bool) -> None:
+    def __init__(self, admin: Admin, partitions: Collection[TopicPartition], *, surveys: bool) -> None:
         self._admin = admin
         self._surveys = surveys
-        self._keys = {*keys}
-        self._topic_names = sorted({topic for topic, _ in keys})
+        self._keys = {*partitions}
+        self._topic_names = sorted({topic for topic, _ in partitions})
         self._release = query_release(admin)
         self._alive = frozenset[int]()
         self._rounds_to_survey = 0
@@ -54,10 +54,10 @@ class Observer:
         is_suspicious: bool = False,
         is_contradicted: bool = False,
     ) -> Observation:
-        """Raises Failure.
+        """Read the cluster's state for one round of the run. Raises Failure.
 
         finished         the partitions whose sizes and log directories do not matter any more
-        is_suspicious    whether the last survey has found trouble, which a second one has to confirm
+        is_suspicious    whether the last survey found a problem, which a second survey has to confirm
         is_contradicted  whether the last metadata may have been stale. From now on, the next broker provides it
         """
         moves = {move.key: move for move in self._admin.list_partition_reassignments()}
@@ -72,7 +72,9 @@ class Observer:
         # Skipping a topic counts as success, so a single response does not decide that it is gone.
         if missing := sorted({*self._topic_names}.difference(topic.name for topic in topics)):
             topics += self._admin.describe_topics(missing)
-        partitions = {TopicPartition(topic.name, row.id): row for topic in topics for row in topic.partitions}
+        partitions = {
+            TopicPartition(topic.name, partition.id): partition for topic in topics for partition in topic.partitions
+        }
         if is_survey:
             self._surveyed_lagging = {
                 replica: leader
@@ -81,19 +83,19 @@ class Observer:
             }
         cluster = Observation(
             Controller(self._release, alive),
-            partitions={key: partitions[key] for key in self._keys & partitions.keys()},
+            partitions={tp: partitions[tp] for tp in self._keys & partitions.keys()},
             topic_ids={topic.name: topic.id for topic in topics},
             moves=moves,
             log_dirs={},
             configs={},
             under_replicated=frozenset(_under_replicated(topics, moves) - self._keys) if is_survey else None,
         )
-        unfinished = [row for row in targets if row.key in cluster.partitions and row.key not in finished]
+        unfinished = [target for target in targets if target.key in cluster.partitions and target.key not in finished]
         replicas = _replicas_to_measure(unfinished, cluster)
         log_dirs = self._read_log_dirs_after_catching_up(replicas, unfinished, cluster)
         # A rate that is set for a move just before its end is meant for the following ones.
         brokers = {broker for target in targets for broker in target.replicas} | replicas.keys()
-        configs, unanswered = throttles.read_throttles(
+        configs, unresponsive = throttles.read_throttles(
             self._admin, brokers & alive, {*self._topic_names, *(topic for topic, _ in moves)}
         )
         dead = {broker for target in unfinished for broker in target.replicas} - alive
@@ -102,11 +104,11 @@ class Observer:
             controller=Controller(self._release, alive, cordoned_brokers(log_dirs), unregistered),
             log_dirs=log_dirs,
             configs=configs,
-            silent=frozenset(unanswered).union(broker for broker in log_dirs if log_dirs[broker] is None),
+            silent=frozenset(unresponsive).union(broker for broker in log_dirs if log_dirs[broker] is None),
         )
 
     def describe_topics(self, names: Sequence[str] | None) -> tuple[Topic, ...]:
-        """These topics, or all for None, from the broker whose metadata has last agreed with the controller."""
+        """Describe these topics (None: all) at the broker whose metadata last agreed with the controller."""
         if self._metadata_source is not None and self._metadata_source in self._alive:
             with suppress(Unreachable), self._admin.within(queries.QUERY_TIMEOUT_MS):
                 return self._admin.describe_topics_at(self._metadata_source, names)
@@ -122,7 +124,7 @@ class Observer:
     def _read_log_dirs_after_catching_up(
         self, replicas: Mapping[int, set[TopicPartition]], targets: Collection[TargetReplicas], cluster: Observation
     ) -> LogDirs:
-        """The lagging replicas of the brokers that get new ones count with the sizes of their leaders."""
+        """Read the log directories, counting lagging replicas on the receiving brokers at their leaders' sizes."""
         receivers = _receivers(targets, cluster)
         lagging = self._surveyed_lagging | _lagging_replicas(cluster.partitions, cluster.moves)
         lagging = {replica: leader for replica, leader in lagging.items() if replica.broker in receivers}
@@ -140,8 +142,11 @@ class Observer:
     def _read_log_dirs(
         self, replicas: Mapping[int, set[TopicPartition]], targets: Iterable[TargetReplicas], cluster: Observation
     ) -> LogDirs:
-        """No request lists the moves between log directories, so finding those of others takes all replicas."""
-        own = {broker for row in targets for broker in row.directories if broker in cluster.replicas(row.key)}
+        """Read the log directories of the live brokers in `replicas`.
+
+        No request lists moves between log directories, so finding other clients' moves requires listing all replicas.
+        """
+        own = {broker for target in targets for broker in target.directories if broker in cluster.replicas(target.key)}
         is_due = self._rounds % ROUNDS_PER_FULL_LISTING == 0
         log_dirs = {}
         for broker in sorted(replicas.keys() & self._alive):
@@ -160,7 +165,10 @@ class Observer:
         return log_dirs
 
     def log_dirs(self, broker: int, partitions: Collection[TopicPartition] | None) -> tuple[LogDirectory, ...] | None:
-        """None if the broker does not respond or omits a directory; empty if the cluster does not describe them."""
+        """Describe a broker's log directories.
+
+        Returns None if the broker does not respond or omits a directory, and () if the cluster does not describe them.
+        """
         try:
             with self._admin.within(queries.QUERY_TIMEOUT_MS):
                 directories = self._admin.describe_log_dirs(broker, partitions=partitions)
@@ -175,7 +183,7 @@ class Observer:
 
 
 def _replicas_to_measure(targets: Iterable[TargetReplicas], cluster: Observation) -> dict[int, set[TopicPartition]]:
-    """The partitions to ask each broker about: those that the plan copies, and those that others copy beside them."""
+    """Return the partitions to query at each broker: the plan's copies, and other reassignments on the same brokers."""
     replicas = defaultdict[int, set[TopicPartition]](set)
     for target in targets:
         present = cluster.partitions[target.key].replicas
@@ -186,10 +194,10 @@ def _replicas_to_measure(targets: Iterable[TargetReplicas], cluster: Observation
             for broker in {*present} - {*target.replicas}:
                 replicas[broker].add(target.key)
     brokers = {*replicas}
-    for key, move in cluster.moves.items():
+    for partition, move in cluster.moves.items():
         if not brokers.isdisjoint(move.replicas):
             for broker in move.replicas:
-                replicas[broker].add(key)
+                replicas[broker].add(partition)
     return dict(replicas)
 
 
@@ -206,22 +214,22 @@ def _receivers(targets: Iterable[TargetReplicas], cluster: Observation) -> set[i
 def _lagging_replicas(
     partitions: Mapping[TopicPartition, Partition], moves: Mapping[TopicPartition, Reassignment]
 ) -> dict[ReplicaKey, int]:
-    """The replicas that have to catch up, apart from those that are being added, each with its leader."""
+    """Return the out-of-sync replicas, except replicas being added by a reassignment, each with its leader."""
     return {
-        ReplicaKey(*key, broker): partition.leader
-        for key, partition in partitions.items()
+        ReplicaKey(*tp, broker): partition.leader
+        for tp, partition in partitions.items()
         if len(partition.isr) < len(partition.replicas) and partition.leader is not None
-        for broker in {*partition.replicas}.difference(partition.isr, moves[key].adding if key in moves else ())
+        for broker in {*partition.replicas}.difference(partition.isr, moves[tp].adding if tp in moves else ())
     }
 
 
 def _under_replicated(topics: Iterable[Topic], moves: Mapping[TopicPartition, Reassignment]) -> set[TopicPartition]:
-    """The partitions with a replica that is not in sync, apart from those that are being added."""
-    keys = set()
+    """Return the partitions with an out-of-sync replica, ignoring replicas being added by a reassignment."""
+    under_replicated = set()
     for topic in topics:
         for partition in topic.partitions:
             if len(partition.isr) < len(partition.replicas):
                 move = moves.get(TopicPartition(topic.name, partition.id))
                 if move is None or not {*replicas_if_cancelled(move)} <= {*partition.isr}:
-                    keys.add(TopicPartition(topic.name, partition.id))
-    return keys
+                    under_replicated.add(TopicPartition(topic.name, partition.id))
+    return under_replicated

@@ -100,7 +100,7 @@ OTHER_OPTIONS = (
 
 
 def with_apply_options(function: Callable[..., Result]) -> Callable[..., Result]:
-    """Add all these options; the function gets them as `apply_options`, an ApplyOptions."""
+    """Add PACE_OPTIONS and OTHER_OPTIONS to a command; the function gets them as `apply_options`, an ApplyOptions."""
 
     @wraps(function)
     def run(apply_options: ApplyOptions, watch: bool, no_elections: bool, force: bool, **values: object) -> Result:

@@ -1,4 +1,4 @@
-"""How the tool prints: texts as soon as they are known, failures like Kafka's tool, progress on standard error."""
+"""The output of reassignment commands: text as soon as it is known, failures as in Kafka's tool, progress on stderr."""
 
 import functools
 from collections.abc import Callable
@@ -28,7 +28,7 @@ class PlainFailure(Failure):
 
 
 def with_kafka_errors(function: Callable[Parameters, Result]) -> Callable[Parameters, Result]:
-    """Print failures like Kafka's tool: on standard output, after "Error: "; a broker's with the exception's name."""
+    """Print failures like Kafka's tool: on stdout, after "Error: ", with the exception's name for a broker's error."""
 
     @functools.wraps(function)
     def run(*args: Parameters.args, **values: Parameters.kwargs) -> Result:
@@ -48,7 +48,7 @@ def with_kafka_errors(function: Callable[Parameters, Result]) -> Callable[Parame
 class ProgressBar(ProgressLine):
     """The progress of reassignments: a bar on a terminal, and otherwise a line with a timestamp now and then.
 
-    is_requested  whether a log gets the first line at once. Otherwise a short wait prints nothing there
+    is_requested  whether the first line is printed at once without a terminal; otherwise a short wait prints nothing
     """
 
     def __init__(self, *, is_requested: bool = False) -> None:

@@ -20,7 +20,7 @@ from kcli.reassignments.plan.replica_placement import with_rules
 
 
 class RulesFile(NamedTuple):
-    """A file of placement rules, and the context that names it; None: the command line does."""
+    """A file of placement rules, and the context that specifies it; None if the command line does."""
 
     path: str
     context: str | None
@@ -43,7 +43,10 @@ def placement_rules(path: str | None, connection: Connection) -> RulesFile | Non
 
 
 def _context_with(key: str, connection: Connection) -> tuple[str, str] | None:
-    """The name of a context and its value for `key`, which also applies where the context's address is typed."""
+    """Return the name of the connection's context and its value for `key`, or None.
+
+    A context also applies if the user types its address instead of its name.
+    """
     for name, settings in sorted(contexts.contexts_with(key).items()):
         if name == connection.context or (connection.context is None and _has_address(settings, connection)):
             return name, settings[key]
@@ -56,22 +59,22 @@ def _has_address(settings: Mapping[str, str], connection: Connection) -> bool:
 
 
 def read_rules(path: str) -> tuple[PlacementRule, ...]:
-    """Raises Setup: the file cannot be read, or does not match its schema."""
+    """Read a file of placement rules. Raises Setup if it cannot be read, or does not match its schema."""
     return tuple(map(_parse_rule, documents.load(path, "placement-rules")["rules"]))
 
 
-def _parse_rule(row: Mapping[str, Any]) -> PlacementRule:
+def _parse_rule(entry: Mapping[str, Any]) -> PlacementRule:
     return PlacementRule(
-        topics=row["topics"],
-        brokers=tuple(row["brokers"]) if "brokers" in row else None,
-        racks=tuple(row["racks"]) if "racks" in row else None,
-        factor=row.get("replication_factor"),
-        leaders=tuple(row.get("leaders", ())),
+        topics=entry["topics"],
+        brokers=tuple(entry["brokers"]) if "brokers" in entry else None,
+        racks=tuple(entry["racks"]) if "racks" in entry else None,
+        factor=entry.get("replication_factor"),
+        leaders=tuple(entry.get("leaders", ())),
     )
 
 
 def default_throttle(connection: Connection | None) -> int | str | None:
-    """The throttle of the connection's context. Raises Failure: it is no throttle."""
+    """Return the default throttle of the connection's context, or None. Raises Failure if it is not a valid rate."""
     context = connection and _context_with(contexts.THROTTLE, connection)
     if context is None:
         return None
@@ -84,7 +87,7 @@ def default_throttle(connection: Connection | None) -> int | str | None:
 
 
 def standing_policy(connection: Connection | None, cluster_id: str | None, layout: ReplicaLayout) -> Policy:
-    """The policy for commands without options for it. Raises Failure: the context's rules cannot be read."""
+    """Return the placement policy for commands without policy options. Raises Failure if the rules cannot be read."""
     if rules_file := connection and placement_rules(None, connection):
         layout = with_rules(layout, rules_file.rules)
     return with_maintenance(layout, cluster_id).policy
@@ -104,7 +107,7 @@ def demoted_after(entry_id: str, cluster_id: str | None) -> frozenset[int]:
 
 
 def demotions(cluster_id: str | None) -> list[RecordedReassignment]:
-    """The demotions that were not rolled back, the newest last. That includes those that have been ended."""
+    """Return the demotions that were not rolled back, the newest last, including those that have been ended."""
     return _entries_in_effect('"demoted"', cluster_id)
 
 
@@ -113,7 +116,7 @@ def drain_entries(cluster_id: str | None) -> EntriesByBroker:
 
 
 def _entries_in_effect(word: str, cluster_id: str | None, *, after: str | None = None) -> list[RecordedReassignment]:
-    """The entries of a cluster that contain this text and were not rolled back, the newest last."""
+    """Return a cluster's entries whose file contains `word` and that were not rolled back, the newest last."""
     entry_ids = [entry for entry in JOURNAL.ids() if after is None or entry_order(entry) > entry_order(after)]
     entries = [entry for entry in _entries_with(word, entry_ids) if entry.cluster_id == cluster_id]
     undone = {rollback.undoes for rollback in _entries_with('"rollback"', entry_ids)} if entries else set()
@@ -121,7 +124,10 @@ def _entries_in_effect(word: str, cluster_id: str | None, *, after: str | None =
 
 
 def _entries_with(word: str, entry_ids: Iterable[str]) -> Iterator[RecordedReassignment]:
-    """Parsing a year of large entries would take longer than planning. `history` reports those that are unreadable."""
+    """Yield the readable entries whose file contains `word`; `history` reports the unreadable ones.
+
+    The text search avoids parsing a year of large entries, which would take longer than planning.
+    """
     for entry in entry_ids:
         with suppress(OSError, Failure):
             if _contains(entry_path(JOURNAL.tool, entry), word):
@@ -130,6 +136,6 @@ def _entries_with(word: str, entry_ids: Iterable[str]) -> Iterator[RecordedReass
 
 @cache
 def _contains(path: str, word: str) -> bool:
-    """The words that are looked for are there from the start of an entry, so a monitor reads each file only once."""
+    """Whether a file contains `word`. Cached, because an entry has the searched words from its creation on."""
     with open(path, "rb") as file:
         return word.encode() in file.read()

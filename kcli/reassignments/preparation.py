@@ -23,7 +23,7 @@ from kcli.reassignments.run import monotonic_ms
 
 
 class PreparedRun(NamedTuple):
-    """A plan that fits its cluster.
+    """A reassignment plan that has been checked against its cluster, with the initial state of its run.
 
     options     with the limits that the run inherits
     history     the recent entries of the cluster, the newest first
@@ -31,7 +31,7 @@ class PreparedRun(NamedTuple):
     is_resumed  whether `earlier` is of the same plan
     first       the cluster before the run
     preview     what the first round would decide
-    copies      of the partitions that are not in place
+    copies      the copying needed for each partition that is not yet in place
     """
 
     plan: ReassignmentPlan
@@ -55,7 +55,7 @@ class PreparedRun(NamedTuple):
 
     @property
     def purpose(self) -> EndState:
-        """New leaders are the purpose of a rollback, and of a planner's plan that only reorders replicas."""
+        """The state that the run must reach. New leaders are required for a rollback, or a planned reordering."""
         if not self.options.elect:
             return EndState(drained=self.plan.cordons)
         former = self.goal.former
@@ -73,7 +73,7 @@ class PreparedRun(NamedTuple):
 
 
 def prepare(admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, task: Task) -> PreparedRun:
-    """Raises Failure: the plan does not fit the cluster."""
+    """Check a plan against the cluster, and prepare its run. Raises Failure if the plan does not fit the cluster."""
     # A plan without moves may still have a purpose, like the drain of an empty broker.
     if plan.targets or not (plan.cordons or plan.demoted or task.undone or task.leaders):
         checks.check_plan(plan)
@@ -131,14 +131,14 @@ def _checked_goal(
     resumed: RecordedReassignment | None,
 ) -> Goal:
     if not (plan.former or resumed) and not cluster.partitions and plan.targets:
-        # This raises, with the name that may have been meant.
+        # This raises Refused, with a suggestion for a mistyped topic name.
         queries.current_replicas(plan, queries.describe_topics(admin, (target.topic for target in plan.targets)))
     goal = first_look.goal_of(plan, cluster, force=options.force, is_begun=bool(resumed or task.undone))
     if not {broker for target in plan.targets for broker in target.replicas} <= goal.alive_at_start:
         registered = {broker.id for broker in admin.describe_cluster(fenced=True).brokers}
         first_look.check_brokers(plan, goal, cluster, registered)
     checks.check_log_dirs(plan, cluster.log_dirs)
-    # The former replicas of a rollback's plan are the replicas that the undone entry was heading for.
+    # The previous replicas of a rollback's plan are the replicas that the undone entry was heading for.
     former = {partition: cluster.replicas(partition) for partition in goal.former} if task.undone else {}
     former |= entries.plan_of(resumed).former if resumed else {}
     return goal._replace(
@@ -160,7 +160,7 @@ def _first_throttle(
     earlier: RecordedReassignment | None,
     undone: RecordedReassignment | None,
 ) -> Throttle:
-    """A run owns the throttles of the entries that it continues and undoes, and of the moves that it takes over."""
+    """Return a run's initial throttle. It owns those of the entries it continues or undoes, and of moves it adopts."""
     claims = entries.unreleased_claims([entry for entry in (earlier, undone) if entry])
     inherited = entries.unreleased_claims(history)
     # Kafka's tool keeps no claims, and neither did the versions whose entries have no topic ids.

@@ -1,4 +1,4 @@
-"""What the actions need to know from the cluster."""
+"""The cluster queries that the reassignment actions need."""
 
 from collections.abc import Collection, Iterable, Mapping
 
@@ -7,7 +7,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import Cluster, ConfigResource, Reassignment, SettingChange, Topic, TopicPartition
 from kcli.client.model.moves import CopyProgress, LogDirectory, ReassignmentPlan
 from kcli.client.model.uncertain_errors import UNCERTAIN
-from kcli.errors import Failure, LoginUnavailable, Refused, Unreachable, few_of
+from kcli.errors import AuthenticationUnavailable, Failure, Refused, Unreachable, few_of
 from kcli.reassignments.model import Replicas
 from kcli.reassignments.plan.partition_status import LogDirs, copy_progress, replicas_by_partition
 from kcli.text import spelling
@@ -15,7 +15,7 @@ from kcli.topics.plan.selection import MIN_ISR
 from kcli_protocol.errors import ErrorCode
 
 MAX_NAMED = 20  # partitions in a message
-# A broker that does not answer must not keep a run from watching the cluster for long.
+# A broker that does not respond must not keep a run from watching the cluster for long.
 QUERY_TIMEOUT_MS = 10_000
 TRANSIENT_ERRORS = UNCERTAIN | {
     ErrorCode.LEADER_NOT_AVAILABLE,
@@ -29,7 +29,7 @@ def is_transient(failure: Failure) -> bool:
     """Whether a request may succeed if it is repeated. A change that has failed like this may have been made."""
     if isinstance(failure, Refused):
         return failure.code in TRANSIENT_ERRORS
-    return isinstance(failure, Unreachable | LoginUnavailable)
+    return isinstance(failure, Unreachable | AuthenticationUnavailable)
 
 
 def describe_topics(admin: Admin, names: Iterable[str]) -> tuple[Topic, ...]:
@@ -51,9 +51,9 @@ def describe_topics(admin: Admin, names: Iterable[str]) -> tuple[Topic, ...]:
 def current_replicas(plan: ReassignmentPlan, topics: Iterable[Topic]) -> dict[TopicPartition, Replicas]:
     """The replicas of the partitions in a plan. Raises Refused: a partition does not exist."""
     replicas = replicas_by_partition(topics)
-    missing = [key for key in sorted({target.key for target in plan.targets}) if key not in replicas]
+    missing = [partition for partition in sorted({target.key for target in plan.targets}) if partition not in replicas]
     if missing:
-        names = few_of([str(key) for key in missing], most=MAX_NAMED)
+        names = few_of([str(partition) for partition in missing], most=MAX_NAMED)
         raise Refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"Unable to find partition: {names}")
     return replicas
 
@@ -74,13 +74,13 @@ def describe_log_dirs(admin: Admin, brokers: Iterable[int]) -> LogDirs:
 def log_dirs_of_replicas(admin: Admin, cluster: Cluster, replicas: Iterable[Replicas]) -> LogDirs:
     """The log directories of the live brokers that have some of these replicas."""
     alive = {broker.id for broker in cluster.brokers}
-    return describe_log_dirs(admin, alive & {broker for row in replicas for broker in row})
+    return describe_log_dirs(admin, alive & {broker for brokers in replicas for broker in brokers})
 
 
 def change_settings(
     admin: Admin, changes: Mapping[ConfigResource, list[SettingChange]], *, ignored: ErrorCode | None = None
 ) -> None:
-    """Make these changes, and raise the first refusal whose code is not `ignored`."""
+    """Make these changes, and raise the first rejection whose code is not `ignored`."""
     if changes:
         for refused in admin.incremental_alter_configs(changes).values():
             if refused is not None and refused.code != ignored:
@@ -88,7 +88,7 @@ def change_settings(
 
 
 def min_in_sync_replicas(admin: Admin, topics: Collection[str]) -> dict[str, int]:
-    """min.insync.replicas of those topics whose settings this user may read."""
+    """min.insync.replicas of those topics whose configs this user may read."""
     resources = [ConfigResource("topic", name) for name in sorted(topics)]
     configs = admin.describe_configs(resources, [MIN_ISR]) if topics else {}
     return {

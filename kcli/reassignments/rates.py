@@ -29,25 +29,31 @@ REMOTE_STORAGE = "remote.storage.enable"
 
 
 def write_rates(admin: Admin, leaders: Mapping[TopicPartition, int | None], window_ms: int = WINDOW_MS) -> WriteRates:
-    """The bytes per second that are written to these partitions. One whose rate cannot be measured is absent.
+    """Return the bytes per second written to each partition, omitting partitions whose rate cannot be measured.
 
     Each leader gets a few requests for all its partitions together. Unless all logs are small, this takes SAMPLE_MS.
     """
-    live_leaders = {key: leader for key, leader in leaders.items() if leader is not None}
+    live_leaders = {partition: leader for partition, leader in leaders.items() if leader is not None}
     histories = _histories(admin, live_leaders, window_ms)
-    large = {key: live_leaders[key] for key, history in histories.items() if history.sample.size >= MIN_SAMPLED_BYTES}
-    rates = {key: window_rate(history, window_ms) for key, history in histories.items() if key not in large}
-    sampled_ms = max((histories[key].sample.time_ms for key in large), default=0)
+    large = {
+        partition: live_leaders[partition]
+        for partition, history in histories.items()
+        if history.sample.size >= MIN_SAMPLED_BYTES
+    }
+    rates = {
+        partition: window_rate(history, window_ms) for partition, history in histories.items() if partition not in large
+    }
+    sampled_ms = max((histories[partition].sample.time_ms for partition in large), default=0)
     samples = _later_samples(admin, large, sampled_ms)
-    growing = [key for key, sample in samples.items() if sample.end > histories[key].sample.end]
+    growing = [partition for partition, sample in samples.items() if sample.end > histories[partition].sample.end]
     recent = _positions(admin, dict.fromkeys(growing, sampled_ms - MAX_TIMESTAMP_AGE_MS))
-    for key, sample in samples.items():
-        is_recent = key in recent and recent[key].offset >= 0
-        if (rate := write_rate(histories[key], sample, window_ms, has_recent_timestamp=is_recent)) is not None:
-            rates[key] = rate
+    for partition, sample in samples.items():
+        is_recent = partition in recent and recent[partition].offset >= 0
+        if (rate := write_rate(histories[partition], sample, window_ms, has_recent_timestamp=is_recent)) is not None:
+            rates[partition] = rate
     return WriteRates(
-        by_partition={key: rate.bytes_per_s for key, rate in rates.items()},
-        sampled=frozenset(key for key, rate in rates.items() if rate.is_sampled),
+        by_partition={partition: rate.bytes_per_s for partition, rate in rates.items()},
+        sampled=frozenset(partition for partition, rate in rates.items() if rate.is_sampled),
     )
 
 
@@ -56,13 +62,21 @@ def current_write_rates(admin: Admin, leaders: Mapping[TopicPartition, int | Non
 
     This is what a move has to keep up with: the mean of a window would also count a load that has ended.
     """
-    live_leaders = {key: leader for key, leader in leaders.items() if leader is not None}
+    live_leaders = {partition: leader for partition, leader in leaders.items() if leader is not None}
     histories = _histories(admin, live_leaders, WINDOW_MS)
-    large = {key: live_leaders[key] for key, history in histories.items() if history.sample.size >= MIN_SAMPLED_BYTES}
+    large = {
+        partition: live_leaders[partition]
+        for partition, history in histories.items()
+        if history.sample.size >= MIN_SAMPLED_BYTES
+    }
     if not large:
         return {}
-    samples = _later_samples(admin, large, max(histories[key].sample.time_ms for key in large))
-    return {key: rate for key, later in samples.items() if (rate := sampled_rate(histories[key], later)) is not None}
+    samples = _later_samples(admin, large, max(histories[partition].sample.time_ms for partition in large))
+    return {
+        partition: rate
+        for partition, later in samples.items()
+        if (rate := sampled_rate(histories[partition], later)) is not None
+    }
 
 
 def _later_samples(
@@ -74,16 +88,18 @@ def _later_samples(
 
 def _histories(admin: Admin, leaders: Mapping[TopicPartition, int], window_ms: int) -> dict[TopicPartition, LogHistory]:
     compacted, tiered = _compacted_and_tiered(admin, {topic for topic, _ in leaders})
-    starts = _positions(admin, {key: EARLIEST_LOCAL if key.topic in tiered else EARLIEST for key in leaders})
+    starts = _positions(
+        admin, {partition: EARLIEST_LOCAL if partition.topic in tiered else EARLIEST for partition in leaders}
+    )
     window_starts = _positions(admin, dict.fromkeys(starts, max(0, wall_clock_ms() - window_ms)))
     return {
-        key: LogHistory(sample, starts[key].offset, window_starts[key], key.topic in compacted)
-        for key, sample in _samples(admin, {key: leaders[key] for key in window_starts}).items()
+        partition: LogHistory(sample, starts[partition].offset, window_starts[partition], partition.topic in compacted)
+        for partition, sample in _samples(admin, {partition: leaders[partition] for partition in window_starts}).items()
     }
 
 
 def _compacted_and_tiered(admin: Admin, topics: Collection[str]) -> tuple[set[str], set[str]]:
-    """A topic whose settings this user may not read counts as neither."""
+    """Return the compacted topics and the tiered topics. A topic whose configs this user may not read is neither."""
     resources = [ConfigResource("topic", name) for name in sorted(topics)]
     configs = admin.describe_configs(resources, [CLEANUP_POLICY, REMOTE_STORAGE]) if resources else {}
     values = {
@@ -97,19 +113,22 @@ def _compacted_and_tiered(admin: Admin, topics: Collection[str]) -> tuple[set[st
 
 
 def _samples(admin: Admin, leaders: Mapping[TopicPartition, int]) -> dict[TopicPartition, LogSample]:
-    """Each size has the time of its broker's response, since the brokers of a large cluster answer over seconds."""
+    """Sample each leader's end offset and log size.
+
+    Each sample has the time of its broker's response, since the brokers of a large cluster respond over seconds.
+    """
     ends = _positions(admin, dict.fromkeys(leaders, LATEST))
     samples = {}
-    for broker in sorted({leaders[key] for key in ends}):
+    for broker in sorted({leaders[partition] for partition in ends}):
         directories = queries.describe_log_dirs(admin, [broker])[broker]
         now_ms = wall_clock_ms()
         for stored in (stored for directory in directories or () for stored in directory.replicas):
-            key = stored.key
-            if key in ends and leaders[key] == broker and not stored.future:
-                samples[key] = LogSample(now_ms, ends[key].offset, stored.size)
+            partition = stored.key
+            if partition in ends and leaders[partition] == broker and not stored.future:
+                samples[partition] = LogSample(now_ms, ends[partition].offset, stored.size)
     return samples
 
 
 def _positions(admin: Admin, times: Mapping[TopicPartition, int]) -> dict[TopicPartition, LogPosition]:
     positions = admin.list_offsets(times) if times else {}
-    return {key: position for key, position in positions.items() if isinstance(position, LogPosition)}
+    return {partition: position for partition, position in positions.items() if isinstance(position, LogPosition)}

@@ -1,4 +1,4 @@
-"""The texts of kafka-reassign-partitions.sh, its JSON to the byte, more texts of kcli, and data for --output json."""
+"""The output of kafka-reassign-partitions.sh (its JSON byte for byte), kcli's own messages, and --output json data."""
 
 import json
 from collections.abc import Collection, Iterable, Iterator, Mapping
@@ -36,8 +36,11 @@ Refusals = Mapping[TopicPartition, Refused]
 
 
 def document(targets: Iterable[TargetReplicas]) -> dict[str, object]:
-    """A reassignment document, with keys in Kafka's order. The partitions keep theirs, in which they are to move."""
-    rows = [
+    """Return a reassignment document with keys in Kafka's order.
+
+    The partitions stay in the order in which they move.
+    """
+    partitions = [
         {
             "topic": target.topic,
             "partition": target.partition,
@@ -46,12 +49,14 @@ def document(targets: Iterable[TargetReplicas]) -> dict[str, object]:
         }
         for target in targets
     ]
-    return {"version": VERSION, "partitions": rows}
+    return {"version": VERSION, "partitions": partitions}
 
 
 def plan_file(plan: ReassignmentPlan) -> str:
-    """The text of a plan file: a reassignment document with the id of the cluster and the former replicas."""
-    former = [TargetReplicas(*key, replicas, ("any",) * len(replicas)) for key, replicas in plan.former.items()]
+    """The text of a plan file: a reassignment document with the id of the cluster and the previous replicas."""
+    former = [
+        TargetReplicas(*partition, replicas, ("any",) * len(replicas)) for partition, replicas in plan.former.items()
+    ]
     fields = {**document(plan.targets), "cluster_id": plan.cluster_id, "former": document(former)}
     cordons = {"cordons": cordons_document(plan.cordons)} if plan.cordons else {}
     limits = {name: value for name, value in (("topic_ids", plan.topic_ids), ("max_disk", plan.max_disk)) if value}
@@ -64,7 +69,7 @@ def _compact(value: object) -> str:
 
 
 def _document_text(targets: Iterable[TargetReplicas]) -> str:
-    """`document` as text, sorted. Large documents repeat topics and lists, so each of them is serialized only once."""
+    """Serialize a reassignment document with sorted partitions. Repeated topics and lists are serialized only once."""
     texts: dict[object, str] = {}
 
     def text(value: object) -> str:
@@ -72,11 +77,11 @@ def _document_text(targets: Iterable[TargetReplicas]) -> str:
             texts[value] = _compact(value)
         return texts[value]
 
-    rows = [
+    entries = [
         f'{{"topic":{text(topic)},"partition":{partition},"replicas":{text(replicas)},"log_dirs":{text(log_dirs)}}}'
         for topic, partition, replicas, log_dirs in sorted(targets)
     ]
-    return f'{{"version":{VERSION},"partitions":[{",".join(rows)}]}}'
+    return f'{{"version":{VERSION},"partitions":[{",".join(entries)}]}}'
 
 
 def generated(current: Iterable[TargetReplicas], proposed: Iterable[TargetReplicas]) -> str:
@@ -87,7 +92,7 @@ def generated(current: Iterable[TargetReplicas], proposed: Iterable[TargetReplic
 
 
 def before(current: Iterable[TargetReplicas]) -> str:
-    """What --execute prints first."""
+    """Return the current assignment and the rollback hint, which --execute prints first."""
     return (
         f"Current partition replica assignment\n\n{_document_text(current)}\n\n"
         "Save this to use as the --reassignment-json-file option during rollback\n"
@@ -98,29 +103,33 @@ def throttled(kind: str, bytes_per_s: int) -> str:
     return f"The {kind} throttle limit was set to {bytes_per_s} B/s\n"
 
 
-def started(keys: Collection[TopicPartition]) -> str:
-    return f"Successfully started partition reassignment{_s(keys)} for {names(keys)}\n"
+def started(partitions: Collection[TopicPartition]) -> str:
+    return f"Successfully started partition reassignment{_s(partitions)} for {names(partitions)}\n"
 
 
 def not_started(refused: Refusals) -> str:
     return f"Error reassigning partition(s):\n{_refusals(refused)}"
 
 
-def partly_started(keys: Collection[TopicPartition], *, throttled: bool, rollback_command: str) -> str:
-    """What a plan has changed although some of its partitions were refused."""
+def partly_started(partitions: Collection[TopicPartition], *, throttled: bool, rollback_command: str) -> str:
+    """Return the message for a plan that has started although some of its partitions were rejected."""
     throttles = " The throttles remain until --verify finds no reassignment in progress." if throttled else ""
-    shown = few_of([str(key) for key in sorted(keys)])
+    shown = few_of([str(partition) for partition in sorted(partitions)])
     return f"The rest of the plan has started: {shown}.{throttles}\nTo roll it back: {rollback_command}"
 
 
-def missing_partitions(keys: Collection[TopicPartition]) -> tuple[str, ...]:
-    return (f"These partitions of the plan do not exist: {few_of([str(key) for key in keys])}",) if keys else ()
+def missing_partitions(partitions: Collection[TopicPartition]) -> tuple[str, ...]:
+    return (
+        (f"These partitions of the plan do not exist: {few_of([str(partition) for partition in partitions])}",)
+        if partitions
+        else ()
+    )
 
 
-def cancelled(keys: Collection[TopicPartition]) -> str:
-    if not keys:
+def cancelled(partitions: Collection[TopicPartition]) -> str:
+    if not partitions:
         return "None of the specified partition reassignments are active.\n"
-    return f"Successfully cancelled partition reassignment{_s(keys)} for: {names(keys)}\n"
+    return f"Successfully cancelled partition reassignment{_s(partitions)} for: {names(partitions)}\n"
 
 
 def not_cancelled(refused: Refusals) -> str:
@@ -128,11 +137,11 @@ def not_cancelled(refused: Refusals) -> str:
 
 
 def _refusals(refused: Refusals) -> str:
-    return "\n".join(f"{key}: {refused[key].message}" for key in sorted(refused))
+    return "\n".join(f"{partition}: {refused[partition].message}" for partition in sorted(refused))
 
 
 def log_dir_moves_started(moves: Mapping[ReplicaKey, str]) -> str:
-    """Kafka's lines end with a blank."""
+    """Return a line for each started log directory move. As in Kafka's tool, the lines end with a space."""
     return "".join(
         f"Successfully started moving log directory to {moves[replica]} for replica {replica.key} "
         f"with broker {replica.broker} \n"
@@ -141,13 +150,13 @@ def log_dir_moves_started(moves: Mapping[ReplicaKey, str]) -> str:
 
 
 def log_dir_moves_timed_out(pending: Collection[ReplicaKey]) -> str:
-    replicas = ",".join(str(key) for key in sorted(pending, key=_by_broker))
+    replicas = ",".join(str(replica) for replica in sorted(pending, key=_by_broker))
     return f"Timed out before log directory move{_s(pending)} could be started for: {replicas}"
 
 
-def _by_broker(key: ReplicaKey) -> tuple[int, str, int]:
-    """Kafka's order of replicas."""
-    return key.broker, key.topic, key.partition
+def _by_broker(replica: ReplicaKey) -> tuple[int, str, int]:
+    """Return the sort key for Kafka's order of replicas: by broker, topic and partition."""
+    return replica.broker, replica.topic, replica.partition
 
 
 def verified(partitions: Iterable[MoveStatus], replicas: Iterable[DirectoryMoveStatus]) -> str:
@@ -194,15 +203,15 @@ def clearing_topics(topics: Collection[str]) -> str:
 
 
 def listed(moves: Iterable[Reassignment]) -> str:
-    rows = [
+    lines = [
         f"{move.key}: replicas: {_ids(move.replicas)}."
         + (f" adding: {_ids(move.adding)}." if move.adding else "")
         + (f" removing: {_ids(move.removing)}." if move.removing else "")
         for move in sorted(moves)
     ]
-    if not rows:
+    if not lines:
         return "No partition reassignments found.\n"
-    return "".join(f"{line}\n" for line in ["Current partition reassignments:", *rows])
+    return "".join(f"{line}\n" for line in ["Current partition reassignments:", *lines])
 
 
 def idle_throttles(places: LeftoverThrottles) -> str:
@@ -245,7 +254,7 @@ def _places(leftover: LeftoverThrottles) -> str:
 
 
 def planned_moves(targets: Iterable[TargetReplicas], replicas: Mapping[TopicPartition, Replicas]) -> list[str]:
-    """The moves of a dry run, from these replicas."""
+    """Return a dry run's line for each move from the current `replicas` to the targets."""
     return [change for target in targets for change in _planned_changes(target, replicas[target.key])]
 
 
@@ -258,7 +267,7 @@ def _planned_changes(target: TargetReplicas, replicas: Replicas) -> Iterator[str
 
 
 def entry(recorded: RecordedReassignment) -> str:
-    """An entry of the journal in a line."""
+    """Format a journal entry as one line."""
     return f"{recorded.id}  cluster {recorded.cluster_id or 'unknown'}  {entry_summary(recorded)}"
 
 
@@ -270,7 +279,7 @@ def entry_summary(recorded: RecordedReassignment) -> str:
 
 
 def _outcome(recorded: RecordedReassignment) -> str:
-    """What an entry was, and how it ended. Entries of older versions do not say that."""
+    """Format an entry's action and outcome; empty for entries of older versions, which record neither."""
     if recorded.action is None:
         return ""
     if recorded.action == "execute":  # it does not wait for the end; --cancel, or an `apply` of its plan, records one
@@ -279,8 +288,8 @@ def _outcome(recorded: RecordedReassignment) -> str:
     return f"  {action}, {recorded.outcome or 'not finished'}"
 
 
-def names(keys: Iterable[TopicPartition]) -> str:
-    return ",".join(map(str, sorted(keys)))
+def names(partitions: Iterable[TopicPartition]) -> str:
+    return ",".join(map(str, sorted(partitions)))
 
 
 def _ids(brokers: Iterable[int]) -> str:
@@ -291,28 +300,29 @@ def _s(items: Collection[object]) -> str:
     return "" if len(items) == 1 else "s"
 
 
-def row_data(key: TopicPartition, **fields: object) -> dict[str, object]:
-    return {"topic": key.topic, "partition": key.partition, **fields}
+def partition_data(tp: TopicPartition, **fields: object) -> dict[str, object]:
+    return {"topic": tp.topic, "partition": tp.partition, **fields}
 
 
 def refusals_data(refused: Refusals) -> list[dict[str, object]]:
-    return [row_data(key, error=refused[key].name, message=refused[key].message) for key in sorted(refused)]
+    return [partition_data(tp, error=refused[tp].name, message=refused[tp].message) for tp in sorted(refused)]
 
 
 def log_dir_moves_data(moves: Mapping[ReplicaKey, str]) -> list[dict[str, object]]:
     return [
-        row_data(replica.key, broker=replica.broker, logDir=moves[replica]) for replica in sorted(moves, key=_by_broker)
+        partition_data(replica.key, broker=replica.broker, logDir=moves[replica])
+        for replica in sorted(moves, key=_by_broker)
     ]
 
 
 def status_data(status: MoveStatus) -> dict[str, object]:
     state = "in progress" if status.moving else "completed" if status.done else "different"
-    key = TopicPartition(status.topic, status.partition)
-    return row_data(key, state=state, replicas=list(status.replicas), target=list(status.target))
+    tp = TopicPartition(status.topic, status.partition)
+    return partition_data(tp, state=state, replicas=list(status.replicas), target=list(status.target))
 
 
 def log_dir_status_data(status: DirectoryMoveStatus) -> dict[str, object]:
-    return row_data(
+    return partition_data(
         TopicPartition(status.topic, status.partition),
         broker=status.broker,
         state=status.state,
@@ -323,7 +333,7 @@ def log_dir_status_data(status: DirectoryMoveStatus) -> dict[str, object]:
 
 
 def reassignment_data(move: Reassignment) -> dict[str, object]:
-    return row_data(
+    return partition_data(
         move.key,
         replicas=list(move.replicas),
         addingReplicas=list(move.adding),

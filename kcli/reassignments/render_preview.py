@@ -1,4 +1,4 @@
-"""The preview of a plan: what it costs, and a picture of each broker before and after it."""
+"""Renders the preview of a reassignment plan: its cost, and a bar chart of each broker's load before and after."""
 
 import textwrap
 from collections import defaultdict
@@ -33,7 +33,7 @@ MEASURES = {
 
 
 class _Group(NamedTuple):
-    """The brokers of two lines of the picture, with a label for each line."""
+    """Brokers that share one before/after pair of lines in the bar chart, with a label for each line."""
 
     labels: tuple[str, str]
     brokers: Sequence[int]
@@ -42,11 +42,11 @@ class _Group(NamedTuple):
 def preview_text(
     title: str, effects: MovePreview, comparison: Comparison, notes: Sequence[str], throttle: int | None
 ) -> str:
-    """The preview of a plan, whose purpose the title names."""
+    """Render the preview of a reassignment plan. `title` states the plan's purpose."""
     sections = [[f"{title}: Nothing has to move."]]
     if effects.partitions:
         costs = _costs(title, effects, _copies_of_unknown_size(comparison), throttle)
-        sections = [costs, _picture(comparison), _measure_table(comparison)]
+        sections = [costs, _bar_chart(comparison), _measure_table(comparison)]
     sections.append([line for note in (*_busiest_receiver(effects), *notes) for line in _wrapped(note)])
     sections.append([line for warning in effects.warnings for line in _wrapped(f"Warning: {warning}")])
     return "\n".join("".join(f"{line}\n" for line in lines) for lines in sections if lines)
@@ -57,7 +57,7 @@ def _wrapped(sentence: str) -> list[str]:
 
 
 def _costs(title: str, effects: MovePreview, unknown_sizes: int, throttle: int | None) -> list[str]:
-    """One sentence, whose lines break only between its parts."""
+    """Summarize the plan's cost in one sentence, wrapped only between its comma-separated parts."""
     partitions = count_of(effects.partitions, "partition")
     replicas = count_of(effects.replicas, "new replica")
     parts = [f"{partitions} to change", replicas, amount_to_copy(effects.size, unknown_sizes)]
@@ -71,11 +71,11 @@ def _copies_of_unknown_size(comparison: Comparison) -> int:
     before = comparison.before.layout
     after = comparison.after.layout
     unknown = before.partitions.keys() - before.sizes.keys()
-    return sum(not {*after.partitions[key]} <= {*before.partitions[key]} for key in unknown)
+    return sum(not {*after.partitions[partition]} <= {*before.partitions[partition]} for partition in unknown)
 
 
 def amount_to_copy(known_bytes: int, unknown_sizes: int) -> str:
-    """The bytes that a plan copies, and the number of partitions that it copies without knowing their size."""
+    """Describe how much a plan copies: the known bytes, and the number of partitions of unknown size."""
     if not unknown_sizes:
         return f"{format_size(known_bytes)} to copy"
     unknown = f"{count_of(unknown_sizes, 'partition')} of unknown size"
@@ -85,13 +85,13 @@ def amount_to_copy(known_bytes: int, unknown_sizes: int) -> str:
 def _busiest_receiver(effects: MovePreview) -> list[str]:
     if not effects.size or not effects.brokers:
         return []
-    row = max(effects.brokers, key=lambda row: row.incoming)
-    free = "" if row.free is None else f", and has {format_size(max(0, row.free))} free afterwards"
-    return [f"Broker {row.broker} receives the most, {format_size(row.incoming)}{free}."]
+    receiver = max(effects.brokers, key=lambda receiver: receiver.incoming)
+    free = "" if receiver.free is None else f", and has {format_size(max(0, receiver.free))} free afterwards"
+    return [f"Broker {receiver.broker} receives the most, {format_size(receiver.incoming)}{free}."]
 
 
-def _picture(comparison: Comparison) -> list[str]:
-    """The table with the widest bars that fit. In a balanced cluster, the bars of a column are equally long."""
+def _bar_chart(comparison: Comparison) -> list[str]:
+    """Render the broker load table with the widest bars that fit. In a balanced cluster, a column's bars are equal."""
     layout = comparison.before.layout
     groups = _groups(comparison)
     has_capacities = all(broker in layout.disks and layout.disks[broker].capacity for broker in layout.brokers)
@@ -108,8 +108,8 @@ def _picture(comparison: Comparison) -> list[str]:
     figures = [(_amount(weight.size), _amount(weight.traffic, "/s"), str(weight.leaders)) for _, _, weight, _ in rows]
     for width in range(MAX_BAR_WIDTH, 0, -1):
         cells = []
-        for (label, moment, weight, usage), own_levels, own_figures in zip(rows, levels, figures, strict=True):
-            disk, traffic, leaders = map(_bar_cell, own_levels, peaks, own_figures, [width] * 3)
+        for (label, moment, weight, usage), row_levels, row_figures in zip(rows, levels, figures, strict=True):
+            disk, traffic, leaders = map(_bar_cell, row_levels, peaks, row_figures, [width] * 3)
             cells.append((label, moment, disk, usage, traffic, leaders, str(weight.replicas)))
         if table_width([PICTURE_HEADINGS, *cells]) <= COLUMNS:
             break
@@ -129,7 +129,7 @@ def _percent(fraction: float | None) -> str:
 
 
 def _bar_cell(level: float, peak: float, figure: str, width: int) -> str:
-    """A column in which every broker has nothing, or nothing is known, needs no bars."""
+    """Format a bar followed by its figure, or only the figure if the whole column is zero or unknown."""
     return f"{'#' * round(width * level / peak):.<{width}} {figure}" if peak else figure
 
 
@@ -138,7 +138,7 @@ def _amount(count: int | None, unit: str = "") -> str:
 
 
 def _shortened(label: str) -> str:
-    """The ends of the names of racks differ more often than their beginnings."""
+    """Shorten a long label, keeping its end: rack names differ more often at the end than at the beginning."""
     text = printable(label)
     return text if len(text) <= MAX_LABEL_WIDTH else f"...{text[3 - MAX_LABEL_WIDTH :]}"
 
@@ -146,14 +146,14 @@ def _shortened(label: str) -> str:
 def _groups(comparison: Comparison) -> list[_Group]:
     layout = comparison.before.layout
 
-    def alone(broker: int) -> _Group:
+    def single_broker_group(broker: int) -> _Group:
         rack = layout.brokers[broker].rack
         name = f"{broker} cordoned" if broker in layout.cordoned else str(broker)
         return _Group((name, f"rack {rack}" if rack else ""), [broker])
 
     brokers = sorted(layout.brokers)
     if len(brokers) <= MAX_BROKERS:
-        return [*map(alone, brokers)]
+        return [*map(single_broker_group, brokers)]
     racks = defaultdict[str, list[int]](list)
     for broker in brokers:
         rack = layout.brokers[broker].rack
@@ -168,11 +168,11 @@ def _groups(comparison: Comparison) -> list[_Group]:
 
     most_changed = sorted(filter(lambda broker: any(change(broker)), brokers), key=change, reverse=True)[:MOST_CHANGED]
     sums = [_Group((name, count_of(len(members), "broker")), members) for name, members in sorted(by_name.items())]
-    return [*sums, *map(alone, sorted(most_changed))]
+    return [*sums, *map(single_broker_group, sorted(most_changed))]
 
 
 def _measures(balance: Balance) -> dict[str, float | None]:
-    """The measures of MEASURES; None where nothing is known to calculate one from."""
+    """Compute each balance metric in MEASURES; a metric is None if its input data is missing."""
     layout = balance.layout
     skew = balance.skew
     if skew is None:
@@ -186,7 +186,7 @@ def _measures(balance: Balance) -> dict[str, float | None]:
 
 
 def _measure_table(comparison: Comparison) -> list[str]:
-    """The measures that are not perfect both before and after the plan."""
+    """Render a before/after table of the balance metrics, omitting metrics that are perfect in both."""
     before, after = map(_measures, comparison)
     rows = []
     for name, label in MEASURES.items():
@@ -207,14 +207,14 @@ def preview_data(effects: MovePreview, comparison: Comparison, notes: Sequence[s
         "warnings": list(effects.warnings),
         "brokers": [
             {
-                "broker": row.broker,
-                "rack": row.rack,
-                "before": _load_data(row.broker, row.before, comparison.before),
-                "after": _load_data(row.broker, row.after, comparison.after),
-                "incoming": row.incoming if are_sizes_known else None,
-                "free": row.free,
+                "broker": impact.broker,
+                "rack": impact.rack,
+                "before": _load_data(impact.broker, impact.before, comparison.before),
+                "after": _load_data(impact.broker, impact.after, comparison.after),
+                "incoming": impact.incoming if are_sizes_known else None,
+                "free": impact.free,
             }
-            for row in effects.brokers
+            for impact in effects.brokers
         ],
         "skew": {"before": _measures(comparison.before), "after": _measures(comparison.after)},
         "notes": list(notes),

@@ -1,4 +1,4 @@
-"""Texts of apply and rollback: the moves of a plan, and its progress."""
+"""Output messages of `reassign apply` and `reassign rollback`: the moves of a plan, and its progress."""
 
 from collections.abc import Iterable, Mapping, Sequence
 
@@ -17,49 +17,51 @@ MAX_NAMED = 10  # partitions in a line
 MAX_ROWS = 20  # of a table or message with a line for each partition
 
 
-def names(keys: Sequence[TopicPartition]) -> str:
-    """The first partitions by name, and how many more there are."""
-    return few_of([str(key) for key in keys], most=MAX_NAMED)
+def names(partitions: Sequence[TopicPartition]) -> str:
+    """List the first MAX_NAMED partitions, followed by the number of remaining partitions."""
+    return few_of([str(partition) for partition in partitions], most=MAX_NAMED)
 
 
-def skipped(keys: Sequence[TopicPartition]) -> tuple[str, ...]:
-    """A line about partitions that a plan leaves out, if there are any."""
-    if not keys:
+def skipped(partitions: Sequence[TopicPartition]) -> tuple[str, ...]:
+    """Return a line about the partitions that a plan skips because they have no leader, if there are any."""
+    if not partitions:
         return ()
-    return (f"{names(keys)} cannot move: {'it has' if len(keys) == 1 else 'they have'} no leader to copy from.",)
+    return (
+        f"{names(partitions)} cannot move: {'it has' if len(partitions) == 1 else 'they have'} no leader to copy from.",
+    )
 
 
-def moves(title: str, rows: Sequence[ReplicaMove]) -> str:
-    """The present and the new replicas of each partition. `title` says what the plan is for."""
-    new_replicas = sum(row.new_replicas for row in rows)
-    size = sum(row.copies * (row.size or 0) for row in rows)
-    unknown = sum(row.size is None and row.copies > 0 for row in rows)
+def moves(title: str, replica_moves: Sequence[ReplicaMove]) -> str:
+    """Render a table of each partition's current and new replicas. `title` states the plan's purpose."""
+    new_replicas = sum(move.new_replicas for move in replica_moves)
+    size = sum(move.copies * (move.size or 0) for move in replica_moves)
+    unknown = sum(move.size is None and move.copies > 0 for move in replica_moves)
     to_copy = amount_to_copy(size, unknown)
-    counts = f"{count_of(len(rows), 'partition')} to change, {count_of(new_replicas, 'new replica')}"
+    counts = f"{count_of(len(replica_moves), 'partition')} to change, {count_of(new_replicas, 'new replica')}"
     summary = f"{title}: {counts}, {to_copy}."
     cells = [
         (
-            str(row.key),
-            _ids(row.before),
-            _places(row.after, row.log_dirs),
-            "-" if not row.copies else "?" if row.size is None else format_size(row.copies * row.size),
+            str(move.key),
+            _ids(move.before),
+            _places(move.after, move.log_dirs),
+            "-" if not move.copies else "?" if move.size is None else format_size(move.copies * move.size),
         )
-        for row in rows[:MAX_ROWS]
+        for move in replica_moves[:MAX_ROWS]
     ]
-    return "\n".join([summary, "", *table_lines(("PARTITION", "FROM", "TO", "COPY"), cells), *_more(rows), ""])
+    return "\n".join([summary, "", *table_lines(("PARTITION", "FROM", "TO", "COPY"), cells), *_more(replica_moves), ""])
 
 
 def _more(rows: Sequence[object]) -> list[str]:
-    """A line in place of the rows after MAX_ROWS."""
+    """Return an "and N more" line for the rows beyond MAX_ROWS, if there are any."""
     return [f"and {len(rows) - MAX_ROWS} more"] if len(rows) > MAX_ROWS else []
 
 
-def submitted(keys: Sequence[TopicPartition], remaining: int) -> str:
-    return f"Moving {names(keys)}{f'; {remaining} to go after that' if remaining else ''}."
+def submitted(partitions: Sequence[TopicPartition], remaining: int) -> str:
+    return f"Moving {names(partitions)}{f'; {remaining} to go after that' if remaining else ''}."
 
 
 def resumed(done: int, moving: Sequence[TopicPartition]) -> list[str]:
-    """What has been done of a plan that is resumed."""
+    """Describe a resumed plan's progress: the partitions that are already in place or already moving."""
     lines = []
     if done:
         lines.append(f"{count_of(done, 'partition')} of the plan {'is' if done == 1 else 'are'} in place already.")
@@ -77,7 +79,7 @@ def progress(current: PlanProgress) -> str:
 
 
 def _percentage(current: PlanProgress) -> str:
-    """It stays below 100 until all partitions are in place: a replica that lacks nothing has yet to join the ISR."""
+    """Format the progress, capped at 99% until all partitions are in place: a caught-up replica must join the ISR."""
     done, total = (current.copied, current.total) if current.total else (current.partitions, current.of_partitions)
     return f"{min(100 * done // max(total, 1), 100 if current.partitions == current.of_partitions else 99)}%"
 
@@ -90,7 +92,7 @@ def _rate(current: PlanProgress) -> str:
 
 
 def bar(current: PlanProgress, columns: int = 120) -> str:
-    """A progress bar with a text, in one line of at most `columns`: a longer one could not be overwritten."""
+    """Render a progress bar and its label in at most `columns` characters: a wrapped line could not be overwritten."""
     done, total = (current.copied, current.total) if current.total else (current.partitions, current.of_partitions)
     percentage = _percentage(current)
     texts = (
@@ -103,8 +105,8 @@ def bar(current: PlanProgress, columns: int = 120) -> str:
     return f"{format_bar(done, total, width)} {text}"[:columns]
 
 
-def falling_behind(keys: Sequence[TopicPartition]) -> str:
-    return f"the new replicas of {names(keys)} are falling behind: data is produced faster than it is copied."
+def falling_behind(partitions: Sequence[TopicPartition]) -> str:
+    return f"the new replicas of {names(partitions)} are falling behind: data is produced faster than it is copied."
 
 
 def stalled(partitions: Sequence[TopicPartition], window_ms: int) -> str:
@@ -134,7 +136,7 @@ def lower_throttles(rates: Mapping[int, int], command: str) -> str:
 
 
 def unhealthy(under_replicated: Sequence[TopicPartition], dead: Sequence[int], *, is_stopping: bool) -> str:
-    """Why the run pauses or stops. `dead` are the brokers that have died since it began."""
+    """Explain why under-replication pauses or stops the run. `dead` lists the brokers that died since it began."""
     cause = ""
     if dead:
         brokers = f"broker {dead[0]} is" if len(dead) == 1 else f"brokers {', '.join(map(str, dead))} are"
@@ -154,18 +156,16 @@ def below_min_isr(partitions: Sequence[TopicPartition]) -> str:
     )
 
 
-def waiting(wait: Wait, keys: Sequence[TopicPartition]) -> str:
-    return (
-        f"Waiting for {wait.subject}: {names(sorted(keys))}. The timeout is {format_duration(wait.limit_ms // 1000)}."
-    )
+def waiting(wait: Wait, partitions: Sequence[TopicPartition]) -> str:
+    return f"Waiting for {wait.subject}: {names(sorted(partitions))}. The timeout is {format_duration(wait.limit_ms // 1000)}."
 
 
 def retrying(message: str, limit_ms: int) -> str:
     return f"Waiting for the cluster, for up to {format_duration(limit_ms // 1000)}: {message}"
 
 
-def overflow(key: TopicPartition, full_disk: str) -> str:
-    return f"{names([key])} no longer fits: {full_disk}."
+def overflow(partition: TopicPartition, full_disk: str) -> str:
+    return f"{names([partition])} no longer fits: {full_disk}."
 
 
 def unmeasured(brokers: Sequence[int]) -> str:
@@ -173,18 +173,18 @@ def unmeasured(brokers: Sequence[int]) -> str:
 
 
 def halted(moving: Sequence[TopicPartition], *, start: str, throttled: bool) -> str:
-    """What a run leaves that has not reached its end, after the words `start`."""
+    """Describe which reassignments are still in progress after a run ended early. `start` prefixes the message."""
     if not moving:
         return f"{start}No reassignment from this plan is in progress."
     return f"{start}Still moving{', with the throttle' if throttled else ''}: {names(moving)}."
 
 
 def _by_reason(reasons: Mapping[TopicPartition, str]) -> list[tuple[str, str]]:
-    """Each reason, with the names of its partitions."""
-    keys: dict[str, list[TopicPartition]] = {}
-    for key in sorted(reasons):
-        keys.setdefault(reasons[key], []).append(key)
-    return [(reason, names(keys[reason])) for reason in keys]
+    """Group partitions by reason, as (reason, formatted partition list) pairs."""
+    partitions: dict[str, list[TopicPartition]] = {}
+    for partition in sorted(reasons):
+        partitions.setdefault(reasons[partition], []).append(partition)
+    return [(reason, names(partitions[reason])) for reason in partitions]
 
 
 def skipped_partitions(reasons: Mapping[TopicPartition, str]) -> list[str]:

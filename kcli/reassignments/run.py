@@ -31,18 +31,18 @@ from kcli.reassignments.plan.waits import Wait
 from kcli.reassignments.stop_requests import StoppedByCommand, StopRequests
 from kcli_protocol.errors import ErrorCode
 
-# How long requests may fail for a reason that passes: longer than a broker takes to restart, or a controller to change.
+# How long transient failures are retried: longer than a broker restart or a controller failover takes.
 FAILING_MS = 60_000
 
 
 class Run:
-    """The rounds of one process.
+    """The reconciliation loop of one kcli process, which drives a reassignment to its goal in rounds.
 
-    entry         the journal entry; None if there is none
-    check         runs when the plan is done
-    watch         measures and reports the copies; without it the run prints no moves
+    entry         the run's journal entry, if any
+    check         the final verification, which runs when the plan is done
+    watch         measures and reports the copy progress; without it the run prints no moves
     lifts_cordon  whether the controller may still reject a move because of a cordon that was just lifted
-    partitions    those whose throttled replicas are removed from the claimed lists at the end, beside the run's own
+    partitions    further partitions to remove from the claimed throttled-replica lists when the run ends
     """
 
     def __init__(
@@ -80,13 +80,16 @@ class Run:
         self.cleared = throttles.ClearedThrottles()
 
     def complete(self, stop_requests: StopRequests, interval_ms: int) -> None:
-        """Play rounds until the run is finished. Raises Stopped, Failure."""
+        """Run reconciliation rounds until the run is finished. Raises Stopped, Failure."""
         stop_requests.check()
         while not self.step(monotonic_ms()):
             stop_requests.sleep(interval_ms / 1000)
 
     def step(self, time_ms: int) -> bool:
-        """Play a round, and return whether the run is finished. Raises Stopped; Failure, unless it may pass."""
+        """Run one reconciliation round, and return whether the run is finished.
+
+        Raises Stopped, Failure. A transient Failure is raised only once failures have lasted for FAILING_MS.
+        """
         try:
             self._round(time_ms)
             is_finished = self.decision.is_finished and self._is_goal_checked(time_ms)
@@ -104,7 +107,9 @@ class Run:
 
     def halt(self, cause: Exception) -> list[TopicPartition]:
         """End a run that is not finished. Returns the partitions that may be moving; their throttle stays."""
-        unconfirmed = [key for key, submission in self.state.submitted.items() if not submission.is_confirmed]
+        unconfirmed = [
+            partition for partition, submission in self.state.submitted.items() if not submission.is_confirmed
+        ]
         moving = {copy.key for copy in self.decision.moving} | (self.state.submitted.keys() - {*self.decision.done})
         if isinstance(cause, ClusterChanged):
             return sorted(moving)
@@ -147,7 +152,10 @@ class Run:
             self._release_throttles()
 
     def _follow_entry(self) -> None:
-        """Take over what other commands on this machine have recorded. Raises StoppedByCommand."""
+        """Adopt the pace, throttle, demotions and stop request that other kcli commands have written to the journal.
+
+        Raises StoppedByCommand.
+        """
         if self._entry is None:
             return
         demoted = self._entry.later_demotions()
@@ -204,25 +212,31 @@ class Run:
         for line in lines:
             print_message(line)
 
-    def _cancel(self, keys: Sequence[TopicPartition], relocations: Mapping[ReplicaKey, str]) -> None:
-        if not (keys or relocations):
+    def _cancel(self, partitions: Sequence[TopicPartition], relocations: Mapping[ReplicaKey, str]) -> None:
+        if not (partitions or relocations):
             return
         self.has_changed_replicas = True
-        responses = self._admin.alter_partition_reassignments(dict.fromkeys(keys)) if keys else {}
+        responses = self._admin.alter_partition_reassignments(dict.fromkeys(partitions)) if partitions else {}
         if relocations:
             cancel_log_dir_moves(self._admin, relocations)
-        cancelled = sorted({key for key in keys if responses[key] is None} | {replica.key for replica in relocations})
+        cancelled = sorted(
+            {partition for partition in partitions if responses[partition] is None}
+            | {replica.key for replica in relocations}
+        )
         self.cancelled.update(cancelled)
         if cancelled and self._watch:
             print_message(f"Cancelled the reassignments in progress: {render_runs.names(cancelled)}.")
         refusals = _final_refusals(responses, ErrorCode.NO_REASSIGNMENT_IN_PROGRESS)
         self.refused_cancellations |= refusals
-        reasons = {key: f"The reassignment cannot be cancelled: {refusal.message}" for key, refusal in refusals.items()}
+        reasons = {
+            partition: f"The reassignment cannot be cancelled: {refusal.message}"
+            for partition, refusal in refusals.items()
+        }
         self.state = self.state.after_rejection(reasons)
         _raise_transient(responses)
 
     def _change_throttles(self, changes: ConfigChanges, former: Throttle) -> None:
-        """Raises Failure: nothing may begin to move without its throttle."""
+        """Apply throttle config changes. Raises Failure if any fails: no replica may begin to move unthrottled."""
         refusals = throttles.change_throttles(self._admin, changes)
         rejected = {key: refusal for key, refusal in refusals.items() if not queries.is_transient(refusal)}
         if rejected:
@@ -241,25 +255,29 @@ class Run:
         unknown = self.state.throttle.use.config_keys - cluster.configs.keys()
         if self.state.throttle.rate is not None:
             throttles.check_readable(self._admin, unknown, cluster.controller.alive)
-        self._follow_entry()  # the requests since the last look at the entry may have taken long
+        self._follow_entry()  # the requests since the journal entry was last read may have taken long
         if self._watch:
-            keys = [start.copy.key for start in starts]
-            print_message(render_runs.submitted(keys, len(self.decision.waiting) - len(keys)))
+            partitions = [start.copy.key for start in starts]
+            print_message(render_runs.submitted(partitions, len(self.decision.waiting) - len(partitions)))
         had_changed_replicas = self.has_changed_replicas
         self.has_changed_replicas = True
         sent = {start.copy.key: Submission(start.copy.relocating, is_confirmed=False) for start in starts}
         self.state = self.state.after_sending(sent)
         responses = self._request_directories(starts)
         is_relocating = any(start.copy.relocating and not responses[start.copy.key] for start in starts)
-        targets = {row.copy.key: row.replicas for row in starts if row.replicas and not responses[row.copy.key]}
+        targets = {
+            start.copy.key: start.replicas for start in starts if start.replicas and not responses[start.copy.key]
+        }
         rejection = None
         try:
             responses |= self._reassign(targets)
         except Refused as refusal:
             responses |= dict.fromkeys(targets, refusal)
             rejection = refusal
-        accepted = {key: sent[key]._replace(is_confirmed=True) for key in sent if responses[key] is None}
-        reasons = {key: refusal.message for key, refusal in _final_refusals(responses).items()}
+        accepted = {
+            partition: sent[partition]._replace(is_confirmed=True) for partition in sent if responses[partition] is None
+        }
+        reasons = {partition: refusal.message for partition, refusal in _final_refusals(responses).items()}
         self.state = self.state.after_sending(accepted).after_rejection(reasons)
         self.has_changed_replicas = had_changed_replicas or is_relocating or len(reasons) < len(starts)
         if rejection:
@@ -267,7 +285,7 @@ class Run:
         _raise_transient(responses)
 
     def _request_directories(self, starts: Sequence[Start]) -> dict[TopicPartition, Refused | None]:
-        """Move replicas to their directories. For one that it does not have yet, a broker remembers the directory."""
+        """Send AlterReplicaLogDirs requests. A broker that does not host the replica yet remembers the directory."""
         paths = defaultdict[int, dict[TopicPartition, str]](dict)
         copies = {start.copy.key: start.copy for start in starts}
         for start in starts:
@@ -279,11 +297,11 @@ class Run:
                 results = self._admin.alter_replica_log_dirs(broker, paths[broker])
             except Refused as refusal:
                 results = dict.fromkeys(paths[broker], refusal)
-            for key, result in results.items():
-                is_new = broker in copies[key].destinations
+            for partition, result in results.items():
+                is_new = broker in copies[partition].destinations
                 if result and not (is_new and result.code == ErrorCode.REPLICA_NOT_AVAILABLE):
-                    message = f"Broker {broker} rejected log directory {paths[broker][key]}: {result.message}"
-                    responses[key] = Refused(result.code, message)
+                    message = f"Broker {broker} rejected log directory {paths[broker][partition]}: {result.message}"
+                    responses[partition] = Refused(result.code, message)
         return responses
 
     def _reassign(self, targets: Mapping[TopicPartition, Sequence[int]]) -> Mapping[TopicPartition, Refused | None]:
@@ -291,18 +309,20 @@ class Run:
             return cordons.reassign_after_lift(self._admin, targets)
         return self._admin.alter_partition_reassignments(targets) if targets else {}
 
-    def _elect(self, keys: Sequence[TopicPartition]) -> None:
-        """The replicas are in place without this step. `GoalCheck` decides whether a rejection fails the run."""
-        if not keys:
+    def _elect(self, partitions: Sequence[TopicPartition]) -> None:
+        """Elect the preferred leaders. A rejection is only recorded: `GoalCheck` decides whether it fails the run."""
+        if not partitions:
             return
         try:
-            responses = self._admin.elect_leaders("PREFERRED", keys)
+            responses = self._admin.elect_leaders("PREFERRED", partitions)
         except Refused as refusal:
-            responses = dict.fromkeys(keys, refusal)
+            responses = dict.fromkeys(partitions, refusal)
         refusals = _final_refusals(responses, ErrorCode.ELECTION_NOT_NEEDED)
-        answered = [key for key, refusal in responses.items() if not (refusal and queries.is_transient(refusal))]
-        self.elected.update(key for key in answered if key not in refusals)
-        self.state = self.state._replace(elections_tried=self.state.elections_tried.union(answered))
+        settled = [
+            partition for partition, refusal in responses.items() if not (refusal and queries.is_transient(refusal))
+        ]
+        self.elected.update(partition for partition in settled if partition not in refusals)
+        self.state = self.state._replace(elections_tried=self.state.elections_tried.union(settled))
         self.rejected_elections |= refusals
         _raise_transient(responses)
 
@@ -325,10 +345,10 @@ def _throttle_command(rate: str) -> str:
 def _final_refusals(
     responses: Mapping[TopicPartition, Refused | None], harmless: ErrorCode | None = None
 ) -> dict[TopicPartition, Refused]:
-    """The refusals that repeating would not change."""
+    """Return the non-retriable errors by partition, ignoring the error code `harmless`."""
     return {
-        key: refusal
-        for key, refusal in responses.items()
+        partition: refusal
+        for partition, refusal in responses.items()
         if refusal and refusal.code != harmless and not queries.is_transient(refusal)
     }
 

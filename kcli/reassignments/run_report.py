@@ -1,4 +1,4 @@
-"""The result of a run, as text and as the data of --output json."""
+"""The result of a reassignment run, as text and as the data of --output json."""
 
 from collections.abc import Mapping
 
@@ -19,7 +19,10 @@ def run_report(
     wrong_leaders: Mapping[TopicPartition, str],
     failures: tuple[str, ...],
 ) -> Report:
-    """`wrong_leaders` says why partitions lack their intended leader, and `failures` concern no single partition."""
+    """Build the final report of a reassignment run.
+
+    `wrong_leaders` says why partitions lack their intended leader; `failures` are not specific to a partition.
+    """
     state = run.state
     targets = prepared.plan.targets
     done = {*run.decision.done}
@@ -35,17 +38,17 @@ def run_report(
         "journal": entry_id,
         "outcome": outcome,
         "partitions": len(targets),
-        "done": [render.row_data(partition) for partition in sorted(done)],
-        "left": [render.row_data(target.key) for target in targets if target.key not in done],
-        "failed": [render.row_data(partition, message=failed[partition]) for partition in sorted(failed)],
-        "skipped": [render.row_data(partition, message=skipped[partition]) for partition in sorted(skipped)],
-        "underReplicated": [render.row_data(partition) for partition in sorted(state.health.confirmed)],
+        "done": [render.partition_data(partition) for partition in sorted(done)],
+        "left": [render.partition_data(target.key) for target in targets if target.key not in done],
+        "failed": [render.partition_data(partition, message=failed[partition]) for partition in sorted(failed)],
+        "skipped": [render.partition_data(partition, message=skipped[partition]) for partition in sorted(skipped)],
+        "underReplicated": [render.partition_data(partition) for partition in sorted(state.health.confirmed)],
         "awaited": [
-            render.row_data(partition, brokers=[waits[partition].broker])
+            render.partition_data(partition, brokers=[waits[partition].broker])
             for partition in sorted(waits)
             if waits[partition].broker is not None
         ],
-        "elected": [render.row_data(partition) for partition in sorted(run.elected)],
+        "elected": [render.partition_data(partition) for partition in sorted(run.elected)],
         "bytes": sum(copy.size * len(copy.receivers) for copy in prepared.copies.values()),
         "throttle": state.throttle.rate,
         "clearedThrottles": cleared.data,

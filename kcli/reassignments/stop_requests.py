@@ -20,14 +20,14 @@ class Stopped(Exception):
 
 
 class StoppedByCommand(Stopped):
-    """`stop` or `rollback` has asked the run to end, through its journal entry."""
+    """`reassign stop` or `reassign rollback` has requested, through the run's journal entry, that the run end."""
 
     def __init__(self) -> None:
         super().__init__(FAILED)
 
 
 class StopRequests:
-    """Notes signals inside a `with` block; `check` and `sleep` raise Stopped for the first one."""
+    """Records signals inside a `with` block; `check` and `sleep` raise Stopped for the first signal."""
 
     def __init__(self) -> None:
         self._signals = list[int]()

@@ -1,4 +1,4 @@
-"""Stop moves in progress, whoever has started them: the loop of run.py, with the present replicas as its goal."""
+"""Cancels reassignments in progress, from any tool: runs the loop of run.py with the current replicas as its goal."""
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple
@@ -20,7 +20,7 @@ INTERVAL_MS = 100
 
 
 class Stop(NamedTuple):
-    """The run that stops some moves, and the journal's entries from before it."""
+    """A run that cancels reassignments, with the journal entries that existed before it began."""
 
     run: Run
     history: Sequence[RecordedReassignment]
@@ -28,29 +28,31 @@ class Stop(NamedTuple):
 
     @property
     def reordered(self) -> set[TopicPartition]:
-        """The half-stopped partitions whose replicas have their former order again."""
+        """The partitions that an interrupted stop left with the wrong replica order, and whose order is now
+        restored.
+        """
         return {*self.half_stopped} - {*self.run.state.failed, *self.run.decision.skipped}
 
     def end(self, admin: Admin) -> throttles.ClearedThrottles:
-        """Record which entries were stopped, and restore their throttles."""
+        """Mark the journal entries of the cancelled reassignments as stopped, and restore their throttles."""
         cancelled = {*self.run.cancelled, *self.reordered}
         for entry in self.history:
-            keys = {target.key for target in entry.plan}
-            if entry.outcome != "done" and not cancelled.isdisjoint(keys):
+            partitions = {target.key for target in entry.plan}
+            if entry.outcome != "done" and not cancelled.isdisjoint(partitions):
                 JOURNAL.complete(entry.id, outcome="stopped")
-            cancelled -= keys
+            cancelled -= partitions
         return self.run.cleared.together_with(throttles.release_entries(admin, self.history))
 
 
 def half_stopped_partitions(admin: Admin) -> list[TopicPartition]:
-    """The partitions whose move an interrupted stop has cancelled, without restoring the order of their replicas."""
+    """Find the partitions whose move an interrupted stop cancelled without restoring their replica order."""
     orders = entries.orders_if_cancelled(journal.recent_entries(admin.cluster_id()))
     topics = admin.describe_topics(sorted({topic for (topic, _), _ in orders})) if orders else ()
     return [
-        TopicPartition(topic.name, row.id)
+        TopicPartition(topic.name, partition.id)
         for topic in topics
-        for row in topic.partitions
-        if orders.get((TopicPartition(topic.name, row.id), topic.id)) == row.replicas
+        for partition in topic.partitions
+        if orders.get((TopicPartition(topic.name, partition.id), topic.id)) == partition.replicas
     ]
 
 
@@ -80,24 +82,30 @@ def begin_stop(
     relocating: Mapping[ReplicaKey, str],
     half_stopped: Collection[TopicPartition] = (),
 ) -> Stop:
-    """Prepare to cancel these moves; `relocating` has the directories that replicas are leaving."""
+    """Prepare a run that cancels `moves`. `relocating` maps replicas to the log directories that they are leaving."""
     history = journal.recent_entries(admin.cluster_id())
-    if half_stopped:  # somebody else may have changed them during the prompt
+    if half_stopped:  # another client may have changed these partitions during the prompt
         half_stopped = {*half_stopped} & {*half_stopped_partitions(admin)}
     staying = {*(replica.key for replica in relocating), *half_stopped}
     names = sorted({move.topic for move in moves} | {topic for topic, _ in staying})
     topics = admin.describe_topics(names)
-    replicas = {TopicPartition(topic.name, row.id): row.replicas for topic in topics for row in topic.partitions}
-    present = {key: replicas[key] for key in staying if key in replicas}
+    replicas = {
+        TopicPartition(topic.name, partition.id): partition.replicas
+        for topic in topics
+        for partition in topic.partitions
+    }
+    present = {partition: replicas[partition] for partition in staying if partition in replicas}
     present |= {move.key: replicas_if_cancelled(move) for move in moves}
     # A cancellation changes the order of the replicas, and with it the preferred leader.
     targets = tuple(
-        TargetReplicas(*key, order, tuple(relocating.get(ReplicaKey(*key, broker), ANY) for broker in order))
-        for key, order in sorted(entries.former_orders(history, present).items())
+        TargetReplicas(
+            *partition, order, tuple(relocating.get(ReplicaKey(*partition, broker), ANY) for broker in order)
+        )
+        for partition, order in sorted(entries.former_orders(history, present).items())
     )
     observer = Observer(admin, present.keys(), surveys=False)
     cluster = observer.observe(targets)
-    destinations = {key: cluster.destination(key) or present[key] for key in present}
+    destinations = {partition: cluster.destination(partition) or present[partition] for partition in present}
     goal = Goal(present, topic_ids=cluster.topic_ids, to_cancel=destinations, may_copy=False, elect=False)
     configs, _ = throttles.read_throttles(admin, cluster.controller.alive, names)
     claims = throttle_claims.claims_of_listed_moves(moves, configs, {broker for _, _, broker in relocating})

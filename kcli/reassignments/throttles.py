@@ -1,4 +1,4 @@
-"""Read, set, restore and clear replication throttles. Who owns which is decided in plan/throttle_claims.py."""
+"""Read, set, restore and clear replication throttles. plan/throttle_claims.py decides which run owns a throttle."""
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
@@ -28,17 +28,17 @@ NOWHERE = LeftoverThrottles((), ())
 
 
 def read_throttles(admin: Admin, brokers: Collection[int], topics: Collection[str]) -> tuple[ThrottleConfigs, set[int]]:
-    """The throttles that this user may read, and the brokers that did not answer. A deleted topic has no throttle."""
+    """Return the throttles that the user may read, and the brokers that did not respond. A deleted topic has none."""
     settings = _describe(admin, brokers, topics)
-    silent = set[int]()
+    unresponsive = set[int]()
     for resource, refusal in settings.items():
         if isinstance(refusal, Refused) and refusal.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
             settings[resource] = ()
         elif isinstance(refusal, Refused) and is_transient(refusal):
             if resource.kind == "topic":
                 raise refusal
-            silent.add(int(resource.name))
-    return throttles.throttle_configs(settings), silent
+            unresponsive.add(int(resource.name))
+    return throttles.throttle_configs(settings), unresponsive
 
 
 def _describe(
@@ -56,9 +56,9 @@ def _describe(
 
 
 def check_readable(admin: Admin, keys: Collection[ConfigKey], alive: Collection[int]) -> None:
-    """Raise the reason why these throttles are unknown: they cannot be set if they could not be restored.
+    """Raise the error that kept these throttle configs from being read: kcli sets only throttles it can restore.
 
-    A broker that is not alive copies nothing, and needs none.
+    Dead brokers are ignored: they copy nothing, and need no throttle.
     """
     brokers, topics = throttle_claims.places(keys)
     live_brokers = {*brokers} & {*alive}
@@ -70,7 +70,10 @@ def check_readable(admin: Admin, keys: Collection[ConfigKey], alive: Collection[
 
 
 def change_throttles(admin: Admin, changes: ConfigChanges) -> dict[ConfigKey, Refused]:
-    """Returns the changes that have failed. One that fails does not stop the others; a deleted topic needs none."""
+    """Apply throttle config changes, and return the errors by config key.
+
+    A failed change does not stop the others. Errors for deleted topics are ignored.
+    """
     by_resource = defaultdict[ConfigResource, list[SettingChange]](list)
     for key, change in changes.items():
         by_resource[ConfigResource(key.kind, key.name)].append(change)
@@ -95,9 +98,9 @@ def rejected_throttle(admin: Admin, refusal: Refused) -> Failure:
 
 
 def set_throttles(admin: Admin, values: Mapping[ConfigKey, str], alive: Collection[int]) -> frozenset[int]:
-    """Set these throttles. Returns the brokers that have theirs now. Raises Failure.
+    """Set throttle configs, and return the brokers that were throttled. Raises Failure.
 
-    Each broker stores its rates itself, so a dead broker gets none, which is reported; it copies nothing, either.
+    Each broker stores its own rates, so a dead broker (which copies nothing) is skipped with a message.
     """
     brokers = {*throttle_claims.places(values).brokers}
     reachable = {key: value for key, value in values.items() if key.kind == "topic" or int(key.name) in alive}
@@ -111,26 +114,32 @@ def set_throttles(admin: Admin, values: Mapping[ConfigKey, str], alive: Collecti
 
 def warn_of_write_rates(admin: Admin, routes: Routes, bytes_per_s: int) -> None:
     """Print a warning if the partitions on these routes are written too fast to move together at this rate."""
-    routes = {key: route for key, route in routes.items() if route.destinations}
+    routes = {partition: route for partition, route in routes.items() if route.destinations}
     if not routes:
         return
     leaders = leaders_by_partition(admin.describe_topics(sorted({topic for topic, _ in routes})))
-    rates = current_write_rates(admin, {key: leaders.get(key) for key in routes})
+    rates = current_write_rates(admin, {partition: leaders.get(partition) for partition in routes})
     copies = [
-        Copy(key, leaders.get(key), route.destinations, len(route.sources) - 1, write_rate=rates.get(key, 0))
-        for key, route in routes.items()
+        Copy(
+            partition,
+            leaders.get(partition),
+            route.destinations,
+            len(route.sources) - 1,
+            write_rate=rates.get(partition, 0),
+        )
+        for partition, route in routes.items()
     ]
     for warning in joint_throttle_warnings(copies, bytes_per_s):
         print_message(f"Warning: {warning}")
 
 
 class ClearedThrottles(NamedTuple):
-    """Where throttles were cleared.
+    """The result of clearing replication throttles: where they were cleared, and which remain.
 
     remaining          a line for each throttle that could not be cleared
-    notes              a line about those that stay because moves need them
-    claims             the claims of both kinds
-    transient_failure  one of the reasons, if trying again may help
+    notes              a line about the throttles that are kept because reassignments need them
+    claims             the claims on all throttles that remain, for either reason
+    transient_failure  a retriable error among the failures, if any
     """
 
     places: LeftoverThrottles = NOWHERE
@@ -152,7 +161,7 @@ class ClearedThrottles(NamedTuple):
 
     @property
     def data(self) -> dict[str, object] | None:
-        """For --output json. Returns None if there was nothing to clear."""
+        """The cleared brokers and topics for --output json, or None if nothing was cleared."""
         brokers, topics = self.places
         return {"brokers": list(brokers), "topics": list(topics)} if brokers or topics else None
 
@@ -162,8 +171,8 @@ def clear_throttles(
 ) -> ClearedThrottles:
     """Clear the throttles of all brokers and of the plan's topics, and print that, like Kafka's tool. Raises Refused.
 
-    controllers  whether `admin` is connected to controllers. They list no brokers, but change the settings of any,
-                 alive or not: those of the plan, and `replicas`, from which its partitions were to move
+    controllers  whether `admin` is connected to controllers. Controllers list no brokers, but can alter the configs of
+                 any broker, even a dead one. So the plan's brokers and `replicas` (the moves' sources) are cleared
     """
     cluster = admin.describe_cluster(controllers=controllers)
     reachable = {node.id for node in cluster.brokers}
@@ -179,7 +188,7 @@ def clear_throttles(
     cleared = _clear(admin, reachable, ())
     print_result(render.clearing_topics(topics), nl=False, text_only=True)
     change_settings(admin, throttles.clear_throttles((), topics)[1])
-    for broker in sorted((brokers | throttled) - reachable):  # its settings will be in force again when it is back
+    for broker in sorted((brokers | throttled) - reachable):  # its configs will be in force again when it is back
         print_message(render.throttle_of_dead_broker(broker, _unthrottle_command()))
     places = LeftoverThrottles(cleared.places.brokers, tuple(topics))
     drop_claims(cluster.id, places)
@@ -189,15 +198,15 @@ def clear_throttles(
 def release(
     admin: Admin, claims: Claims, partitions: Collection[TopicPartition], *, is_late: bool = False
 ) -> ClearedThrottles:
-    """Restore the throttles that were claimed for these partitions, as far as no move needs them. Raises Failure.
+    """Restore the previous values of the throttles claimed for `partitions`, unless a move needs them. Raises Failure.
 
-    is_late  whether their run has ended earlier. What somebody has set since then stays
+    is_late  whether the claiming run ended earlier; values that another client has set since then are kept
     """
     moves = admin.list_partition_reassignments()
     alive = {broker.id for broker in admin.describe_cluster().brokers}
     claimed = throttle_claims.places(claims)
     brokers = {*claimed.brokers, *(broker for move in moves for broker in move.replicas)} & alive
-    configs, silent = read_throttles(admin, brokers, {*claimed.topics, *(move.topic for move in moves)})
+    configs, unresponsive = read_throttles(admin, brokers, {*claimed.topics, *(move.topic for move in moves)})
     has_directory_rate = any(key.config == throttles.DIRECTORY_RATE for key in claims)
     relocating = {broker for _, _, broker in log_dir_moves_in_progress(admin)} if has_directory_rate else set()
     changes, in_use = throttle_claims.release_claims(
@@ -211,7 +220,7 @@ def release(
     }
     for key in claims.keys() - configs.keys():
         is_broker = key.kind == "broker"
-        if is_broker and int(key.name) in silent:
+        if is_broker and int(key.name) in unresponsive:
             failures[key] = Unreachable("it does not respond")
         else:
             failures[key] = Failure(
@@ -230,7 +239,7 @@ def release(
 
 
 def release_entries(admin: Admin, entries: Iterable[RecordedReassignment]) -> ClearedThrottles:
-    """Release the claims that ended runs still hold. The newest comes first, as it may have replaced the others."""
+    """Release the throttle claims of ended runs, newest first, as a newer run may have overwritten older throttles."""
     total = ClearedThrottles()
     for entry in entries:
         if entry.claims and not live_entry.is_running(entry.id):
@@ -241,7 +250,7 @@ def release_entries(admin: Admin, entries: Iterable[RecordedReassignment]) -> Cl
 
 
 def drop_claims(cluster_id: str | None, places: LeftoverThrottles) -> None:
-    """Record that all throttles of these places were cleared on request, so that no former value returns.
+    """Drop the journal's claims on these brokers and topics, so that explicitly cleared throttles are not restored.
 
     A run in progress keeps its claims, since it sets its throttle again.
     """
@@ -253,7 +262,7 @@ def drop_claims(cluster_id: str | None, places: LeftoverThrottles) -> None:
 
 
 def _clear(admin: Admin, brokers: Collection[int], topics: Collection[str]) -> ClearedThrottles:
-    """Clear all throttles of brokers and topics. One that fails does not stop the others."""
+    """Clear all throttles of these brokers and topics. A failure for one resource does not stop the others."""
     of_brokers, of_topics = throttles.clear_throttles(brokers, topics)
     responses = admin.incremental_alter_configs({**of_brokers, **of_topics}) if brokers or topics else {}
     refused = {resource: refusal for resource, refusal in responses.items() if refusal is not None}
@@ -261,7 +270,7 @@ def _clear(admin: Admin, brokers: Collection[int], topics: Collection[str]) -> C
         tuple(int(resource.name) for resource in of_brokers if resource not in refused),
         tuple(resource.name for resource in of_topics if resource not in refused),
     )
-    # A service that takes no throttles also rejects their deletion.
+    # A service that does not support throttles also rejects their deletion.
     remaining = [
         render.uncleared_throttle(f"{resource.kind} {resource.name}", refusal.message, _unthrottle_command())
         for resource, refusal in refused.items()
@@ -284,19 +293,19 @@ def _all_throttles(admin: Admin) -> dict[ConfigResource, tuple[Setting, ...] | R
 
 
 def find_throttles(admin: Admin) -> LeftoverThrottles:
-    """Where throttles are set, on the live brokers and the topics whose configs can be read."""
+    """Find the live brokers and the topics that have a throttle set, among the resources with readable configs."""
     return throttles.find_leftover(_all_throttles(admin))
 
 
 def listed_brokers(admin: Admin) -> set[int]:
-    """The brokers in the lists of throttled replicas, of all topics."""
+    """Return the brokers that appear in any topic's throttled replica lists."""
     return throttles.throttled_brokers(_describe(admin, (), [topic.name for topic in admin.list_topics()]))
 
 
 def warn_of_throttles(admin: Admin, cleared: LeftoverThrottles = NOWHERE) -> None:
-    """Print which throttles are set. Only those that kcli has left behind are known to be unintended, and get advice.
+    """Print the throttles that are set while no reassignment runs. Suggest clearing only those that kcli left behind.
 
-    cleared  where they have just been cleared, which a broker may not know yet
+    cleared  brokers and topics that were just cleared, which a broker may not know yet
     """
     described = _all_throttles(admin)
     brokers, topics = throttles.find_leftover(described)
@@ -312,7 +321,7 @@ def warn_of_throttles(admin: Admin, cleared: LeftoverThrottles = NOWHERE) -> Non
 
 
 def unthrottle_cluster(admin: Admin, *, force: bool, dry_run: bool = False) -> Report:
-    """Clear all throttles of the cluster. Raises Failure: reassignments are in progress, unless `force`."""
+    """Clear all throttles of the cluster. Raises Failure if reassignments are in progress, unless `force` is set."""
     count = len(admin.list_partition_reassignments())
     if count and not force:
         raise Failure(
@@ -341,7 +350,7 @@ def unthrottle_cluster(admin: Admin, *, force: bool, dry_run: bool = False) -> R
 
 
 def unthrottle_leftovers(admin: Admin, *, dry_run: bool) -> Report:
-    """Restore the throttles that runs of this journal have left behind."""
+    """Restore the previous values of the throttles that reassignment runs in the journal have left behind."""
     entries = journal.recent_entries(admin.cluster_id())
     if dry_run:
         claimed = throttle_claims.places([key for entry in entries for key in entry.claims])

@@ -1,1 +1,1 @@
-"""Records: choosing them, decoding and printing them, and writing them so that a later run can continue."""
+"""Selecting, decoding and printing records, and writing them so that a later run can resume."""

@@ -1,4 +1,4 @@
-"""The schemas that records name, for commands that take the records to another cluster."""
+"""Finds the schemas that records reference, for commands that copy records to another cluster."""
 
 from contextlib import suppress
 
@@ -11,16 +11,16 @@ from kcli_protocol.records.batch import Record
 
 
 def records_with_schemas(batch: FetchedBatch) -> list[Record]:
-    """All records of a batch, unless its bytes show that none of them names a schema. Raises Corrupt."""
+    """Return all records of a batch, or none if its bytes show that no record has a schema id. Raises Corrupt."""
     if batch.head.is_control:
         return []
     return batch.records_at(lambda data: None if HEADER_ENDING in data or has_leading_zero(data) else ())
 
 
 def versions_of(source: SchemaSource, schema_id: SchemaId, context: str, topic_subject: str) -> list[tuple[str, int]]:
-    """The subjects that have a schema of this context, each with the version; that of the topic comes first.
+    """Return the (subject, version) pairs that have a schema of this context, with the topic's subject first.
 
-    Decoding does not need them, so a registry may refuse to tell: then there are none.
+    Decoding does not need them, so the list is empty if the registry rejects the request.
     """
     versions: list[tuple[str, int]] = []
     if isinstance(source, SchemaFolder):

@@ -1,4 +1,4 @@
-"""The server's file formats, features and settings, for the commands that read or write its files.
+"""The server's file formats, features and configs, for the commands that read or write its files.
 
 `features` has feature levels, `storage` the files of a log directory. The server is imported only where it is needed,
 to keep commands quick. Errors are raised as Failure.
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 def check_topic_configs(configs: Mapping[str, str]) -> None:
-    """Check a new topic's settings as Kafka's tool does before its request. Raises Failure with Kafka's message."""
+    """Check a new topic's configs as Kafka's tool does before its request. Raises Failure with Kafka's message."""
     from kcli_protocol.errors import Rejected
     from kcli_server.model.settings import topic
 
@@ -34,9 +34,9 @@ def check_topic_configs(configs: Mapping[str, str]) -> None:
 
 
 def without_units(settings: Mapping[str, str]) -> dict[str, str]:
-    """The settings of topics, brokers or groups, or quotas, with bare numbers for values such as 7d and 1GiB.
+    """Return topic, broker, group or quota configs with values such as 7d and 1GiB converted to plain numbers.
 
-    The setting of a plugin stays as it is, since it may take such a text itself.
+    A plugin's config is left unchanged, since the plugin may accept such a value itself.
     """
     plain = {name: plain_setting(name, value) for name, value in settings.items()}
     return {name: plain[name] if plain[name] == value or _is_known(name) else value for name, value in settings.items()}
@@ -52,7 +52,7 @@ def _is_known(name: str) -> bool:
 
 
 def is_plain_config(name: str, *, of_listener: bool = True) -> bool:
-    """Whether brokers know a config, and report its value. With `of_listener`, it may have a listener's prefix."""
+    """Whether a config is known to brokers and is not a password. With `of_listener`, a listener prefix is allowed."""
     from kcli_server.model.settings.broker import BROKER, DYNAMIC
     from kcli_server.model.settings.definition import Type
     from kcli_server.model.settings.group import CLIENT_METRICS, GROUP
@@ -65,13 +65,15 @@ def is_plain_config(name: str, *, of_listener: bool = True) -> bool:
 
 
 def without_units_in_pairs(pairs: Iterable[str]) -> tuple[str, ...]:
-    """`without_units` for texts like log.retention.ms=7d."""
+    """Convert values with units to plain numbers in NAME=VALUE strings, such as log.retention.ms=7d."""
     parts = (pair.partition("=") for pair in pairs)
     return tuple(f"{name}{equals}{without_units({name: value})[name]}" for name, equals, value in parts)
 
 
 def name_for_topics(name: str) -> str | None:
-    """Advice for a broker setting that is used for a topic; None if topics have no such setting."""
+    """Return a hint with the topic config that corresponds to the broker config `name`; None if there is no such
+    config.
+    """
     from kcli_server.model.settings.topic import TOPIC
 
     for setting in TOPIC.values():
@@ -82,7 +84,7 @@ def name_for_topics(name: str) -> str | None:
 
 
 def name_for_brokers(name: str) -> str | None:
-    """Advice for a setting that brokers do not have; None if they have it."""
+    """Return a hint for a name that is not a broker config; None if it is a valid broker config."""
     from kcli_server.config import knows
     from kcli_server.model.settings.broker import DYNAMIC
     from kcli_server.model.settings.topic import TOPIC
@@ -95,7 +97,7 @@ def name_for_brokers(name: str) -> str | None:
 
 
 def unknown_node_settings(settings: Mapping[str, str]) -> tuple[str, ...]:
-    """A line for each setting that no node has, since it is misspelt or from another release. Nodes ignore these."""
+    """Return a warning for each unknown config (misspelled, or from another release), which nodes will ignore."""
     from kcli_server.config import knows
     from kcli_server.model.settings.broker import BROKER
     from kcli_server.model.settings.topic import TOPIC
@@ -122,8 +124,8 @@ def new_id() -> str:
             return text
 
 
-def id_trouble(text: str) -> str | None:
-    """Why a text is not a valid id of a directory or topic, with Kafka's message; None if it is valid."""
+def id_error(text: str) -> str | None:
+    """Return Kafka's error message if `text` is not a valid directory or topic ID; None if it is valid."""
     from kcli_protocol.ids import uuid_of
 
     try:
@@ -134,7 +136,7 @@ def id_trouble(text: str) -> str | None:
 
 
 def broker_settings() -> Collection[str]:
-    """The names of broker settings. These functions leave out internal settings."""
+    """Return the names of the broker configs, excluding internal configs."""
     from kcli_server.model.settings.broker import BROKER
 
     return _listed(BROKER)
@@ -153,7 +155,7 @@ def group_settings() -> Collection[str]:
 
 
 def setting_manuals(kind: str) -> dict[str, SettingManual]:
-    """What the settings of a topic or of a broker mean, by name; empty for other kinds."""
+    """What the configs of a topic or of a broker mean, by name; empty for other kinds."""
     from kcli_server.model.settings.broker import BROKER
     from kcli_server.model.settings.definition import REQUIRED, Type, text_of
     from kcli_server.model.settings.topic import TOPIC

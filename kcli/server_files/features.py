@@ -98,7 +98,10 @@ def _metadata_level(release: str | None, requested: Mapping[str, int], *, unstab
 
 
 def _level_of(release: str, *, with_unstable: bool) -> int:
-    """The level of a release: 4.3.1 counts as 4.3. Unstable ones need their whole name: 4.5-IV0."""
+    """Return the metadata.version level of a release: 4.3.1 counts as 4.3.
+
+    An unstable one needs its full name: 4.5-IV0.
+    """
     releases = [name for name, level in LEVELS.items() if with_unstable or level <= LATEST_METADATA_VERSION]
     short_name = ".".join(release.split(".")[:2])
     try:

@@ -1,7 +1,7 @@
 """Builds the metadata image from files of the metadata log: a snapshot, a segment, or a whole directory.
 
-A damaged file is read up to the damage. `troubles` has the errors with file and position, and the image has everything
-before them. No locks are taken: a node may be using the same files.
+A corrupt file is read up to the corruption. `troubles` has the errors with file and position, and the image has
+everything before them. No locks are taken: a node may be using the same files.
 
 Source: KIP-630 (snapshots), KIP-868 (transactions).
 """
@@ -34,9 +34,9 @@ FOLDER = file_names.folder(METADATA_TOPIC, 0)
 
 
 class LoadedImage(NamedTuple):
-    """An image, and the troubles in reading it.
+    """A metadata image, and the errors that occurred while reading it.
 
-    `unsaid` has the brokers that have not said whether any directory is cordoned, as those before Kafka 4.3.
+    `unsaid` has the brokers that have not reported their cordoned log directories, such as brokers before Kafka 4.3.
     """
 
     image: Image
@@ -45,7 +45,7 @@ class LoadedImage(NamedTuple):
 
 
 class _Damage(Exception):
-    """The file cannot be read from here on. It is `torn` if it ends too early, as one that is being written does."""
+    """The file is corrupt from position `at` on. `torn` means that it ends early, as a file still being written may."""
 
     def __init__(self, at: int, reason: str, *, torn: bool = False) -> None:
         super().__init__(reason)
@@ -55,15 +55,15 @@ class _Damage(Exception):
 
 def load_file(path: str) -> LoadedImage:
     """Read one file. Raises Failure: it cannot be read, or has no metadata."""
-    reading = _Reading()
+    reading = _Replayer()
     reading.file(path)
     return reading.found(path)
 
 
 def load_directory(path: str) -> LoadedImage:
-    """Read the newest snapshot and the log after it. Raises Failure: there is none, or it has no metadata.
+    """Read the newest snapshot and the log after it. Raises Failure if there is no metadata log, or it is empty.
 
-    path  a log directory of a node, or the folder of the metadata log in it
+    path  a log directory of a node, or the directory of the metadata log in it
     """
     folder = metadata_folder(path)
     if folder is None:
@@ -75,13 +75,13 @@ def load_directory(path: str) -> LoadedImage:
         segments = _segments(folder)
     except OSError as error:
         raise Failure(f"Cannot read {folder}: {error.strerror}") from error
-    reading = _Reading()
+    reading = _Replayer()
     for snapshot in reversed(snapshots):
         if reading.snapshot(os.path.join(folder, snapshot.file_name), snapshot):
             break
-        reading = _Reading(reading.troubles)  # an older snapshot, and more of the log, may give the same image
+        reading = _Replayer(reading.troubles)  # an older snapshot, and more of the log, may give the same image
     for segment, following in zip_longest(segments, segments[1:]):  # a node that has never run may have no segment
-        if following is None or _base(following) > reading.next_offset:
+        if following is None or _base_offset(following) > reading.next_offset:
             reading.file(os.path.join(folder, segment), live=following is None)
     return reading.found(folder)
 
@@ -90,7 +90,7 @@ def registered_directories(path: str, node_id: int) -> set[str]:
     """The ids of the log directories in a broker's last registration; empty if it never registered.
 
     path  the log directory with its metadata log
-    Raises Failure: that cannot be read.
+    Raises Failure if the metadata log cannot be read.
     """
     if metadata_folder(path) is None:
         return set()
@@ -99,7 +99,7 @@ def registered_directories(path: str, node_id: int) -> set[str]:
 
 
 def metadata_folder(path: str) -> str | None:
-    """The folder of the metadata log that `path` is or contains; None if there is none."""
+    """The directory of the metadata log that `path` is or contains; None if there is none."""
     inner = os.path.join(path, FOLDER)
     if os.path.isdir(inner):
         return inner
@@ -107,7 +107,7 @@ def metadata_folder(path: str) -> str | None:
 
 
 def last_written(folder: str) -> float:
-    """When the log was last written."""
+    """Return the latest modification time of the log segments in a directory; 0 if it has none."""
     return max((os.path.getmtime(os.path.join(folder, name)) for name in _segments(folder)), default=0)
 
 
@@ -117,11 +117,11 @@ def _segments(folder: str) -> list[str]:
     )
 
 
-def _base(segment: str) -> int:
+def _base_offset(segment: str) -> int:
     return int(segment[: -len(file_names.LOG)])
 
 
-class _Reading:
+class _Replayer:
     """Replays files in order into a single Delta, so that each record has the same cost."""
 
     def __init__(self, troubles: list[str] | None = None) -> None:
@@ -134,7 +134,10 @@ class _Reading:
         self._unsaid: set[NodeId] = set()
 
     def found(self, path: str) -> LoadedImage:
-        """The image of all that was read, without an open transaction. Raises Failure if there was no metadata."""
+        """Return the image of the replayed records, excluding an open transaction.
+
+        Raises Failure if there was no metadata.
+        """
         if self._invalid_records:
             more = f" ({len(self._invalid_records) - 1} more records as well)" if self._invalid_records[1:] else ""
             self.troubles.append(f"{self._invalid_records[0]}{more}")
@@ -144,7 +147,10 @@ class _Reading:
         return LoadedImage(image, tuple(self.troubles), frozenset(self._unsaid))
 
     def snapshot(self, path: str, id_: SnapshotId) -> bool:
-        """Read a snapshot that the log continues. Returns False if it is damaged."""
+        """Replay a snapshot, and set the offset at which the log continues.
+
+        Returns False if the snapshot is corrupt.
+        """
         former_troubles = len(self.troubles)
         self.file(path)
         self.next_offset = id_.end_offset
@@ -152,7 +158,7 @@ class _Reading:
         return len(self.troubles) == former_troubles
 
     def file(self, path: str, *, live: bool = False) -> None:
-        """Replay the new records of a file. A `live` one may be being written, so its end may be incomplete.
+        """Replay the new records of a file. A `live` file may still be being written, so its end may be incomplete.
 
         Raises Failure: it cannot be read.
         """

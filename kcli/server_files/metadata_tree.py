@@ -1,4 +1,4 @@
-"""The metadata image as the tree of kafka-metadata-shell.sh, with the texts of Apache Kafka 4.4.0.
+"""The metadata image as the tree of kafka-metadata-shell.sh, formatted as in Apache Kafka 4.4.0.
 
 root = image_tree(image)
 root["image"]["topics"]["byName"]["orders"]["0"]    # "PartitionRegistration(replicas=[1, 2], ..."
@@ -21,7 +21,7 @@ LEVEL = "finalized_"
 PROTOCOLS = ("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL")
 MECHANISMS = {"SCRAM-SHA-256": 1, "SCRAM-SHA-512": 2}
 ACL_RESOURCES = ("UNKNOWN", "ANY", "TOPIC", "GROUP", "CLUSTER", "TRANSACTIONAL_ID", "DELEGATION_TOKEN", "USER")
-RESOURCE_TYPES = {int(each): each.name for each in ResourceType}  # of settings
+RESOURCE_TYPES = {int(resource_type): resource_type.name for resource_type in ResourceType}  # of configs
 PATTERNS = ("UNKNOWN", "ANY", "MATCH", "LITERAL", "PREFIXED")
 OPERATIONS = (
     "UNKNOWN", "ANY", "ALL", "READ", "WRITE", "CREATE", "DELETE", "ALTER", "DESCRIBE", "CLUSTER_ACTION",
@@ -32,12 +32,17 @@ OPEN_ENDED = 32767  # the highest level of a feature without an upper limit
 LATEST_S = 253_402_300_799  # the end of the year 9999, which is as far as dates go
 
 
-def image_tree(image: Image, unsaid: Collection[int] = ()) -> MetadataDirectory:
-    """An image as a tree. `unsaid` has the brokers that have not said whether any directory is cordoned."""
-    return _static({"image": _image(image, unsaid), "local": _static({"version": KAFKA_VERSION, "commitId": COMMIT})})
+def image_tree(image: Image, cordon_unreported: Collection[int] = ()) -> MetadataDirectory:
+    """Return a metadata image as a tree.
+
+    `cordon_unreported` has the brokers that have not reported cordoned directories.
+    """
+    return _static(
+        {"image": _image(image, cordon_unreported), "local": _static({"version": KAFKA_VERSION, "commitId": COMMIT})}
+    )
 
 
-def _image(image: Image, unsaid: Collection[int]) -> MetadataDirectory:
+def _image(image: Image, cordon_unreported: Collection[int]) -> MetadataDirectory:
     return _static(
         {
             "acls": _static(
@@ -50,7 +55,7 @@ def _image(image: Image, unsaid: Collection[int]) -> MetadataDirectory:
                 {
                     "brokers": MetadataDirectory(
                         {str(id_): broker for id_, broker in image.brokers.items()},
-                        lambda broker: _broker(broker, broker.broker_id in unsaid),
+                        lambda broker: _broker(broker, broker.broker_id in cordon_unreported),
                     ),
                     "controllers": MetadataDirectory(
                         {str(id_): node for id_, node in image.controllers.items()}, _controller
@@ -95,8 +100,8 @@ def partition_text(partition: Partition) -> str:
     )
 
 
-def _broker(broker: Broker, unsaid: bool) -> str:
-    cordoned = "null" if unsaid else _ids(broker.cordoned_directories)
+def _broker(broker: Broker, cordon_unreported: bool) -> str:
+    cordoned = "null" if cordon_unreported else _ids(broker.cordoned_directories)
     rack = "Optional.empty" if broker.rack is None else f"Optional[{broker.rack}]"
     return (
         f"BrokerRegistration(id={broker.broker_id}, epoch={broker.epoch}, {_node(broker)}, rack={rack}, "
@@ -125,8 +130,14 @@ def _node(node: Broker | Controller) -> str:
     return f"incarnationId={uuid_text(node.incarnation_id)}, listeners=[{listeners}], supportedFeatures={{{features}}}"
 
 
-def _range(least: int, most: int) -> str:
-    return str(least) if least == most else f"{least}+" if most == OPEN_ENDED else f"{least}-{most}"
+def _range(min_level: int, max_level: int) -> str:
+    return (
+        str(min_level)
+        if min_level == max_level
+        else f"{min_level}+"
+        if max_level == OPEN_ENDED
+        else f"{min_level}-{max_level}"
+    )
 
 
 def _acl(rule: r.AccessControlEntryRecord) -> str:
@@ -145,7 +156,7 @@ def _features(levels: Mapping[str, int]) -> dict[str, Node]:
 
 
 def _entity(entity: Iterable[r.QuotaEntity]) -> str:
-    """`clientId(a)_user(b)`; a default entity has an empty name."""
+    """Format a quota entity as `clientId(a)_user(b)`; a default entity has an empty name."""
     labels = {"client-id": "clientId", "ip": "ip", "user": "user"}
     names = {part.entity_type: part.entity_name for part in entity}
     named_parts = {type_: names[type_] or "" for type_ in labels if type_ in names}

@@ -31,7 +31,7 @@ MOVED = (
     "remove all data in your data directories."
 )
 ID_BYTES = 16
-SECRET = "password"  # settings with this in their names are not shown
+SECRET = "password"  # configs with this in their names are not shown
 MECHANISMS = {"SCRAM-SHA-256": (1, "sha256"), "SCRAM-SHA-512": (2, "sha512")}
 MIN_ITERATIONS, MAX_ITERATIONS = 4096, 16384
 PASSWORD_KEYS = ("name", "salt", "iterations", "password", "saltedpassword")
@@ -41,7 +41,7 @@ DYNAMIC, DYNAMIC_VOTER = "dynamic metadata directory", "dynamic metadata voter d
 
 
 def parse_feature_levels(texts: Iterable[str]) -> dict[str, int]:
-    """Parse `feature=level` texts for format; the last one for a feature counts."""
+    """Parse the `feature=level` arguments of `storage format`. If a feature is repeated, the last value wins."""
     levels = {}
     for text in texts:
         name, equals, level = text.partition("=")
@@ -54,7 +54,7 @@ def parse_feature_levels(texts: Iterable[str]) -> dict[str, int]:
 
 
 def parse_dependency(text: str) -> tuple[str, int]:
-    """Parse a `feature=version` text for feature-dependencies."""
+    """Parse a `feature=version` argument of `storage feature-dependencies`."""
     name, equals, level = text.partition("=")
     if not equals or "=" in level:
         raise Failure(f"Invalid feature format: {text}. Expected format: 'feature=version' (e.g. 'group.version=1')")
@@ -129,7 +129,7 @@ def check_quorum(*, is_controller: bool, static: bool, standalone: bool, voters:
 
 
 def kind_of(directory: str, metadata_directory: str, node: int, voters: Sequence[FirstVoter]) -> str:
-    """The kind of a directory, as Kafka's tool calls it."""
+    """Return the kind of a log directory, such as "metadata directory", in the words of kafka-storage.sh."""
     if directory != metadata_directory:
         return DATA
     if not voters:
@@ -184,34 +184,34 @@ def problems(directories: Iterable[LogDir]) -> tuple[str, ...]:
 def parse_credential(text: str, new_salt: Callable[[], bytes], read: Callable[[str], str] = str) -> ScramCredential:
     """Create a credential from `SCRAM-SHA-256=[name=ann,password=secret]`. Raises Failure with Kafka's message.
 
-    read  returns the password for the text, which may name a file
+    read  resolves the password argument, which may refer to a file
     """
     mechanism, equals, config = text.partition("=")
     if not equals:
         raise Failure(f"Failed to find equals sign in SCRAM argument '{text}'")
     if mechanism.strip() not in MECHANISMS:
         raise Failure(f"The add-scram mechanism {mechanism.strip()} is not supported.")
-    given = _components(config.strip())
+    components = _components(config.strip())
     number, algorithm = MECHANISMS[mechanism.strip()]
-    if "name" not in given:
+    if "name" not in components:
         raise Failure("You must supply 'name' to add-scram")
-    salt = _decoded(given, "salt")
-    iterations = _iterations(given.get("iterations"), mechanism.strip().replace("-", "_"))
-    salted = _decoded(given, "saltedpassword")
-    unknown = sorted(name for name in given if name not in PASSWORD_KEYS)
-    if "password" not in given and salted is None:
+    salt = _decoded(components, "salt")
+    iterations = _iterations(components.get("iterations"), mechanism.strip().replace("-", "_"))
+    salted = _decoded(components, "saltedpassword")
+    unknown = sorted(name for name in components if name not in PASSWORD_KEYS)
+    if "password" not in components and salted is None:
         raise Failure("You must supply one of 'password' or 'saltedpassword' to add-scram")
-    if "password" not in given and salt is None:
+    if "password" not in components and salt is None:
         raise Failure("You must supply 'salt' with 'saltedpassword' to add-scram")
     if unknown:
         raise Failure(f"Unknown SCRAM configurations: {', '.join(unknown)}")
     salt = new_salt() if salt is None else salt
-    if "password" in given:
-        salted = hashlib.pbkdf2_hmac(algorithm, new_password(read(given["password"])), salt, iterations)
+    if "password" in components:
+        salted = hashlib.pbkdf2_hmac(algorithm, new_password(read(components["password"])), salt, iterations)
     assert salted is not None
     stored = hashlib.new(algorithm, hmac.digest(salted, b"Client Key", algorithm)).digest()
     return ScramCredential(
-        user=given["name"],
+        user=components["name"],
         mechanism=number,
         salt=salt,
         stored_key=stored,
@@ -237,13 +237,13 @@ def _components(config: str) -> Mapping[str, str]:
     return components
 
 
-def _decoded(given: Mapping[str, str], name: str) -> bytes | None:
-    if name not in given:
+def _decoded(components: Mapping[str, str], name: str) -> bytes | None:
+    if name not in components:
         return None
     try:
-        return base64.b64decode(given[name], validate=True)
+        return base64.b64decode(components[name], validate=True)
     except ValueError as error:
-        component = "saltedPassword: ***" if SECRET in name else f"{name}: {given[name]}"
+        component = "saltedPassword: ***" if SECRET in name else f"{name}: {components[name]}"
         raise Failure(f"Failed to decode given {component}") from error
 
 

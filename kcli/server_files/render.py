@@ -8,7 +8,7 @@ METADATA_VERSION = "metadata.version"
 
 
 def bootstrap(levels: Sequence[FeatureLevel], credentials: Sequence[ScramCredential]) -> str:
-    """The line with the first records of a new cluster, in the format of Java's toString."""
+    """Format the "Bootstrap metadata" line: a new cluster's first records, as Java's toString prints them."""
     records = [f"FeatureLevelRecord(name='{feature.name}', featureLevel={feature.level})" for feature in levels]
     records += map(_credential, credentials)
     versioned = ", ".join(f"ApiMessageAndVersion({record} at version 0)" for record in records)
@@ -35,13 +35,16 @@ def formatting(kind: str, directory: str, release: str) -> str:
 
 
 def formatted_data(
-    rows: Sequence[tuple[str, str, str]], unreadable: Sequence[str], cluster_id: str, levels: Sequence[FeatureLevel]
+    directories: Sequence[tuple[str, str, str]],
+    unreadable: Sequence[str],
+    cluster_id: str,
+    levels: Sequence[FeatureLevel],
 ) -> object:
-    """The result of formatting as JSON data. Each row has a directory, its kind and its id."""
+    """Return the result of formatting as JSON data. Each item of `directories` is (path, kind, directory id)."""
     return {
         "clusterId": cluster_id,
         "features": {feature.name: feature.level for feature in levels},
-        "formatted": [{"directory": path, "kind": kind, "directoryId": id_} for path, kind, id_ in rows],
+        "formatted": [{"directory": path, "kind": kind, "directoryId": id_} for path, kind, id_ in directories],
         "unreadable": list(unreadable),
     }
 

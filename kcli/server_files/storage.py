@@ -33,10 +33,10 @@ class Endpoint(NamedTuple):
 
 
 class FirstMetadata(NamedTuple):
-    """What a controller knows about its new cluster before it has joined the quorum.
+    """The bootstrap metadata that formatting writes into a controller's first metadata snapshot.
 
     kraft_version  1 for a dynamic quorum
-    voters         the first voters of a dynamic quorum; empty if other controllers have them
+    voters         the initial voters of a dynamic quorum; empty if other controllers create the quorum
     listener       the name of the voters' listener
     """
 
@@ -48,11 +48,11 @@ class FirstMetadata(NamedTuple):
 
 
 class FormattedNode(NamedTuple):
-    """The settings of a node that formatting needs. `directories` are sorted, and include that of the metadata.
+    """The node configs that formatting needs. `directories` is sorted, and includes the metadata log directory.
 
-    controllers  its controller listeners with their advertised addresses; empty if it is no controller
-    static       whether controller.quorum.voters has the voters
-    unstable     whether unfinished releases are allowed
+    controllers  the node's controller listeners with their advertised addresses; empty if it is not a controller
+    static       whether the quorum is static, that is, controller.quorum.voters is set
+    unstable     whether unstable feature versions are allowed
     """
 
     id: int
@@ -97,7 +97,7 @@ def parse_node(text: str | bytes, path: str, extra: Mapping[str, str] | None = N
 
 
 def first_listener(path: str, overrides: Mapping[str, str]) -> Endpoint:
-    """The address of a server's first client listener as seen from this machine; its name is the protocol.
+    """Return a server's first client listener as reachable from this machine. The Endpoint's `name` is its protocol.
 
     Raises Setup, Failure.
     """
@@ -111,7 +111,7 @@ def first_listener(path: str, overrides: Mapping[str, str]) -> Endpoint:
 
 
 def load_config(text: bytes, path: str, overrides: Mapping[str, str]) -> node_config.NodeConfig:
-    """All settings of a node, from the text of its server.properties. Raises Failure."""
+    """All configs of a node, from the text of its server.properties. Raises Failure."""
     try:
         return node_config.load(text, path, overrides, properties.provider_sources())
     except node_config.ConfigError as error:
@@ -141,7 +141,7 @@ def read_meta(directory: str) -> DirectoryMeta | None:
 def write_directory(directory: str, meta: DirectoryMeta, first: FirstMetadata | None, now_ms: int) -> None:
     """Format a directory. meta.properties is written last, since it marks the directory as complete.
 
-    first  for the directory of a controller's metadata log
+    first  the bootstrap metadata, if this is a controller's metadata log directory
     Raises OSError.
     """
     if first:
@@ -152,7 +152,7 @@ def write_directory(directory: str, meta: DirectoryMeta, first: FirstMetadata | 
 
 
 def write_meta(directory: str, meta: DirectoryMeta, now_ms: int) -> None:
-    """Write meta.properties, and create the folder if necessary. Raises OSError."""
+    """Write meta.properties, and create the directory if necessary. Raises OSError."""
     disk, directory = OsDisk(), os.path.abspath(directory)
     disk.make_dirs(directory)
     assert meta.directory_id

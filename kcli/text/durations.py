@@ -9,7 +9,7 @@ DURATION = re.compile(
 
 
 def duration_in_ms(text: str) -> int | None:
-    """Parse PnDTnHnMnS to milliseconds. Returns None if the text is no duration."""
+    """Parse PnDTnHnMnS to milliseconds. Returns None if the string is not a duration."""
     match = DURATION.fullmatch(text)
     if not match or not any(match.groups()[1:]) or (match[3] or "").upper() == "T":
         return None

@@ -6,7 +6,7 @@ import orjson
 
 from kcli.text.json_value import JsonValue
 
-# A double may not hold a number of 16 characters. Searching for them in this way is much faster than with `re`.
+# A number of 16 or more characters may not fit in a double. Finding one this way is much faster than with `re`.
 _DIGITS_TO_ZEROS = bytes.maketrans(b"123456789.", b"0000000000")
 _LONG_NUMBER = b"0" * 16
 _EXACT_TYPES = frozenset({str, int, bool, type(None)})  # orjson returns a float for an integer of more than 64 bits

@@ -1,4 +1,4 @@
-"""Timestamps, and time zones as text, and notes about a timestamp that the user typed."""
+"""Formats timestamps and time zones, and notes about how a timestamp that the user entered was interpreted."""
 
 from datetime import UTC, datetime, timedelta
 
@@ -11,7 +11,7 @@ CYCLE_MS = 146_097 * 86_400_000
 
 
 def timestamp_notes(text: str, timestamp: TypedTimestamp, now_ms: int, minutes_ahead: int) -> tuple[str, ...]:
-    """Lines for standard error; most timestamps need none.
+    """Return notes for standard error on how a user's timestamp was interpreted. Most timestamps need none.
 
     minutes_ahead  how far local time was ahead of UTC at that time
     """

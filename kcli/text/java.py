@@ -16,15 +16,17 @@ _BEYOND_FLOAT = 3.4028235677973366e38  # rounds to a number that is too large fo
 
 
 def hash_order(names: Collection[str]) -> list[str]:
-    """The order of a HashMap that was created for this number of keys and filled in sorted order."""
+    """Sort names in the iteration order of a Java HashMap that was sized for them and filled in sorted order."""
     capacity = _capacity(1, len(names))
     return sorted(sorted(names), key=lambda name: _bucket(java_hash(name), capacity))
 
 
 def partition_order(partitions: Collection[Partition]) -> list[Partition]:
-    """The order of a HashSet of TopicPartitions that was filled in sorted order."""
+    """Sort partitions in the iteration order of a Java HashSet of TopicPartitions that was filled in sorted order."""
     capacity = _capacity(16, len(partitions))
-    return sorted(sorted(partitions), key=lambda key: _bucket((31 + key[1]) * 31 + java_hash(key[0]), capacity))
+    return sorted(
+        sorted(partitions), key=lambda partition: _bucket((31 + partition[1]) * 31 + java_hash(partition[0]), capacity)
+    )
 
 
 def _capacity(capacity: int, count: int) -> int:
@@ -40,13 +42,13 @@ def _bucket(code: int, capacity: int) -> int:
 
 
 def set_order(names: Collection[str]) -> list[str]:
-    """The order of a HashSet of strings."""
+    """Sort strings in the iteration order of a Java HashSet."""
     capacity = _capacity(16, len(names))
     return sorted(sorted(names), key=lambda name: _bucket(java_hash(name), capacity))
 
 
 def number_order(numbers: Collection[int]) -> list[int]:
-    """The order of a HashSet of Integers."""
+    """Sort integers in the iteration order of a Java HashSet."""
     capacity = _capacity(16, len(numbers))
     return sorted(sorted(numbers), key=lambda number: _bucket(number, capacity))
 
@@ -74,7 +76,7 @@ def number(value: float, single: bool = False) -> str:
 
 
 def _shortest(value: float, single: bool) -> str:
-    """The shortest text that identifies the number."""
+    """Return the shortest decimal string that converts back to the same double, or with `single` the same float."""
     if single:
         raw = struct.pack(">f", value)
         for digits in range(1, 9):

@@ -9,7 +9,10 @@ from kcli.errors import Setup
 
 
 def missing_libraries(feature: str, libraries: Sequence[str]) -> Setup:
-    """The advice names this kcli's own interpreter: the shell's pip may belong to another environment."""
+    """Return the error for missing optional libraries, with an install command.
+
+    The command uses kcli's own interpreter, since the shell's pip may belong to another environment.
+    """
     interpreter = shlex.quote(sys.executable)
     has_pip = importlib.util.find_spec("pip") is not None
     installer = f"{interpreter} -m pip install" if has_pip else f"uv pip install --python {interpreter}"

@@ -13,9 +13,9 @@ One or two digits after the decimal point are milliseconds, as in Java's SimpleD
 
 A time before 1970 counts as the start of 1970, because Kafka's protocol gives negative times other meanings.
 
-A number is never guessed to be seconds, microseconds, a date or an offset. `doubtful_number` recognizes those that
-probably are one: a command rejects them if it would change something and Kafka's tool does not accept them, and else
-warns.
+A number is never guessed to be seconds, microseconds, a date or an offset. `doubtful_number` recognizes numbers that
+probably are one of these. A command rejects such a number if it would change something and Kafka's tool does not accept
+the number; otherwise it warns.
 """
 
 import re
@@ -44,7 +44,7 @@ AVERAGE_YEAR_MS = 31_556_952_000
 
 
 def parse_timestamp(text: str, now_ms: int) -> TypedTimestamp | None:
-    """The timestamp that a text names; None if it names none."""
+    """Parse a timestamp in any of the supported formats. Return None if the string is not a timestamp."""
     if MILLISECONDS.fullmatch(text):
         return TypedTimestamp(int(text))
     if text.lower() == "now":
@@ -71,7 +71,10 @@ def parse_timestamp(text: str, now_ms: int) -> TypedTimestamp | None:
 
 
 def parse_end(text: str, now_ms: int, start_ms: int) -> TypedTimestamp | None:
-    """The end of a range. A time of day that would be before its start is the next one after it: 09:00 to 17:00."""
+    """Parse the end of a time range.
+
+    A time of day at or before `start_ms` means its next occurrence, as in 09:00 to 17:00.
+    """
     end = parse_timestamp(text, now_ms)
     if end is not None and end.ms <= start_ms and re.match(TIME_OF_DAY, text, re.ASCII):
         return _informal_time(text, start_ms + DAY_MS)
@@ -79,11 +82,12 @@ def parse_end(text: str, now_ms: int, start_ms: int) -> TypedTimestamp | None:
 
 
 def doubtful_number(number: int, offset_option: str | None = None) -> DoubtfulNumber | None:
-    """Why a number is hardly meant as a time in ms: that is in 1970 or centuries away, or its digits spell a date.
+    """Return a warning if a number is unlikely to be a time in ms: it is in 1970 or centuries away, or looks like a
+    date.
 
-    Returns None if there is no doubt.
+    Returns None if the number is plausible.
 
-    0 and negative numbers have special meanings, and are not in doubt.
+    0 and negative numbers have special meanings, and get no warning.
 
     offset_option  the option of the same command that takes an offset, if there is one
     """
@@ -109,7 +113,7 @@ def doubtful_number(number: int, offset_option: str | None = None) -> DoubtfulNu
 
 
 def doubtful_text(text: str, offset_option: str | None = None) -> DoubtfulNumber | None:
-    """`doubtful_number` for a typed time. One that is not a bare number, such as 1970-01-02, is meant as it is."""
+    """Return a warning if `text` is a bare number that is unlikely to be a time in ms. Other forms of time get none."""
     digits = text.removeprefix("+")
     return doubtful_number(int(digits), offset_option) if MILLISECONDS.fullmatch(digits) else None
 
@@ -138,7 +142,10 @@ def _informal_time(text: str, now_ms: int) -> TypedTimestamp | None:
 
 
 def _spelled_date(number: int) -> str | None:
-    """2026-01-31 for 20260131, and 2026-01-31T12:00 for 202601311200; None if the digits are no date."""
+    """Read a number's digits as a date: 2026-01-31 for 20260131, 2026-01-31T12:00 for 202601311200.
+
+    None if they are not one.
+    """
     parts = DATE_WITHOUT_DASHES.fullmatch(str(number))
     if parts is None:
         return None

@@ -38,23 +38,23 @@ RECORDS = {"": 1, "k": 1000, "K": 1000, "M": 1_000_000}
 DURATION_EXAMPLES = "500ms, 45s, 30m, 12h, 7d, 1h30m"
 SIZE_EXAMPLES = "500kB, 20MB, 1GiB"
 
-# The name of a setting says its unit: for a duration, these are the milliseconds of a bare number.
+# A config name's suffix gives its unit. These are the milliseconds per unit for duration configs.
 DURATION_SETTINGS = {".ms": 1, ".millis": 1, ".seconds": 1000, ".secs": 1000, ".minutes": 60_000, ".hours": 3_600_000}
 SIZE_SETTINGS = (
     *(".bytes", ".bytes.per.second", ".bytes.between.snapshots", ".throttled.rate", "_byte_rate"),
     *("buffer.size", "batch.size", "buffer.memory", "max.request.size", "max.receive.size"),
 )
 
-# Values are shown in the first of these units that divides them. A larger count is no easier to read than none.
+# Values are shown in the first of these units that divides them evenly, unless the count reaches MAX_SHOWN_COUNT.
 SHOWN_DURATION_UNITS = {unit: MILLISECONDS[unit] for unit in ("d", "h", "m", "s")}
 SHOWN_SIZE_UNITS = {unit: BYTES[unit] for unit in ("TiB", "TB", "GiB", "GB", "MiB", "MB", "KiB")}
 MAX_SHOWN_COUNT = 100_000
 
 
 def parse_duration_ms(text: str) -> int:
-    """The milliseconds of a duration. Raises ValueError if it is none, or has a fraction of a millisecond.
+    """Parse a duration into milliseconds. Raises ValueError if it is invalid, or has a fraction of a millisecond.
 
-    Units may be in capitals, except for "M": who writes that may mean months.
+    Units may be uppercase, except for "M", which the user may intend as months.
     """
     if not re.fullmatch(f"(?:{DURATION_PART})+", text.strip()):
         raise ValueError(text)
@@ -93,7 +93,10 @@ def parse_share(text: str) -> float:
 
 
 def plain_record_rate(text: str) -> str:
-    """Records per second as a bare number. Raises ValueError if the text is no such rate."""
+    """Convert a record rate such as 20k/s to a plain number of records per second.
+
+    Raises ValueError if it is invalid.
+    """
     match = re.fullmatch(SIZE, text.strip())
     if not match or match[3] not in RECORDS:
         raise ValueError(text)
@@ -104,9 +107,9 @@ def plain_record_rate(text: str) -> str:
 
 
 def plain_setting(name: str, value: str) -> str:
-    """The value of a numeric setting as Kafka reads it: 604800000 for retention.ms=7d.
+    """The value of a numeric config as Kafka reads it: 604800000 for retention.ms=7d.
 
-    A value without a unit that fits the setting is returned as it is, so that Kafka's own checks report it.
+    A value without a unit that fits the config is returned as it is, so that Kafka's own checks report it.
     """
     if not value.rstrip()[-1:].isalpha():
         return value
@@ -123,7 +126,9 @@ def plain_setting(name: str, value: str) -> str:
 
 
 def explain_setting_units(settings: Mapping[str, str]) -> str | None:
-    """Advice for the first setting that still has a unit after `plain_setting`: it is not one that fits."""
+    """Return advice for the first config whose unit `plain_setting` could not convert, or None if there is no such
+    config.
+    """
     for name, value in settings.items():
         if value[:1].isdigit() and value[-1:].isalpha():
             if name.endswith(SIZE_SETTINGS):
@@ -134,9 +139,9 @@ def explain_setting_units(settings: Mapping[str, str]) -> str | None:
 
 
 def setting_with_unit(name: str, value: str) -> str:
-    """The value of a numeric setting with a unit, such as 7d for retention.ms; `plain_setting` reads it again.
+    """Format a numeric config value with a unit, such as 7d for retention.ms. This is the inverse of `plain_setting`.
 
-    Nothing is rounded. Other settings, and values that are not positive, stay as they are.
+    Nothing is rounded. Other configs, and values that are not positive, stay as they are.
     """
     number = re.fullmatch(r"([1-9][0-9]{0,18})(\.0)?", value)
     if not number:
@@ -152,7 +157,7 @@ def setting_with_unit(name: str, value: str) -> str:
 
 
 def in_exact_unit(number: int, units: Mapping[str, int]) -> str | None:
-    """A number in the first unit that divides it; None if there is no such unit."""
+    """Format a number in the first of `units` that divides it evenly. Return None if no unit fits."""
     fitting = (unit for unit, size in units.items() if 0 < number < MAX_SHOWN_COUNT * size and number % size == 0)
     unit = next(fitting, None)
     return None if unit is None else f"{number // units[unit]}{unit}"

@@ -7,11 +7,11 @@ because on a terminal these could hide a command, or add another one.
 import shlex
 from collections.abc import Iterable
 
-SPECIAL = "\\'!"  # in $'...' these end the text, begin an escape, or expand the history
+SPECIAL = "\\'!"  # in $'...' these end the string, begin an escape, or expand the history
 
 
 def line(words: Iterable[str], cluster_options: Iterable[str] = ()) -> str:
-    """A kcli command for a shell, with the options that name the cluster."""
+    """Return a quoted kcli command line for a shell, followed by the options that specify the cluster."""
     return " ".join(["kcli", *(quoted(word) for word in (*words, *cluster_options))])
 
 

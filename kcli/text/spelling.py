@@ -1,26 +1,26 @@
-"""Names as they were typed: whether one is text, and which existing name a mistyped one most likely means.
+"""Checks names that users type: whether a name is valid text, and which existing name a misspelling most likely means.
 
-No suggestion is better than one that misleads.
+A misleading suggestion is worse than none.
 """
 
 import re
 from collections.abc import Iterable, Mapping
 from itertools import islice
 
-# The similarity that a suggestion needs, as difflib measures it: of a short name, two letters of three.
+# The minimum similarity of a suggestion, as difflib measures it. For a short name, that is two letters of three.
 MIN_SIMILARITY = 0.75
 MIN_SIMILARITY_OF_SHORT = 0.65
 SHORT = 4
-STEM_LENGTH = 5  # words that share so many first letters are related: leaders, leader-election
-MAX_COMPARED = 20_000  # names; comparing so many that are much alike takes half a second
+STEM_LENGTH = 5  # words that share this many initial letters are related: leaders, leader-election
+MAX_COMPARED = 20_000  # names; comparing this many similar names takes half a second
 
 
 def nearest(name: str, existing: Iterable[str]) -> str | None:
-    """The existing name that `name` resembles, or of which it is the first or last part (`server`: `bootstrap-server`).
+    """Return the existing name that `name` resembles, or is the first or last part of (`server`: `bootstrap-server`).
 
     Case and leading dashes do not matter.
     """
-    import difflib  # only for a mistake
+    import difflib  # needed only after a typo
 
     typed = _plain(name)
     candidates = {_plain(candidate): candidate for candidate in islice(existing, MAX_COMPARED) if candidate != name}
@@ -40,7 +40,10 @@ def similar_names(name: str, existing: Iterable[str]) -> list[str]:
 
 
 def related(name: str, descriptions: Mapping[str, str]) -> str | None:
-    """The described name that is a part of `name`, or else shares the most words with it; its own words count twice."""
+    """Return the key of `descriptions` that is most related to `name`, or None.
+
+    A key that is a dash-separated part of `name` wins. Otherwise shared words are counted, and count double in the key.
+    """
     if parts := [part for part in name.split("-") if part in descriptions]:
         return parts[-1]
     stems = _stems(name)
@@ -66,7 +69,7 @@ def did_you_mean(name: str, existing: Iterable[str]) -> str | None:
 
 
 def is_text(name: str) -> bool:
-    """Whether a name can be sent to a broker: it is not if its bytes are in another encoding than this terminal's."""
+    """Return whether a name can be encoded as UTF-8 for a broker. It cannot if it was typed in the wrong encoding."""
     try:
         name.encode()
     except UnicodeEncodeError:
@@ -75,5 +78,5 @@ def is_text(name: str) -> bool:
 
 
 def escaped(name: str) -> str:
-    """A name that is not text, with its bytes as escapes."""
+    """Return a quoted form of a name that is not valid text, with its bytes escaped."""
     return repr(name.encode(errors="surrogateescape"))[1:]

@@ -1,8 +1,8 @@
-"""The tables that no tool of Kafka defines.
+"""Lays out kcli's own tables, whose format no Kafka tool defines.
 
 For a program, each row is one line. Within `on_terminal`, which surrounds a command whose output is a terminal, a table
-that is too wide gives way step by step: it loses its spare room and its optional columns, then long cells are wrapped,
-and at last each cell gets a line of its own.
+that is too wide shrinks step by step: first its extra padding and optional columns are dropped, then long cells are
+wrapped, and finally each cell gets a separate line.
 """
 
 import re
@@ -16,9 +16,10 @@ ACTIVE = "*"
 GAP = "  "
 # Cells up to this width are never wrapped.
 SHORT_CELL = 12
-# A narrower column wraps neither numbers nor the words of its heading, and other cells only to two lines.
+# A column narrower than this never wraps numbers or the words of its heading, and wraps other cells to at most two
+# lines.
 READABLE_WIDTH = 24
-# A line of a cell ends after a blank or a comma if it can, or else after a part of a name or a path.
+# A cell is wrapped after a space or a comma if possible, or else after a separator within a name or path.
 LINE_ENDS = (" ,", "-./_:")
 HEADING_WORD = re.compile(r"[^ .-]+[.-]?")
 
@@ -28,7 +29,7 @@ _terminal_columns = ContextVar[int | None]("terminal_columns", default=None)
 
 @contextmanager
 def on_terminal(columns: int | None) -> Iterator[None]:
-    """Lay out tables for a terminal of this width; None: with one line for each row, however long."""
+    """Lay out tables for a terminal of this width within the block. With None, each row is one line, however long."""
     token = _terminal_columns.set(columns)
     try:
         yield
@@ -37,7 +38,7 @@ def on_terminal(columns: int | None) -> Iterator[None]:
 
 
 def is_on_terminal() -> bool:
-    """Whether people read the tables: then durations, sizes and rates have units."""
+    """Return whether output is formatted for a terminal, where durations, sizes and rates are shown with units."""
     return _terminal_columns.get() is not None
 
 
@@ -54,7 +55,7 @@ def table_lines(
 
     right      the numbers of the columns that are aligned to the right, counted from 0
     spacious   each column is wider than its heading, by at least a gap
-    optional   the numbers of the columns that a narrow terminal may lack
+    optional   the numbers of the columns that may be dropped on a narrow terminal
     continued  the headings were printed with earlier rows
     """
     table, columns = [*rows], _terminal_columns.get()
@@ -73,13 +74,13 @@ def table_text(
     optional: Collection[int] = (),
     continued: bool = False,
 ) -> str:
-    """The same table as one text, with a line break after each line."""
+    """Return the table of `table_lines` as one string, with a line break after each line."""
     lines = table_lines(headings, rows, right=right, spacious=spacious, optional=optional, continued=continued)
     return "".join(f"{line}\n" for line in lines)
 
 
 def labelled_lines(label: str, text: str) -> list[str]:
-    """A text after its label. On a terminal it is wrapped, and continues below its own beginning."""
+    """Return the lines of `label` followed by `text`. On a terminal, the text is wrapped with a hanging indent."""
     columns = _terminal_columns.get()
     if columns is None or _width(label + text) <= columns:
         return [label + text]
@@ -104,7 +105,7 @@ def _tabulated_lines(headings: Sequence[str], rows: Rows, right: Container[int],
     import tabulate
 
     alignment = ["right" if column in right else "left" for column in range(len(headings))]
-    # The room after a heading is a setting of the whole process.
+    # The padding after a heading is a process-wide setting of tabulate.
     default_padding, tabulate.MIN_PADDING = tabulate.MIN_PADDING, len(GAP) if spacious else 0
     try:
         text = tabulate.tabulate(rows, headings, "plain", disable_numparse=True, colalign=alignment if rows else None)
@@ -114,7 +115,7 @@ def _tabulated_lines(headings: Sequence[str], rows: Rows, right: Container[int],
 
 
 def _padded_lines(rows: Rows, right: Container[int]) -> list[str]:
-    """Bare rows may be those of all partitions of a cluster, for which tabulate would take six times as long."""
+    """Align rows in columns without tabulate, which takes six times as long on large tables such as all partitions."""
     widths = column_widths(rows)
     return [
         GAP.join(_pad(cell, widths[column], to_right=column in right) for column, cell in enumerate(row)).rstrip(" ")
@@ -131,11 +132,11 @@ def _fitted_lines(
     *,
     continued: bool,
 ) -> list[str]:
-    """A table that is too wide as it is. The headings are empty if it has none."""
+    """Lay out a table that is too wide for the terminal. `headings` is empty if the table has none."""
     cell_widths = column_widths([[""] * len(headings), *rows])
-    kept = [column for column, width in enumerate(cell_widths) if column not in optional and (width or not rows)]
-    head, *body = ([row[column] if column < len(row) else "" for column in kept] for row in (headings, *rows))
-    to_right = {index for index, column in enumerate(kept) if column in right}
+    visible = [column for column, width in enumerate(cell_widths) if column not in optional and (width or not rows)]
+    head, *body = ([row[column] if column < len(row) else "" for column in visible] for row in (headings, *rows))
+    to_right = {index for index, column in enumerate(visible) if column in right}
     widths = _narrowed_widths(head, body, to_right, columns)
     if widths is None:
         return _cells_below_each_other(headings, rows or [[""] * len(headings)], columns)
@@ -145,7 +146,9 @@ def _fitted_lines(
 
 
 def _narrowed_widths(headings: Sequence[str], rows: Rows, right: Container[int], columns: int) -> list[int] | None:
-    """The widths of the columns if the widest ones give way; None if such a table cannot be read."""
+    """Return column widths that fit the terminal by narrowing the widest columns, or None if that would be
+    unreadable.
+    """
     cell_widths = column_widths([[""] * len(headings), *rows])
     natural = [max(_width(heading), width) for heading, width in zip(headings, cell_widths, strict=True)]
     minimum = [
@@ -166,7 +169,7 @@ def _narrowed_widths(headings: Sequence[str], rows: Rows, right: Container[int],
 
 
 def _cells_below_each_other(headings: Sequence[str], rows: Rows, columns: int) -> list[str]:
-    """Each cell stands after its heading. Without headings, the first cell of a row heads the others."""
+    """Lay out a table vertically, each cell after its heading. Without headings, a row's first cell is its heading."""
     indent = min(max(map(_width, headings), default=0), columns // 3) + len(GAP)
     lines: list[str] = []
     for row in rows:
@@ -184,7 +187,7 @@ def _cells_below_each_other(headings: Sequence[str], rows: Rows, columns: int) -
 
 
 def _wrap(text: str, width: int) -> list[str]:
-    """Lines of at most this width. Only blanks at their ends are lost."""
+    """Wrap text into lines of at most `width` columns, dropping only trailing spaces."""
     lines, start = list[str](), 0
     while True:
         line = text[start : start + max(width, 1)]
@@ -208,7 +211,7 @@ def _pad(cell: str, width: int, *, to_right: bool = False) -> str:
 
 
 def _width(text: str) -> int:
-    """The columns that a text takes on a terminal: two for a Chinese character, none for a combining accent."""
+    """Return the terminal columns that a string occupies: two for a Chinese character, none for a combining accent."""
     if text.isascii():
         return len(text)
     from unicodedata import category, east_asian_width

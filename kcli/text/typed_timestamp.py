@@ -6,7 +6,7 @@ from typing import NamedTuple
 class TypedTimestamp(NamedTuple):
     """A timestamp that the user typed, in ms since 1970. Unless it `has_zone`, it was read as UTC.
 
-    is_informal     whether it was typed as people say it, such as 07:00 or yesterday: the answer shows its date
+    is_informal     whether it was typed informally, such as 07:00 or yesterday; a note then shows its date
     is_before_1970  an earlier time was typed, and `ms` is 0
     """
 
@@ -17,7 +17,9 @@ class TypedTimestamp(NamedTuple):
 
 
 class DoubtfulNumber(NamedTuple):
-    """A number that is hardly meant as ms since 1970: which time it would be, and what was probably meant."""
+    """A warning about a number that is unlikely to be ms since 1970: the time it would mean, and what was probably
+    intended.
+    """
 
     message: str
     advice: str

@@ -15,7 +15,7 @@ def format_size(count: int) -> str:
 
 
 def format_duration(seconds: float, max_units: int = 2) -> str:
-    """A duration by its largest units: 0.2 s, 42 s, 3m 20s, 5h 1m, 2d 4h. A terminal gets 7d for 7d 0h."""
+    """Format a duration in its largest units: 0.2 s, 42 s, 3m 20s, 5h 1m, 2d 4h. On a terminal, 7d 0h becomes 7d."""
     if seconds < 60:
         return f"{seconds:.1f} s" if 0 < seconds < 10 and seconds % 1 else f"{seconds:.0f} s"
     parts = list[str]()
@@ -34,7 +34,7 @@ def count_of(number: int, noun: str) -> str:
 
 
 def count_with_s(number: int, noun: str) -> str:
-    """As `count_of` on a terminal. Scripts get the same words for every number: "1 record(s)"."""
+    """Format a count with its noun: "1 record" on a terminal, but always "1 record(s)" for scripts."""
     return count_of(number, noun) if _is_on_terminal() else f"{number} {noun}(s)"
 
 
@@ -44,7 +44,7 @@ def format_bar(done: int, total: int, width: int) -> str:
 
 
 def _is_on_terminal() -> bool:
-    # Not at the top: a list of topics starts without the tables.
+    # Imported here so that listing topics does not load the tables module.
     from kcli.text.tables import is_on_terminal
 
     return is_on_terminal()

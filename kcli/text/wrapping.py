@@ -9,14 +9,15 @@ CONTINUED = " \\"
 
 
 def wrap_sentence(line: str, columns: int | None, indent: str = "") -> list[str]:
-    """The line in parts of at most this width, the later ones after `indent`. A width of None is no limit."""
+    """Wrap a line to `columns`, starting continuation lines with `indent`. If `columns` is None, do not wrap."""
     if columns is None or len(line) <= columns:
         return [line]
     return wrap(line, columns, subsequent_indent=indent, break_on_hyphens=False, break_long_words=False)
 
 
 def wrap_notice(text: str, columns: int) -> str:
-    """Sentences for a terminal. A command at the end of a line that is too long gets its own lines, and can be pasted.
+    """Wrap a message for a terminal. A kcli command that ends a long line moves to separate lines, so that it can be
+    pasted.
 
     Rows of tables stay as they are.
     """

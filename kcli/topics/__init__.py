@@ -1,1 +1,1 @@
-"""Topics and their offsets: which ones a command means, and how many records a change would delete."""
+"""Topics and their offsets: which topics a command selects, and how many records a change would delete."""

@@ -1,4 +1,4 @@
-"""Topics as the resources of a change: created, deleted, or given more partitions. The key is a topic's name."""
+"""Journaled changes to topics: creation, deletion and adding partitions. Resources are keyed by topic name."""
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any, TypedDict
@@ -15,15 +15,15 @@ from kcli.errors import Refused
 from kcli_protocol.errors import ErrorCode
 
 JOURNAL = journal_of_changes("topics")
-# The source of a topic's own configs.
+# The DescribeConfigs source of a topic's config overrides.
 OWN_CONFIG = "DYNAMIC_TOPIC_CONFIG"
-# In an entry, these stand for what only the response to a creation tells.
+# Placeholders in a journal entry for values that only the CreateTopics response provides.
 UNKNOWN_ID = ""
 UNKNOWN_COUNT = -1
 
 
 class RecordedTopic(TypedDict):
-    """A topic in an entry. `configs` has its own configs, or is None if they were not read."""
+    """A topic as recorded in a journal entry. `configs` has its config overrides, or is None if they were not read."""
 
     topic: str
     id: str
@@ -43,7 +43,7 @@ class _Topics(ClusterResources[str, Value]):
 
 
 class TopicCreation(_Topics[bool]):
-    """The value is whether a topic exists. `created` has the topics that this change has created."""
+    """Creates topics. A resource's value is whether the topic exists; `created` has the topics created so far."""
 
     def __init__(self, admin: Admin, topics: Iterable[NewTopic]) -> None:
         super().__init__(admin)
@@ -67,7 +67,7 @@ class TopicCreation(_Topics[bool]):
         return {name: name in topics for name in keys}
 
     def is_unchanged(self, former: bool, actual: bool) -> bool:
-        """The controller never replaces a topic that somebody else has created."""
+        """Report no conflict: the controller never replaces a topic that another client has created."""
         return True
 
     def send(self, values: Mapping[str, bool]) -> Errors[str]:
@@ -79,15 +79,15 @@ class TopicCreation(_Topics[bool]):
             if isinstance(result, Refused):
                 errors[name] = result
             elif name in self._existing and result.id == self._existing[name].id != ZERO_ID:
-                # The response was lost, and the client has taken the topic that was there for the new one.
+                # The response was lost, and the client has mistaken the existing topic for the new topic.
                 errors[name] = Refused(ErrorCode.TOPIC_ALREADY_EXISTS, f"Topic '{name}' already exists.")
             else:
                 self.created[name] = result
         return errors
 
     def to_entry(self, former: Mapping[str, bool], new: Mapping[str, bool]) -> Document | None:
-        rows = [self._recorded(self._requested[name]) for name in new if name in self.created or not former.get(name)]
-        return {"former": [], "new": rows} if rows else None
+        topics = [self._recorded(self._requested[name]) for name in new if name in self.created or not former.get(name)]
+        return {"former": [], "new": topics} if topics else None
 
     def _recorded(self, topic: NewTopic) -> RecordedTopic:
         created = self.created.get(topic.name) or CreatedTopic(topic.name, UNKNOWN_ID, UNKNOWN_COUNT, UNKNOWN_COUNT)
@@ -117,7 +117,10 @@ class TopicRestoration(TopicCreation):
 
 
 class TopicDeletion(_Topics[RecordedTopic | None]):
-    """The value is what an undo needs to create a topic again; None if it is gone, or another one has its name."""
+    """Deletes topics. A resource's value is what an undo needs to recreate the topic.
+
+    The value is None if the topic is gone, or if a different topic now has its name.
+    """
 
     def __init__(self, admin: Admin, topics: Sequence[Topic]) -> None:
         super().__init__(admin)
@@ -143,7 +146,9 @@ class TopicDeletion(_Topics[RecordedTopic | None]):
         return former == actual
 
     def is_visible(self, key: str, requested: RecordedTopic | None) -> bool:
-        """Without ids, a topic that a producer has created again looks like the deleted one."""
+        """Return whether the deletion can be observed: without topic IDs, a recreated topic looks like the deleted
+        one.
+        """
         return self._ids[key] != ZERO_ID
 
     def send(self, values: Mapping[str, RecordedTopic | None]) -> Errors[str]:
@@ -152,12 +157,15 @@ class TopicDeletion(_Topics[RecordedTopic | None]):
     def to_entry(
         self, former: Mapping[str, RecordedTopic | None], new: Mapping[str, RecordedTopic | None]
     ) -> Document | None:
-        rows = [row for row in former.values() if row is not None]
-        return {"former": rows, "new": []} if rows else None
+        topics = [topic for topic in former.values() if topic is not None]
+        return {"former": topics, "new": []} if topics else None
 
 
 class TopicGrowth(_Topics[int]):
-    """The value is the number of partitions. `assignments` has the replicas of the added ones, if they are chosen."""
+    """Adds partitions to topics. A resource's value is the partition count.
+
+    `assignments`, if given, has the replicas of the added partitions.
+    """
 
     def __init__(
         self, admin: Admin, topics: Sequence[Topic], assignments: Mapping[str, Sequence[Sequence[int]]] | None
@@ -179,15 +187,17 @@ class TopicGrowth(_Topics[int]):
         return self.admin.create_partitions(values, self._assignments)
 
     def to_entry(self, former: Mapping[str, int], new: Mapping[str, int]) -> Document | None:
-        rows = [_recorded(self._topics[name], None) for name in new if former[name] < new[name]]
-        before, after = ([{**row, "partitionCount": counts[row["topic"]]} for row in rows] for counts in (former, new))
-        return {"former": before, "new": after} if rows else None
+        topics = [_recorded(self._topics[name], None) for name in new if former[name] < new[name]]
+        before, after = (
+            [{**topic, "partitionCount": counts[topic["topic"]]} for topic in topics] for counts in (former, new)
+        )
+        return {"former": before, "new": after} if topics else None
 
 
 class StreamsTopics:
     """The internal topics that a change of a Streams application deletes as its last step.
 
-    They are read before anything is shown or changed. `preview` is empty unless it `is_shown`.
+    The topics are read before anything is shown or changed. `preview` is empty unless `is_shown` is set.
     """
 
     def __init__(self, admin: Admin, names: Collection[str], *, is_shown: bool) -> None:
@@ -200,9 +210,9 @@ class StreamsTopics:
         self.preview.require_still_empty(self._admin)
 
     def delete(self, names: Collection[str], main_change: Resources[Any, Any]) -> dict[str, Refused]:
-        """Delete topics, and return the errors. They get an entry of their own only if the main change has none.
+        """Delete topics, and return the errors. The deletion gets a journal entry only if `main_change` has none.
 
-        Until they are deleted, the main change is unfinished, so that a repeated command continues its entry.
+        Until the topics are deleted, the main change is unfinished, so that a repeated command continues its entry.
         """
         ids = {topic.name: topic.id for topic in self._existing if topic.name in names}
         journal = main_change.journal
@@ -218,29 +228,31 @@ class StreamsTopics:
     def _delete(self, names: Collection[str], action: str | NoEntry) -> dict[str, Refused]:
         topics = [topic for topic in self._existing if topic.name in names]
         errors = dict(carry_out(TopicDeletion(self._admin, topics).plan(action), NoPrompt.CONFIRMED))
-        # Only the broker can say why the others could not be described.
+        # Only the broker can say why the remaining topics could not be described.
         if others := [name for name in names if name not in errors]:
             errors |= self._admin.delete_topics(others)
         return {name: error for name in names if (error := errors[name])}
 
 
 def read_layouts(admin: Admin, names: Collection[str]) -> dict[str, RecordedTopic]:
-    """The existing topics among these names, as an entry would record them. Raises Failure."""
+    """Describe the existing topics among `names`, in the form that a journal entry records. Raises Failure."""
     topics = admin.describe_topics([*names])
     overrides = _read_overrides(admin, topics)
     return {topic.name: _recorded(topic, overrides.get(topic.name)) for topic in topics}
 
 
 def _read_overrides(admin: Admin, topics: Sequence[Topic]) -> dict[str, dict[str, str]]:
-    """The topics' own configs. A topic is left out if the user may not describe its configs."""
+    """Read each topic's config overrides. A topic is omitted if the user may not describe its configs."""
     resources = [ConfigResource("topic", topic.name) for topic in topics]
     responses = if_allowed(lambda: admin.describe_configs(resources, defaults=()) if topics else {})
     if isinstance(responses, Unknown):
         return {}
     return {
-        resource.name: {row.name: row.value for row in rows if row.source == OWN_CONFIG and row.value is not None}
-        for resource, rows in responses.items()
-        if not isinstance(rows, Refused)
+        resource.name: {
+            config.name: config.value for config in configs if config.source == OWN_CONFIG and config.value is not None
+        }
+        for resource, configs in responses.items()
+        if not isinstance(configs, Refused)
     }
 
 

@@ -1,1 +1,1 @@
-"""Kafka's protocol, for both programs: messages, frames, record batches, error codes, log-ins, .properties."""
+"""Kafka's protocol, shared by client and broker: messages, frames, record batches, error codes, SASL, .properties."""

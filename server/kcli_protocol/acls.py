@@ -56,7 +56,7 @@ class Permission(IntEnum):
 CLUSTER_NAME = "kafka-cluster"  # the only name of a cluster resource
 WILDCARD = "*"
 EVERYBODY = "User:*"
-# The operations that imply these ones, if they are allowed. Denials imply nothing.
+# For each operation, the operations whose ALLOW implies it. A DENY implies nothing.
 IMPLIED = {
     Operation.DESCRIBE: frozenset((Operation.READ, Operation.WRITE, Operation.DELETE, Operation.ALTER)),
     Operation.DESCRIBE_CONFIGS: frozenset((Operation.ALTER_CONFIGS,)),

@@ -21,7 +21,7 @@ def is_range(host: str) -> bool:
 
 @lru_cache(MAX_CACHED)
 def parse_range(text: str) -> IPv4Network | IPv6Network:
-    """Bits of the address behind the prefix are ignored. Raises ValueError, with Kafka's message."""
+    """Parse a CIDR range, ignoring address bits after the prefix. Raises ValueError with Kafka's message."""
     return _parse_ipv6_range(text) if ":" in text else _parse_ipv4_range(text)
 
 
@@ -29,7 +29,7 @@ def parse_range(text: str) -> IPv4Network | IPv6Network:
 def range_contains(address_range: str, address: str) -> bool:
     """Whether a range contains an address, or all of another range.
 
-    An invalid range contains nothing: before metadata.version 4.4-IV1, the host of an ACL could be any text.
+    An invalid range contains nothing: before metadata.version 4.4-IV1, the host of an ACL could be any string.
     """
     with suppress(ValueError):
         network = parse_range(address_range)

@@ -21,7 +21,7 @@ from kcli_protocol.long_messages import ROWS, Portions, read_with_pauses, write_
 from kcli_protocol.messages.by_hand import ALL
 from kcli_protocol.schema import Field, Rows, Struct
 
-# Structs that a long response repeats: a thousand topics have 35,000 settings, and most topics have the same ones.
+# Structs that a long response repeats: a thousand topics have 35,000 configs, and most topics have the same ones.
 ALIKE = frozenset({"DescribeConfigsResourceResult"})
 # Versions in the schema that Kafka 4.4 serves only with unstable.api.versions.enable: InitProducerId 6 (KIP-939).
 NEWEST_STABLE = {ApiKey.INIT_PRODUCER_ID: 5}
@@ -40,20 +40,20 @@ def encode_response(api_key: int, version: int, message: Any) -> bytearray:
 
 
 def read_request(api_key: int, version: int, buffer: Buffer, at: int) -> Generator[None, None, Any]:
-    """The same as `decode_request`, as a generator that yields from time to time if the request is long."""
+    """Decode a request like `decode_request`, as a generator that yields periodically if the request is long."""
     return read_with_pauses(request_struct(api_key, version), buffer, at)
 
 
-def write_response(api_key: int, version: int, long: Portions) -> Iterator[bytearray]:
-    """The same as `encode_response`, in pieces."""
-    return write_in_pieces(response_struct(api_key, version), long)
+def write_response(api_key: int, version: int, portions: Portions) -> Iterator[bytearray]:
+    """Encode a long response like `encode_response`, but yield it in pieces."""
+    return write_in_pieces(response_struct(api_key, version), portions)
 
 
-def in_portions(api_key: int, version: int, message: Any) -> Portions | None:
-    """A response that is to be written in portions, as one of its lists is long; None if no list is."""
-    for name in _lists(api_key, version):
-        rows = getattr(message, name)
-        if rows is not None and len(rows) > ROWS:
+def split_long_response(api_key: int, version: int, message: Any) -> Portions | None:
+    """Wrap a response for encoding in portions if one of its arrays is long. Return None if no array is long."""
+    for name in _struct_array_fields(api_key, version):
+        elements = getattr(message, name)
+        if elements is not None and len(elements) > ROWS:
             return Portions.of(message, name)
     return None
 
@@ -76,9 +76,9 @@ def decode_response(api_key: int, version: int, buffer: Buffer, at: int = 0) -> 
 
 
 def header_versions(api_key: int, version: int) -> tuple[int, int]:
-    """The versions of the request header and of the response header.
+    """Return the versions of the request header and of the response header.
 
-    Also for versions that are too new, as an ApiVersions request of any version must be answered.
+    Accepts API versions that are too new, because an ApiVersions request of any version must get a response.
     """
     flexible = version >= _api(api_key)[4]
     # The client does not know the supported versions before this response, so its header never has tags (KIP-511).
@@ -110,8 +110,8 @@ def _response_encoder(api_key: int, version: int) -> Encoder:
 
 
 @cache
-def _lists(api_key: int, version: int) -> tuple[str, ...]:
-    """The fields of a response that are lists of structs."""
+def _struct_array_fields(api_key: int, version: int) -> tuple[str, ...]:
+    """Return the names of a response's fields that are arrays of structs."""
     fields = response_struct(api_key, version).plain
     return tuple(field.name for field in fields if field.array and isinstance(field.type, Struct))
 
@@ -147,7 +147,7 @@ def _message(api_key: int, version: int, direction: str) -> Struct:
 
 
 def _struct(module: Any, schema: Rows, name: str, version: int, flexible: bool) -> Struct:
-    """One version of a struct in the generated schema."""
+    """Build one version of a struct from the generated schema."""
     make = getattr(module, name)
     defaults = make()
     fields = []

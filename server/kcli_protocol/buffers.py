@@ -18,20 +18,21 @@ class Stored(Protocol):
     def __len__(self) -> int: ...
 
     def read(self, start: int, size: int) -> Buffer:
-        """Read bytes [start, start + size). Raises Rejected: the file no longer has them."""
+        """Read bytes [start, start + size). Raises Rejected if the file no longer has that range."""
         ...
 
     def send(self, socket: Socket, start: int, size: int) -> int | None:
-        """Send as many bytes as the socket takes at once, without a copy, and return their number.
+        """Send as many bytes as the socket accepts at once, without copying, and return the count.
 
-        None: they cannot be sent like this, and must be read. Raises Rejected, as `read`.
+        Return None if zero-copy sending is not possible, so that the caller must use `read`. Raises Rejected like
+        `read`.
         """
         ...
 
     def start_loading(self, start: int, size: int, on_loaded: Callable[[], None]) -> bool:
-        """Let a thread load bytes for which a read would wait.
+        """Start loading a byte range in a background thread if reading it would block.
 
-        Returns False if there are none. Raises Rejected, as `read`.
+        Return False if nothing needs loading. Raises Rejected like `read`.
         """
         ...
 

@@ -71,9 +71,9 @@ def encoder(struct: Struct) -> Encoder:
 
 @cache
 def scatterer(struct: Struct) -> Scatterer:
-    """The function that encodes this struct as a list of pieces, to be sent one after another.
+    """Return a function that encodes this struct as a list of buffers, to be sent in order.
 
-    Records are pieces of their own, without a copy, so their buffers must not change until they are sent.
+    Record data is not copied but gets separate entries, so its buffers must not change until they are sent.
     """
     inner: Callable[[Any, bytearray, list[Buffer]], None] = _compiled(
         encoder_source(struct, scatter=True), struct.name, "encode"
@@ -95,7 +95,7 @@ def decoder(struct: Struct) -> Decoder:
 
 @cache
 def value_decoder(struct: Struct, field: Field) -> Decoder:
-    """The same for one value of a field: the whole field, or one element if it is an array."""
+    """Return a decoder for one value of a field: the whole field, or one element if the field is an array."""
     return _decoder(value_decoder_source(struct, field), struct.name)
 
 
@@ -116,7 +116,7 @@ def _decoder(source: Source, name: str) -> Decoder:
 
 
 class Packers(dict[int, Callable[..., bytes]]):
-    """By count: a function that packs a run of fixed-size fields and that many numbers. Filled at first use."""
+    """A lazy cache, by array length, of functions that pack some fixed-size fields followed by an array of numbers."""
 
     def __init__(self, formats: tuple[str, str]) -> None:
         super().__init__()
@@ -130,7 +130,7 @@ class Packers(dict[int, Callable[..., bytes]]):
 
 
 class Unpackers(dict[int, Callable[[Buffer, int], tuple[Any, ...]]]):
-    """By count: a function that unpacks that many numbers."""
+    """A lazy cache, by array length, of functions that unpack an array of numbers."""
 
     def __init__(self, formats: tuple[str, str]) -> None:
         super().__init__()
@@ -168,5 +168,8 @@ def _compiled(source: Source, name: str, function: str) -> Any:
 
 
 def precompiled_name(function: str, text: str) -> str:
-    """The name of a function in `precompiled_codecs`. It has a checksum of the source, so that none is out of date."""
+    """Return a function's name in `precompiled_codecs`.
+
+    The name has a checksum of the source, so stale code is never used.
+    """
     return f"{function}_{crc32(text.encode()):08x}"

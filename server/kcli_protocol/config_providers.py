@@ -1,4 +1,4 @@
-"""Resolves `${provider:[path:]key}` in settings, by which secrets are kept elsewhere (KIP-297).
+"""Resolves `${provider:[path:]key}` placeholders in configs, which keep secrets out of config files (KIP-297).
 
 config.providers=env,file
 config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider
@@ -29,7 +29,7 @@ class ValueSources(NamedTuple):
 
 
 class BadProvider(ValueError):
-    """A provider is not available, or has no such value. `setting` is the name of the setting that is wrong."""
+    """A provider is not available, or has no such value. `setting` is the name of the config that is wrong."""
 
     def __init__(self, setting: str, message: str) -> None:
         super().__init__(message)
@@ -39,21 +39,21 @@ class BadProvider(ValueError):
 _Look = Callable[[ValueSources, str, str, Mapping[str, str]], str | None]
 
 
-def resolve_values(settings: Mapping[str, str], places: ValueSources) -> Mapping[str, str]:
-    """The settings with the values of providers, without the settings of providers. Raises BadProvider."""
+def resolve_values(settings: Mapping[str, str], sources: ValueSources) -> Mapping[str, str]:
+    """Return the configs with placeholders resolved and `config.providers*` removed. Raises BadProvider."""
     names = [name.strip() for name in settings.get("config.providers", "").split(",") if name.strip()]
     if not names:
         return settings
     providers = {name: _provider(name, settings) for name in names}
     return {
-        name: _filled(name, text, providers, places)
+        name: _resolve_placeholders(name, text, providers, sources)
         for name, text in settings.items()
         if not name.startswith("config.providers")
     }
 
 
-def _filled(
-    setting: str, text: str, providers: Mapping[str, tuple[_Look, Mapping[str, str]]], places: ValueSources
+def _resolve_placeholders(
+    setting: str, text: str, providers: Mapping[str, tuple[_Look, Mapping[str, str]]], sources: ValueSources
 ) -> str:
     def value(match: re.Match[str]) -> str:
         provider, path, key = match[1], match[2] or "", match[3]
@@ -61,8 +61,8 @@ def _filled(
             return match[0]
         read_value, parameters = providers[provider]
         try:
-            text_value = read_value(places, path, key, parameters)
-        except (OSError, ValueError) as error:  # BadProperties, or an allowlist.pattern that is none
+            text_value = read_value(sources, path, key, parameters)
+        except (OSError, ValueError) as error:  # BadProperties, or an invalid allowlist.pattern
             reason = error.strerror if isinstance(error, OSError) else error
             raise BadProvider(setting, f"{setting}: cannot read the value of {match[0]}: {reason}") from error
         if text_value is None:
@@ -89,33 +89,33 @@ def _provider(name: str, settings: Mapping[str, str]) -> tuple[_Look, Mapping[st
     }
 
 
-def _variable(places: ValueSources, path: str, key: str, parameters: Mapping[str, str]) -> str | None:
+def _read_environment_variable(sources: ValueSources, path: str, key: str, parameters: Mapping[str, str]) -> str | None:
     allowed = parameters.get(ALLOWED)
     if path or (allowed is not None and not java_patterns.compile_pattern(allowed).fullmatch(key)):
         return None
-    return places.environment.get(key)
+    return sources.environment.get(key)
 
 
-def _property(places: ValueSources, path: str, key: str, parameters: Mapping[str, str]) -> str | None:
-    return properties.parse_to_dict(places.read(path)).get(key) if path and _allowed(path, parameters) else None
+def _read_property(sources: ValueSources, path: str, key: str, parameters: Mapping[str, str]) -> str | None:
+    return properties.parse_to_dict(sources.read(path)).get(key) if path and _allowed(path, parameters) else None
 
 
-def _file(places: ValueSources, path: str, key: str, parameters: Mapping[str, str]) -> str | None:
-    """The whole text of the file `key` in the folder `path`."""
+def _read_file(sources: ValueSources, path: str, key: str, parameters: Mapping[str, str]) -> str | None:
+    """The whole text of the file `key` in the directory `path`."""
     if not path or not key or "/" in key or not _allowed(path, parameters):
         return None
-    return places.read(posixpath.join(path, key)).decode(errors="replace")
+    return sources.read(posixpath.join(path, key)).decode(errors="replace")
 
 
 def _allowed(path: str, parameters: Mapping[str, str]) -> bool:
-    """Whether a file is in one of the folders of `allowed.paths`, if that is set."""
+    """Whether a file is in one of the directories of `allowed.paths`, if that is set."""
     folders = [posixpath.normpath(folder) for folder in parameters.get("allowed.paths", "").split(",") if folder]
     normal_path = posixpath.normpath(path)
     return not folders or any(f"{normal_path}/".startswith(f"{folder.rstrip('/')}/") for folder in folders)
 
 
 _PROVIDERS: Mapping[str, _Look] = {
-    f"{PACKAGE}EnvVarConfigProvider": _variable,
-    f"{PACKAGE}FileConfigProvider": _property,
-    f"{PACKAGE}DirectoryConfigProvider": _file,
+    f"{PACKAGE}EnvVarConfigProvider": _read_environment_variable,
+    f"{PACKAGE}FileConfigProvider": _read_property,
+    f"{PACKAGE}DirectoryConfigProvider": _read_file,
 }

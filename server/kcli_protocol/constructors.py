@@ -8,7 +8,7 @@ from typing import Any
 def constructor(
     class_name: str, names: Sequence[str], defaults: Sequence[object], *, frozen: bool = False
 ) -> FunctionType:
-    """Compile the `__init__` of a class with these fields. The defaults belong to the last ones.
+    """Compile the `__init__` of a class with these fields. The defaults apply to the last fields.
 
     frozen  the class rejects assignments, so the constructor bypasses its `__setattr__`
     """

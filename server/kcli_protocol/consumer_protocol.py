@@ -66,7 +66,7 @@ def _codec(kind: type, version: int) -> tuple[Encoder, Decoder]:
 
 
 def version_of(data: bytes) -> int:
-    """The version in which a message is decoded. Raises Malformed."""
+    """Return the version to decode a message with: its own, capped at NEWEST. Raises Malformed."""
     if len(data) < _VERSION.size:
         raise Malformed(f"a message of the consumer protocol has {len(data)} bytes")
     version: int = _VERSION.unpack_from(data)[0]
@@ -76,7 +76,7 @@ def version_of(data: bytes) -> int:
 
 
 def read_subscription(data: bytes) -> Subscription:
-    """Decode the subscription of a member, in the version that it names. Raises Malformed."""
+    """Decode a member's subscription, using the version in its first two bytes. Raises Malformed."""
     subscription: Subscription = _codec(Subscription, version_of(data))[1](data, _VERSION.size)[0]
     return subscription
 

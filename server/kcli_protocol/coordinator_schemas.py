@@ -2,8 +2,8 @@
 
     schemas("GROUPS")[1]      # the key and the values, by version, of an OffsetCommit, for `kcli_protocol.schema_text`
 
-A type's number and name; its key; its value by version; in the words of Kafka's own schemas, $words are in SHARED.
-A key's bytes begin with the type's number, a value's with its version.
+Each entry lists a record type's number and name, its key, and its value by version, in the notation of Kafka's schemas.
+`$name` refers to SHARED. A serialized key begins with the type's number, a value with its version.
 """
 
 import re

@@ -6,10 +6,10 @@ in `codec` turns that into Malformed. Slices do not raise, so lengths are checke
 count of an array is checked against the size that its elements need at least, so that a wrong count cannot cause a long
 loop or a large allocation.
 
-Long responses repeat themselves. Values that were decoded before are recognized by their bytes:
+Long responses are repetitive, so values that were already decoded are recognized by their bytes and reused:
 
-- lists of brokers at the end of a row: a cluster has thousands of partitions, but few sets of replicas;
-- rows of a struct marked as `alike`, at the same index of the array: most topics have the same settings.
+- lists of brokers at the end of an array element: a cluster has thousands of partitions, but few sets of replicas;
+- elements of a struct marked as `alike`, at the same index of the array: most topics have the same configs.
 """
 
 from itertools import takewhile
@@ -69,9 +69,9 @@ def decoder_source(struct: Struct) -> Source:
 
 
 def value_decoder_source(struct: Struct, field: Field) -> Source:
-    """The same for one value of a field: the whole field, or one element if it is an array."""
+    """Return the source of a decoder for one value of a field: the whole field, or one element of an array."""
     source = Source()
-    return _function(source, (_element if field.array else _alone)(source, struct, field, 1))
+    return _function(source, (_element if field.array else _single_field)(source, struct, field, 1))
 
 
 def _function(source: Source, result: str) -> Source:
@@ -80,12 +80,12 @@ def _function(source: Source, result: str) -> Source:
     return source
 
 
-def _struct(source: Source, struct: Struct, depth: int, *, row: bool = False) -> str:
-    """Generate code that decodes a struct, and return its variable. A `row` is an element of an array."""
+def _struct(source: Source, struct: Struct, depth: int, *, is_element: bool = False) -> str:
+    """Generate code that decodes a struct, and return its variable. `is_element` is true inside an array."""
     run = Run(source)
     values: dict[str, str] = {}
     uuids: list[str] = []
-    lists = [*takewhile(_is_numbers, reversed(struct.plain))][::-1] if row else []
+    lists = [*takewhile(_is_number_array, reversed(struct.plain))][::-1] if is_element else []
     remembered = lists if len(lists) > 1 else []
     for field in struct.plain[: len(struct.plain) - len(remembered)]:
         variable = values[field.name] = source.fresh("v")
@@ -94,10 +94,10 @@ def _struct(source: Source, struct: Struct, depth: int, *, row: bool = False) ->
             if field.type == "uuid":
                 uuids.append(variable)
         else:
-            _variable(source, struct, field, variable, run, depth)
+            _variable_size_field(source, struct, field, variable, run, depth)
     if remembered:
         run.flush(depth)
-        values |= _lists(source, struct, remembered, depth)
+        values |= _trailing_lists(source, struct, remembered, depth)
     count = source.fresh("t")
     if struct.flexible and (struct.tagged or not remembered):
         run.items.append(("B", count))
@@ -108,7 +108,7 @@ def _struct(source: Source, struct: Struct, depth: int, *, row: bool = False) ->
     call = f"{result} = {make}({_arguments(source, struct.make, values)})"
     if not struct.tagged:
         if struct.flexible and not remembered:
-            _no_tags(source, struct, count, depth)
+            _skip_tags(source, struct, count, depth)
         source.add(depth, call)
         return result
     source.add(depth, f"if not {count}:", f"    {call}", "else:")
@@ -119,40 +119,40 @@ def _struct(source: Source, struct: Struct, depth: int, *, row: bool = False) ->
     return result
 
 
-def _is_numbers(field: Field) -> bool:
+def _is_number_array(field: Field) -> bool:
     return field.array and field.type in FORMATS and field.type != "uuid"
 
 
-def _no_tags(source: Source, struct: Struct, count: str, depth: int) -> None:
-    """Generate code that skips `count` tagged fields of a struct that has none."""
+def _skip_tags(source: Source, struct: Struct, count: str, depth: int) -> None:
+    """Generate code that skips `count` tagged fields of a struct whose schema defines no tagged fields."""
     what = f"{struct.name} tags"
     source.add(depth, f"if {count}: at = past_tags(buf, at, end, {count}, {what!r})")
 
 
-def _lists(source: Source, struct: Struct, fields: list[Field], depth: int) -> dict[str, str]:
-    """Generate code that decodes the lists at the end of a row, or reuses those of an earlier row with the same bytes.
+def _trailing_lists(source: Source, struct: Struct, fields: list[Field], depth: int) -> dict[str, str]:
+    """Generate code that decodes the number arrays at the end of an array element.
 
-    These bytes include unknown tagged fields.
+    The code reuses the arrays of an earlier element with the same bytes, including unknown tagged fields.
     """
     known, size, start = source.fresh("known"), source.fresh("size"), source.fresh("start")
     source.memory.append(f"{known}, {size} = {{}}, 0")
-    found = {field.name: source.fresh("v") for field in fields}
-    variables = ", ".join(found.values())
+    field_variables = {field.name: source.fresh("v") for field in fields}
+    variables = ", ".join(field_variables.values())
     source.add(depth, f"{start} = {known}.get(buf[at:at + {size}])", f"if {start}:")
     source.add(depth + 1, f"{variables} = {start}", f"at += {size}")
     source.add(depth, "else:", f"    {start} = at")
     for field in fields:
-        _variable(source, struct, field, found[field.name], Run(source), depth + 1)
+        _variable_size_field(source, struct, field, field_variables[field.name], Run(source), depth + 1)
     if struct.flexible and not struct.tagged:
         count = source.fresh("t")
         source.add(depth + 1, f"{count} = buf[at]", "at += 1")
-        _no_tags(source, struct, count, depth + 1)
+        _skip_tags(source, struct, count, depth + 1)
     source.add(depth + 1, f"{size} = at - {start}", f"{known}[buf[{start}:at]] = {variables}")
-    return found
+    return field_variables
 
 
 def _arguments(source: Source, make: Any, values: dict[str, str]) -> str:
-    """The arguments of a constructor, by position as far as possible, which costs half as much as by keyword."""
+    """Format a constructor's arguments, by position where possible, which costs half as much as by keyword."""
     constructor = getattr(make, "__init__", None)
     code = getattr(constructor, "__code__", None)
     names = code.co_varnames[1 : code.co_argcount] if code else ()
@@ -167,10 +167,10 @@ def _arguments(source: Source, make: Any, values: dict[str, str]) -> str:
 
 
 def _tags(source: Source, struct: Struct, count: str, depth: int) -> str:
-    """Generate code that decodes `count` tagged fields, and return the variable of a dict with the known ones."""
-    found, tag, size, stop = source.fresh("g"), source.fresh("k"), source.fresh("n"), source.fresh("e")
+    """Generate code that decodes `count` tagged fields, and return the variable of a dict of the known fields."""
+    tag_values, tag, size, stop = source.fresh("g"), source.fresh("k"), source.fresh("n"), source.fresh("e")
     _rest_of_varint(source, count, depth)
-    source.add(depth, f"if {count} * 2 > end - at: raise short({struct.name + ' tags'!r})", f"{found} = {{}}")
+    source.add(depth, f"if {count} * 2 > end - at: raise short({struct.name + ' tags'!r})", f"{tag_values} = {{}}")
     source.add(depth, f"for _ in repeat(None, {count}):")
     depth += 1
     source.add(depth, f"{tag} = buf[at]", "at += 1")
@@ -182,21 +182,21 @@ def _tags(source: Source, struct: Struct, count: str, depth: int) -> str:
     for field in struct.tagged:
         source.add(depth, f"{word} {tag} == {field.tag}:")
         word = "elif"
-        variable = _alone(source, struct, field, depth + 1)
-        source.add(depth + 1, f"{found}[{field.name!r}] = {variable}")
-        source.add(depth + 1, f"if at != {stop}: raise Malformed({_bad(struct, field, 'size')!r})")
+        variable = _single_field(source, struct, field, depth + 1)
+        source.add(depth + 1, f"{tag_values}[{field.name!r}] = {variable}")
+        source.add(depth + 1, f"if at != {stop}: raise Malformed({_field_error_message(struct, field, 'size')!r})")
     source.add(depth, "else:", f"    at = {stop}")
-    return found
+    return tag_values
 
 
 def _element(source: Source, struct: Struct, field: Field, depth: int) -> str:
     """Generate code that decodes an element of an array, and return its variable."""
     if isinstance(field.type, Struct):
-        return _struct(source, field.type, depth, row=True)
-    return _alone(source, struct, Field(field.name, field.type, legacy=field.legacy), depth)
+        return _struct(source, field.type, depth, is_element=True)
+    return _single_field(source, struct, Field(field.name, field.type, legacy=field.legacy), depth)
 
 
-def _alone(source: Source, struct: Struct, field: Field, depth: int) -> str:
+def _single_field(source: Source, struct: Struct, field: Field, depth: int) -> str:
     """Generate code that decodes a single field, and return its variable."""
     variable = source.fresh("v")
     run = Run(source)
@@ -206,12 +206,12 @@ def _alone(source: Source, struct: Struct, field: Field, depth: int) -> str:
         if field.type == "uuid":
             source.add(depth, f"{variable} = uuid({variable})")
     else:
-        _variable(source, struct, field, variable, run, depth)
+        _variable_size_field(source, struct, field, variable, run, depth)
     return variable
 
 
-def _variable(source: Source, struct: Struct, field: Field, variable: str, run: Run, depth: int) -> None:
-    """Generate code that decodes a field with a length, a count or a marker, which is read with the run before it."""
+def _variable_size_field(source: Source, struct: Struct, field: Field, variable: str, run: Run, depth: int) -> None:
+    """Generate code that decodes a variable-size field. Its length, count or null marker is unpacked with `run`."""
     if isinstance(field.type, Struct) and not field.array:
         if not field.nullable:
             run.flush(depth)
@@ -236,7 +236,10 @@ def _variable(source: Source, struct: Struct, field: Field, variable: str, run: 
         source.add(depth, f"if {length} < 0:", f"    {variable} = None", "else:")
         depth += 1
     else:
-        source.add(depth, f"if {length} < 0: raise Malformed({_bad(struct, field, 'null or negative length')!r})")
+        source.add(
+            depth,
+            f"if {length} < 0: raise Malformed({_field_error_message(struct, field, 'null or negative length')!r})",
+        )
     if field.array:
         _array(source, struct, field, variable, length, depth)
     else:
@@ -245,7 +248,7 @@ def _variable(source: Source, struct: Struct, field: Field, variable: str, run: 
 
 def _run_of_bytes(source: Source, struct: Struct, field: Field, variable: str, length: str, depth: int) -> None:
     stop = source.fresh("e")
-    name = _bad(struct, field, "")
+    name = _field_error_message(struct, field, "")
     source.add(depth, f"{stop} = at + {length}", f"if {stop} > end: raise short({name!r})")
     if field.type == "string":
         source.add(depth, f"if {length} > MAX_STRING_BYTES: raise Malformed({name + ': too long'!r})")
@@ -256,8 +259,8 @@ def _run_of_bytes(source: Source, struct: Struct, field: Field, variable: str, l
 
 
 def _array(source: Source, struct: Struct, field: Field, variable: str, count: str, depth: int) -> None:
-    least = element_bytes(struct, field)
-    source.add(depth, f"if {count} * {least} > end - at: raise short({_bad(struct, field, '')!r})")
+    min_bytes = element_bytes(struct, field)
+    source.add(depth, f"if {count} * {min_bytes} > end - at: raise short({_field_error_message(struct, field, '')!r})")
     if isinstance(field.type, str) and field.type in FORMATS and field.type != "uuid":
         code = FORMATS[field.type]
         unpackers = source.bind("unpackers", (">", code))
@@ -273,12 +276,14 @@ def _array(source: Source, struct: Struct, field: Field, variable: str, count: s
 
 
 def _alike(source: Source, struct: Struct, field: Field, variable: str, count: str, depth: int) -> None:
-    """Generate code that decodes rows, and reuses the row with the same index of an earlier array if it is equal."""
-    known, index, start, row = (source.fresh(stem) for stem in ("known", "i", "start", "r"))
+    """Generate code that decodes an array, reusing the element at the same index of an earlier array if the bytes
+    match.
+    """
+    known, index, start, cached = (source.fresh(stem) for stem in ("known", "i", "start", "r"))
     source.memory.append(f"{known} = {{}}")
     source.add(depth, f"for {index} in range({count}):")
-    source.add(depth + 1, f"{row} = {known}.get({index})", f"if {row} and buf.startswith({row}[0], at):")
-    source.add(depth + 2, f"{variable}.append({row}[1])", f"at += len({row}[0])", "continue")
+    source.add(depth + 1, f"{cached} = {known}.get({index})", f"if {cached} and buf.startswith({cached}[0], at):")
+    source.add(depth + 2, f"{variable}.append({cached}[1])", f"at += len({cached}[0])", "continue")
     source.add(depth + 1, f"{start} = at")
     element = _element(source, struct, field, depth + 1)
     source.add(depth + 1, f"{known}[{index}] = buf[{start}:at], {element}", f"{variable}.append({element})")
@@ -288,5 +293,5 @@ def _rest_of_varint(source: Source, variable: str, depth: int) -> None:
     source.add(depth, f"if {variable} > 127: {variable}, at = rest_of_uvarint(buf, at, {variable})")
 
 
-def _bad(struct: Struct, field: Field, what: str) -> str:
+def _field_error_message(struct: Struct, field: Field, what: str) -> str:
     return f"{struct.name}.{field.name}: {what}" if what else f"{struct.name}.{field.name}"

@@ -182,7 +182,7 @@ def _records(source: Source, value: str, run: Run, compact: bool, depth: int) ->
     _length(run, size, compact, "i", depth)
     copy = f"for {part} in {value}: {run.out} += {part}"
     if source.scatters and run.out == "out":
-        # Copying few bytes costs less than sending them as a piece of their own.
+        # Copying a few bytes costs less than sending them as a separate piece.
         source.add(depth, f"if {size} < MIN_UNCOPIED_BYTES:", f"    {copy}", "else:")
         source.add(depth + 1, "parts.append(out)", f"parts.extend({value})", "out = bytearray()")
     else:

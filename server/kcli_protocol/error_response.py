@@ -1,8 +1,8 @@
 """Builds the error response of any API, for requests that failed as a whole.
 
-Every response has a field for an error code, at its top or in each row. In the second case the response repeats the
-rows of the request, with the fields that identify them. This is derived from the schemas of messages, so that no API
-needs code of its own.
+Every response has an error code field, either at the top level or in each entry (topic, partition, group). In the
+second case the response repeats the request's entries, with the fields that identify them. This is derived from the
+message schemas, so no API needs dedicated code.
 """
 
 from dataclasses import fields
@@ -21,121 +21,133 @@ ALIASES = {"topic": "name", "topic_name": "name", "user": "name", "partition": "
            "partition_id": "index"}  # fmt: skip
 KEYS = {"name", "index", "topic_id", "group_id", "key", "transactional_id", "resource_type", "resource_name",
         "producer_id", "entity"}  # fmt: skip
-BOTH = (ApiKey.ELECT_LEADERS, ApiKey.ALTER_PARTITION_REASSIGNMENTS)  # have a code at the top, and in each row
+# Have an error code at the top level and in each entry.
+BOTH = (ApiKey.ELECT_LEADERS, ApiKey.ALTER_PARTITION_REASSIGNMENTS)
 # Fields that are -1 if there is an error, as their default could be a real value.
 UNKNOWN = frozenset(("base_offset", "high_watermark", "low_watermark", "committed_offset", "node_id", "port",
                      "producer_epoch"))  # fmt: skip
 NULL = frozenset(("protocol_name", "entries"))  # null if there is an error, where other fields are empty
-# The fields that a row of a request can stand for if it is no struct.
+# The response fields that a request's array element can fill if it is a plain value, not a struct.
 BARE = {"[]string": ("name", "group_id", "key", "transactional_id"), "[]int32": ("index",)}
-# A session forgets these partitions, so the response has no rows for them.
+# A fetch session drops these partitions, so the response has no entries for them.
 FORGOTTEN = "forgotten_topics_data"
 
 
 def refusal(key: int, version: int, request: Any, code: ErrorCode, message: str | None) -> Any | None:
-    """The response to `request` with this error; None if the response of this version has no field for it."""
+    """Build the response to `request` with this error. Return None if this version has no error code field."""
     module = import_module(f"kcli_protocol.messages.{ALL[key][0]}")
     schema: Rows = module.SCHEMA
     name = f"{ALL[key][1]}Response"
     response = response_of(key)
-    if (field := _code(schema, name, version)) is not None:
+    if (field := _error_code_field(schema, name, version)) is not None:
         _set_error(response, field, code, message)
         if key not in BOTH:
             return response
-    if _coded_rows(schema, name, version) is None:
+    if _array_with_error_codes(schema, name, version) is None:
         return None
-    if has_error_rows(key, version):
-        setattr(response, *refused_rows(key, version, request, code, message))
+    if has_per_entry_errors(key, version):
+        setattr(response, *error_entries(key, version, request, code, message))
     return response
 
 
-def has_error_rows(key: int, version: int) -> bool:
-    """Whether the rows of a request can have errors of their own. Those of DescribeLogDirs belong to directories."""
+def has_per_entry_errors(key: int, version: int) -> bool:
+    """Return whether each request entry can get its own error code.
+
+    In DescribeLogDirs, errors belong to directories.
+    """
     schema: Rows = import_module(f"kcli_protocol.messages.{ALL[key][0]}").SCHEMA
-    return key != ApiKey.DESCRIBE_LOG_DIRS and _coded_rows(schema, f"{ALL[key][1]}Response", version) is not None
+    return (
+        key != ApiKey.DESCRIBE_LOG_DIRS
+        and _array_with_error_codes(schema, f"{ALL[key][1]}Response", version) is not None
+    )
 
 
-def refused_rows(
+def error_entries(
     key: int, version: int, request: Any, code: ErrorCode, message: str | None = None, *, innermost: bool = False
 ) -> tuple[str, list[Any]]:
-    """The name of the response's array of rows, and a row with this error for each row of `request`.
+    """Return the name of the response's array field, and an entry with this error for each entry of `request`.
 
-    innermost  where both a row and its own rows can have an error, the latter get it: partitions, not their group
+    innermost  if both an entry and its children have an error code, set the children's: partitions, not their group
     """
     module = import_module(f"kcli_protocol.messages.{ALL[key][0]}")
     schema: Rows = module.SCHEMA
-    rows = _coded_rows(schema, f"{ALL[key][1]}Response", version)
-    assert rows is not None, ALL[key]
-    array, struct = rows
-    request_rows = _request_rows(schema, f"{ALL[key][1]}Request", version, request)
+    array_field = _array_with_error_codes(schema, f"{ALL[key][1]}Response", version)
+    assert array_field is not None, ALL[key]
+    array, struct = array_field
+    request_entries = _request_entries(schema, f"{ALL[key][1]}Request", version, request)
     if key == ApiKey.ALTER_REPLICA_LOG_DIRS:
-        request_rows = [topic for directory in request_rows for topic in directory["rows"]]
+        request_entries = [topic for directory in request_entries for topic in directory["rows"]]
     elif key == ApiKey.ALTER_USER_SCRAM_CREDENTIALS:
-        request_rows = list({row["name"]: row for row in request_rows}.values())
-    return array, [_echo(module, struct, version, row, code, message, innermost) for row in request_rows]
+        request_entries = list({entry["name"]: entry for entry in request_entries}.values())
+    return array, [_error_entry(module, struct, version, entry, code, message, innermost) for entry in request_entries]
 
 
-def _echo(
-    module: Any, struct: str, version: int, row: dict[str, Any], code: ErrorCode, message: str | None, innermost: bool
+def _error_entry(
+    module: Any, struct: str, version: int, entry: dict[str, Any], code: ErrorCode, message: str | None, innermost: bool
 ) -> Any:
-    response_row = getattr(module, struct)()
-    for field in fields(response_row):
+    response_entry = getattr(module, struct)()
+    for field in fields(response_entry):
         alias = ALIASES.get(field.name, field.name)
-        if alias in KEYS and alias in row:
-            setattr(response_row, field.name, row[alias])
-    code_field = _code(module.SCHEMA, struct, version)
-    rows = _coded_rows(module.SCHEMA, struct, version)
-    if code_field is not None and not (innermost and rows and row["rows"]):
-        _set_error(response_row, code_field, code, message)
-        return response_row
-    assert rows is not None
-    inner_rows = [_echo(module, rows[1], version, inner, code, message, innermost) for inner in row["rows"]]
-    setattr(response_row, rows[0], inner_rows)
-    return response_row
+        if alias in KEYS and alias in entry:
+            setattr(response_entry, field.name, entry[alias])
+    code_field = _error_code_field(module.SCHEMA, struct, version)
+    array_field = _array_with_error_codes(module.SCHEMA, struct, version)
+    if code_field is not None and not (innermost and array_field and entry["rows"]):
+        _set_error(response_entry, code_field, code, message)
+        return response_entry
+    assert array_field is not None
+    children = [
+        _error_entry(module, array_field[1], version, inner, code, message, innermost) for inner in entry["rows"]
+    ]
+    setattr(response_entry, array_field[0], children)
+    return response_entry
 
 
 def _set_error(response: Any, field: str, code: ErrorCode, message: str | None) -> None:
     setattr(response, field, int(code))
-    for other in fields(response):
-        if other.name in UNKNOWN:
-            setattr(response, other.name, -1)
-        elif other.name in NULL:
-            setattr(response, other.name, None)
-        elif other.name == "records":
-            response.records = b""  # librdkafka closes the connection over records that are null
+    for response_field in fields(response):
+        if response_field.name in UNKNOWN:
+            setattr(response, response_field.name, -1)
+        elif response_field.name in NULL:
+            setattr(response, response_field.name, None)
+        elif response_field.name == "records":
+            response.records = b""  # librdkafka closes the connection if records are null
     if hasattr(response, MESSAGE):
         response.error_message = message
 
 
-def _request_rows(schema: Rows, struct: str, version: int, message: Any) -> list[dict[str, Any]]:
-    """The rows of a request, or of one of its rows, as dicts. Rows of a row are in "rows"."""
-    rows: list[dict[str, Any]] = []
+def _request_entries(schema: Rows, struct: str, version: int, message: Any) -> list[dict[str, Any]]:
+    """Return the array entries of a request, or of one of its entries, as dicts. Nested entries are under "rows"."""
+    entries: list[dict[str, Any]] = []
     for field, type_, first, last, *_ in schema[struct]:
         if not first <= version <= last or not type_.startswith("[]") or field == FORGOTTEN:
             continue
         inner = type_.removeprefix("[]")
-        for row in getattr(message, field) or ():
+        for entry in getattr(message, field) or ():
             if inner in schema:
-                scalars = {ALIASES.get(f.name, f.name): getattr(row, f.name) for f in fields(row)}
-                rows.append(scalars | {"rows": _request_rows(schema, inner, version, row)})
+                scalars = {ALIASES.get(f.name, f.name): getattr(entry, f.name) for f in fields(entry)}
+                entries.append(scalars | {"rows": _request_entries(schema, inner, version, entry)})
             elif type_ in BARE:
-                rows.append(dict.fromkeys(BARE[type_], row) | {"rows": []})
-    return rows
+                entries.append(dict.fromkeys(BARE[type_], entry) | {"rows": []})
+    return entries
 
 
-def _code(schema: Rows, struct: str, version: int) -> str | None:
-    """The field of a struct for an error code."""
+def _error_code_field(schema: Rows, struct: str, version: int) -> str | None:
+    """Return the name of a struct's error code field, or None if it has none."""
     served = (name for name, _, first, last, *_ in schema[struct] if first <= version <= last)
     return next((name for name in served if name in CODES), None)
 
 
-def _coded_rows(schema: Rows, struct: str, version: int) -> tuple[str, str] | None:
-    """The array of a struct whose rows, or their rows, have a field for an error code."""
+def _array_with_error_codes(schema: Rows, struct: str, version: int) -> tuple[str, str] | None:
+    """Return (field, element type) of a struct's array whose entries have an error code at any depth, or None."""
     for field, type_, first, last, *_ in schema[struct]:
         inner = type_.removeprefix("[]")
         if not type_.startswith("[]") or inner not in schema or not first <= version <= last:
             continue
-        if _code(schema, inner, version) is not None or _coded_rows(schema, inner, version) is not None:
+        if (
+            _error_code_field(schema, inner, version) is not None
+            or _array_with_error_codes(schema, inner, version) is not None
+        ):
             return field, inner
     return None
 

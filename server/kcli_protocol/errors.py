@@ -1,7 +1,7 @@
 """The protocol's error codes with their messages, and the exception for them.
 
 `Rejected` is raised for errors that the protocol has a code for. Any other exception is a bug: dispatch logs it with
-its traceback and answers UNKNOWN_SERVER_ERROR.
+its traceback and responds with UNKNOWN_SERVER_ERROR.
 """
 
 from enum import IntEnum
@@ -11,7 +11,7 @@ from typing import Self
 class ErrorCode(IntEnum):
     """The error codes of Apache Kafka 4.4.0, with the messages that it uses when a response has none.
 
-    exception  the Java class, in org.apache.kafka.common.errors, that its tools name in some of their output
+    exception  the Java class, in org.apache.kafka.common.errors, that Kafka's tools print in some of their output
     """
 
     exception: str
@@ -22,7 +22,7 @@ class ErrorCode(IntEnum):
         member._value_, member.exception, member.words = code, exception, words
         return member
 
-    # One row takes a line or two; the formatter would take six.
+    # One error takes a line or two; the formatter would take six.
     # fmt: off
     UNKNOWN_SERVER_ERROR = -1, "UnknownServerException", (
         "The server experienced an unexpected error when processing the request.")
@@ -260,7 +260,7 @@ class ErrorCode(IntEnum):
 
 
 class Rejected(Exception):
-    """A request is refused. `code` and `message` are for the response; without a message, the code's own is used."""
+    """A request failed with a Kafka error code. Without a `message`, the response uses the code's default message."""
 
     def __init__(self, code: ErrorCode, message: str | None = None) -> None:
         super().__init__(code, message)

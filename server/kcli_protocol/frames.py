@@ -37,10 +37,10 @@ def frame_size(buffer: Buffer, at: int = 0) -> int:
 
 
 def decode_request_header(buffer: Buffer, at: int = 0) -> tuple[RequestHeader, int]:
-    """Decode the request header at `at`, after the size. Returns the header, and where the body starts.
+    """Decode the request header at `at`, after the size prefix. Returns the header and the position of the body.
 
-    Raises Malformed; Rejected(UNSUPPORTED_VERSION): the API key is unknown. The caller must check the version, as
-    ApiVersions has to be answered for any version.
+    Raises Malformed, or Rejected(UNSUPPORTED_VERSION) for an unknown API key. The caller must check the version, as
+    ApiVersions needs a response for any version.
     """
     try:
         api_key, version, correlation_id, size = _HEAD.unpack_from(buffer, at)
@@ -57,7 +57,7 @@ def decode_request_header(buffer: Buffer, at: int = 0) -> tuple[RequestHeader, i
             raise Malformed("the client id is not UTF-8") from None
         at += size
     if header_versions(api_key, version)[0] > 1:
-        at = _past_tags(buffer, at)
+        at = _skip_header_tags(buffer, at)
     return RequestHeader(api_key, version, correlation_id, client_id), at
 
 
@@ -92,11 +92,11 @@ def decode_response_header(buffer: Buffer, header_version: int, at: int = 0) -> 
     except ShortBuffer:
         raise Malformed("the response ends inside its header") from None
     at += _SIZE.size
-    return correlation_id, _past_tags(buffer, at) if header_version else at
+    return correlation_id, _skip_header_tags(buffer, at) if header_version else at
 
 
-def _past_tags(buffer: Buffer, at: int) -> int:
-    """The end of a header's tagged fields. Nearly all headers have none."""
+def _skip_header_tags(buffer: Buffer, at: int) -> int:
+    """Return the position after a header's tagged fields. Nearly all headers have none."""
     try:
         first = buffer[at]
         return past_tags(buffer, at + 1, len(buffer), first, "its header") if first else at + 1
@@ -111,5 +111,5 @@ def decode_first_api_versions(body: Buffer) -> tuple[int, dict[int, tuple[int, i
     """
     code, count = _CODE_AND_COUNT.unpack_from(body)
     end = _CODE_AND_COUNT.size + _VERSIONS.size * count
-    rows = _VERSIONS.iter_unpack(memoryview(body)[_CODE_AND_COUNT.size : end])
-    return code, {key: (oldest, newest) for key, oldest, newest in rows}
+    entries = _VERSIONS.iter_unpack(memoryview(body)[_CODE_AND_COUNT.size : end])
+    return code, {key: (oldest, newest) for key, oldest, newest in entries}

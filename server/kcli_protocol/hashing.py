@@ -5,7 +5,7 @@ Source: String.hashCode; Utils.abs and partitionFor of Apache Kafka's coordinato
 
 from functools import lru_cache
 
-REMEMBERED_KEYS = 10_000  # whose hashes are cached, as clients use the same keys again
+REMEMBERED_KEYS = 10_000  # size of the hash cache; clients use the same keys repeatedly
 SIGN = 1 << 31
 
 
@@ -20,6 +20,6 @@ def java_hash(text: str) -> int:
 
 
 def partition_for(key: str, partitions: int) -> int:
-    """The partition of a coordinator's topic for a key. Kafka uses 0 for the hash that has no absolute value."""
+    """Return the partition of a coordinator's topic that owns `key`. As in Kafka, Integer.MIN_VALUE hashes to 0."""
     code = java_hash(key)
     return 0 if code == -SIGN else abs(code) % partitions

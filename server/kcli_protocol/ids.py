@@ -39,7 +39,7 @@ def uuid_text(value: UUID) -> str:
 
 
 def uuid_of(text: str) -> UUID:
-    """Parse Kafka's form. Raises ValueError: it is not 16 bytes in URL-safe base64."""
+    """Parse a UUID in Kafka's text form. Raises ValueError unless `text` is 16 bytes in URL-safe base64."""
     if len(text) > 24:
         raise ValueError(f"Input string with prefix `{text[:24]}` is too long to be decoded as a base64 UUID")
     raw = base64.b64decode(text + "=" * (-len(text) % 4), altchars=b"-_", validate=True)

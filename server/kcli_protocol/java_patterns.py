@@ -1,4 +1,4 @@
-"""Java's regular expressions, for settings that were written for Apache Kafka.
+"""Java's regular expressions, for configs that were written for Apache Kafka.
 
 Java has named groups `(?<name>...)`, classes like `\\p{Alpha}`, and sets like `[a-z&&[^x]]`. There, `\\w`, `\\d`, `\\s`
 and the POSIX classes match only ASCII, while `\\p{L}` matches every letter.
@@ -27,16 +27,16 @@ class Match(Protocol):
 
 
 def compile_pattern(text: str) -> Any:
-    """A compiled pattern with the methods of Python's patterns. Raises ValueError: it is invalid."""
-    import regex  # here, as few settings have patterns
+    """Compile a Java regular expression to an object like `re.Pattern`. Raises ValueError if it is invalid."""
+    import regex  # here, as few configs have patterns
 
     try:
-        return regex.compile(_ESCAPE.sub(_translated, text), regex.VERSION1)
+        return regex.compile(_ESCAPE.sub(_translate_escape, text), regex.VERSION1)
     except regex.error as error:
         raise ValueError(str(error)) from error
 
 
-def _translated(escape: re.Match[str]) -> str:
+def _translate_escape(escape: re.Match[str]) -> str:
     return re.escape(escape[1]) if escape[1] is not None else _CLASSES.get(escape[0], escape[0])
 
 

@@ -1,4 +1,4 @@
-"""Imports the parts of a library that are needed, as all of it may take several times as long."""
+"""Partial imports of libraries, as importing a whole library can take several times as long."""
 
 import importlib.util
 import sys
@@ -27,7 +27,7 @@ def postpone_init(name: str) -> None:
 
 
 def import_without(name: str, *, optional: str) -> None:
-    """Import a library as if one of its optional dependencies were not installed. Others can still import that."""
+    """Import library `name` as if its dependency `optional` were not installed. Other code can still import it."""
     if optional in sys.modules:
         importlib.import_module(name)
         return

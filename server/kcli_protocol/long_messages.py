@@ -1,7 +1,7 @@
-"""Decodes and encodes long messages in portions, so that the event loop can serve others in between.
+"""Decodes and encodes long messages in portions, so that the event loop can serve other requests in between.
 
-Decoding a request with a million rows takes a second, and so does encoding its response. The format is the same as in
-`kcli_protocol.codec`; there are only pauses between the rows of one list.
+Decoding a request with a million list entries takes a second, and so does encoding its response. The format is the same
+as in `kcli_protocol.codec`; this module only adds pauses between the entries of one list.
 """
 
 from collections.abc import Generator, Iterator
@@ -13,17 +13,17 @@ from kcli_protocol.codec import decoder, encoder, value_decoder
 from kcli_protocol.primitives import read_uvarint, short, uvarint
 from kcli_protocol.schema import FORMATS, Field, Struct, element_bytes
 
-ROWS = 1_000  # are decoded between two pauses
-PIECE_BYTES = 1 << 17  # size of a piece of the encoded message, unless one row is longer
+ROWS = 1_000  # list entries decoded between two pauses
+PIECE_BYTES = 1 << 17  # size of a piece of the encoded message, unless one entry is longer
 
 
 class Portions(NamedTuple):
-    """A message with a long list, whose rows are created as they are written.
+    """A message with a long list, whose entries are created lazily while the message is encoded.
 
     message   the message without this list
     field     the list's name
-    total     its number of rows
-    portions  the rows
+    total     the number of entries in the list
+    portions  the entries, in chunks
     """
 
     message: Any
@@ -33,12 +33,12 @@ class Portions(NamedTuple):
 
     @classmethod
     def of(cls, message: Any, field: str) -> "Portions":
-        """The portions of a complete message."""
-        rows = getattr(message, field)
-        return cls(message, field, len(rows), (rows[at : at + ROWS] for at in range(0, len(rows), ROWS)))
+        """Split the list `field` of a complete message into portions."""
+        entries = getattr(message, field)
+        return cls(message, field, len(entries), (entries[at : at + ROWS] for at in range(0, len(entries), ROWS)))
 
     def whole(self) -> Any:
-        setattr(self.message, self.field, [row for portion in self.portions for row in portion])
+        setattr(self.message, self.field, [entry for portion in self.portions for entry in portion])
         return self.message
 
 
@@ -55,13 +55,13 @@ def read_with_pauses(struct: Struct, buffer: Buffer, at: int) -> Generator[None,
         return decoder(struct)(buffer, at)[0]
     if count * element_bytes(struct, first_list) > len(buffer) - position:
         raise short(f"{struct.name} {first_list.name}")
-    read, rows = value_decoder(struct, first_list), []
+    read, entries = value_decoder(struct, first_list), []
     for number in range(1, count + 1):
-        row, position = read(buffer, position)
-        rows.append(row)
+        entry, position = read(buffer, position)
+        entries.append(entry)
         if number % ROWS == 0:
             yield
-    values[first_list.name] = tuple(rows)
+    values[first_list.name] = tuple(entries)
     message, _ = decoder(_part(struct, index + 1, None))(buffer, position)
     for name, value in values.items():
         setattr(message, name, value)
@@ -69,7 +69,7 @@ def read_with_pauses(struct: Struct, buffer: Buffer, at: int) -> Generator[None,
 
 
 def _read_count(struct: Struct, buffer: Buffer, at: int) -> tuple[int, int]:
-    """The number of rows of a list, which is negative for null, and the offset of the first row."""
+    """Return the length of the array at `at` (negative for null) and the position of its first entry."""
     if struct.flexible:
         count, start = read_uvarint(buffer, at)
         return count - 1, start
@@ -78,9 +78,9 @@ def _read_count(struct: Struct, buffer: Buffer, at: int) -> tuple[int, int]:
 
 def write_in_pieces(struct: Struct, long: Portions) -> Iterator[bytearray]:
     """Encode a message, in pieces to be sent one after another."""
-    at, rows = _field(struct, long.field)
-    assert isinstance(rows.type, Struct)
-    out, write = bytearray(), encoder(rows.type)
+    at, list_field = _field(struct, long.field)
+    assert isinstance(list_field.type, Struct)
+    out, write = bytearray(), encoder(list_field.type)
     encoder(_part(struct, 0, at))(long.message, out)
     if struct.flexible:
         del out[-1:]  # the number of tagged fields, which come last
@@ -88,10 +88,10 @@ def write_in_pieces(struct: Struct, long: Portions) -> Iterator[bytearray]:
     else:
         out += long.total.to_bytes(4, "big", signed=True)
     for portion in long.portions:
-        yield out  # a pause, as creating the rows may have taken as long as encoding them
+        yield out  # a pause, as creating the entries may have taken as long as encoding them
         out = bytearray()
-        for row in portion:
-            write(row, out)
+        for entry in portion:
+            write(entry, out)
             if len(out) >= PIECE_BYTES:
                 yield out
                 out = bytearray()
@@ -107,6 +107,6 @@ def _field(struct: Struct, name: str) -> tuple[int, Field]:
 
 @cache
 def _part(struct: Struct, start: int, stop: int | None) -> Struct:
-    """A struct with some of the fields, and with the tagged fields if the last one is included."""
+    """Return a struct with the fields `start` to `stop`. The tagged fields are included if `stop` is None."""
     tagged = struct.tagged if stop is None else ()
     return Struct(struct.name, (*struct.plain[start:stop], *tagged), struct.flexible, struct.make)

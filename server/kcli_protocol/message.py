@@ -19,8 +19,8 @@ class _Fields:
     def __get__(self, message: object, cls: Any) -> dict[str, Any]:
         from dataclasses import make_dataclass  # here, as most processes never need it
 
-        made: Any = make_dataclass(cls.__name__, cls.__annotations__.items())
-        cls.__dataclass_fields__ = made.__dataclass_fields__
+        equivalent: Any = make_dataclass(cls.__name__, cls.__annotations__.items())
+        cls.__dataclass_fields__ = equivalent.__dataclass_fields__
         return cls.__dataclass_fields__  # type: ignore[no-any-return]
 
 

@@ -43,9 +43,9 @@ def uvarint(value: int) -> bytes:
 
 
 def rest_of_uvarint(buffer: Buffer, at: int, first: int) -> tuple[int, int]:
-    """Read the rest of a varint after its `first` byte: (value, next offset).
+    """Read the rest of an unsigned varint after its `first` byte. Returns (value, next offset).
 
-    raises IndexError at the end of the buffer, and Malformed past 32 bits
+    Raises IndexError at the end of the buffer, and Malformed if the value exceeds 32 bits.
     """
     if buffer[at] < 128:  # up to 16 KB, as most batches
         return first & 127 | buffer[at] << 7, at + 1
@@ -75,7 +75,10 @@ def read_uvarint(buffer: Buffer, at: int) -> tuple[int, int]:
 
 
 def past_tags(buffer: Buffer, at: int, end: int, first: int, what: str) -> int:
-    """Skip unknown tagged fields, whose number begins with the byte `first`. Raises Malformed, IndexError."""
+    """Skip unknown tagged fields, and return the position after them.
+
+    `first` is the first byte of their count, which has already been read. Raises Malformed or IndexError.
+    """
     count, at = rest_of_uvarint(buffer, at, first) if first > 127 else (first, at)
     if count * 2 > end - at:
         raise short(what)

@@ -1,7 +1,8 @@
 """Reads and writes Java's .properties files.
 
-A line has a name and a value, separated by `=`, `:` or blanks. `#` and `!` start a comment. A backslash at the end of a
-line continues it; before a character it makes that plain or special (\\t \\n \\r \\f \\uXXXX).
+A line has a name and a value, separated by `=`, `:` or whitespace. `#` and `!` start a comment. A backslash at the end
+of a line continues the line; elsewhere it begins an escape (\\t \\
+ \\r \\f \\uXXXX, or a literal character).
 
 Java reads such files as Latin-1. Editors write UTF-8, with or without a byte order mark, or UTF-16 with one, and
 comments may be in any encoding. So a byte order mark determines the encoding. Without one, each name and value is read
@@ -23,10 +24,10 @@ _BLANKS = "".join(map(chr, range(33)))  # the characters that String.trim remove
 
 
 class Property(NamedTuple):
-    """One setting of a properties file.
+    """One name and value in a .properties file.
 
-    line     where it starts, from 1
-    read_as  its encoding, if the file does not determine it and it matters
+    line     the line on which the property starts, counted from 1
+    read_as  the guessed encoding, if the file's encoding is unknown and the property is not ASCII
     """
 
     name: str
@@ -36,7 +37,7 @@ class Property(NamedTuple):
 
 
 class BadProperties(ValueError):
-    """The format is violated in `line`, which is counted from 1."""
+    """A .properties file is malformed at `line`, which is counted from 1."""
 
     def __init__(self, line: int, message: str) -> None:
         super().__init__(message)
@@ -55,39 +56,39 @@ def parse(text: str | bytes) -> list[Property]:
     Raises BadProperties: a \\u without four hexadecimal digits, binary data, or more than MAX_PROPERTIES.
     """
     if isinstance(text, bytes):
-        text, is_open = _decoded(text)
+        text, encoding_unknown = _decoded(text)
     else:
-        is_open = False
-    rows: list[Property] = []
+        encoding_unknown = False
+    properties: list[Property] = []
     for line, logical in _logical_lines(text):
-        if len(rows) == MAX_PROPERTIES:
+        if len(properties) == MAX_PROPERTIES:
             raise BadProperties(line, f"The file has more than {MAX_PROPERTIES} properties.")
         read_as = None
-        if is_open and not logical.isascii():
-            logical, read_as = _reading(logical)
+        if encoding_unknown and not logical.isascii():
+            logical, read_as = _guess_encoding(logical)
         split = _PARTS.match(logical)
         assert split is not None, "every part may be empty"
         name, value = split.groups()
         if "\\" in logical:
             name = _unescaped(name, line)
             value = _unescaped(value, line)
-        rows.append(Property(name, value, line, read_as))
-    return rows
+        properties.append(Property(name, value, line, read_as))
+    return properties
 
 
 def parse_to_dict(text: str | bytes) -> dict[str, str]:
     """The properties as a mapping. Raises BadProperties."""
-    return {row.name: row.value for row in parse(text)}
+    return {entry.name: entry.value for entry in parse(text)}
 
 
 def trim_value(value: str) -> str:
-    """A value without surrounding blanks, as Kafka reads settings. Other values, such as separators, keep them."""
+    """Strip surrounding whitespace, as Kafka does for configs. Non-config values, such as separators, keep it."""
     return value.strip(_BLANKS)
 
 
 def encoding_note(properties: Iterable[Property], path: str) -> str | None:
-    """A line about the encoding in which properties were read, if the file does not determine it; else None."""
-    first, *more = *(row for row in properties if row.read_as), None
+    """Return a one-line notice if the encoding of any property had to be guessed, else None."""
+    first, *more = *(entry for entry in properties if entry.read_as), None
     if first is None:
         return None
     others = f" (and {len(more) - 1} more)" if more[1:] else ""
@@ -102,7 +103,7 @@ def format_properties(properties: Mapping[str, str]) -> str:
 
 
 def _decoded(data: bytes) -> tuple[str, bool]:
-    """The text, and whether its encoding is unknown; then each character stands for a byte.
+    """Decode a file. Returns the text, and whether the encoding is unknown (each character is then one byte).
 
     The syntax uses only ASCII, so names and values can be separated without knowing the encoding.
     """
@@ -124,8 +125,8 @@ def _decoded(data: bytes) -> tuple[str, bool]:
     return data.decode("latin-1"), True
 
 
-def _reading(line: str) -> tuple[str, str]:
-    """The line in its probable encoding, and the name of that."""
+def _guess_encoding(line: str) -> tuple[str, str]:
+    """Return the line decoded as UTF-8 if that is valid, else as Latin-1, and the name of the encoding."""
     try:
         return line.encode("latin-1").decode(), "UTF-8"
     except UnicodeDecodeError:
@@ -160,7 +161,7 @@ def _unescaped(text: str, line: int) -> str:
             raise BadProperties(line, "Malformed \\uxxxx encoding.")
         return chr(int(body[1:], 16)) if body.startswith("u") else _SPECIAL.get(body, body)
 
-    # Java's characters are those of UTF-16: two escapes may be one letter.
+    # Java strings are UTF-16, so two escapes may form one character.
     return _PAIR.sub(lambda pair: pair[0].encode("utf-16", "surrogatepass").decode("utf-16"), _ESCAPE.sub(plain, text))
 
 
@@ -169,12 +170,13 @@ def _escaped(text: str, *, name: bool = False) -> str:
     if name:
         escapes |= {character: "\\" + character for character in " =:#!"}
     escaped = "".join(
-        escapes.get(character) or (character if " " <= character <= "~" else _units(character)) for character in text
+        escapes.get(character) or (character if " " <= character <= "~" else _unicode_escapes(character))
+        for character in text
     )
     return "\\" + escaped if escaped.startswith(" ") else escaped
 
 
-def _units(letter: str) -> str:
-    """The escapes of a character in Java: two for one beyond \\uFFFF."""
-    code = letter.encode("utf-16-be", "surrogatepass").hex()
+def _unicode_escapes(character: str) -> str:
+    """Return Java's \\uXXXX escape for a character, or a surrogate pair of escapes beyond \\uFFFF."""
+    code = character.encode("utf-16-be", "surrogatepass").hex()
     return "".join(f"\\u{code[at : at + 4]}" for at in range(0, len(code), 4))

@@ -13,7 +13,7 @@ from collections.abc import Iterable
 import re2
 
 MAX_LENGTH = 1 << 20
-# The beginnings of RE2's error messages, and those of RE2/J. The first match counts.
+# Prefixes of RE2's error messages, mapped to the messages of RE2/J. The first match wins.
 WORDS = {
     "missing )": "missing closing )",
     "unexpected )": "regexp/syntax: internal error",
@@ -43,7 +43,7 @@ class Regex:
         try:
             self._regexp = re2.compile(text.encode(errors="replace"), options)
         except re2.error as error:
-            raise ValueError(_words(error.args[0].decode(errors="replace"))) from error
+            raise ValueError(_re2j_message(error.args[0].decode(errors="replace"))) from error
         if ONE_BYTE.search(text):
             raise ValueError("invalid escape sequence")
         if max(Counter(GROUP_NAME.findall(text)).values(), default=0) > 1:
@@ -55,15 +55,15 @@ class Regex:
         return [name for name in names if fullmatch(name.encode(errors="replace")) is not None]
 
 
-def _words(message: str) -> str:
-    for beginning, words in WORDS.items():
-        if message.startswith(beginning):
-            return words
+def _re2j_message(message: str) -> str:
+    for prefix, translated in WORDS.items():
+        if message.startswith(prefix):
+            return translated
     return message.partition(":")[0]
 
 
 def regex_error(text: str) -> str | None:
-    """The error of an expression, as the message of RE2/J; None if it is valid."""
+    """Return RE2/J's error message for a regular expression, or None if it is valid."""
     try:
         Regex(text)
     except ValueError as error:

@@ -1,8 +1,8 @@
 """Descriptions of structs: their fields, the types, and the format of each on the wire.
 
 A Struct describes one version of a message or record. `kcli_protocol.codec` compiles its encoder and decoder.
-`kcli_protocol.api` creates the structs of API messages from generated schemas, and `kcli_protocol.schema_text` those of
-records from a text.
+`kcli_protocol.api` creates the structs of API messages from generated schemas, and `kcli_protocol.schema_text` parses
+the structs of records from schema strings.
 
 A decoder calls the constructor with all untagged fields, and with the tagged fields that are present. So tagged fields
 need defaults in the constructor.
@@ -71,7 +71,7 @@ class Struct:
     """One version of a struct. It must not change, as codecs are cached for it.
 
     make   the constructor, which takes the fields by name
-    alike  many rows of this struct are equal, so a decoder returns the same object for equal rows
+    alike  many array elements of this struct are equal, so a decoder returns the same object for equal elements
     """
 
     __slots__ = ("alike", "fields", "flexible", "make", "name", "plain", "tagged")
@@ -85,22 +85,22 @@ class Struct:
         self.tagged = tuple(sorted([field for field in fields if field.tag is not None], key=lambda f: f.tag or 0))
 
 
-def least_bytes(struct: Struct) -> int:
+def min_struct_bytes(struct: Struct) -> int:
     """The smallest size of a struct, which limits the number of elements that a buffer can contain."""
-    return int(struct.flexible) + sum(_least(struct, field) for field in struct.plain)
+    return int(struct.flexible) + sum(_min_field_bytes(struct, field) for field in struct.plain)
 
 
 def element_bytes(struct: Struct, field: Field) -> int:
     """The smallest size of an element of an array."""
-    return _least(struct, Field(field.name, field.type, legacy=field.legacy))
+    return _min_field_bytes(struct, Field(field.name, field.type, legacy=field.legacy))
 
 
-def _least(struct: Struct, field: Field) -> int:
+def _min_field_bytes(struct: Struct, field: Field) -> int:
     compact = struct.flexible and not field.legacy
     if field.array:
         return 1 if compact else 4
     if isinstance(field.type, Struct):
-        return 1 if field.nullable else least_bytes(field.type)
+        return 1 if field.nullable else min_struct_bytes(field.type)
     if field.type in VARIABLE:
         return 1 if compact else 2 if field.type == "string" else 4
     return SIZES[FORMATS[field.type]]

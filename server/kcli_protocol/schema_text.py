@@ -2,7 +2,7 @@
 
     parse("PartitionChangeRecord", "partition_id int32, topic_id uuid, <tags 0: isr compact []int32>", PartitionChange)
 
-A struct that ends with `<tags ...>` is flexible (KIP-482). Two facts are not in such a text:
+A struct that ends with `<tags ...>` is flexible (KIP-482). Kafka's notation omits two facts:
 
 - whether an array is nullable, and the default of a tagged field: these are in the constructor (`isr: ... = None`);
 - whether a struct is nullable and has a marker byte (KIP-893): so `nullable` is added, as in `endpoint nullable {...}`.
@@ -49,9 +49,9 @@ class _Parser:
     def peek(self) -> str | None:
         return self.tokens[-1] if self.tokens else None
 
-    def take(self, *wanted: str) -> str:
-        if not self.tokens or (wanted and self.tokens[-1] not in wanted):
-            raise ValueError(f"{self.name}: {self.peek()!r} where {' or '.join(wanted) or 'a word'} is expected")
+    def take(self, *expected: str) -> str:
+        if not self.tokens or (expected and self.tokens[-1] not in expected):
+            raise ValueError(f"{self.name}: {self.peek()!r} where {' or '.join(expected) or 'a word'} is expected")
         return self.tokens.pop()
 
     def struct(self, name: str, make: Callable[..., Any], path: str, end: str | None) -> Struct:
@@ -97,7 +97,7 @@ class _Parser:
         return fields
 
     def field(self, path: str, tag: int | None, defaults: dict[str, object] | None, compact: dict[str, bool]) -> Field:
-        """Parse `name [compact] [nullable] [[]] [compact] type`. Notes in `compact` whether a length is compact."""
+        """Parse `name [compact] [nullable] [[]] [compact] type`. Record in `compact` whether the length is compact."""
         name = self.take()
         path = f"{path}.{name}" if path else name
         is_compact, nullable = self.words()
@@ -142,7 +142,7 @@ class _Parser:
 
 
 def defaults_of(make: Callable[..., Any]) -> dict[str, object] | None:
-    """The default of each argument, or REQUIRED; None if the constructor takes any keyword."""
+    """Return each argument's default, or REQUIRED. Return None if the constructor accepts arbitrary keywords."""
     if dataclasses.is_dataclass(make):
         return {field.name: _default(field) for field in dataclasses.fields(make)}
     parameters = inspect.signature(make).parameters

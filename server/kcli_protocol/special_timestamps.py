@@ -1,4 +1,4 @@
-"""The timestamps with which a ListOffsets request asks for a certain position in the log instead of a time."""
+"""The special timestamps with which a ListOffsets request selects a position in the log instead of a time."""
 
 from typing import Final
 

@@ -15,7 +15,7 @@ T = TypeVar("T")
 
 @dataclass_transform(frozen_default=True, field_specifiers=(field,))
 def value_class(cls: type[T]) -> type[T]:
-    """A dataclass with slots, whose instances are compared, hashed and shown by their fields."""
+    """Turn a class into a dataclass with slots, with equality, hash and repr based on its fields."""
     is_plain = _has_plain_fields(cls)
     cls.__doc__ = cls.__doc__ or cls.__name__  # or else dataclass would write one from the signature
     new_class: Any = dataclass(cls, init=not is_plain, slots=True, eq=False, repr=False)
@@ -38,7 +38,7 @@ def value_class(cls: type[T]) -> type[T]:
 
 
 def _has_plain_fields(cls: type) -> bool:
-    """Whether the constructor has nothing to do but to store its arguments."""
+    """Return whether the class's constructor only needs to store its arguments."""
     return (
         cls.__bases__ == (object,)
         and not {"__init__", "__post_init__"} & vars(cls).keys()

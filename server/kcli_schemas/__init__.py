@@ -1,4 +1,6 @@
-"""Schemas as registries keep them, for both programs: the text of Avro; `.proto` text to descriptors, and back."""
+"""Schema handling shared by client and broker: Avro schema text, and conversion between `.proto` text and
+descriptors.
+"""
 
 import re
 
@@ -7,12 +9,12 @@ _STRING_OR_COMMENT = r'"(?:[^"\\]|\\.)*+"?|(//[^\r\n]*|/\*.*?(?:\*/|\Z))'
 
 
 class InvalidSchema(ValueError):
-    """A schema that cannot be used. The text is one line, and names the place if it is known."""
+    """A schema cannot be used. The message is one line, and includes the location if it is known."""
 
 
 def read_schema_file(path: str) -> str:
     """Read the text of a schema from a file of limited size. Raises InvalidSchema."""
-    import json  # it recognises UTF-16, which Windows' editors write
+    import json  # detects UTF-16, which Windows editors write
 
     try:
         with open(path, "rb") as file:
@@ -26,7 +28,10 @@ def read_schema_file(path: str) -> str:
 
 
 def without_comments(text: str) -> str:
-    """An Avro schema with blanks for its comments, which Java's parser accepts. All else keeps its line and column."""
+    """Replace the comments in an Avro schema, which Java's parser accepts, with spaces.
+
+    Line and column numbers are preserved.
+    """
 
     def blanked(token: re.Match[str]) -> str:
         return re.sub(r"[^\n]", " ", token[0]) if token[1] else token[0]

@@ -16,7 +16,7 @@ Type = dict[str, Any]
 
 
 class AvroTypes:
-    """A schema, with its named types by their full names. `is_bare` is as in a Layout. Raises InvalidSchema."""
+    """An Avro schema with its named types indexed by full name. For `is_bare`, see Layout. Raises InvalidSchema."""
 
     def __init__(self, text: str, imports: Iterable[str] = (), *, is_bare: bool = False) -> None:
         self.root = rewritten(text, imports, Layout(inlines_imports=True, has_full_names=True, is_bare=is_bare))
@@ -30,7 +30,7 @@ class AvroTypes:
             self._collect(child)
 
     def branches(self, schema: object) -> list[Type]:
-        """The types of a union, or the one type that any other schema is."""
+        """Return the branches of a union, or any other schema as a single branch, with names resolved."""
         members: list[Any] = schema if isinstance(schema, list) else [schema]
         return [self.named.get(member, {"type": member}) if isinstance(member, str) else member for member in members]
 
@@ -43,7 +43,10 @@ class AvroTypes:
                 )
 
     def invalid_defaults(self) -> Iterator[str]:
-        """Java fails on such a default when it reads a record that lacks the field."""
+        """Yield an error for each default that does not fit its field's type.
+
+        Java fails on such a default when it reads a record that lacks the field.
+        """
         for named_type in self.named.values():
             for field in named_type.get("fields", ()):
                 if "default" in field and not self._is_value_of(field["type"], field["default"]):
@@ -74,7 +77,10 @@ class AvroTypes:
 
 
 def changed_meanings(old: AvroTypes, new: AvroTypes) -> Iterator[str]:
-    """Where the same bytes stand for another value: a reader applies its own logical type, and converts nothing."""
+    """Yield a message for each logical type change that makes the same bytes decode to a different value.
+
+    A reader applies its own logical type, and converts nothing.
+    """
     compared_records: set[tuple[str, str]] = set()
 
     def compare(old_schema: object, new_schema: object, path: str) -> Iterator[str]:
@@ -100,7 +106,7 @@ def changed_meanings(old: AvroTypes, new: AvroTypes) -> Iterator[str]:
 
 
 def _pairs(old_branches: list[Type], new_branches: list[Type]) -> Iterator[tuple[Type, Type]]:
-    """Each old branch with the new one that reads it."""
+    """Pair each branch of the old schema with the branch of the new schema that reads it."""
     new_by_name: dict[str, Type] = {}
     for branch in new_branches:
         for name in (branch.get("name", branch["type"]), *branch.get("aliases", ())):
@@ -113,7 +119,7 @@ def _pairs(old_branches: list[Type], new_branches: list[Type]) -> Iterator[tuple
 
 
 def _meaning(schema: Type) -> str | None:
-    """A decimal's precision only limits its values."""
+    """Describe a schema's logical type, if any. A decimal's precision is omitted, as it only limits the values."""
     logical_type = schema.get("logicalType")
     if logical_type == "decimal":
         return f"a decimal with the scale {schema.get('scale', 0)}"

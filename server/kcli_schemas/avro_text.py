@@ -1,4 +1,6 @@
-"""Checks an Avro schema, and writes it as Avro's Java library does: equal schemas get equal texts, ids and GUIDs."""
+"""Validates an Avro schema, and formats it as Avro's Java library does, so equal schemas get equal text, ids and
+GUIDs.
+"""
 
 import json
 import re
@@ -26,9 +28,9 @@ class Layout(NamedTuple):
     """How a schema is written.
 
     inlines_imports  an imported type is defined where it is first used
-    sorts            the normal form: what has no order is sorted, and what has two spellings gets one
-    has_full_names   all names are full ones, or begin with NO_NAMESPACE
-    is_bare          without the properties that do not decide compatibility
+    sorts            normalize: sort everything that is unordered, and use one spelling where two exist
+    has_full_names   all names are fully qualified, or begin with NO_NAMESPACE
+    is_bare          omit the properties that do not affect compatibility
     """
 
     inlines_imports: bool = False
@@ -38,9 +40,9 @@ class Layout(NamedTuple):
 
 
 def rewritten(text: str, imports: Iterable[str], layout: Layout) -> object:
-    """The schema as a JSON value.
+    """Validate an Avro schema, and return it as a JSON value in the given layout.
 
-    `imports` has the texts of other schemas, each after those that it needs. Raises InvalidSchema.
+    `imports` has the texts of referenced schemas, in dependency order. Raises InvalidSchema.
     """
     imported_types: dict[str, Attributes] = {}
     for imported_text in imports:
@@ -72,14 +74,14 @@ def _parse(text: str) -> object:
 
 
 class _Writer:
-    """Methods get the namespace of the enclosing type. Types are kept by their full names."""
+    """Validates and rewrites one Avro schema. `namespace` arguments are the namespace of the enclosing type."""
 
     def __init__(self, schema: object, layout: Layout, imported_types: Mapping[str, Attributes]) -> None:
         self._schema = schema
         self._layout = layout
         self._imported_types = imported_types
         self.defined_types: dict[str, Attributes] = {}
-        # A type may be used before its definition. It is then defined at that place, and only named at the later one.
+        # A type may be used before its definition. It is then defined at its first use, and referenced by name later.
         self._definitions = dict(_definitions(schema, ""))
         self._defined_early: set[str] = set()
 
@@ -93,7 +95,7 @@ class _Writer:
             return self._union(schema, namespace)
         if not isinstance(schema, dict):
             raise InvalidSchema(f"A schema is a name, an object or an array, not {schema!r}")
-        kind = _text(schema, "type", "A type")
+        kind = _string_attribute(schema, "type", "A type")
         if kind in _CONTENT_BY_TYPE:
             return self._define(schema, kind, namespace)
         properties = self._properties(schema, _TYPE_ATTRIBUTES)
@@ -125,7 +127,7 @@ class _Writer:
         raise InvalidSchema(f'Undefined name: "{name}"')
 
     def _define(self, schema: Attributes, kind: str, outer_namespace: str) -> object:
-        full_name = _declared_name(schema, _text(schema, "name", f'A type "{kind}"'), outer_namespace)
+        full_name = _declared_name(schema, _string_attribute(schema, "name", f'A type "{kind}"'), outer_namespace)
         namespace, _, name = full_name.rpartition(".")
         if full_name in self._defined_early:
             self._defined_early.remove(full_name)
@@ -174,7 +176,7 @@ class _Writer:
     def _field(self, field: object, record_name: str) -> Attributes:
         if not isinstance(field, dict):
             raise InvalidSchema(f"A field of {record_name} is not an object")
-        name = _checked_name(_text(field, "name", f"A field of {record_name}"))
+        name = _checked_name(_string_attribute(field, "name", f"A field of {record_name}"))
         if "type" not in field:
             raise InvalidSchema(f'The field {name} of {record_name} has no "type"')
         written = {"name": name, "type": self.write(field["type"], record_name.rpartition(".")[0]), **self._doc(field)}
@@ -199,7 +201,7 @@ class _Writer:
         return sorted(set(aliases)) if self._layout.sorts else list(dict.fromkeys(aliases))
 
     def _properties(self, attributes: Attributes, reserved_names: tuple[str, ...]) -> dict[str, object]:
-        """The attributes that Avro's specification leaves to users; `logicalType` is one of them."""
+        """Return the custom attributes, which Avro's specification leaves to users. These include `logicalType`."""
         names = [] if self._layout.is_bare else [name for name in attributes if name not in reserved_names]
         if self._layout.sorts:
             return {name: _sorted(attributes[name]) for name in sorted(names)}
@@ -207,7 +209,7 @@ class _Writer:
 
 
 def _definitions(schema: object, namespace: str) -> Iterator[tuple[str, Attributes]]:
-    """The named types of a schema that has not been checked yet, each with its own namespace."""
+    """Yield the full name and definition of each named type in a schema that has not been validated yet."""
     if isinstance(schema, list):
         for branch in schema:
             yield from _definitions(branch, namespace)
@@ -229,7 +231,7 @@ def _declared_name(schema: Attributes, name: str, outer_namespace: str) -> str:
 
 
 def _branch_name(written: object) -> str:
-    """What tells the branches of a union apart."""
+    """Return the name that distinguishes a branch from the other branches of its union."""
     if not isinstance(written, dict):
         return str(written)
     if "name" not in written:
@@ -248,7 +250,7 @@ def _sorted(value: object) -> object:
 
 
 def _with_fractions(default: object, schema: object) -> object:
-    """The default 1 of a float or a double is 1.0."""
+    """Convert the integer defaults of float and double fields to floats, so that 1 becomes 1.0."""
     if isinstance(schema, list) and schema:
         return _with_fractions(default, schema[0])
     if not isinstance(schema, dict):
@@ -261,7 +263,7 @@ def _with_fractions(default: object, schema: object) -> object:
     return _with_fractions(default, schema["type"])
 
 
-def _text(attributes: Attributes, name: str, owner: str) -> str:
+def _string_attribute(attributes: Attributes, name: str, owner: str) -> str:
     value = attributes.get(name)
     if not isinstance(value, str):
         raise InvalidSchema(f'{owner} has no string "{name}"')

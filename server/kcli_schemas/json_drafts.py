@@ -11,14 +11,17 @@ _TOLERATED = ("uniqueItems", "minItems")
 
 
 def violation(draft: type[Validator], schema: Any, formats: FormatChecker | None = None) -> ValidationError | None:
-    """The most relevant reason why the schema is invalid; None if it is valid."""
+    """Return the most relevant reason why the schema is invalid, or None if it is valid."""
     errors = draft(draft.META_SCHEMA, format_checker=formats).iter_errors(schema)
     error: ValidationError | None = best_match(error for error in errors if not _is_tolerated(error))
     return error
 
 
 def _is_tolerated(error: ValidationError) -> bool:
-    """Generators write `examples` as an object, and `"$id": "#/properties/a"` in drafts that forbid it."""
+    """Return whether to ignore a meta-schema violation because it is harmless.
+
+    Schema generators write `examples` as an object, and `"$id": "#/properties/a"` in drafts that forbid it.
+    """
     keyword = error.absolute_path[-1] if error.absolute_path else None
     if error.context:
         reasons_by_branch: dict[object, list[ValidationError]] = {}

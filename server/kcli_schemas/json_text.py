@@ -20,7 +20,7 @@ def parse(text: str, parse_number: Callable[[str], object] | None = None) -> obj
 
 
 def with_shared_definitions(schema: object) -> object:
-    """Generators mix up `$defs` and its older name `definitions`, so a `$ref` finds a definition under both names."""
+    """Merge `$defs` and its older name `definitions`, so that a `$ref` resolves under both. Generators mix them up."""
     if not isinstance(schema, dict):
         return schema
     newer, older = (schema.get(keyword, {}) for keyword in ("$defs", "definitions"))
@@ -30,7 +30,7 @@ def with_shared_definitions(schema: object) -> object:
 
 
 def without_comments(text: str) -> str:
-    """Avro's Java library allows comments. Lines and columns stay as they are."""
+    """Replace comments, which Avro's Java library allows, with spaces. Line and column numbers are preserved."""
     return _STRING_OR_COMMENT.sub(lambda match: match[1] or re.sub(r"[^\n]", " ", match[0]), text)
 
 

@@ -1,7 +1,7 @@
 """Compiles Protobuf schemas into descriptors, with the protoc of the package grpcio-tools.
 
-protoc runs in a child process: it reports errors only on the standard error of its process, and a schema from a
-stranger must not be able to block or end a server.
+protoc runs in a child process: it reports errors only on its standard error, and an untrusted schema must not be able
+to block or crash a server.
 """
 
 import base64
@@ -22,10 +22,10 @@ from google.protobuf.message import DecodeError
 
 from kcli_schemas import InvalidSchema, proto_dialect, read_schema_file
 
-DEFAULT_NAME = "default"  # of a schema that no other imports, as in Confluent's registry
+DEFAULT_NAME = "default"  # the name of a schema that is not imported, as in Confluent's registry
 TIMEOUT_S = 60
 CACHED_SCHEMAS = 256
-MAX_PARENT_FOLDERS = 8  # in which the imports of a file are looked for
+MAX_PARENT_FOLDERS = 8  # how many parent directories are searched for imports
 _BUILT_IN = "google/protobuf/"  # protoc's own files are used even if a schema has references to copies of them
 _BUILT_IN_FOLDERS = (_BUILT_IN, "google/type/", "confluent/")
 _NOT_AN_ERROR = re.compile(r"warning: |^WARNING: |^[IW]\d{4} ")
@@ -35,8 +35,8 @@ class CompiledProto(NamedTuple):
     """A schema with all that it imports. The descriptors are shared: do not change them.
 
     imports          transitive; each file comes after those that it imports
-    implied_entries  the full names of messages that the text does not have: the compiler adds one for each `map<K, V>`
-    element_paths    of all that the text has, in its order, as in a SourceCodeInfo; a descriptor has none
+    implied_entries  the full names of the entry messages that the compiler adds for each `map<K, V>`
+    element_paths    SourceCodeInfo paths of all elements, in source order; empty if the input was a descriptor
     """
 
     file: FileDescriptorProto
@@ -52,7 +52,7 @@ def compile_schema(
     """Compile a schema of a registry. Raises InvalidSchema.
 
     text             `.proto` text, or a FileDescriptorProto in base64
-    references       the same for all files that it imports, also through others, by the names in the import statements
+    references       all transitively imported files, in either form, by their names in the import statements
     retains_options  false: options that only compilers need are left out, as in the descriptors of generated code
     """
     while name in references:
@@ -62,7 +62,10 @@ def compile_schema(
 
 
 def compile_for_records(text: str, references: Mapping[str, str]) -> CompiledProto:
-    """As `compile_schema`. If necessary, custom options and missing imports are left out: no record depends on them."""
+    """Compile a schema for encoding and decoding records.
+
+    If compiling fails, retry without custom options and missing imports, as no record depends on them.
+    """
 
     def is_available(name: str) -> bool:
         return name in references or name.startswith(_BUILT_IN_FOLDERS)
@@ -76,11 +79,11 @@ def compile_for_records(text: str, references: Mapping[str, str]) -> CompiledPro
         try:
             return compile_schema(simplified(text), {name: simplified(schema) for name, schema in references.items()})
         except InvalidSchema:
-            raise error from None  # it names a place in the original text
+            raise error from None  # the first error has a location in the original text
 
 
 def compile_file(path: str) -> CompiledProto:
-    """Compile a `.proto` file, with imports from its folder or from those above it. Raises InvalidSchema."""
+    """Compile a `.proto` file, with imports from its directory or parent directories. Raises InvalidSchema."""
     file = Path(path).absolute()
     return _compile(file.name, {file.name: read_schema_file(path)}, file.parents[:MAX_PARENT_FOLDERS])
 
@@ -91,7 +94,7 @@ def to_base64(file: FileDescriptorProto) -> str:
 
 
 def messages_of(file: FileDescriptorProto) -> Iterator[tuple[str, DescriptorProto]]:
-    """All messages of a file with their full names, each before those that are nested in it."""
+    """Yield each message of a file with its full name, parents before nested messages."""
 
     def walk(scope: str, messages: Sequence[DescriptorProto]) -> Iterator[tuple[str, DescriptorProto]]:
         for message in messages:
@@ -113,12 +116,12 @@ def _compile(
     texts = {path: text for path, text in sources.items() if path not in descriptors}
     try:
         with tempfile.TemporaryDirectory(prefix="kcli-protoc-") as scratch:
-            given = FileDescriptorSet(file=descriptors.values())
+            descriptor_set = FileDescriptorSet(file=descriptors.values())
             files = _run_protoc(
                 scratch=Path(scratch),
                 name=name,
                 texts=texts,
-                descriptors=given,
+                descriptors=descriptor_set,
                 folders=folders,
                 retains_options=retains_options,
             )
@@ -139,13 +142,13 @@ def _compile(
             proto_dialect.restore_map_entry(message)
         try:
             pool.AddSerializedFile(file.SerializeToString())
-        except TypeError as error:  # how the runtime refuses a descriptor
+        except TypeError as error:  # how the runtime rejects a descriptor
             raise InvalidSchema(str(error)) from error
     return CompiledProto(files[-1], tuple(files[:-1]), pool, implied_entries, element_paths)
 
 
 def _from_base64(name: str, text: str) -> FileDescriptorProto | None:
-    """None: the text is not a descriptor."""
+    """Decode a base64 FileDescriptorProto. Return None if the text is not a descriptor."""
     try:
         file = FileDescriptorProto.FromString(base64.b64decode(text.strip(), validate=True))
     except (binascii.Error, ValueError, DecodeError):
@@ -162,18 +165,18 @@ def _run_protoc(
     folders: Sequence[Path],
     retains_options: bool,
 ) -> list[FileDescriptorProto]:
-    """The descriptors of the file `name` and of its imports; it is the last."""
+    """Run protoc, and return the descriptors of the imports of the file `name`, followed by that file's descriptor."""
     sources = scratch / "sources"
-    given = scratch / "given"
+    descriptors_path = scratch / "given"
     result = scratch / "result"
     sources.mkdir()
     for path, text in texts.items():
         _write_source(sources, path, text)
-    given.write_bytes(descriptors.SerializeToString())
+    descriptors_path.write_bytes(descriptors.SerializeToString())
     command = [
         *(sys.executable, "-P", "-m", "grpc_tools.protoc"),  # -P: no modules from the working directory
         *(f"--proto_path={folder}" for folder in (sources, *folders, *_built_in_folders())),
-        *(f"--descriptor_set_in={given}", f"--descriptor_set_out={result}", "--include_imports"),
+        *(f"--descriptor_set_in={descriptors_path}", f"--descriptor_set_out={result}", "--include_imports"),
         *(["--include_source_info", "--retain_options"] if retains_options else []),
         str(sources / name) if name in texts else name,
     ]
@@ -197,7 +200,7 @@ def _write_source(sources: Path, name: str, text: str) -> None:
 
 
 def _built_in_folders() -> list[str]:
-    """Where confluent/*.proto and google/type/*.proto are. protoc knows google/protobuf/*.proto itself."""
+    """Return the include paths for confluent/*.proto and google/type/*.proto. protoc has google/protobuf/* built in."""
     common_types = importlib.util.find_spec("google.type")
     folders = common_types.submodule_search_locations or () if common_types else ()
     return [str(Path(__file__).with_name("include")), *(f"google/type={folder}" for folder in folders)]

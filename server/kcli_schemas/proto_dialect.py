@@ -1,4 +1,4 @@
-"""Rewrites `.proto` texts that Confluent's registry writes or accepts, and that protoc refuses.
+"""Rewrites `.proto` texts that Confluent's registry writes or accepts, and that protoc rejects.
 
 That registry has its own parser, which neither resolves custom options nor needs the files that define them.
 """
@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 
 from google.protobuf.descriptor_pb2 import DescriptorProto
 
-# The registry writes maps as messages with this option, which protoc refuses in a text. It is replaced by another
+# The registry writes maps as messages with this option, which protoc rejects in a text. It is replaced by another
 # option that no schema needs, and restored in the descriptor.
 _MAP_ENTRY_OPTION = re.compile(r"\boption\s*\(?\s*map_entry\s*\)?\s*=\s*true\b")
 _MAP_ENTRY_MARK = "option no_standard_descriptor_accessor = true"
@@ -20,7 +20,7 @@ _OPENING, _CLOSING = frozenset("{[(<"), frozenset("}])>")
 
 
 def for_protoc(text: str) -> str:
-    """The same schema; after it was compiled, its messages need `restore_map_entry`."""
+    """Rewrite a schema so that protoc accepts it. After compiling, call `restore_map_entry` on its messages."""
     if _CONFLUENTS_OPTION.search(text) and _OPTIONS_FILE not in text:
         text += f'\nimport "{_OPTIONS_FILE}";'
     return _CONFLUENTS_NAME.sub(".", _MAP_ENTRY_OPTION.sub(_MAP_ENTRY_MARK, text))
@@ -30,19 +30,19 @@ def restore_map_entry(message: DescriptorProto) -> None:
     if message.options.no_standard_descriptor_accessor and [field.name for field in message.field] == ["key", "value"]:
         message.options.ClearField("no_standard_descriptor_accessor")
         message.options.map_entry = True
-        message.ClearField("oneof_decl")  # those of `optional`, which entries cannot have in proto3
+        message.ClearField("oneof_decl")  # the synthetic oneofs of `optional`, which proto3 map entries cannot have
         for field in message.field:
             field.ClearField("oneof_index")
             field.ClearField("proto3_optional")
 
 
 def tokens_of(text: str) -> Iterator[str]:
-    """The words and signs of a text, without its comments."""
+    """Yield the tokens of `.proto` text, skipping comments."""
     return (token for token in _TOKEN.findall(text) if not token.startswith(("//", "/*")))
 
 
 def without_custom_options(text: str, is_available: Callable[[str], bool]) -> str:
-    """A schema for the same records: without custom options, and without imports of files that are not available."""
+    """Remove custom options and imports of unavailable files from a schema. The record format stays the same."""
     tokens = tokens_of(text)
     output: list[str] = []
     for token in tokens:
@@ -60,7 +60,7 @@ def without_custom_options(text: str, is_available: Callable[[str], bool]) -> st
 
 
 def _standard_options(tokens: Iterator[str]) -> list[str]:
-    """Read the options of a field after their opening bracket; return those that are not custom ones."""
+    """Read a field's options after the opening bracket, and return the tokens of the non-custom options."""
     standard, end = list[str](), ","
     while end == ",":
         option, end = _up_to(tokens, ",]")
@@ -70,7 +70,10 @@ def _standard_options(tokens: Iterator[str]) -> list[str]:
 
 
 def _up_to(tokens: Iterator[str], ends: str) -> tuple[list[str], str]:
-    """The tokens before the first of `ends` that is outside of brackets, and that one; empty at the end of the text."""
+    """Read tokens up to the first delimiter in `ends` outside brackets.
+
+    Return the tokens and the delimiter, which is "" at the end of the text.
+    """
     before, depth = list[str](), 0
     for token in tokens:
         if depth == 0 and token in tuple(ends):

@@ -1,8 +1,8 @@
 """Writes a compiled Protobuf schema as `.proto` text, in the layout of Confluent's registry. Comments are not kept.
 
-Records name their message by its position in the text. So a map is written as `map<K, V>` only if it was written so
-before; in a descriptor from a client, its entry is a message like others, and has a position. A group has one,
-too, although it is written as a field.
+Records identify their message type by its position in the text. So a map is written as `map<K, V>` only if the source
+had that syntax; in a descriptor from a client, a map entry is an ordinary message, and has a position. A proto2 group
+also has a position, although it is written as a field.
 """
 
 import math
@@ -89,7 +89,9 @@ class _Writer:
         groups_before: Iterable[FieldDescriptorProto],
         groups_after: Iterable[FieldDescriptorProto],
     ) -> bool:
-        """Whether the messages of a scope would get other positions, with these groups before and after the others."""
+        """Return whether writing these proto2 groups before and after a scope's other messages changes message
+        positions.
+        """
         names = [f"{scope}.{message.name}" for message in messages]
         others = [name for name in names if name not in self._written_in_fields]
         written = [*(f.type_name for f in groups_before), *others, *(f.type_name for f in groups_after)]
@@ -152,7 +154,7 @@ class _Writer:
         return _block(f"oneof {oneof.name}", _paragraphs(self._option_lines(oneof.options), lines)) if lines else []
 
     def _visibility(self, definition: DescriptorProto | EnumDescriptorProto) -> str:
-        """The keywords of edition 2024; older versions of the library do not have the field."""
+        """Return the visibility keyword of edition 2024, if any. Older protobuf libraries lack the field."""
         return ("", "local ", "export ")[getattr(definition, "visibility", 0)] if self._is_exact else ""
 
     def _label(self, field: FieldDescriptorProto) -> str:
@@ -230,9 +232,9 @@ class _Writer:
 
 
 def _option_numbers(compiled: CompiledProto) -> dict[int, tuple[Message, list[int]]]:
-    """The numbers of options in the order of the text, by the identity of the message that has them.
+    """Map the `id()` of each options message to the message and its option numbers in source order.
 
-    That message is part of the value: it keeps its identity only while something refers to it.
+    The value includes the message because its `id()` is stable only while something refers to it.
     """
     numbers: dict[int, tuple[Message, list[int]]] = {}
     for path in compiled.element_paths:
@@ -297,5 +299,5 @@ def _block(head: str, body: Lines) -> Lines:
 
 
 def _paragraphs(*paragraphs: Lines) -> Lines:
-    """The lines of all paragraphs that have some, with an empty line between them."""
+    """Join the non-empty paragraphs into one list of lines, separated by blank lines."""
     return [line for paragraph in paragraphs if paragraph for line in ("", *paragraph)][1:]

@@ -1,1 +1,1 @@
-"""TLS and SASL for clients and servers: key stores, TLS contexts, and the messages of log-ins."""
+"""TLS and SASL for clients and servers: keystores, TLS contexts, and authentication messages."""

@@ -1,6 +1,6 @@
 """Assertions: signed tokens by which a client authenticates to an authorization server, instead of by a secret.
 
-An assertion is read from a file, or created here: with claims from settings and a template, signed by a private key.
+An assertion is read from a file, or created here: with claims from configs and a template, signed by a private key.
 Source: RFC 7523, KIP-1139, KIP-1258; AssertionSupplierFactory and LayeredAssertionJwtTemplate of Apache Kafka.
 """
 
@@ -29,14 +29,14 @@ def is_set(settings: Mapping[str, str]) -> bool:
 
 
 def create_assertion(settings: Mapping[str, str]) -> str:
-    """The client's assertion: the one in its file, or else a newly signed one. Raises SecurityError."""
+    """Return the client's JWT assertion: read from its file, or else newly signed. Raises SecurityError."""
     if path := settings.get(FILE):
         return file_text(path, FILE).strip()
     key_file = settings.get(KEY_FILE)
     if not key_file:
         raise SecurityError(f"{KEY_FILE} is not set", f"Or set {FILE} to a file with an assertion.")
     key, algorithm = _private_key(file_text(key_file, KEY_FILE), settings), settings.get(ALGORITHM, "RS256").upper()
-    import jwt  # here, as the import takes long
+    import jwt  # imported late, as the import is slow
 
     header, claims = _template(settings)
     try:
@@ -48,7 +48,10 @@ def create_assertion(settings: Mapping[str, str]) -> str:
 
 
 def _template(settings: Mapping[str, str]) -> tuple[dict[str, Any], dict[str, Any]]:
-    """Header and claims. Claims of the template replace those of settings, but the times are always set here."""
+    """Return the JWT header and claims.
+
+    Template claims override configured claims, but iat, nbf and exp are always set.
+    """
     template: dict[str, Any] = {}
     if path := settings.get(TEMPLATE):
         try:

@@ -1,6 +1,6 @@
 """HTTP requests with a deadline for the whole exchange.
 
-Python's own time-out starts again with every byte that arrives, so that a slow server could block a client for hours.
+Python's own timeout restarts with every byte that arrives, so a slow server could block a client for hours.
 Here the connection, the TLS handshake, the request and the complete response share one deadline.
 """
 
@@ -18,7 +18,7 @@ MAX_BODY_BYTES = 1 << 20
 
 
 class RequestFailed(Exception):
-    """There is no complete response; the text says why."""
+    """An HTTP request got no complete response. The message says why."""
 
 
 class Response(NamedTuple):
@@ -36,7 +36,7 @@ def send_request(
     """Send a request and read the response, with any status.
 
     tls     for https; None: trust the system's certificates
-    proxy   HOST:PORT of an HTTP proxy; None: that of the environment, if it has one
+    proxy   HOST:PORT of an HTTP proxy; None: use the environment's proxy, if any
     raises  RequestFailed: the server cannot be reached or is too slow, or its response exceeds `max_bytes`
     """
     deadline = time.monotonic() + seconds
@@ -46,18 +46,18 @@ def send_request(
     try:
         try:
             with opener.open(request, timeout=seconds) as response:
-                answer = Response(response.status, response.read(max_bytes + 1))
+                result = Response(response.status, response.read(max_bytes + 1))
         except HTTPError as error:
             with error:
-                answer = Response(error.code, error.read(max_bytes + 1))
+                result = Response(error.code, error.read(max_bytes + 1))
     except (OSError, HTTPException, ValueError) as error:  # ValueError: the URL is invalid
         reason = error.reason if isinstance(error, URLError) else error
         if isinstance(reason, TimeoutError):
             raise RequestFailed(f"no complete response within {seconds:g} s") from error
         raise RequestFailed(str(reason) or type(reason).__name__) from error
-    if len(answer.body) > max_bytes:
+    if len(result.body) > max_bytes:
         raise RequestFailed(f"its response has more than {max_bytes >> 20} MiB")
-    return answer
+    return result
 
 
 class _NamedProxy(ProxyHandler):
@@ -81,7 +81,7 @@ class _PlainHandler(HTTPHandler):
 
 class _TlsHandler(HTTPSHandler):
     def __init__(self, deadline: float, tls: ssl.SSLContext | None) -> None:
-        # Loading the system's certificates takes longer than most requests, so it waits for one that needs them.
+        # Loading the system's certificates takes longer than most requests, so it is deferred until an HTTPS request.
         super().__init__(context=ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT))
         self._connection: Any = partial(_connection, HTTPSConnection, deadline)
         self._tls = tls
@@ -91,7 +91,7 @@ class _TlsHandler(HTTPSHandler):
 
 
 def _connection(connection_class: Any, deadline: float, *args: Any, **kwargs: Any) -> Any:
-    """A connection for urllib with the deadline. OpenSSL applies a socket's time-out to the whole handshake."""
+    """Create a urllib connection that obeys the deadline. OpenSSL applies a socket's timeout to the whole handshake."""
     connection = connection_class(*args, **kwargs)
     connection._create_connection = partial(_connect, deadline)
     connection.response_class = partial(_response, deadline)
@@ -101,11 +101,11 @@ def _connection(connection_class: Any, deadline: float, *args: Any, **kwargs: An
 def _connect(deadline: float, address: tuple[str, int], *_: object) -> socket.socket:
     """Try each address of a host, all within the deadline."""
     failure: OSError = OSError("the host name does not resolve")
-    for family, kind, protocol, _name, place in socket.getaddrinfo(*address, type=socket.SOCK_STREAM):
+    for family, kind, protocol, _name, socket_address in socket.getaddrinfo(*address, type=socket.SOCK_STREAM):
         connection = socket.socket(family, kind, protocol)
         try:
             connection.settimeout(_remaining_s(deadline))
-            connection.connect(place)
+            connection.connect(socket_address)
             connection.settimeout(_remaining_s(deadline))  # for the TLS handshake and the request
             return connection
         except OSError as error:
@@ -115,12 +115,12 @@ def _connect(deadline: float, address: tuple[str, int], *_: object) -> socket.so
 
 
 def _response(deadline: float, connection: socket.socket, *args: Any, **kwargs: Any) -> HTTPResponse:
-    received: Any = _Received(deadline, connection)
+    received: Any = _DeadlineReader(deadline, connection)
     return HTTPResponse(received, *args, **kwargs)
 
 
-class _Received(io.RawIOBase):
-    """The bytes that a connection receives before the deadline."""
+class _DeadlineReader(io.RawIOBase):
+    """A readable stream over a socket that raises TimeoutError after the deadline."""
 
     def __init__(self, deadline: float, connection: socket.socket) -> None:
         self._deadline = deadline
@@ -128,7 +128,7 @@ class _Received(io.RawIOBase):
         self._file = connection.makefile("rb", buffering=0)
 
     def makefile(self, mode: str) -> io.BufferedReader:
-        """Called by HTTPResponse, which takes this object for a socket."""
+        """Return a buffered reader. HTTPResponse calls this method, as it treats this object as a socket."""
         return io.BufferedReader(self)
 
     def readable(self) -> bool:

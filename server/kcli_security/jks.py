@@ -1,4 +1,4 @@
-"""Reads Java's own key stores: JKS, which keytool wrote until Java 9 and many companies still use, and JCEKS.
+"""Reads Java's own keystores: JKS, which keytool wrote until Java 9 and many companies still use, and JCEKS.
 
 A store has a magic number, a version, a count, and entries: a private key with its certificate chain, or a trusted
 certificate. It ends with a digest of password and content. JKS masks each key with a stream of SHA-1 digests that
@@ -26,7 +26,7 @@ OBJECT = 0x06  # the DER tag of an object identifier
 
 
 class Damaged(ValueError):
-    """The bytes are not such a store, or it is incomplete."""
+    """The data is not a JKS or JCEKS keystore, or is truncated."""
 
 
 class WrongPassword(ValueError):
@@ -52,7 +52,7 @@ def read(data: bytes, password: str | None) -> Store:
     body = data[:-_DIGEST]
     digest = data[-_DIGEST:]
     if password is not None:
-        expected = hashlib.sha1(_text(password) + _WHITENER + body, usedforsecurity=False).digest()
+        expected = hashlib.sha1(_password_bytes(password) + _WHITENER + body, usedforsecurity=False).digest()
         if not hmac.compare_digest(expected, digest):
             raise WrongPassword
     try:
@@ -64,13 +64,13 @@ def read(data: bytes, password: str | None) -> Store:
 def private_key(key: Key, password: str) -> bytes:
     """The private key in PKCS #8 (DER). Raises Damaged, WrongPassword."""
     try:
-        ((_, (algorithm, content)),) = ((tag, tuple(_values(value))) for tag, value in _values(key.protected))
-        name, *parameters = _values(algorithm[1])
+        ((_, (algorithm, content)),) = ((tag, tuple(_der_values(value))) for tag, value in _der_values(key.protected))
+        name, *parameters = _der_values(algorithm[1])
         if name == (OBJECT, _MASKED):
-            return _unmasked(content[1], password)
+            return _unmask(content[1], password)
         if name == (OBJECT, _ENCRYPTED):
-            (_, salt), (_, iterations) = _values(parameters[0][1])
-            return _decrypted(content[1], password, salt, int.from_bytes(iterations))
+            (_, salt), (_, iterations) = _der_values(parameters[0][1])
+            return _decrypt(content[1], password, salt, int.from_bytes(iterations))
     except (IndexError, ValueError) as error:
         if isinstance(error, WrongPassword):
             raise
@@ -78,11 +78,11 @@ def private_key(key: Key, password: str) -> bytes:
     raise Damaged("a key is protected by an unknown algorithm")
 
 
-def _unmasked(content: bytes, password: str) -> bytes:
+def _unmask(content: bytes, password: str) -> bytes:
     stream = content[:_SALT]
     masked = content[_SALT:-_DIGEST]
     check = content[-_DIGEST:]
-    secret = _text(password)
+    secret = _password_bytes(password)
     plain = bytearray()
     for start in range(0, len(masked), _DIGEST):
         stream = hashlib.sha1(secret + stream, usedforsecurity=False).digest()
@@ -92,8 +92,8 @@ def _unmasked(content: bytes, password: str) -> bytes:
     return bytes(plain)
 
 
-def _decrypted(content: bytes, password: str, salt: bytes, iterations: int) -> bytes:
-    """PBEWithMD5AndTripleDES, which only Java has: each half of the salt yields half of the key and the IV."""
+def _decrypt(content: bytes, password: str, salt: bytes, iterations: int) -> bytes:
+    """Decrypt with Java's own PBEWithMD5AndTripleDES: each half of the salt yields half of the key and IV bytes."""
     try:
         from cryptography.hazmat.decrepit.ciphers.algorithms import TripleDES
     except ImportError:  # before cryptography 43
@@ -105,7 +105,7 @@ def _decrypted(content: bytes, password: str, salt: bytes, iterations: int) -> b
         raise IndexError
     first = salt[:4]
     second = salt[4:]
-    if first == second:  # Java's code is meant to reverse it, but does this
+    if first == second:  # Java's code is meant to reverse the first half, but does this instead
         first = bytes((first[3], first[0], first[1], first[3]))
     derived = b""
     for half in (first, second):
@@ -134,7 +134,7 @@ def _entries(body: bytes) -> Store:
             certificate, at = _certificate(body, at, version)
             trusted.append(certificate)
         elif tag == _KEY:
-            protected, at = _sized(body, at)
+            protected, at = _read_length_prefixed(body, at)
             (length,) = struct.unpack_from(">I", body, at)
             at = at + 4
             chain = list[bytes]()
@@ -150,18 +150,18 @@ def _entries(body: bytes) -> Store:
 def _certificate(body: bytes, at: int, version: int) -> tuple[bytes, int]:
     if version == 2:
         at += 2 + int.from_bytes(body[at : at + 2])  # "X.509"
-    return _sized(body, at)
+    return _read_length_prefixed(body, at)
 
 
-def _sized(body: bytes, at: int) -> tuple[bytes, int]:
+def _read_length_prefixed(body: bytes, at: int) -> tuple[bytes, int]:
     (size,) = struct.unpack_from(">I", body, at)
     if at + 4 + size > len(body):
         raise IndexError
     return body[at + 4 : at + 4 + size], at + 4 + size
 
 
-def _values(der: bytes) -> Iterator[tuple[int, bytes]]:
-    """The consecutive values in DER, each with its tag. Raises IndexError: the last one is incomplete."""
+def _der_values(der: bytes) -> Iterator[tuple[int, bytes]]:
+    """Yield (tag, content) for each consecutive DER value. Raises IndexError if the last value is truncated."""
     at = 0
     while at < len(der):
         tag = der[at]
@@ -175,5 +175,5 @@ def _values(der: bytes) -> Iterator[tuple[int, bytes]]:
         at += length
 
 
-def _text(password: str) -> bytes:
+def _password_bytes(password: str) -> bytes:
     return password.encode("utf-16-be", "surrogatepass")

@@ -1,7 +1,8 @@
-"""GSSAPI, for clients and servers: Kerberos by the system's library.
+"""SASL/GSSAPI for clients and servers, using the system's Kerberos library.
 
-A client logs in with a ticket from the ticket cache (`useTicketCache=true`), or with one that it obtains by a key file
-(`useKeyTab=true keyTab="..." principal="..."`). A server has a key file. Kerberos is not used for encryption, TLS is.
+A client authenticates with a ticket from the ticket cache (`useTicketCache=true`), or with a ticket that it obtains
+using a keytab (`useKeyTab=true keyTab="..." principal="..."`). A server has a keytab. Encryption is left to TLS, not
+Kerberos.
 Source: RFC 4752; Krb5LoginModule and sasl.kerberos.* of Kafka's clients.
 """
 
@@ -48,7 +49,9 @@ def default_realm() -> str | None:
 
 
 def client(service_name: str, host: str, options: Mapping[str, str]) -> Conversation:
-    """The client's messages. Raises SecurityError, also while it runs: there is no ticket, or none for this broker.
+    """Return the client side of a GSSAPI exchange.
+
+    Raises SecurityError, at once or during the exchange, if there is no ticket or none for this broker.
 
     host  the broker's host name, as in its principal
     """
@@ -74,7 +77,7 @@ def _client(gssapi: Any, service_name: str, host: str, options: Mapping[str, str
 
 
 def _credentials(gssapi: Any, options: Mapping[str, str]) -> Any:
-    """The client's credentials, or None for those of the system, as after kinit."""
+    """Return the Kerberos credentials that the JAAS options specify, or None for the defaults (as after kinit)."""
     principal = options.get("principal")
     name = gssapi.Name(principal, gssapi.NameType.kerberos_principal) if principal else None
     if options.get("useKeyTab", "").lower() == "true" and options.get("keyTab"):
@@ -86,7 +89,7 @@ def _credentials(gssapi: Any, options: Mapping[str, str]) -> Any:
 
 
 class Server:
-    """The server's side of one log-in. `key_file` has the key of `principal`."""
+    """The server side of one GSSAPI authentication. The keytab `key_file` holds the key of `principal`."""
 
     def __init__(self, key_file: str, principal: str) -> None:
         """Prepare to accept a client, with the key of `principal` from a keytab file. Raises SecurityError."""
@@ -102,12 +105,12 @@ class Server:
         self._has_offered = False
 
     def respond(self, message: bytes) -> tuple[bytes, str | None]:
-        """The response to a message, and the client's principal once it has logged in. Raises LoginRefused."""
+        """Return the response to a client's message, and its principal once authenticated. Raises LoginRefused."""
         try:
             if not self._context.complete:
-                answer = self._context.step(message)
-                if answer or not self._context.complete:
-                    return answer or b"", None
+                response = self._context.step(message)
+                if response or not self._context.complete:
+                    return response or b"", None
             if not self._has_offered:
                 self._has_offered = True
                 return self._context.wrap(AUTHENTICATION_ONLY, False).message, None

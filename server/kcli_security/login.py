@@ -1,4 +1,4 @@
-"""The client's side of SASL log-ins.
+"""The client side of SASL authentication.
 
 Source: RFC 4616 (PLAIN), RFC 5802 (SCRAM), KIP-48 (delegation tokens), KIP-255 (OAUTHBEARER).
 """
@@ -13,13 +13,13 @@ MECHANISMS = ("PLAIN", *scram.MECHANISMS, oauthbearer.MECHANISM, kerberos.MECHAN
 
 
 def conversation(mechanism: str, options: Mapping[str, str], settings: Mapping[str, str], host: str) -> Conversation:
-    """A generator that yields the client's messages, is sent the server's responses, and ends with the log-in.
+    """Return a generator that yields the client's SASL messages and is sent the server's responses until done.
 
-    options   those of the JAAS entry
+    options   the options of the JAAS entry
     settings  for the source of bearer tokens, and for the Kerberos service name. Tokens and tickets are requested while
               the generator runs, which may take a while
     host      the broker's host name
-    raises    SecurityError: there is no user name or password; while it runs: no token, or an invalid response
+    raises    SecurityError if the username or password is missing; during the exchange, for no token or a bad response
     """
     if mechanism == oauthbearer.MECHANISM:
         return _bearer(options, settings)
@@ -45,14 +45,14 @@ def _plain(user: str, password: str) -> Conversation:
 def _bearer(options: Mapping[str, str], settings: Mapping[str, str]) -> Conversation:
     from kcli_security import token_sources  # here, as it imports HTTP
 
-    token_sources.token_source(settings, options)  # raises now if a setting is wrong
+    token_sources.token_source(settings, options)  # raises now if a config is wrong
 
-    def talk() -> Conversation:
+    def exchange() -> Conversation:
         yield from oauthbearer.client(
             token_sources.TOKENS.get(settings, options), token_sources.extensions(settings, options)
         )
 
-    return talk()
+    return exchange()
 
 
 def _nonce() -> str:

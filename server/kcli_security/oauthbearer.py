@@ -1,4 +1,4 @@
-"""OAUTHBEARER, for clients and servers: a client logs in with a bearer token.
+"""SASL/OAUTHBEARER for clients and servers: a client authenticates with a bearer token.
 
 Source: RFC 7628; KIP-255 (extensions).
 """
@@ -11,7 +11,7 @@ from kcli_security.scram import Conversation, LoginRefused
 from kcli_security.security_error import SecurityError
 
 MECHANISM = "OAUTHBEARER"
-END = b"\x01"  # ends each part of a message; alone, it is the client's response to a refusal
+END = b"\x01"  # ends each part of a message; alone, it is the client's response to a rejection
 _NAME = re.compile(r"[A-Za-z]+")
 _VALUE = re.compile(r"[\x21-\x7e \t\r\n]+")
 _TOKEN = re.compile(r"[-_~+/.a-zA-Z0-9]++=*")  # RFC 6750, 2.1
@@ -28,7 +28,7 @@ class BearerCredentials(NamedTuple):
 
 
 def client(token: str, extensions: Mapping[str, str]) -> Conversation:
-    """The client's messages. Raises SecurityError: the token or an extension is invalid."""
+    """Run the client side of an OAUTHBEARER exchange. Raises SecurityError for an invalid token or extension."""
     for name, value in extensions.items():
         if name == "auth" or not _NAME.fullmatch(name) or not _VALUE.fullmatch(value):
             raise SecurityError(

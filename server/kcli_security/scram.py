@@ -18,13 +18,13 @@ NUMBERS = {"SCRAM-SHA-256": 1, "SCRAM-SHA-512": 2}  # in records and requests
 MIN_ITERATIONS = 4096
 MAX_ITERATIONS = 16_384
 
-MAX_CLIENT_ITERATIONS = 1_000_000  # a client refuses more, to limit its work
+MAX_CLIENT_ITERATIONS = 1_000_000  # a client rejects more, to limit its work
 
 Conversation = Generator[bytes, bytes, None]
 
 
 class Credential(NamedTuple):
-    """What a server stores of a password."""
+    """The SCRAM credential that a server stores in place of a password."""
 
     salt: bytes
     stored_key: bytes
@@ -36,10 +36,10 @@ OTHER_IDENTITY = "Authentication failed: Client requested an authorization id th
 
 
 class LoginRefused(Exception):
-    """A login fails, because a message is invalid or the password is wrong.
+    """SASL authentication failed because a message is invalid or the password is wrong.
 
-    The text is for the log, and `answer` is for the client. If it is None, the client gets the message for a wrong
-    password.
+    The exception's message is for the log, and `answer` is the error message for the client. If `answer` is None, the
+    client gets the message for a wrong password.
     """
 
     def __init__(self, why: str, answer: str | None = None) -> None:
@@ -48,7 +48,7 @@ class LoginRefused(Exception):
 
 
 def credential(algorithm: str, salt: bytes, salted: bytes, iterations: int) -> Credential:
-    """The credential of a password.
+    """Derive the SCRAM credential of a password.
 
     `salted` is the result of PBKDF2, which the client that sets the password computes.
     """
@@ -57,14 +57,16 @@ def credential(algorithm: str, salt: bytes, salted: bytes, iterations: int) -> C
 
 
 def client(algorithm: str, user: str, password: str, nonce: Callable[[], str], *, token: bool = False) -> Conversation:
-    """The client's messages, without channel binding. Raises SecurityError if the server does not know the password.
+    """Run the client side of a SCRAM exchange, without channel binding.
+
+    Raises SecurityError if the server cannot prove that it knows the password.
 
     token  whether user and password are the id and the HMAC of a delegation token
     """
     client_nonce = nonce()
     first = f"n={user.replace('=', '=3D').replace(',', '=2C')},r={client_nonce}{',tokenauth=true' if token else ''}"
     server_first = yield f"n,,{first}".encode()
-    full_nonce, salt, iterations = _server_first(server_first, client_nonce)
+    full_nonce, salt, iterations = _parse_server_first(server_first, client_nonce)
     salted = hashlib.pbkdf2_hmac(algorithm, password.encode(), salt, iterations)
     without_proof = f"c=biws,r={full_nonce}"
     signed = f"{first},".encode() + server_first + f",{without_proof}".encode()
@@ -77,10 +79,10 @@ def client(algorithm: str, user: str, password: str, nonce: Callable[[], str], *
         raise SecurityError("The broker could not prove that it knows the password, so it is not trusted")
 
 
-def _server_first(message: bytes, client_nonce: str) -> tuple[str, bytes, int]:
+def _parse_server_first(message: bytes, client_nonce: str) -> tuple[str, bytes, int]:
     """The nonce, salt and number of iterations in the server's first message. Raises SecurityError."""
     try:
-        parts = _parts(message.decode())
+        parts = _attributes(message.decode())
         nonce = parts["r"]
         salt = base64.b64decode(parts["s"], validate=True)
         iterations = parts["i"]
@@ -97,7 +99,7 @@ def _server_first(message: bytes, client_nonce: str) -> tuple[str, bytes, int]:
 
 @dataclass(frozen=True, slots=True)
 class Challenge:
-    """The server's side of a log-in, between the two messages of the client.
+    """The server's state in a SCRAM exchange, between the client's first and final messages.
 
     answer  the response to the first message
     token   whether `user` is the id of a delegation token
@@ -116,7 +118,7 @@ class Challenge:
     def verify(self, message: bytes) -> bytes:
         """Check the client's second message, and return the final response. Raises LoginRefused."""
         without_proof, _, proof = _text(message).rpartition(",p=")
-        parts = _parts(without_proof)
+        parts = _attributes(without_proof)
         signed = f"{self._signed},{without_proof}".encode()
         signature = _mac(self._algorithm, self.credential.stored_key, signed)
         try:
@@ -141,13 +143,13 @@ class Challenge:
 
 
 def challenge(algorithm: str, message: bytes, find: Callable[[str, bool], Credential], nonce: str) -> Challenge:
-    """The response to a client's first message. Raises LoginRefused.
+    """Parse a client's first SCRAM message, and return the server's challenge. Raises LoginRefused.
 
     find  returns the credential of a user, or (True) of a delegation token. For unknown names it returns one that no
           password matches, so that clients cannot find out which names exist
     """
     flag, authzid, first = [*_text(message).split(",", 2), "", ""][:3]
-    parts = _parts(first)
+    parts = _attributes(first)
     if flag != "n" or not parts.get("n") or not parts.get("r") or "m" in parts:
         raise LoginRefused("its first message is not SCRAM without channel binding")
     if authzid not in ("", f"a={parts['n']}"):
@@ -156,13 +158,13 @@ def challenge(algorithm: str, message: bytes, find: Callable[[str, bool], Creden
     token = parts.get("tokenauth") == "true"
     credential = find(user, token)
     full_nonce = parts["r"] + nonce
-    answer = f"r={full_nonce},s={base64.b64encode(credential.salt).decode()},i={credential.iterations}"
+    server_first = f"r={full_nonce},s={base64.b64encode(credential.salt).decode()},i={credential.iterations}"
     header = f"{flag},{authzid},"
-    signed = f"{first},{answer}"
+    signed = f"{first},{server_first}"
     return Challenge(
         user=user,
         token=token,
-        answer=answer.encode(),
+        answer=server_first.encode(),
         credential=credential,
         _algorithm=algorithm,
         _header=header,
@@ -180,7 +182,7 @@ def _xor(first: bytes, second: bytes) -> bytes:
     return bytes(a ^ b for a, b in zip(first, second, strict=True))
 
 
-def _parts(text: str) -> dict[str, str]:
+def _attributes(text: str) -> dict[str, str]:
     return dict(part.split("=", 1) for part in text.split(",") if "=" in part)
 
 

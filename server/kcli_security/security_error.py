@@ -1,4 +1,4 @@
-"""The exception for settings of TLS and SASL, and for files in them, that cannot be used."""
+"""The exception for unusable TLS and SASL configs, and for unusable files that they refer to."""
 
 
 class SecurityError(ValueError):
@@ -11,4 +11,4 @@ class SecurityError(ValueError):
 
 
 class ProviderUnavailable(SecurityError):
-    """A server that issues credentials does not answer, or has an internal problem. Trying again later may help."""
+    """A server that issues credentials does not respond, or has an internal error. A later retry may succeed."""

@@ -1,4 +1,4 @@
-"""Reads numbers from settings, and the text of files in settings."""
+"""Reads integer configs, and the text of files that configs refer to."""
 
 from collections.abc import Mapping
 from pathlib import Path
@@ -9,7 +9,7 @@ MAX_FILE_BYTES = 1 << 20
 
 
 def number(settings: Mapping[str, str], name: str, default: int) -> int:
-    """The value of a setting as an integer. Raises SecurityError."""
+    """The value of a config as an integer. Raises SecurityError."""
     try:
         return int(settings.get(name, default))
     except ValueError:

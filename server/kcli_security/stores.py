@@ -1,6 +1,6 @@
-"""Reads certificates and keys: PEM (in a file or a setting), PKCS #12 and JKS.
+"""Reads certificates and keys: PEM (in a file or a config), PKCS #12 and JKS.
 
-The format is determined by the content of a file. Java, too, reads PKCS #12 if the settings say JKS, which is the
+The format is determined by the content of a file. Java, too, reads PKCS #12 if the configs say JKS, which is the
 default.
 Source: KIP-651 (PEM), RFC 7468, RFC 7292.
 """
@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 from kcli_security import jks
 from kcli_security.security_error import SecurityError
 
-MAX_STORE_BYTES = 64 * 1024 * 1024  # a system's trust store has 200 KB
+MAX_STORE_BYTES = 64 * 1024 * 1024  # a system's truststore has 200 KB
 CERTIFICATES = frozenset({"CERTIFICATE", "X509 CERTIFICATE", "TRUSTED CERTIFICATE"})
 _LINE_ENDS = re.compile(r"\\+[rn]")  # line ends that were escaped too often
 _BLOCK = re.compile(r"-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END \1-----", re.DOTALL)
@@ -27,7 +27,7 @@ class Identity(NamedTuple):
 
 
 def trusted_certificates(path: str, password: str | None) -> str:
-    """The certificates of a trust store, as PEM text. Raises SecurityError."""
+    """The certificates of a truststore, as PEM text. Raises SecurityError."""
     data = _content(path)
     match _kind(data):
         case "PEM":
@@ -37,7 +37,7 @@ def trusted_certificates(path: str, password: str | None) -> str:
             entries = [store.cert, *store.additional_certs]
             text = _certificate_texts(entry.certificate for entry in entries if entry)
         case "JKS":
-            java_store = _java(path, lambda: jks.read(data, password), "ssl.truststore.password")
+            java_store = _read_jks(path, lambda: jks.read(data, password), "ssl.truststore.password")
             text = _pem(
                 "CERTIFICATE", [*java_store.trusted, *(entry for key in java_store.keys for entry in key.chain)]
             )
@@ -51,7 +51,7 @@ def trusted_certificates(path: str, password: str | None) -> str:
 
 
 def identity(path: str, password: str | None, key_password: str | None) -> Identity:
-    """The first key of a key store, with its certificates. A PEM key may still be encrypted. Raises SecurityError."""
+    """The first key of a keystore, with its certificates. A PEM key may still be encrypted. Raises SecurityError."""
     data = _content(path)
     match _kind(data):
         case "PEM":
@@ -72,17 +72,17 @@ def identity(path: str, password: str | None, key_password: str | None) -> Ident
 
 
 def certificates(text: str) -> str:
-    """The certificates in a PEM text, also if its line ends are lost; empty if there are none."""
+    """Return the certificates in PEM text, even if its line breaks were lost; empty if there are none."""
     return _blocks(text, lambda label: label in CERTIFICATES)
 
 
 def private_key(text: str) -> str:
-    """The first private key in a PEM text; empty if there is none."""
+    """Return the first private key in PEM text; empty if there is none."""
     return _blocks(text, lambda label: label.endswith("PRIVATE KEY"), 1)
 
 
 def _blocks(text: str, has_label: Callable[[str], bool], limit: int | None = None) -> str:
-    """The blocks of a PEM text with matching labels, with standard line ends, which settings have often lost."""
+    """Return the PEM blocks with matching labels, restoring the line breaks that configs often lose."""
     blocks = []
     for label, body in _BLOCK.findall(_LINE_ENDS.sub("\n", text)):
         if has_label(label):
@@ -140,7 +140,7 @@ def _pkcs12(path: str, data: bytes, password: str | None, setting: str) -> Any:
     except UnsupportedAlgorithm as error:
         raise SecurityError(f"Cannot use the TLS files {path}: {error}") from error
     except ValueError as error:
-        raise _locked(path, setting) from error
+        raise _wrong_password_error(path, setting) from error
 
 
 def _pkcs12_identity(store: Any) -> Identity:
@@ -176,25 +176,25 @@ def _certificate_texts(certificates: Iterable[Any]) -> str:
 
 
 def _jks_identity(path: str, data: bytes, password: str | None, key_password: str | None) -> Identity:
-    store = _java(path, lambda: jks.read(data, password), "ssl.keystore.password")
+    store = _read_jks(path, lambda: jks.read(data, password), "ssl.keystore.password")
     if not store.keys:
         return Identity("", "")
     key = store.keys[0]
     secret = password if key_password is None else key_password
     if secret is None:
-        raise _locked(path, "ssl.key.password")
-    plain = _java(path, lambda: jks.private_key(key, secret), "ssl.key.password")
+        raise _wrong_password_error(path, "ssl.key.password")
+    plain = _read_jks(path, lambda: jks.private_key(key, secret), "ssl.key.password")
     return Identity(_pem("PRIVATE KEY", [plain]), _pem("CERTIFICATE", key.chain))
 
 
-def _java(path: str, read: Callable[[], Any], setting: str) -> Any:
+def _read_jks(path: str, read: Callable[[], Any], setting: str) -> Any:
     try:
         return read()
     except jks.WrongPassword as error:
-        raise _locked(path, setting) from error
+        raise _wrong_password_error(path, setting) from error
     except jks.Damaged as error:
         raise SecurityError(f"Cannot use the TLS files {path}: {error}") from error
 
 
-def _locked(path: str, setting: str) -> SecurityError:
+def _wrong_password_error(path: str, setting: str) -> SecurityError:
     return SecurityError(f"{path} cannot be opened with this password", f"Check {setting}.")

@@ -1,4 +1,4 @@
-"""Creates TLS contexts from the ssl.* settings of clients and listeners, with Kafka's names and defaults.
+"""Creates TLS contexts from the ssl.* configs of clients and listeners, with Kafka's names and defaults.
 
 Source: KIP-651, SslConfigs and DefaultSslEngineFactory of Apache Kafka.
 """
@@ -19,9 +19,9 @@ CLIENT_AUTH = {"none": ssl.CERT_NONE, "requested": ssl.CERT_OPTIONAL, "required"
 CERTIFICATES = "ssl.truststore.certificates"
 IDENTIFICATION = "ssl.endpoint.identification.algorithm"
 STORES = ("JKS", "JCEKS", "PKCS12", "PEM")  # accepted values; the format is determined by the file's content
-# Like Java, accept all certificates of the authorities in the settings, even with keys of 1,024 bits or SHA-1
-# signatures, which old installations have. OpenSSL only accepts them at its security level 0. The ciphers are Python's
-# default ones, without those (DHE) whose strength depends on the security level.
+# Like Java, accept all certificates of the configured CAs, even with 1,024-bit keys or SHA-1 signatures, which old
+# installations have. OpenSSL accepts them only at security level 0. The ciphers are Python's defaults, without DHE,
+# whose strength depends on the security level.
 OF_OWN_AUTHORITIES = "ECDH+AESGCM:ECDH+CHACHA20:ECDH+AES:!aNULL:!eNULL:!aDSS:!SHA1:!AESCCM:@SECLEVEL=0"
 
 # Failed handshakes in the current context (of contextvars) append their TLS alerts to this list.
@@ -58,7 +58,7 @@ _CERTIFICATE = 11
 def _on_handshake_message(
     connection: object, direction: str, version: int, content: int, kind: int, message: bytes
 ) -> None:
-    """Called for each message of a handshake. Keeps the client's certificate, as OpenSSL drops it if it is refused."""
+    """Save the client's certificate from a handshake message, as OpenSSL drops a certificate that it rejects."""
     if (direction, content, kind) == ("read", _HANDSHAKE, _CERTIFICATE) and isinstance(connection, _Handshake):
         start = 4 + (1 + message[4] if version == ssl.TLSVersion.TLSv1_3 else 0) + 3  # RFC 5246, 7.4.2; 8446, 4.4.2
         size = int.from_bytes(message[start : start + 3])
@@ -82,17 +82,17 @@ Context = TypeVar("Context", bound=ssl.SSLContext)
 
 
 def client_context(settings: Mapping[str, str]) -> ssl.SSLContext:
-    """A TLS context for clients. Raises SecurityError: a setting is invalid, or a key store cannot be opened."""
+    """A TLS context for clients. Raises SecurityError: a config is invalid, or a keystore cannot be opened."""
     _check(settings)
     try:
         context = ssl.create_default_context(cadata=_trusted(settings))
     except OSError as error:  # an SSLError, too
         raise _trust_error(settings, error) from error
-    context.check_hostname = _checks_names(settings)
+    context.check_hostname = _verifies_hostname(settings)
     return _configure(context, settings)
 
 
-def _checks_names(settings: Mapping[str, str]) -> bool:
+def _verifies_hostname(settings: Mapping[str, str]) -> bool:
     """Whether the broker's certificate must match its host name. Raises SecurityError."""
     algorithm = settings.get(IDENTIFICATION, "https").strip()
     if algorithm.lower() not in ("", "https", "ldaps"):  # all values that Java supports
@@ -143,7 +143,7 @@ def _trust_error(settings: Mapping[str, str], error: OSError) -> SecurityError:
 
 
 def certificate_advice(error: ssl.SSLCertVerificationError) -> str | None:
-    """Advice for the user of a client that refuses a broker's certificate; None if there is none."""
+    """Advice for the user of a client that rejects a broker's certificate; None if there is none."""
     match error.verify_code:
         case 10:  # X509_V_ERR_CERT_HAS_EXPIRED
             return "The broker's certificate or its CA certificate must be renewed. Your configuration is correct."
@@ -160,9 +160,9 @@ def certificate_advice(error: ssl.SSLCertVerificationError) -> str | None:
 
 
 def _configure(context: Context, settings: Mapping[str, str]) -> Context:
-    """Apply the settings that clients and listeners share: verification, TLS versions, ciphers, own certificate."""
-    # Like Java: all certificates in the trust store are trusted, also those of intermediate authorities. Certificates
-    # may lack extensions that Python requires since 3.13.
+    """Apply the configs that clients and listeners share: verification, TLS versions, ciphers, own certificate."""
+    # Like Java, trust all certificates in the truststore, including those of intermediate CAs. Certificates may lack
+    # extensions that Python requires since 3.13.
     context.verify_flags = (context.verify_flags | ssl.VERIFY_X509_PARTIAL_CHAIN) & ~ssl.VERIFY_X509_STRICT
     versions = _versions(settings)
     context.minimum_version, context.maximum_version = (
@@ -194,7 +194,7 @@ def _versions(settings: Mapping[str, str]) -> list[str]:
 
 
 def _trusted(settings: Mapping[str, str]) -> str | None:
-    """The trusted certificates as PEM text, or None for those of the system."""
+    """Return the trusted certificates as PEM text, or None to use the system's CA certificates."""
     text = settings.get(CERTIFICATES)
     path = settings.get("ssl.truststore.location")
     if text:
@@ -232,7 +232,7 @@ def _load_identity(context: ssl.SSLContext, identity: stores.Identity, settings:
 
 @contextmanager
 def _as_file(data: bytes) -> Iterator[str]:
-    """A path for these bytes, as OpenSSL only reads from files. They stay in memory if the system supports that."""
+    """Yield the path of a temporary file with `data`, as OpenSSL reads only files. It is in memory if possible."""
     if hasattr(os, "memfd_create") and os.path.isdir("/proc/self/fd"):
         with os.fdopen(os.memfd_create("identity"), "wb") as memory_file:
             memory_file.write(data)

@@ -1,6 +1,6 @@
 """Requests bearer tokens from an authorization server.
 
-A failed request is repeated for a while, as in Apache Kafka, except for errors that another request cannot change.
+A failed request is retried for a while, as in Apache Kafka, unless a retry cannot change the error.
 Source: RFC 6749 (client credentials, errors), RFC 7523 (assertions), KIP-768; HttpJwtRetriever of Apache Kafka.
 """
 
@@ -16,7 +16,7 @@ from kcli_security import http_exchange, tls, web_token
 from kcli_security.security_error import ProviderUnavailable, SecurityError
 
 TIMEOUT_S = 10.0
-FINAL = frozenset((*range(400, 408), *range(409, 416), 501, 505))  # after other errors the request is repeated
+FINAL = frozenset((*range(400, 408), *range(409, 416), 501, 505))  # HTTP statuses that are not retried
 GOOD = (200, 201)
 
 
@@ -28,10 +28,10 @@ class Token(NamedTuple):
 
 
 class TokenEndpoint(NamedTuple):
-    """Where a client gets its tokens, and how it asks.
+    """An OAuth token endpoint, with the TLS and retry configs for requests to it.
 
-    trust           TLS settings with Kafka's names; empty: trust the system's certificates
-    backoff_ms      the first pause before a request is repeated; each further one is twice as long
+    trust           TLS configs with Kafka's names; empty: trust the system's certificates
+    backoff_ms      the delay before the first retry; it doubles with each retry
     backoff_max_ms  no request starts later than this after the first one
     timeout_s       for one request with its complete response
     """
@@ -77,14 +77,14 @@ class TokenEndpoint(NamedTuple):
 
     def _parsed(self, body: bytes) -> Token:
         try:
-            answer = web_token.json_object(body)
+            document = web_token.json_object(body)
         except ValueError:
-            answer = {}
-        texts = [answer.get(name) for name in ("access_token", "id_token")]
+            document = {}
+        texts = [document.get(name) for name in ("access_token", "id_token")]
         text = next((text.strip() for text in texts if isinstance(text, str) and text.strip()), None)
         if text is None:
             raise self._error("returned no token", "Check that this is the URL of the token endpoint.")
-        seconds = _seconds(answer.get("expires_in"))
+        seconds = _seconds(document.get("expires_in"))
         return parse_token(text) if seconds is None else Token(text, time.time_ns() / 1e9 + seconds)
 
     def _error(self, what: str, advice: str) -> SecurityError:
@@ -102,10 +102,10 @@ def scheme(url: str) -> str:
 def _reason(response: http_exchange.Response) -> str:
     """The error in a response, as in RFC 6749, 5.2, or its HTTP status."""
     try:
-        answer = web_token.json_object(response.body)
+        document = web_token.json_object(response.body)
     except ValueError:
-        answer = {}
-    words = [str(answer[name]) for name in ("error", "error_description") if answer.get(name)]
+        document = {}
+    words = [str(document[name]) for name in ("error", "error_description") if document.get(name)]
     return ": ".join(words) or f"HTTP status {response.status}"
 
 

@@ -1,6 +1,6 @@
-"""The sources of a client's bearer tokens: created here, from a file, or from an authorization server.
+"""The sources of a client's bearer tokens: created locally, read from a file, or from an authorization server.
 
-The login callback handler in the settings determines the source. A token is obtained once and used for all connections,
+The login callback handler in the configs determines the source. A token is obtained once and used for all connections,
 until 80 % of its lifetime have passed.
 Source: KIP-255 (unsecured tokens), KIP-768 (client credentials, files), KIP-1139 and KIP-1258 (assertions).
 """
@@ -34,7 +34,7 @@ JWT_BEARER = "urn:ietf:params:oauth:grant-type:jwt-bearer"
 CLIENT_ASSERTION = "urn:ietf:params:oauth:client-assertion-type:jwt-bearer"
 USED_LIFETIME = 0.8
 RENEWAL_RETRY_S = 10.0
-MIN_REMAINING_S = 2.0  # of a token that is still sent: the broker has to check it before it expires
+MIN_REMAINING_S = 2.0  # a token is reused only with this much time left, for the broker to check it
 UNSECURED_S = 3600
 _REGION = re.compile(r"\.([a-z]{2}(?:-[a-z]+)+-\d)\.amazonaws\.com")
 _CLAIM = re.compile(r"unsecuredLogin(String|Number|List)Claim_(.+)")
@@ -47,7 +47,7 @@ EXTENSIONS = {  # the prefix of JAAS options that are sent with the token, by ha
 
 
 class TokenCache:
-    """The tokens in use, by the settings and options with which they were obtained."""
+    """The tokens in use, by the configs and options with which they were obtained."""
 
     def __init__(self) -> None:
         self._tokens: dict[object, tuple[Token, float]] = {}
@@ -82,12 +82,12 @@ def extensions(settings: Texts, options: Texts) -> dict[str, str]:
 
 
 def _handler(settings: Texts) -> str:
-    """The class name without its package, which Kafka has changed twice."""
+    """Return the login callback handler's class name without its package, which Kafka has changed twice."""
     return settings.get(HANDLER, "").rpartition(".")[2]
 
 
 def token_source(settings: Texts, options: Texts) -> Source:
-    """A function that obtains a token. Raises SecurityError: a setting is missing or not supported."""
+    """A function that obtains a token. Raises SecurityError: a config is missing or not supported."""
     match _handler(settings):
         case "" | "OAuthBearerUnsecuredLoginCallbackHandler":
             _unsecured(options)  # raises now if an option is invalid
@@ -141,7 +141,10 @@ def _claim(option: str, kind: str, text: str) -> object:
 
 
 def _kafka_source(settings: Texts, options: Texts) -> Source:
-    """Kafka's handler has several retrievers. By default, the URL determines which one is used."""
+    """Return the token source for Kafka's OAuthBearerLoginCallbackHandler.
+
+    By default, the URL selects the retriever.
+    """
     url = settings.get(ENDPOINT, "")
     retriever = settings.get(RETRIEVER, "DefaultJwtRetriever").rpartition(".")[2]
     if not url:
@@ -170,7 +173,7 @@ def _kafka_source(settings: Texts, options: Texts) -> Source:
 
 
 def _strimzi_source(settings: Texts, options: Texts) -> Source:
-    """Strimzi's handler has its own options in the JAAS entry."""
+    """Return the token source for Strimzi's callback handler, which has its own options in the JAAS entry."""
     if token := options.get("oauth.access.token"):
         return lambda: parse_token(token)
     url = options.get("oauth.token.endpoint.uri")
@@ -188,7 +191,7 @@ def _strimzi_source(settings: Texts, options: Texts) -> Source:
 
 
 def _amazon_token(settings: Texts, options: Texts) -> Token:
-    """A token for Amazon's clusters: a signed request to Amazon, which the broker sends to identify the client."""
+    """Create an MSK IAM token: a signed AWS request, which the broker forwards to AWS to identify the client."""
     try:
         from aws_msk_iam_sasl_signer import MSKAuthTokenProvider as Signer
         from botocore.exceptions import BotoCoreError, ClientError
@@ -238,7 +241,7 @@ def _scope(scope: str | None) -> dict[str, str]:
 
 
 def _endpoint(settings: Texts, url: str, trust: Texts) -> TokenEndpoint:
-    """Kafka has separate time-outs for connecting and reading. Here their sum applies to the whole exchange."""
+    """Build the token endpoint from configs. The sum of Kafka's connect and read timeouts limits each request."""
     timeouts_ms = [
         number(settings, name, 0) for name in ("sasl.login.connect.timeout.ms", "sasl.login.read.timeout.ms")
     ]

@@ -1,18 +1,19 @@
 """python -m kcli_server CONFIG [--override NAME=VALUE ...] [--local DIR] [--ready FD] [--wait-for FD]: run a node.
 
---local names the node's folder in a local cluster, through which `kcli cluster` controls it (`local_control`).
+--local specifies the node's directory in a local cluster, through which `kcli cluster` controls it (`local_control`).
 --ready is a file descriptor that the parent process has opened. The node writes `ready` there when it serves clients,
 and `waits` before that if it needs other controllers to start. If it ends, it closes the descriptor without a message.
---wait-for is one from which the node first reads a byte. If it is closed without one, the parent process has died
-before it could record this one, and the node ends: no command would find it.
-SIGTERM and SIGINT stop the node cleanly. If it cannot start or continue, it prints the reason and exits with 1.
-On SIGQUIT it prints the stacks of its threads and continues, as a JVM does.
+--wait-for is a file descriptor from which the node first reads a byte. If it is closed without that byte, the parent
+died before it could record this process, so the node exits: no command would find it. SIGTERM and SIGINT stop the node
+cleanly. If it cannot start or continue, it prints the reason and exits with 1. On SIGQUIT it prints the stacks of its
+threads and continues, as a JVM does.
 """
 
 import gc
 
 if __name__ == "__main__":
-    # All that the imports create stays, and examining it would be a tenth of the start. `_run_node` ends this.
+    # Imported objects live forever, and collecting them would take a tenth of startup. `_run_node` re-enables the
+    # collector.
     gc.set_threshold(0)
 
 import asyncio
@@ -46,7 +47,7 @@ from kcli_server.ports import Disk
 from kcli_server.system_ports import SystemClock, SystemRng
 
 USAGE = "usage: python -m kcli_server CONFIG [--override NAME=VALUE ...] [--local DIR] [--ready FD] [--wait-for FD]"
-STARTUP_GC_THRESHOLDS = 10_000, 10, 1_000  # the garbage collector runs rarely: objects that are made at the start stay
+STARTUP_GC_THRESHOLDS = 10_000, 10, 1_000  # collect rarely, as objects created at startup are long-lived
 THREAD_TURN_S = 0.000_5  # the longest that the event loop waits for a thread to release the interpreter lock
 OWN_FILES = MAX_OPEN_FILES + 100  # segments, and 100 for indexes, checkpoints, other nodes and listeners
 EXPECTED_DESCRIPTORS = 16_384  # the kernel needs 8 bytes for each
@@ -57,12 +58,12 @@ logger = logging.getLogger("kcli_server")
 
 
 def main(arguments: Sequence[str], disk: Disk | None = None) -> int:
-    # The first process of a container only gets signals that it has handlers for. This one ends the process until the
-    # node has its own. `kcli server-start` blocks the signal before.
+    # The first process of a container gets only signals that it has handlers for. This handler exits the process until
+    # the node installs its own. `kcli server-start` blocks the signal beforehand.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     signal.pthread_sigmask(signal.SIG_UNBLOCK, (signal.SIGTERM,))
     try:
-        options = _arguments(arguments)
+        options = _parse_arguments(arguments)
         config = read_config(options.path, options.overrides)
     except ConfigError as e:
         sys.stderr.write(f"{e}\n")
@@ -107,7 +108,7 @@ def allow_open_files() -> None:
 
 
 def grow_descriptor_table() -> None:
-    """Do this before threads start: afterwards Linux stops the process for some 10 ms each time the table doubles."""
+    """Grow the file descriptor table. Call this before threads start, as each doubling then stalls Linux for 10 ms."""
     limit, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
     size = EXPECTED_DESCRIPTORS if limit == resource.RLIM_INFINITY else min(limit, EXPECTED_DESCRIPTORS)
     with suppress(OSError), open(os.devnull, "rb") as file:  # the table grows later if it cannot now
@@ -115,9 +116,9 @@ def grow_descriptor_table() -> None:
 
 
 def divide_open_files() -> tuple[int, int]:
-    """How many of the open files may be connections, and how many files of logs.
+    """Split the open file limit into (maximum connections, maximum open log files).
 
-    Logs need a reserve, as the node ends if it cannot open a log file. The rest is for files without a limit.
+    Logs need a reserve, as the node exits if it cannot open a log file. The rest is for files that are not counted.
     """
     limit, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
     if limit == resource.RLIM_INFINITY:
@@ -133,7 +134,7 @@ class _Options(NamedTuple):
     wait_for: int | None
 
 
-def _arguments(arguments: Sequence[str]) -> _Options:
+def _parse_arguments(arguments: Sequence[str]) -> _Options:
     """Parse the server's command line. Raises ConfigError."""
     rest = list(arguments)
     path = None
@@ -162,9 +163,9 @@ def _arguments(arguments: Sequence[str]) -> _Options:
 
 
 def read_config(path: str, overrides: Mapping[str, str]) -> NodeConfig:
-    """The configuration, with absolute paths of folders, which tools show and take. Raises ConfigError."""
+    """Load the node's configuration, with directory paths made absolute, as tools use them. Raises ConfigError."""
     try:
-        config = load(_settings(path), path, overrides, ValueSources(os.environ, _settings))
+        config = load(_read_config_file(path), path, overrides, ValueSources(os.environ, _read_config_file))
     except OSError as e:
         raise ConfigError(f"Cannot read {path}: {e.strerror}.") from e
     log_dirs = tuple(map(os.path.abspath, config.log_dirs))
@@ -184,8 +185,8 @@ def _check_distinct(path: str, folders: Sequence[str]) -> None:
                 raise ConfigError(f"{path}: log directories {same_folder} and {folder} are the same directory.")
 
 
-def _settings(path: str) -> bytes:
-    """A file's bytes. Raises OSError, ConfigError."""
+def _read_config_file(path: str) -> bytes:
+    """Read a properties file. Raises OSError, or ConfigError if it is too large."""
     with open(path, "rb") as file:
         data = file.read(MAX_BYTES + 1)
     if len(data) > MAX_BYTES:
@@ -194,7 +195,7 @@ def _settings(path: str) -> bytes:
 
 
 def _run(config: NodeConfig, disk: Disk, options: _Options) -> str | None:
-    """Run the node until it stops. The reason why it could not continue; None if it was told to stop."""
+    """Run the node until it stops. Returns the fatal error's message, or None after a requested shutdown."""
     try:
         from uvloop import run
     except ImportError:  # it runs on asyncio's own loop as well, a little slower
@@ -214,8 +215,8 @@ async def _serve(config: NodeConfig, disk: Disk, options: _Options) -> str | Non
             disk=disk,
             rng=SystemRng(),
             workers=workers,
-            most_connections=connections,
-            most_open_files=files,
+            max_connections=connections,
+            max_open_files=files,
         )
         if local is not None:
             local.open(node)

@@ -1,9 +1,9 @@
-"""The table of APIs: which ones this server answers, on which listeners, and with which authorization.
+"""The table of APIs: which APIs this server serves, on which listeners, and with which authorization.
 
 ApiVersions, the documentation and tests use this table. A new API needs a message, a handler and a row. The module of a
 handler is imported at its first request.
 
-Source: KIP-35 (ApiVersions); KafkaApis and ControllerApis of Apache Kafka, and the KIPs of each API (rights).
+Source: KIP-35 (ApiVersions); KafkaApis and ControllerApis of Apache Kafka, and the KIPs of each API (permissions).
 """
 
 from collections.abc import Callable, Mapping
@@ -35,9 +35,9 @@ BOTH = BROKER | CONTROLLER
 class Api:
     """One row of the table of APIs.
 
-    rights              the authorization that it needs
-    forwarded           answered by the active controller; brokers forward it (KIP-590)
-    timed               refused if the client's timeout is not positive
+    rights              the authorization rule for its requests
+    forwarded           handled by the active controller; brokers forward it (KIP-590)
+    timed               rejected if the client's timeout is not positive
     shared              the broker's handler does its part first, and forwards the rest itself
     controller_handler  another handler, for nodes only, on a controller's listener
     stages              appends, and leaves the write to the end of the socket read (broker/staged_writes.py)
@@ -54,7 +54,7 @@ class Api:
 
     @property
     def handler(self) -> str:
-        """Its module in kcli_server/handlers, which has the name of the module of its messages."""
+        """The name of the API's module in kcli_server/handlers, which equals the name of its messages module."""
         return ALL[self.key][0]
 
     @property
@@ -195,7 +195,7 @@ def advertised(plane: int) -> Mapping[int, tuple[int, int]]:
 
 @value_class
 class Route:
-    """One (API, version), ready to run."""
+    """The resolved handler, authorization rule and response encoding for one version of an API."""
 
     api: Api
     version: int
@@ -221,7 +221,7 @@ class Route:
 
 @cache
 def route(plane: int, key: int, version: int) -> Route | None:
-    """None: not served there."""
+    """Return the route for an API version on broker or controller listeners, or None if it is not served there."""
     api = TABLE.get(key)
     if api is None or not api.planes & plane or not api.versions[0] <= version <= api.versions[1]:
         return None

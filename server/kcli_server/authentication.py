@@ -1,12 +1,12 @@
-"""The service of a connection whose client has to log in, by a certificate or by SASL.
+"""Serves a connection whose client must authenticate, by a certificate or by SASL.
 
-Before its log-in, a client may send ApiVersions once, then SaslHandshake, then as many SaslAuthenticate requests as its
-mechanism needs. After version 0 of the handshake it sends the mechanism's messages without a header instead. Any other
-request closes the connection, and so does a log-in that is not completed in time. A failure is answered after a delay,
-with the same message for unknown users and wrong passwords. If a log-in expires, the client has to repeat it before
-that, on the same connection.
+Before authenticating, a client may send ApiVersions once, then SaslHandshake, then as many SaslAuthenticate requests as
+its mechanism needs. After version 0 of the handshake it sends the mechanism's messages without a header instead. Any
+other request closes the connection, and so does an authentication that is not completed in time. A failure is reported
+after a delay, with the same message for unknown users and wrong passwords. If the SASL session has a lifetime, the
+client must re-authenticate on the same connection before it expires.
 
-Source: KIP-43, KIP-152 (SaslAuthenticate), KIP-255 (OAUTHBEARER), KIP-368 (log-ins that end).
+Source: KIP-43, KIP-152 (SaslAuthenticate), KIP-255 (OAUTHBEARER), KIP-368 (re-authentication).
 """
 
 import asyncio
@@ -24,23 +24,23 @@ from kcli_protocol.messages.sasl_handshake import SaslHandshakeRequest, SaslHand
 from kcli_security import kerberos, oauthbearer, scram
 from kcli_server import apis, dispatch
 from kcli_server.broker.broker import Broker
-from kcli_server.broker.request_metrics import LoginOutcome as Outcome
+from kcli_server.broker.request_metrics import AuthenticationOutcome as Outcome
 from kcli_server.model.client_addresses import java_address
-from kcli_server.net.service import Answer, Bytes, ConnectionPeer, Disconnect, ServedFrames, Service
+from kcli_server.net.service import Bytes, ConnectionPeer, Disconnect, ServedFrames, Service, ServiceResult
 from kcli_server.request_context import ClientConnection
 from kcli_server.scram_credentials import ScramCredentials
 from kcli_server.security import certificate_names
 from kcli_server.security.listener_access import ListenerAccess
 from kcli_server.security.sasl_mechanisms import AuthenticatedUser, Bearer, Gssapi, Mechanism, Plain, Reply, Scram
 
-LOG_IN_SECONDS = 60  # from the connection to the end of its log-in
-MIN_REPEAT_MS = 1_000  # between two log-ins of a connection
+LOG_IN_SECONDS = 60  # from connecting to completing authentication
+MIN_REPEAT_MS = 1_000  # between two re-authentications of a connection
 # Parts of messages to clients.
 FIRST_TIME = "during authentication"
 REPEATED = "during re-authentication"
 
 SIZE = Struct(">i")
-# Encodes a response: the mechanism's message, an error message, and the lifetime of the log-in in ms.
+# Encodes a response: the mechanism's message, an error message, and the SASL session's lifetime in ms.
 EncodeResponse = Callable[[bytes, str | None, int], Bytes]
 
 
@@ -50,7 +50,7 @@ def service(
     """The service for a new connection of a listener.
 
     plane   which APIs the listener serves: apis.BROKER or apis.CONTROLLER
-    access  how clients log in; None: all clients are served, without a name
+    access  how clients authenticate; None: all clients are served anonymously
     """
     client = ClientConnection(
         java_address(peer.host), peer.port, listener, on_disconnect=peer.on_lost, mute=peer.mute, connected=True
@@ -78,9 +78,7 @@ def _refuse_all(_: memoryview) -> None:
 
 
 class LogIn:
-    """Serves a connection until its client has logged in, and each time the log-in is repeated. Otherwise it passes
-    all requests on to the session.
-    """
+    """Runs SASL authentication and re-authentication on a connection, and passes other requests to the session."""
 
     def __init__(
         self,
@@ -97,11 +95,11 @@ class LogIn:
         self._session = session
         self._clock = broker.clock
         self._rng = broker.rng
-        self._has_asked_versions = self.without_headers = False
+        self._has_requested_versions = self.without_headers = False
         self._current: tuple[str, Mechanism] | None = None
-        self._logged_in_as: tuple[str, str] | None = None  # mechanism and principal, once logged in
-        self._expires_ms = 0  # of the log-in; 0: it does not expire
-        self._last_start_ms = -MIN_REPEAT_MS  # when the client last started to repeat its log-in
+        self._logged_in_as: tuple[str, str] | None = None  # mechanism and principal, once authenticated
+        self._expires_ms = 0  # when the SASL session expires; 0: never
+        self._last_start_ms = -MIN_REPEAT_MS  # when the client last started to re-authenticate
         peer.limit_frames(access.max_receive_bytes)
         timer = asyncio.get_running_loop().call_later(LOG_IN_SECONDS, self._on_timeout)
         peer.on_lost.append(timer.cancel)
@@ -118,9 +116,9 @@ class LogIn:
         is_served = self._logged_in_as is not None and self._current is None
         return self._session.reserve_turn(frame) if is_served else None
 
-    def __call__(self, frame: memoryview) -> Answer:
-        """Answer a frame as a step of the log-in, or pass it on if the client is logged in. Raises Disconnect."""
-        if self._logged_in_as is not None and self._current is None and not self._starts_again(frame):
+    def __call__(self, frame: memoryview) -> ServiceResult:
+        """Handle a frame as an authentication step, or pass it on if the client is authenticated. Raises Disconnect."""
+        if self._logged_in_as is not None and self._current is None and not self._starts_reauthentication(frame):
             if self._expires_ms and self._clock.now_ms() >= self._expires_ms:
                 raise Disconnect(f"the SASL session of {self.client.principal} expired without re-authentication")
             return self._session(frame)
@@ -128,7 +126,7 @@ class LogIn:
             return self._receive(bytes(frame), _encode_without_header)
         return self._negotiate(frame)
 
-    def _starts_again(self, frame: memoryview) -> bool:
+    def _starts_reauthentication(self, frame: memoryview) -> bool:
         if (
             not self._expires_ms
             or len(frame) < dispatch.START.size
@@ -144,11 +142,11 @@ class LogIn:
     def _on_timeout(self) -> None:
         self._peer.hang_up(f"it did not authenticate within {LOG_IN_SECONDS} s")
 
-    def _negotiate(self, frame: memoryview) -> Answer:
+    def _negotiate(self, frame: memoryview) -> ServiceResult:
         key = dispatch.START.unpack_from(frame)[0] if len(frame) >= dispatch.START.size else -1
         is_new = self._current is None and self._logged_in_as is None
-        if key == ApiKey.API_VERSIONS and is_new and not self._has_asked_versions:
-            self._has_asked_versions = dispatch.START.unpack_from(frame)[1] <= apis.TABLE[key].versions[1]
+        if key == ApiKey.API_VERSIONS and is_new and not self._has_requested_versions:
+            self._has_requested_versions = dispatch.START.unpack_from(frame)[1] <= apis.TABLE[key].versions[1]
             return self._session(frame)
         try:
             header, at = decode_request_header(frame, 0)
@@ -176,7 +174,7 @@ class LogIn:
         response = refusal(key, version, request, ErrorCode.ILLEGAL_SASL_STATE, None)
         return self._fail(f"api key {key} during authentication", [] if response is None else encode(response))
 
-    def _start(self, mechanism: str, version: int, encode: Callable[[object], Bytes]) -> Answer:
+    def _start(self, mechanism: str, version: int, encode: Callable[[object], Bytes]) -> ServiceResult:
         enabled = list(self._access.mechanisms)
         if mechanism not in enabled:
             response = encode(SaslHandshakeResponse(ErrorCode.UNSUPPORTED_SASL_MECHANISM, enabled))
@@ -190,7 +188,7 @@ class LogIn:
         assert self._current is not None
         return self._current
 
-    def _receive(self, message: bytes, encode: EncodeResponse) -> Answer:
+    def _receive(self, message: bytes, encode: EncodeResponse) -> ServiceResult:
         """Pass a message of the client to its mechanism."""
         name, mechanism = self._mechanism
         if self._logged_in_as is not None and self._logged_in_as[0] != name:
@@ -219,17 +217,17 @@ class LogIn:
             former = self._logged_in_as[1]
             message = f"Cannot change principals during re-authentication from User.{former}: User.{reply.name}"
             return self._refuse(message, message, encode)
-        return encode(reply.last_answer, None, self._logged_in(name, reply))
+        return encode(reply.last_answer, None, self._complete_authentication(name, reply))
 
     def _refuse(self, reason: str, message: str, encode: EncodeResponse) -> Awaitable[Bytes]:
-        """Refuse the log-in, with a reason for the log and a message for the client."""
+        """Fail the authentication, with a reason for the log and a message for the client."""
         if self._logged_in_as is not None:
             message = message.replace(FIRST_TIME, REPEATED)
-        last_answer = [] if self.without_headers else encode(b"", message, 0)
-        return self._fail(f"{self._mechanism[0]} authentication failed: {reason}", last_answer)
+        last_response = [] if self.without_headers else encode(b"", message, 0)
+        return self._fail(f"{self._mechanism[0]} authentication failed: {reason}", last_response)
 
     def _new_mechanism(self, name: str) -> Mechanism:
-        """A mechanism for a new log-in."""
+        """Create the server side of a SASL mechanism for a new authentication."""
         if name == "PLAIN":
             return Plain(self._access.accounts)
         if name == oauthbearer.MECHANISM:
@@ -240,8 +238,8 @@ class LogIn:
             return Gssapi(self._access.tickets)
         return Scram(name, ScramCredentials(self._broker), f"{self._rng.uuid().hex}{self._rng.uuid().hex}")
 
-    def _logged_in(self, mechanism: str, user: AuthenticatedUser) -> int:
-        """Serve the client from now on. Returns the lifetime of the login in ms, or 0 if it does not expire."""
+    def _complete_authentication(self, mechanism: str, user: AuthenticatedUser) -> int:
+        """Mark the client as authenticated. Return the SASL session's lifetime in ms, or 0 if it does not expire."""
         self._count(Outcome.SUCCEEDED if self._logged_in_as is None else Outcome.REPEATED)
         self._timer.cancel()
         self._peer.limit_frames(None)
@@ -259,13 +257,13 @@ class LogIn:
     def _count(self, outcome: Outcome) -> None:
         self._broker.request_metrics.log_ins[self.client.listener, outcome] += 1
 
-    def _fail(self, reason: str, last_answer: Bytes) -> Awaitable[Bytes]:
-        """Send the last answer after a delay, which makes guessing passwords slow, and close the connection."""
+    def _fail(self, reason: str, last_response: Bytes) -> Awaitable[Bytes]:
+        """Send the last response after a delay, which makes guessing passwords slow, and close the connection."""
         self._count(Outcome.FAILED if self._logged_in_as is None else Outcome.FAILED_AGAIN)
 
         async def later() -> Bytes:
             await asyncio.sleep(self._access.failure_delay_ms / 1000)
-            raise Disconnect(reason, last_answer)
+            raise Disconnect(reason, last_response)
 
         return later()
 

@@ -1,7 +1,7 @@
 """The configuration of a node: its server.properties, parsed and checked at the start.
 
-An invalid value is an error with file and line, and so is a contradiction between two settings. An unknown name is a
-warning. A setting of Kafka that has no effect here is a notice.
+An invalid value is an error with file and line, and so is a contradiction between two configs. An unknown name is a
+warning. A config of Kafka that has no effect here is a notice.
 
 Source: KIP-500 (process.roles), KIP-103 and KIP-291 (listeners), KIP-595 and KIP-853 (the quorum).
 """
@@ -27,14 +27,20 @@ from kcli_server.model.zookeeper_advice import kraft_advice
 
 BROKER_ROLE = "broker"
 CONTROLLER_ROLE = "controller"
-# Settings that can be set for individual listeners.
-OF_LISTENERS = ("max.connections", "max.connection.creation.rate", "connections.max.reauth.ms", "ssl.", "sasl.")
+# Configs that can be set for individual listeners.
+PER_LISTENER_PREFIXES = (
+    "max.connections",
+    "max.connection.creation.rate",
+    "connections.max.reauth.ms",
+    "ssl.",
+    "sasl.",
+)
 
 STANDARD_AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 SUPER_USERS = "super.users"
-OF_AUTHORIZER = (SUPER_USERS, "allow.everyone.if.no.acl.found")  # only the authorizer reads them
-OF_ZOOKEEPER = ("kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer")
-# Settings of classes that can refuse requests of clients, and the consequence of running without them.
+AUTHORIZER_CONFIGS = (SUPER_USERS, "allow.everyone.if.no.acl.found")  # only the authorizer reads them
+ZOOKEEPER_AUTHORIZERS = ("kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer")
+# Configs for plugin classes that can reject client requests, and the consequence of running without each.
 GUARDS = {
     "authorizer.class.name": "all clients have all permissions",
     "create.topic.policy.class.name": "no policy checks new topics",
@@ -62,7 +68,7 @@ class Voter:
 
 @value_class
 class NodeConfig:
-    """The configuration of a node. number(), flag(), word() and words() return settings without an attribute here."""
+    """The configuration of a node. number(), flag(), word() and words() return configs without an attribute here."""
 
     path: str
     node_id: NodeId
@@ -92,7 +98,7 @@ class NodeConfig:
 
     @property
     def settings(self) -> BrokerSettings:
-        """The static layer of the settings; the metadata has the dynamic ones."""
+        """The static layer of the broker configs; the dynamic layers are in the metadata."""
         return BrokerSettings(self.static)
 
     def listener(self, name: str) -> Listener | None:
@@ -132,26 +138,29 @@ def load(
     places           where config providers look for values; None: there are no providers
     override_option  the option that error messages give as the source of an override
 
-    Raises ConfigError, with all invalid values, or else with the first contradiction between settings.
+    Raises ConfigError, with all invalid values, or else with the first contradiction between configs.
     """
-    settings, encoding_note = _given(text, path, overrides or {}, places, override_option)
-    config = _Reading(path, settings, _values(path, settings)).config()
+    settings, encoding_note = _read_user_values(text, path, overrides or {}, places, override_option)
+    config = _ConfigValidator(path, settings, _values(path, settings)).config()
     return config if encoding_note is None else replace(config, warnings=(encoding_note, *config.warnings))
 
 
 def check_together(config: NodeConfig, texts: Mapping[str, str]) -> None:
-    """Check that a node could start with these settings instead of its own. Raises BadSetting, ConfigError."""
-    given = {name: _Given(text, name) for name, text in texts.items()}
-    _Reading(config.path, given, _values(config.path, given)).checked()
+    """Check that a node could start with the configs `texts` instead of its current ones.
+
+    Raises BadSetting or ConfigError.
+    """
+    user_values = {name: _UserValue(text, name) for name, text in texts.items()}
+    _ConfigValidator(config.path, user_values, _values(config.path, user_values)).checked()
 
 
 @value_class
-class _Given:
-    """A value that the user has set.
+class _UserValue:
+    """A config value that the user has set in server.properties or with --override.
 
     where     `server.properties:12` or `--override name=value`
     repeats   whether the value was a list with duplicates, which are removed, as in Kafka
-    lost      for a pattern: an ordinary letter after a single backslash, which the properties format drops
+    lost      for a regex config: the character after a single backslash, which the properties format drops
     is_alias  whether it was set by another name: node.id and broker.id are the same
     """
 
@@ -167,84 +176,90 @@ class _Given:
         return len(self.value) > 1 and self.value[0] == self.value[-1] and self.value[0] in "\"'"
 
 
-def _given(
+def _read_user_values(
     text: str | bytes, path: str, overrides: Mapping[str, str], places: ValueSources | None, override_option: str
-) -> tuple[dict[str, _Given], str | None]:
-    """The settings by name, and a note about the file's encoding if that is ambiguous."""
+) -> tuple[dict[str, _UserValue], str | None]:
+    """Return the user's configs by name, and a note about the file's encoding if that is ambiguous."""
     try:
-        rows = properties.parse(text)
+        entries = properties.parse(text)
     except properties.BadProperties as broken:
         raise ConfigError(f"{path}:{broken.line}: {broken}") from None
     lines = (text if isinstance(text, str) else text.decode("latin-1")).split("\n")
-    given = {
-        row.name: _Given(row.value, f"{path}:{row.line}", lost=_lost(row, lines) if row.name.endswith(PATTERNS) else "")
-        for row in rows
+    user_values = {
+        entry.name: _UserValue(
+            entry.value,
+            f"{path}:{entry.line}",
+            lost=_lost_backslash(entry, lines) if entry.name.endswith(PATTERNS) else "",
+        )
+        for entry in entries
     }
-    given |= {name: _Given(value, f"{override_option} {name}={value}") for name, value in overrides.items()}
+    user_values |= {name: _UserValue(value, f"{override_option} {name}={value}") for name, value in overrides.items()}
     if places is not None:
         try:
-            resolved = config_providers.resolve_values({name: setting.value for name, setting in given.items()}, places)
+            resolved = config_providers.resolve_values(
+                {name: setting.value for name, setting in user_values.items()}, places
+            )
         except config_providers.BadProvider as bad:
-            raise ConfigError(f"{given[bad.setting].where}: {bad}") from None
-        given = {name: replace(given[name], value=value) for name, value in resolved.items()}
-    for name, setting in given.items():
+            raise ConfigError(f"{user_values[bad.setting].where}: {bad}") from None
+        user_values = {name: replace(user_values[name], value=value) for name, value in resolved.items()}
+    for name, setting in user_values.items():
         if name in BROKER and BROKER[name].type is Type.LIST:
             parts = [part.strip() for part in setting.value.split(",")]
             if len(set(parts)) < len(parts):
-                given[name] = _Given(",".join(dict.fromkeys(parts)), setting.where, repeats=True)
+                user_values[name] = _UserValue(",".join(dict.fromkeys(parts)), setting.where, repeats=True)
     for new, old in (("node.id", "broker.id"), ("broker.id", "node.id")):
-        if old in given and new not in given:
-            given[new] = replace(given[old], is_alias=True)
-    return given, properties.encoding_note(rows, path)
+        if old in user_values and new not in user_values:
+            user_values[new] = replace(user_values[old], is_alias=True)
+    return user_values, properties.encoding_note(entries, path)
 
 
-def _lost(row: properties.Property, lines: Sequence[str]) -> str:
-    backslash = _LOST_BACKSLASH.search(lines[row.line - 1])
+def _lost_backslash(entry: properties.Property, lines: Sequence[str]) -> str:
+    backslash = _LOST_BACKSLASH.search(lines[entry.line - 1])
     return backslash[1] if backslash else ""
 
 
-def _values(path: str, given: Mapping[str, _Given]) -> dict[str, Value]:
-    """The value of every setting, set or default. Raises ConfigError with a line for each invalid value."""
+def _values(path: str, user_values: Mapping[str, _UserValue]) -> dict[str, Value]:
+    """The value of every config, set or default. Raises ConfigError with a line for each invalid value."""
     errors: list[tuple[int, str]] = []  # with their positions in the file
-    position = {name: at for at, name in enumerate(given)}
+    position = {name: at for at, name in enumerate(user_values)}
     values: dict[str, Value] = {}
     for name, setting in BROKER.items():
-        given_value = given.get(name)
-        if given_value is None and setting.default is REQUIRED:
+        user_value = user_values.get(name)
+        if user_value is None and setting.default is REQUIRED:
             errors.append((-1, f'{path}: Missing required configuration "{name}" which has no default value.'))
             continue
         try:
-            values[name] = default_of(setting) if given_value is None else parse(setting, given_value.value)
+            values[name] = default_of(setting) if user_value is None else parse(setting, user_value.value)
         except Rejected as refused:
-            assert given_value is not None, name
-            if not given_value.is_alias:
-                hint = ". Write values without quotes" if given_value.is_quoted else ""
-                errors.append((position[name], f"{given_value.where}: {refused.message}{hint}"))
-    for name, given_value in given.items():
-        if name == "config.providers" and given_value.value.strip():
+            assert user_value is not None, name
+            if not user_value.is_alias:
+                hint = ". Write values without quotes" if user_value.is_quoted else ""
+                errors.append((position[name], f"{user_value.where}: {refused.message}{hint}"))
+    for name, user_value in user_values.items():
+        if name == "config.providers" and user_value.value.strip():
             errors.append(
                 (
                     position[name],
-                    f"{given_value.where}: config providers are not supported; write the values themselves",
+                    f"{user_value.where}: config providers are not supported; write the values themselves",
                 )
             )
-        elif _PROVIDED.search(given_value.value):
-            message = f"{given_value.where}: {name} takes its value from a provider that is not in config.providers"
+        elif _PROVIDED.search(user_value.value):
+            message = f"{user_value.where}: {name} takes its value from a provider that is not in config.providers"
             errors.append((position[name], message))
     if errors:
-        if "zookeeper.connect" in given and "process.roles" not in given:
+        if "zookeeper.connect" in user_values and "process.roles" not in user_values:
             missing = f'{path}: Missing required configuration "process.roles" which has no default value.'
-            old = f"{given['zookeeper.connect'].where}: zookeeper.connect was removed with ZooKeeper."
-            advice = kraft_advice({name: config.value for name, config in given.items()})
+            old = f"{user_values['zookeeper.connect'].where}: zookeeper.connect was removed with ZooKeeper."
+            advice = kraft_advice({name: config.value for name, config in user_values.items()})
             raise ConfigError(f"{missing}\n{old}\n{advice}")
         raise ConfigError("\n".join(message for _, message in sorted(errors)))
     return values
 
 
-class _Reading:
-    """Checks the rules between settings. Its errors name the setting that violates a rule."""
+class _ConfigValidator:
+    """Checks the constraints between configs. Each error names the config that violates a constraint."""
 
-    def __init__(self, path: str, given: Mapping[str, _Given], values: Mapping[str, Value]) -> None:
+    def __init__(self, path: str, given: Mapping[str, _UserValue], values: Mapping[str, Value]) -> None:
         self.path = path
         self.given = given
         self.values = values
@@ -348,12 +363,14 @@ class _Reading:
         return tuple(voters)
 
     def check_guards(self) -> None:
-        """Refuse to start without classes that should refuse requests, as the user relies on them."""
+        """Fail startup if a configured authorizer or policy class cannot be loaded, as the user relies on its
+        checks.
+        """
         for name, without in GUARDS.items():
             class_name = self.word(name)
             message = f"{name}: {class_name} cannot be loaded here. If you remove this line, {without}."
             if name == "authorizer.class.name":
-                what = "needs ZooKeeper" if class_name in OF_ZOOKEEPER else "cannot be loaded here"
+                what = "needs ZooKeeper" if class_name in ZOOKEEPER_AUTHORIZERS else "cannot be loaded here"
                 message = (
                     f"{name}: {class_name} {what}. {STANDARD_AUTHORIZER} does the same, with the same configs. "
                     "Without an authorizer, all clients have all permissions."
@@ -383,8 +400,10 @@ class _Reading:
         return dirs
 
     def check_numbers(self) -> None:
-        """Rules between numbers; the messages are Kafka's."""
-        log = log_defaults(BrokerSettings({name: found.value for name, found in self.given.items() if name in BROKER}))
+        """Check the constraints between numeric configs. The error messages are Kafka's."""
+        log = log_defaults(
+            BrokerSettings({name: user_value.value for name, user_value in self.given.items() if name in BROKER})
+        )
         wait = "replica.fetch.wait.max.ms"
         lag = "replica.lag.time.max.ms"
         queued = "queued.max.request.bytes"
@@ -394,9 +413,9 @@ class _Reading:
         delay = "connection.failed.authentication.delay.ms"
         idle = "connections.max.idle.ms"
         protocols = "group.coordinator.rebalance.protocols"
-        given = next((name for name in ("ms", "minutes", "hours") if f"log.retention.{name}" in self.given), "ms")
+        unit = next((name for name in ("ms", "minutes", "hours") if f"log.retention.{name}" in self.given), "ms")
         for name, holds, message in (
-            (f"log.retention.{given}", log.retention_ms != 0,
+            (f"log.retention.{unit}", log.retention_ms != 0,
              "log.retention.ms must be unlimited (-1) or, greater than or equal to 1"),
             ("log.roll.ms", log.segment_ms >= 1, "log.roll.ms must be greater than or equal to 1"),
             ("log.roll.jitter.ms", log.segment_jitter_ms >= 0,
@@ -433,11 +452,11 @@ class _Reading:
 
     def _super_users(self) -> list[str]:
         """The super users as the authorizer reads them; empty without an authorizer."""
-        given = self.given.get(SUPER_USERS) if self.word("authorizer.class.name") else None
-        return [user.strip() for user in given.value.split(";") if user.strip()] if given else []
+        user_value = self.given.get(SUPER_USERS) if self.word("authorizer.class.name") else None
+        return [user.strip() for user in user_value.value.split(";") if user.strip()] if user_value else []
 
     def warnings(self) -> Iterator[str]:
-        """Unknown names, which are probably misspelt, lists with duplicates, and other likely mistakes."""
+        """Yield warnings about unknown config names, lists with duplicates, and other likely mistakes."""
         for name, setting in self.given.items():
             if setting.repeats:
                 yield f"{setting.where}: {name} contains duplicates"
@@ -456,18 +475,20 @@ class _Reading:
                 yield f"{setting.where}: {name} accepts only IP addresses, so {host} is ignored"
 
     def notices(self) -> Iterator[str]:
-        """Settings of Kafka that have no effect here, if they differ from the default."""
-        for name, given_value in self.given.items():
+        """Yield a notice for each Kafka config that has no effect here and differs from its default."""
+        for name, user_value in self.given.items():
             setting = BROKER.get(_plain_name(name))
-            if setting is None or (setting.honoured and (name in BROKER or setting.name.startswith(OF_LISTENERS))):
+            if setting is None or (
+                setting.honoured and (name in BROKER or setting.name.startswith(PER_LISTENER_PREFIXES))
+            ):
                 continue
             if name not in BROKER or self.values[name] != setting.default:
-                yield f"{given_value.where}: {name} has no effect here. {setting.doc}"
+                yield f"{user_value.where}: {name} has no effect here. {setting.doc}"
 
 
 def knows(name: str) -> bool:
-    """Whether there is a setting of this name, or it is the setting of a listener."""
-    return name in BROKER or name in OF_AUTHORIZER or _plain_name(name) in BROKER
+    """Return whether `name` is a known broker config, with or without a listener prefix."""
+    return name in BROKER or name in AUTHORIZER_CONFIGS or _plain_name(name) in BROKER
 
 
 def _plain_name(name: str) -> str:

@@ -1,8 +1,8 @@
 """Handles a request from frame to response: header, table of APIs (`apis`), decoding, authorization, handler.
 
-If a frame cannot be decoded, or its API or version is unknown, the connection is closed. Only ApiVersions then answers
-with version 0, so that a client that is too new learns which versions there are. `Rejected` becomes the API's error
-response. Any other exception is a bug: it is logged with its traceback, and answered with UNKNOWN_SERVER_ERROR.
+If a frame cannot be decoded, or its API or version is unknown, the connection is closed. Only ApiVersions then responds
+with version 0, so that a client that is too new learns the supported versions. `Rejected` becomes the API's error
+response. Any other exception is a bug: it is logged with its traceback, and returned as UNKNOWN_SERVER_ERROR.
 
 A handler is `handle(broker, context, message)`. It returns the response, None (nothing is sent), an awaitable of
 either, or an AfterWrite, whose response is made after the appends of this socket read are written.
@@ -34,20 +34,20 @@ from kcli_server.broker.broker import Broker
 from kcli_server.broker.membership.repeated_requests import lost_controller
 from kcli_server.broker.request_metrics import FETCH_CONSUMER, FETCH_FOLLOWER, ApiMetrics
 from kcli_server.fast_paths.connection_fast_paths import ConnectionFastPaths
-from kcli_server.net.service import AfterWrite, Answer, Bytes, Disconnect, ServedFrames, Settled
+from kcli_server.net.service import AfterWrite, Bytes, Disconnect, ServedFrames, ServiceResult, Settled
 from kcli_server.quotas.processing_time import ProcessingTime
 from kcli_server.quotas.quota_meters import ClientQuotaMeter
 from kcli_server.request_context import ClientConnection, RequestContext
 
 log = logging.getLogger(__name__)
-# Logs each request at DEBUG, except those that a fast path answers.
+# Logs each request at DEBUG, except those that a fast path serves.
 requests = logging.getLogger("kcli_server.requests")
 
 START = Struct(">hhi")  # api key, api version, correlation id: the same in every header version
-# Decoded rows take about fifteen times their encoded size. So only requests with few rows or opaque bytes may be as
-# large as a frame: records, data of group members, and forwarded requests.
+# Decoded list entries take about fifteen times their encoded size. So only requests with few entries and opaque bytes
+# may be as large as a frame: records, data of group members, and forwarded requests.
 MAX_ROWS_BYTES = 16 * 1024 * 1024
-# API key -> the list of rows whose number is limited
+# API key -> the list field whose length is limited
 OPAQUE = {ApiKey.PRODUCE: "", ApiKey.JOIN_GROUP: "protocols", ApiKey.SYNC_GROUP: "assignments", ApiKey.ENVELOPE: ""}
 MAX_OPAQUE_ROWS = 100_000
 LONG_REQUEST_BYTES = 64 * 1024  # longer requests are decoded in several turns of the event loop
@@ -62,12 +62,12 @@ def client_session(broker: Broker, client: ClientConnection, plane: int) -> "Cli
     )
 
 
-async def answer_forwarded(broker: Broker, client: ClientConnection, frame: memoryview) -> bytes:
-    """Answer a request, header and body, that a broker has handed on for `client`: header and body of the response.
+async def handle_forwarded(broker: Broker, client: ClientConnection, frame: memoryview) -> bytes:
+    """Handle a request that a broker has forwarded for `client`. `frame` and the result are each a header and a body.
 
-    Raises Rejected: INVALID_REQUEST (it cannot be read, or is none that is handed on), UNSUPPORTED_VERSION (this server
-    does not have it: a broker of Apache Kafka then closes the connection, and tells its client what there is),
-    NOT_CONTROLLER (this node ceased to be the active controller while it served this, and may have carried it out).
+    Raises Rejected: INVALID_REQUEST (the request is malformed, or its API is never forwarded), UNSUPPORTED_VERSION (an
+    Apache Kafka broker then closes the connection, so that its client fetches the supported versions again),
+    NOT_CONTROLLER (this node stopped being the active controller meanwhile, and may have applied the request).
     """
     key, version, _ = START.unpack_from(frame) if len(frame) >= START.size else (-1, -1, 0)
     if key in TABLE and not TABLE[key].forwarded:
@@ -75,12 +75,12 @@ async def answer_forwarded(broker: Broker, client: ClientConnection, frame: memo
     if key >= 0 and route(CONTROLLER, key, version) is None:
         raise Rejected(ErrorCode.UNSUPPORTED_VERSION, f"api key {key} version {version} is not served")
     try:
-        answer = client_session(broker, replace(client, connected=False, forwarded=True), CONTROLLER)(frame)
-        pieces = await answer if isinstance(answer, Awaitable) else answer
+        response = client_session(broker, replace(client, connected=False, forwarded=True), CONTROLLER)(frame)
+        pieces = await response if isinstance(response, Awaitable) else response
     except Disconnect as e:
         raise Rejected(ErrorCode.INVALID_REQUEST, str(e)) from e
     assert isinstance(pieces, list), "what is forwarded is answered, and appends to no partition"
-    data = b"".join(cast(list[Buffer], pieces))[SIZE_BYTES:]  # no Fetch is handed on: all is in memory
+    data = b"".join(cast(list[Buffer], pieces))[SIZE_BYTES:]  # Fetch is never forwarded, so everything is in memory
     _, at = decode_response_header(data, wire.header_versions(key, version)[1])
     if lost_controller(wire.decode_response(key, version, data, at)):
         raise Rejected(ErrorCode.NOT_CONTROLLER)
@@ -99,18 +99,20 @@ class ClientSession:
         broker.quotas.watch(self)
 
     def forget(self) -> None:
-        """Start again, because the client's quotas or its principal have changed."""
+        """Reset the request context and fast paths, because the client's quotas or principal have changed."""
         self._context = self._make_context(-1, None)
         self._fast_paths = ConnectionFastPaths(self._broker) if self._plane == BROKER else None
 
     def serve_repeated(self, received: memoryview, start: int, end: int) -> ServedFrames | None:
-        """Let the fast paths answer requests. Returns None if they have done nothing."""
+        """Let the fast paths serve the received requests. Returns None if they served none."""
         return None if self._fast_paths is None else self._fast_paths.answer(received, start, end)
 
     def reserve_turn(self, frame: memoryview) -> Future[None] | None:
-        """The turn of the loop that a request has to wait for: thousands of group members may send theirs at once.
+        """Return a future for the loop turn that a request must wait for, as thousands of group members may send at
+        once.
 
-        None: the request may begin now. Produce, Fetch and requests whose handler is not a coroutine never wait.
+        Returns None if the request may begin now. Produce, Fetch and requests whose handler is not a coroutine never
+        wait.
         """
         if len(frame) < START.size:
             return None
@@ -118,8 +120,8 @@ class ClientSession:
         api_route = route(self._plane, key, version)
         return self._broker.request_turns.reserve(SHORT_REQUEST_ROWS) if api_route and api_route.takes_turns else None
 
-    def __call__(self, frame: memoryview) -> Answer:
-        """Answer one frame. Raises Disconnect."""
+    def __call__(self, frame: memoryview) -> ServiceResult:
+        """Handle one request frame, and return its response. Raises Disconnect."""
         if len(frame) < START.size:
             raise Disconnect(f"a request of {len(frame)} bytes")
         key, version, correlation_id = START.unpack_from(frame)
@@ -144,10 +146,10 @@ class ClientSession:
             passes = partial(self._is_authorized, api_route, request)
             metered = context.meter is not None
             self._fast_paths.learn(version, frame, at, request, passes, metered=metered)
-        return self._answer(api_route, context, correlation_id, request, len(frame))
+        return self._dispatch(api_route, context, correlation_id, request, len(frame))
 
     async def _serve_long(self, api_route: Route, frame: bytes, correlation_id: int) -> Bytes | None:
-        """Answer a request that takes long to decode, and serve others meanwhile. Raises Disconnect."""
+        """Decode and handle a long request, letting other requests run meanwhile. Raises Disconnect."""
         key = api_route.api.key
         version = api_route.version
         try:
@@ -164,18 +166,18 @@ class ClientSession:
             raise Disconnect(
                 f"a {api_route.api.handler} request of {len(frame)} bytes in more than {MAX_OPAQUE_ROWS} rows"
             )
-        answer = self._answer(
+        response = self._dispatch(
             api_route, self._context_of(version, header.client_id), correlation_id, request, len(frame)
         )
-        if isinstance(answer, AfterWrite):
+        if isinstance(response, AfterWrite):
             self._broker.staged_writes.flush()
-            answer = answer.settle()
-        return await answer if isinstance(answer, Awaitable) else answer
+            response = response.settle()
+        return await response if isinstance(response, Awaitable) else response
 
-    def _answer(
+    def _dispatch(
         self, api_route: Route, context: RequestContext, correlation_id: int, request: Any, size: int
-    ) -> Answer:
-        """Pass a decoded request to its handler. `size` is that of the whole request."""
+    ) -> ServiceResult:
+        """Pass a decoded request to its handler. `size` is the size of the whole request in bytes."""
         if requests.isEnabledFor(logging.DEBUG):
             who = f"{self.client.host}:{self.client.port}, client id {context.client_id}, {self.client.principal}"
             requests.debug("%s version %d from %s", api_route.api.handler, api_route.version, who)
@@ -198,7 +200,9 @@ class ClientSession:
         return RequestContext(version, client_id, self.client, self._plane == CONTROLLER, self._advertised, meter)
 
     def _fall_back(self, correlation_id: int) -> Bytes:
-        """Tell a client with a newer ApiVersions which versions there are, in a format that all clients can decode."""
+        """Respond to an unsupported ApiVersions version with the supported range, in version 0, which all clients
+        decode.
+        """
         oldest = route(self._plane, ApiKey.API_VERSIONS, 0)
         assert oldest is not None
         keys = [ApiVersion(ApiKey.API_VERSIONS, *self._advertised[ApiKey.API_VERSIONS])]
@@ -235,7 +239,10 @@ class AuthorizedClientSession(ClientSession):
 
 
 class Call(AfterWrite[Settled]):
-    """One request until it is answered. It is also the AfterWrite answer if that has to wait for the write."""
+    """One request in progress.
+
+    It also serves as the `AfterWrite` result if the response must wait for staged writes.
+    """
 
     __slots__ = (
         "began_ms",
@@ -264,11 +271,11 @@ class Call(AfterWrite[Settled]):
         self.began_ms = broker.clock.now_ms()
         self.waits_ms: int | None = None  # when it began to wait for other nodes
 
-    def run(self) -> Answer:
+    def run(self) -> ServiceResult:
         try:
             if self.route.api.timed and self.request.timeout_ms <= 0:
                 raise Rejected(ErrorCode.REQUEST_TIMED_OUT)
-            if self.route.forwarded and not self.broker.controller.active:  # which authorizes it
+            if self.route.forwarded and not self.broker.controller.active:  # the active controller authorizes it
                 key = self.route.api.key
                 return self._later(self.broker.controller_channel.forward(self.context, key, self.request))
             if self.broker.authorizer is not None and not self._allowed(self.broker.authorizer):
@@ -288,9 +295,16 @@ class Call(AfterWrite[Settled]):
             return self._refusal(e)
 
     def _in_parts(self, response: Any) -> Portions | None:
-        """The portions of a response that takes long to encode. Records are not encoded, so a Fetch is never one."""
+        """Split a response that takes long to encode into portions, or return None.
+
+        Produce and Fetch are never split.
+        """
         key = self.route.api.key
-        return None if key in (ApiKey.PRODUCE, ApiKey.FETCH) else wire.in_portions(key, self.route.version, response)
+        return (
+            None
+            if key in (ApiKey.PRODUCE, ApiKey.FETCH)
+            else wire.split_long_response(key, self.route.version, response)
+        )
 
     def _allowed(self, guard: RequestAuthorizer) -> bool:
         """Remove unauthorized parts from the request; return whether anything is left. Raises Rejected, Disconnect."""
@@ -360,10 +374,10 @@ class Call(AfterWrite[Settled]):
         return [response_head(self.correlation_id, api_route.response_header_version, size), *pieces]
 
     async def _visible(self, long: Portions, finish: Callable[[Any], Any], portion: Callable[[Any], Any]) -> Portions:
-        """The parts of a long response that the client may see. Their number has to be encoded first."""
+        """Filter a long response to the entries that the client may see, up front, as their count is encoded first."""
         seen = [
-            getattr(portion(replace(long.message, **{long.field: rows})), long.field)
-            async for rows in self.broker.loop_turns.one_per_turn(long.portions)
+            getattr(portion(replace(long.message, **{long.field: entries})), long.field)
+            async for entries in self.broker.loop_turns.one_per_turn(long.portions)
         ]
         message = finish(replace(long.message, **{long.field: []}))
         seen.append(getattr(message, long.field))
@@ -381,31 +395,31 @@ class Call(AfterWrite[Settled]):
     async def _later(self, response: Awaitable[Any] | Portions) -> Bytes:
         self.waits_ms = self.broker.clock.now_ms()
         try:
-            answered: Any = response
+            result: Any = response
             if not isinstance(response, Portions):
-                answered = await response
+                result = await response
                 if self.route.api.key not in (ApiKey.PRODUCE, ApiKey.FETCH):
-                    # Thousands of group members may be answered at once.
+                    # Thousands of group members may get their responses at once.
                     await self.broker.request_turns.next_turn(SHORT_REQUEST_ROWS)
-            if isinstance(answered, AfterWrite):
+            if isinstance(result, AfterWrite):
                 self.broker.staged_writes.flush()
-                answered = answered.settle()
-                if hasattr(answered, "__await__"):
-                    answered = await answered
-            if type(answered) is Portions:
-                return await self._in_portions(answered)
-            if answered is None:
+                result = result.settle()
+                if hasattr(result, "__await__"):
+                    result = await result
+            if type(result) is Portions:
+                return await self._in_portions(result)
+            if result is None:
                 self._count(None)
                 return []
-            long = self._in_parts(answered)
-            return self._encode(answered) if long is None else await self._in_portions(long)
+            long = self._in_parts(result)
+            return self._encode(result) if long is None else await self._in_portions(long)
         except Exception as e:
             if self.route.forwarded and isinstance(e, Rejected) and e.code == ErrorCode.NOT_CONTROLLER:
                 return await self._forward_to_new_controller()
             return self._refusal(e)
 
     async def _forward_to_new_controller(self) -> Bytes:
-        """This node is not the active controller any more: forward the request, which may have been carried out."""
+        """Forward the request after this node lost the controller role, although it may already have been applied."""
         forward = self.broker.controller_channel.forward
         try:
             response = await forward(self.context, self.route.api.key, self.request, repeated=True)
@@ -414,7 +428,7 @@ class Call(AfterWrite[Settled]):
             return self._refusal(e)
 
     def _refusal(self, error: Exception) -> Bytes:
-        """The response to a request that failed as a whole. Raises Disconnect: the API has no field for the error."""
+        """Build the response to a request that failed as a whole. Raises Disconnect if the API has no error field."""
         if isinstance(error, Disconnect):
             raise error
         key = self.route.api.key
@@ -429,7 +443,7 @@ class Call(AfterWrite[Settled]):
         if response is None:
             raise Disconnect(f"{name}: {error}")
         if not getattr(response, "error_code", 0):
-            self.finish = finish  # add the rows of the unauthorized parts
+            self.finish = finish  # add the entries for the unauthorized parts
         return self._encode(response)
 
 
@@ -441,9 +455,9 @@ def _is_from_node(api: Api, request: Any) -> bool:
 
 
 class MeteredCall(Call):
-    """A request of a client with quotas. What it uses counts.
+    """A request that counts against its client's quotas.
 
-    If that is too much, the response tells the client how long to wait, and nothing more is read from it until then.
+    If a quota is exceeded, the response carries a throttle time, and the connection is muted for that long.
     """
 
     __slots__ = ("meter", "wait_ms", "work")
@@ -463,15 +477,15 @@ class MeteredCall(Call):
         self.work = ProcessingTime(get_running_loop().time)
         self.wait_ms = meter.record_produced(size, broker.clock.now_ms()) if route.api.key == ApiKey.PRODUCE else 0
 
-    def run(self) -> Answer:
+    def run(self) -> ServiceResult:
         with self.work:
-            answer = super().run()
-        at_once = type(answer) is list or isinstance(answer, AfterWrite)
-        return answer if at_once and not self.wait_ms else self._answer_alone(answer)
+            response = super().run()
+        at_once = type(response) is list or isinstance(response, AfterWrite)
+        return response if at_once and not self.wait_ms else self._respond_separately(response)
 
-    async def _answer_alone(self, answer: Answer) -> Bytes | None:
+    async def _respond_separately(self, response: ServiceResult) -> Bytes | None:
         with self.work:
-            settled = answer.settle() if isinstance(answer, AfterWrite) else answer
+            settled = response.settle() if isinstance(response, AfterWrite) else response
         pieces = await settled if isinstance(settled, Awaitable) else settled
         if pieces is None:
             self._mute()

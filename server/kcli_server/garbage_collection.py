@@ -11,18 +11,18 @@ import sys
 from typing import Any
 
 YOUNG_OBJECTS = 7_500  # new objects that start a collection, which examines only them
-ROUNDS = 0  # the three generations are collected in turn, so that a full collection comes soon once it is wanted
-MANY_BLOCKS = 10_000_000  # of memory, some 700 MB; below that, unused cycles are left alone
+ROUNDS = 0  # collect the three generations in turn, so that a full collection runs soon when needed
+MANY_BLOCKS = 10_000_000  # memory blocks, about 700 MB; below that, unused cycles are left alone
 
 
 class GarbageCollection:
-    """The collector's settings for this process, applied by `settle`."""
+    """The garbage collector's tuning for this process, applied by `settle`."""
 
     def __init__(self) -> None:
         self._next_full_blocks, self._is_full = MANY_BLOCKS, False
 
     def settle(self) -> None:
-        """Exclude all present objects from collections, as the start has created them to stay."""
+        """Freeze all objects created at startup, as they are long-lived, and install the collection policy."""
         gc.freeze()
         gc.set_threshold(YOUNG_OBJECTS, ROUNDS, ROUNDS)
         gc.callbacks.append(self._on_collection)

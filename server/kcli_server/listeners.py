@@ -1,7 +1,7 @@
-"""The listeners of a node: which APIs each serves, how clients log in, and the limits of connections.
+"""The listeners of a node: which APIs each serves, how clients authenticate, and the connection limits.
 
-Ports are bound before the node writes anything, so that a port in use is noticed in time. Connections that come before
-the node is ready are closed.
+Ports are bound before the node writes anything, so that a port in use is noticed in time. Connections that arrive
+before the node is ready are closed.
 """
 
 from collections.abc import Callable
@@ -24,7 +24,7 @@ from kcli_server.ports import Listening, Network
 
 
 class CannotListen(OSError):
-    """The message is what the user reads."""
+    """A listener's port cannot be bound. The message is for the user."""
 
 
 class Listeners:
@@ -35,14 +35,14 @@ class Listeners:
     """
 
     def __init__(
-        self, config: NodeConfig, network: Network, entrances: ListenerSecurity, broker: Broker, most_connections: int
+        self, config: NodeConfig, network: Network, security: ListenerSecurity, broker: Broker, max_connections: int
     ) -> None:
-        """`most_connections` is the limit that open files set, whatever the settings say."""
+        """`max_connections` is the hard limit that follows from the open file limit, regardless of the configs."""
         self._config = config
         self._network = network
-        self._entrances = entrances
+        self._entrances = security
         self._broker = broker
-        self._most_connections = most_connections
+        self._most_connections = max_connections
         limits = self._limits(broker.settings)
         self._registries = {
             plane: ConnectionRegistry(limits, broker.quotas.seconds_to_hold) for plane in (apis.BROKER, apis.CONTROLLER)
@@ -65,13 +65,13 @@ class Listeners:
     def _options(self, listener: Listener) -> ConnectionOptions:
         """How connections of this listener are served."""
         controllers, inter_broker = self._config.controller_listener_names, self._config.inter_broker_listener_name
-        is_separate = sum(other.name not in controllers for other in self._config.listeners) > 1
+        is_separate = sum(candidate.name not in controllers for candidate in self._config.listeners) > 1
         plane = apis.CONTROLLER if listener.name in controllers else apis.BROKER
         access = self._entrances.access(listener.name)
 
         def serve(peer: ConnectionPeer) -> Service:
             if plane not in self.serves:
-                return _not_yet
+                return _reject_until_ready
             service = authentication.service(self._broker, peer, listener.name, plane, access)
             return self.intercept(service) if plane == apis.BROKER else service
 
@@ -108,7 +108,7 @@ class Listeners:
         }
 
     def follow(self, settings: BrokerSettings) -> None:
-        """Apply changed settings. New limits apply to open connections, too: they may be changed because of those."""
+        """Apply changed configs. New limits also apply to open connections, which may be the reason for the change."""
         limits = self._limits(settings)
         for registry in self._registries.values():
             registry.limits = limits
@@ -125,5 +125,5 @@ class Listeners:
             registry.close_all()
 
 
-def _not_yet(frame: memoryview) -> None:
+def _reject_until_ready(frame: memoryview) -> None:
     raise Disconnect  # without a reason, so that nothing is logged: clients try again

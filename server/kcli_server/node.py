@@ -4,9 +4,9 @@
     await node.start()      # returns when clients are served
     await node.stop()       # cleanly: nothing needs recovery at the next start
 
-Creating a node locks the log directories, opens the metadata log and creates all parts. The start binds the ports and
+Creating a node locks the log directories, opens the metadata log and creates all parts. `start` binds the ports and
 starts the quorum. Once this node has all committed metadata, the broker registers, recovers its logs, opens its
-replicas, and is unfenced. A port in use is noticed before any other node hears of this one.
+replicas, and is unfenced. A port in use is detected before this node contacts any other node.
 """
 
 import asyncio
@@ -76,14 +76,14 @@ class Node:
         disk: Disk,
         rng: Rng,
         workers: Workers,
-        most_connections: int = INT_MAX,
-        most_open_files: int = MAX_OPEN_FILES,
+        max_connections: int = INT_MAX,
+        max_open_files: int = MAX_OPEN_FILES,
     ) -> None:
         """Lock the directories, and create all parts.
 
-        most_connections  of clients and nodes together, whatever the settings allow
-        most_open_files   of logs at the same time
-        raises            CannotStart, UnusableDirectory, OSError, Rejected; then nothing remains open
+        max_connections  the limit for connections of clients and nodes together, whatever the configs allow
+        max_open_files   the limit for log files that are open at the same time
+        raises           CannotStart, UnusableDirectory, OSError, Rejected; then nothing remains open
         """
         self.config = config
         self._clock = clock
@@ -111,7 +111,7 @@ class Node:
             config.log_dirs,
             metadata_dir=config.metadata_log_dir,
             settings=LogManagerSettings(
-                max_open_files=most_open_files,
+                max_open_files=max_open_files,
                 checkpoint_ms=config.number("log.flush.offset.checkpoint.interval.ms"),
                 retention_check_ms=config.number("log.retention.check.interval.ms"),
             ),
@@ -140,12 +140,12 @@ class Node:
                 ),
                 self.controller,
                 self.heartbeat_manager,
-                dispatch.answer_forwarded,
+                dispatch.handle_forwarded,
                 rng,
                 listener_security=listener_security,
                 fast_path_hooks=enabled_hooks(config),
             )
-            self._listeners = Listeners(config, network, listener_security, self.broker, most_connections)
+            self._listeners = Listeners(config, network, listener_security, self.broker, max_connections)
             cleanup.pop_all()
 
     def intercept_clients(self, intercept: Callable[[Service], Service]) -> None:
@@ -204,7 +204,7 @@ class Node:
         logger.info(STARTED)
 
     async def _open_metrics(self) -> None:
-        """Serve metrics from the start on, if they are configured. Raises CannotStart."""
+        """Start the metrics HTTP server, if it is configured. Raises CannotStart."""
         if not self.config.word("metrics.listener"):
             return
         from kcli_server.metrics.pages import Pages  # takes more than a tenth of all import time
@@ -236,7 +236,7 @@ class Node:
         logger.info("the schema registry is at %s", url)
 
     async def _listen(self, setting: str, server: "HttpServer", tls: Tls | None = None) -> str:
-        """Open an HTTP server at the address of a setting, and return its URL. Raises CannotStart."""
+        """Open an HTTP server at the address of a config, and return its URL. Raises CannotStart."""
         address = host_and_port(self.config.word(setting))
         assert address is not None
         host, port = address
@@ -245,19 +245,19 @@ class Node:
         except OSError as e:
             raise CannotStart(f"Cannot listen on {setting}={self.config.word(setting)}: {e.strerror or e}.") from e
         bound_address = f"[{host}]:{server.port}" if ":" in host else f"{host}:{server.port}"
-        if port == 0:  # clients find it in the settings
+        if port == 0:  # clients find the chosen port in the configs
             self.broker.set_static_setting(setting, bound_address)
         return f"{'http' if tls is None else 'https'}://{bound_address}"
 
     @property
     def needs_others(self) -> bool:
-        """Whether this node has not registered yet, and needs other nodes for that."""
+        """Whether this node has not registered yet, and needs other nodes to form a quorum first."""
         alone = self.config.is_controller and len(self.controller.voters) == 1
         return self.state == 1 and not alone
 
     @property
     def state(self) -> int:
-        """Apache Kafka's numbers: 1 starting, 2 recovering its logs, 3 running, 7 stopping."""
+        """The node's state as in Kafka's BrokerState: 1 starting, 2 recovering its logs, 3 running, 7 stopping."""
         return 7 if self._stopping else 3 if self._ready else 2 if self._recovering else 1
 
     async def _load_logs(self) -> None:
@@ -271,12 +271,12 @@ class Node:
         logger.info("node %d loaded its logs (%d) in %.1f s", self.config.node_id, count, took_s)
 
     async def _wait_or_fail(self, step: Coroutine[None, None, object]) -> None:
-        """Wait for a step of the start, unless the node fails first. Raises CannotStart."""
+        """Wait for a startup step. Raises CannotStart if the node fails first."""
         task = asyncio.get_running_loop().create_task(step)
         try:
             await asyncio.wait((task, self.fatal), return_when=asyncio.FIRST_COMPLETED)
         finally:
-            has_ended = task.done() or not task.cancel()  # if the start is cancelled, the step must not go on
+            has_ended = task.done() or not task.cancel()  # if startup is cancelled, the step must not continue
             # Mark the exception as retrieved, since nothing else may read it.
             task.add_done_callback(lambda done: done.cancelled() or done.exception())
         if not has_ended:
@@ -300,7 +300,7 @@ class Node:
         self._activation = asyncio.get_running_loop().create_task(self._lead())
 
     async def _lead(self) -> None:
-        """Activate the controller; the first records of a new cluster are committed before any request is answered."""
+        """Activate the controller. The first records of a new cluster are committed before any request is handled."""
         image = self.quorum.image
         try:
             await self.controller.lead(image, self._bootstrap_records(image))
@@ -372,7 +372,9 @@ class Node:
             )
 
     def _check_failure_is_reported(self, directory: LogDir) -> None:
-        """Stop the node if no controller knows of the failure: it leads partitions that it cannot serve."""
+        """Stop the node if no controller knows that a directory failed: the node leads partitions that it cannot
+        serve.
+        """
         if not self.broker.lifecycle.has_reported_failed(directory):
             self._set_fatal(f"The log directory {directory.path} failed, and no controller could be notified in time.")
 

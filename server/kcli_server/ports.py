@@ -1,7 +1,7 @@
-"""The five ports of a node to the outside: Clock, Network, Disk, Rng, Workers.
+"""The five interfaces between a node and the outside world: Clock, Network, Disk, Rng, Workers.
 
-Everything that is not a function of its arguments comes through one of these. `kcli_server/node.py` gets the real ones;
-the simulator creates its own and runs the same code.
+All I/O and nondeterminism goes through these interfaces. `kcli_server/node.py` gets the real implementations; the
+simulator supplies its own and runs the same code.
 
 The Disk is synchronous: a broker owns its disk, and a task switch between a check and the write that it protects is a
 way to lose data. The Network returns asyncio transports; timers are those of the running event loop.
@@ -37,11 +37,11 @@ class Clock(Protocol):
 
 class Rng(Protocol):
     def below(self, stop: int) -> int:
-        """A uniform draw from [0, stop)."""
+        """Return a uniformly random integer in [0, stop)."""
         ...
 
     def uuid(self) -> UUID:
-        """A version 4 id whose base64 form does not begin with '-', and that is not a reserved one."""
+        """Return a version 4 UUID that is not reserved, and whose base64 form does not begin with '-'."""
         ...
 
 
@@ -55,17 +55,17 @@ class File(Protocol):
         ...
 
     def is_cached(self, size: int, offset: int) -> bool:
-        """Whether these bytes can be read without waiting for the disk; True where the system does not tell.
+        """Return whether these bytes can be read without waiting for the disk, or True if the OS cannot report that.
 
-        Raises nothing: an error is found by the next read.
+        Never raises: the next read reports any error.
         """
         ...
 
     def send(self, socket: Socket, size: int, offset: int) -> int | None:
-        """Let the system send up to `size` bytes to a non-blocking socket; return how many it accepted.
+        """Send up to `size` bytes to a non-blocking socket without copying, and return how many it accepted.
 
-        The socket refers to the file's pages until the client has read them. None: the call failed; the next read or
-        write finds the reason, unless the file system cannot send.
+        The socket refers to the file's pages until the client has read them. Return None if the call failed; the next
+        read or write reports the reason, unless the file system does not support sending.
         """
         ...
 
@@ -96,7 +96,9 @@ class Disk(Protocol):
     def read(self, path: str) -> bytes: ...
 
     def replace(self, path: str, data: bytes) -> None:
-        """Replace the content of `path`, atomically and durably: temporary file, sync, rename, sync of the folder."""
+        """Replace the content of `path`, atomically and durably: temporary file, sync, rename, sync of the
+        directory.
+        """
         ...
 
     def exists(self, path: str) -> bool: ...
@@ -104,7 +106,7 @@ class Disk(Protocol):
     def is_dir(self, path: str) -> bool: ...
 
     def list(self, path: str) -> list[str]:
-        """The names in a folder, sorted."""
+        """The names in a directory, sorted."""
         ...
 
     def size(self, path: str) -> int: ...
@@ -114,7 +116,7 @@ class Disk(Protocol):
     def make_dirs(self, path: str) -> None: ...
 
     def rename(self, old: str, new: str) -> None:
-        """Atomic, replacing `new`; durable after sync_dir of the folder."""
+        """Atomic, replacing `new`; durable after sync_dir of the directory."""
         ...
 
     def remove(self, path: str) -> None: ...
@@ -124,7 +126,7 @@ class Disk(Protocol):
     def sync_dir(self, path: str) -> None: ...
 
     def sync_volume(self, path: str) -> None:
-        """Sync everything on the volume of `path`: cheaper than a thousand single files."""
+        """Sync everything on the volume of `path`, which is cheaper than syncing a thousand files individually."""
         ...
 
     def usage(self, path: str) -> tuple[int, int]:
@@ -144,9 +146,9 @@ class Listening(Protocol):
 
 @value_class
 class Tls:
-    """The encryption of a port.
+    """The TLS context of a listening port, and callbacks for failures.
 
-    context   returns the settings for the next connection
+    context   returns the TLS context for the next connection
     complain  receives a line about what went wrong
     failed    is called for each failed handshake
     """
@@ -168,7 +170,7 @@ class Network(Protocol):
         ...
 
     def machine(self) -> str:
-        """The name of this machine under which others may find it."""
+        """Return the host name under which other machines can find this machine."""
         ...
 
 
@@ -217,7 +219,7 @@ class Workers(Protocol):
 
         bytes_per_second  limits how fast it reads and writes
         on_result         is called with every result
-        on_end            is called after the last one: with None, with what `steps` raised, or with WorkerDied
+        on_end            is called after the last result: with None, with what `steps` raised, or with WorkerDied
         returns           a function that stops the job at once; no callback is called after that
         """
         ...

@@ -12,14 +12,14 @@ ANONYMOUS = "User:ANONYMOUS"
 
 @dataclass(slots=True)
 class ClientConnection:
-    """A client's connection, and what the client has told about itself (KIP-511).
+    """A client's connection, and what the client has reported about itself (KIP-511).
 
-    authenticated_by_token  it has logged in with a delegation token, which gives fewer rights
+    authenticated_by_token  the client authenticated with a delegation token, which gives fewer permissions
     on_disconnect           called when the connection has ended
     mute                    stops reading from the connection for some seconds
     connected               whether this is an open connection to this node
     forwarded               the request has come through a broker, which has checked its own part of it
-    withheld_partitions     a fault rule keeps its current ShareFetch from acquiring records of these
+    withheld_partitions     partitions from which a fault rule keeps the current ShareFetch from acquiring records
     """
 
     host: str

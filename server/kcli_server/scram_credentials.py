@@ -1,4 +1,4 @@
-"""The credentials for log-ins by SCRAM: those of users and of delegation tokens, from the metadata.
+"""The SCRAM credentials of users and of delegation tokens, from the metadata.
 
 Source: KIP-48, KIP-84, KIP-900.
 """
@@ -17,7 +17,7 @@ from kcli_server.metadata.metadata_records import UserScramCredentialRecord
 from kcli_server.security.sasl_mechanisms import AuthenticatedUser
 
 SALTS = (digits + ascii_lowercase).encode()
-NOBODY = UserScramCredentialRecord(salt=bytes(20), iterations=scram.MIN_ITERATIONS)
+PLACEHOLDER_CREDENTIAL = UserScramCredentialRecord(salt=bytes(20), iterations=scram.MIN_ITERATIONS)
 QUEUE = "passwords"
 MAX_REMEMBERED_CREDENTIALS = 10_000
 
@@ -29,8 +29,8 @@ class ScramCredentials:
     def credential(self, mechanism: str, name: str, token: bool) -> scram.Credential:
         """The salted password of a user or token.
 
-        For an unknown name it returns a made-up credential, always the same one, which looks like those of real users:
-        so clients cannot find out which names exist.
+        For an unknown name it returns a fake credential, with a stable salt, that looks like those of real users, so
+        that clients cannot find out which names exist.
         """
         image = self._broker.image
         secret = tokens.secret(self._broker)
@@ -39,7 +39,7 @@ class ScramCredentials:
         record = None if token else image.scram.get((scram.NUMBERS[mechanism], name))
         if record is not None:
             return scram.Credential(record.salt, record.stored_key, record.server_key, record.iterations)
-        example = next(iter(image.scram.values()), NOBODY)
+        example = next(iter(image.scram.values()), PLACEHOLDER_CREDENTIAL)
         seed = hmac.digest(self._broker.cluster_id.encode(), name.encode(), "sha512")
         if example.salt.isalnum():  # salts of Java's tools have only letters and digits
             seed = bytes(SALTS[byte % len(SALTS)] for byte in seed)
@@ -47,17 +47,21 @@ class ScramCredentials:
         return scram.Credential(seed[: len(example.salt)], random_key, random_key, example.iterations)
 
     async def refuse_empty_password(self, mechanism: str, credential: scram.Credential) -> None:
-        """Raise LoginRefused if the password is empty, as when a variable was not set: anybody could log in with it.
+        """Raise LoginRefused if the password is empty, as when a variable was not set: any client could then
+        authenticate.
 
-        Brokers only see salted passwords, so finding out takes as long as salting one. That is why it is done at a
-        user's log-in, and not when thousands of credentials are stored.
+        Brokers see only salted passwords, so the check takes as long as salting a password. That is why it is done when
+        a user authenticates, and not when thousands of credentials are stored.
         """
         is_empty = partial(_has_empty_password, scram.MECHANISMS[mechanism], credential)
         if await run_in_thread(self._broker.logs.workers, QUEUE, is_empty):
             raise scram.LoginRefused("its password is empty: set a new one for the user")
 
     def logged_in_user(self, name: str, token: bool) -> AuthenticatedUser:
-        """Who has logged in. Raises LoginRefused: the token was removed or has expired."""
+        """Return the user for an authenticated SCRAM name.
+
+        Raises LoginRefused if its token was removed or has expired.
+        """
         if not token:
             return AuthenticatedUser(name)
         record = self._broker.image.tokens.get(name)

@@ -1,4 +1,4 @@
-"""Waiting for a future that others wait for, too."""
+"""Waiting for a future that other tasks also wait for."""
 
 import asyncio
 from typing import TypeVar
@@ -7,10 +7,10 @@ T = TypeVar("T")
 
 
 def result_of(shared: "asyncio.Future[T]") -> "asyncio.Future[T]":
-    """A future with the same outcome, which can be cancelled without cancelling the shared one.
+    """Return a future with the outcome of `shared` that can be cancelled without cancelling `shared`.
 
     `asyncio.shield` does the same, but since Python 3.14 it logs a traceback if the shared future fails after a waiter
-    has given up. A connection that fails after a request's time-out is nothing unusual.
+    has given up. A connection that fails after a request's timeout is nothing unusual.
     """
     if shared.done():
         return shared

@@ -1,4 +1,4 @@
-"""The real Clock and Rng ports."""
+"""The production implementations of `Clock` and `Rng`."""
 
 import base64
 import random
@@ -19,7 +19,10 @@ class SystemClock:
 
 
 class SystemRng:
-    """Ids come from the kernel's random source. Other random numbers are frequent and need no such quality."""
+    """The production `Rng`.
+
+    Ids come from the kernel's random source; other numbers are frequent and need less quality.
+    """
 
     def __init__(self) -> None:
         self._random = random.Random()

@@ -1,1 +1,3 @@
-"""The awkward cluster: every command on a cluster in a difficult state, and with each of its permissions removed."""
+"""Tests of every command on a cluster in a difficult state (the "awkward cluster"), with each permission removed in
+turn.
+"""

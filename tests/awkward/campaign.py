@@ -1,4 +1,6 @@
-"""Plays lines in each form and with each account, and reports the runs that break a rule."""
+"""Runs command lines in each form (script, terminal, JSON) and with each account, and reports runs that break a
+rule.
+"""
 
 import logging
 import multiprocessing
@@ -17,7 +19,7 @@ _stage = None  # of this worker process
 
 
 def play_all(chosen, jobs):
-    """Yield a Tally for each line. `chosen` pairs each line with a regular expression for the accounts to try."""
+    """Run each command line, and yield its Tally. `chosen` pairs each line with a regex for the accounts to try."""
     import_commands()
     logging.getLogger().addHandler(logging.NullHandler())  # for the nodes
     with tempfile.TemporaryDirectory() as directory, multiprocessing.get_context("fork").Pool(jobs) as pool:
@@ -56,7 +58,10 @@ def _play(stage, line, accounts):
 
 
 def _truths(stage, line, *, is_view):
-    """The super user's run in each form that the line has, and that differs from the form in a script."""
+    """Run the line as the super user in each applicable form, and return these reference runs by form.
+
+    The terminal form is skipped if its output equals the script form's, unless the line loses records.
+    """
     truths = {SCRIPT: stage.truth(line, SCRIPT)}
     if " < " not in line.text:  # a command that reads a file cannot prompt
         typed = stage.truth(line, TYPED)
@@ -69,4 +74,4 @@ def _truths(stage, line, *, is_view):
 
 def _report(title, run, violations):
     output = run.output.splitlines()[:REPORTED_LINES]
-    return "\n".join([title, *violations, f"exit code {run.code}:", *(f"| {row}" for row in output)])
+    return "\n".join([title, *violations, f"exit code {run.code}:", *(f"| {line}" for line in output)])

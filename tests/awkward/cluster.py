@@ -101,13 +101,15 @@ class AwkwardCluster(Cluster):
         )
 
     async def _registry_facts(self):
-        """The registry requires authentication here, so the length of its log stands for its contents."""
+        """Return the length of the _schemas log as a proxy for the registry's contents, which require
+        authentication.
+        """
         leader = self[0].broker.image.topics["_schemas"].partitions[0].leader
         return {("schemas",): self[leader].broker.partition("_schemas", 0).leo}
 
 
 def fill(site, home):
-    """Create the contents as the super user, and then stop the nodes that are down."""
+    """Create the cluster's contents as the super user, and then stop STOPPED_NODES."""
     site.require(TOPICS, home)
     site.wait(start_streams_group(site.cluster))
     site.wait(_produce_records(site.cluster))
@@ -135,7 +137,10 @@ async def _produce_records(cluster):
 
 
 async def _transaction(cluster, key, value, *, is_committed):
-    """A transaction of `bank` with one record for accounts. If `is_committed` is None, it stays open."""
+    """Write a one-record transaction to `accounts` as transactional ID `bank`.
+
+    It stays open if `is_committed` is None.
+    """
     producer = await cluster.call(InitProducerIdRequest("bank", 900_000))
     ids = {"producer_id": producer.producer_id, "producer_epoch": producer.producer_epoch}
     await _produce(cluster, "accounts", key, value, transactional_id="bank", base_sequence=0, **ids)

@@ -9,12 +9,12 @@ from tests.support.managed_services import SERVICE_ACCOUNT
 
 
 class Line(NamedTuple):
-    """One call of a command.
+    """One command line to test, with what is expected of its result.
 
-    needs      the permissions without which it may fail: for a line of Kafka's tools, those that the tool needs
+    needs      the permissions without which it may fail: for a command from Kafka's tools, those that the tool needs
     shows      a regular expression that its text must match whenever the user has the needed permissions
     never      a regular expression for statements that are false on this cluster
-    varies     a regular expression for the lines and JSON paths that may differ from the truth
+    varies     a regular expression for the lines and JSON paths that may differ from the super user's run
     caveat     a regular expression for a message that explains another result or exit code, if permissions are missing
     before     earlier commands of the same user, who had all permissions then
     is_lossy   whether it makes the brokers delete records later, as a shorter retention does
@@ -33,8 +33,10 @@ class Line(NamedTuple):
 
 
 def _plan(topic, *replicas):
-    rows = [{"topic": topic, "partition": index, "replicas": row} for index, row in enumerate(replicas)]
-    return json.dumps({"version": 1, "partitions": rows})
+    partitions = [
+        {"topic": topic, "partition": index, "replicas": assignment} for index, assignment in enumerate(replicas)
+    ]
+    return json.dumps({"version": 1, "partitions": partitions})
 
 
 FILES = scenarios.FILES | {

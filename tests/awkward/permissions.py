@@ -47,7 +47,7 @@ _BY_NAME = {str(permission): permission for permission in ALL}
 
 
 def parse(names):
-    """The permissions in a string such as "Topic:Describe Group:Read"."""
+    """Parse the permissions in a string such as "Topic:Describe Group:Read"."""
     return frozenset(_BY_NAME[name] for name in names.split())
 
 
@@ -62,7 +62,9 @@ def checked_for(request):
     """The permissions that a broker checks for a request."""
     permissions = {permission for permission, names in _REQUESTS.items() if request.name in names}
     if request.name in ("DescribeConfigs", "IncrementalAlterConfigs"):
-        resources = {_CONFIG_RESOURCES.get(row.resource_type, Resource.CLUSTER) for row in request.message.resources}
+        resources = {
+            _CONFIG_RESOURCES.get(resource.resource_type, Resource.CLUSTER) for resource in request.message.resources
+        }
     elif request.name == "FindCoordinator":
         resources = {Resource.TRANSACTIONAL_ID if request.message.key_type == _TRANSACTION_KEY else Resource.GROUP}
     elif request.name in ("Produce", "InitProducerId") and request.message.transactional_id is None:
@@ -73,9 +75,9 @@ def checked_for(request):
 
 
 class Account(NamedTuple):
-    """What the user may do.
+    """The permissions of a test account.
 
-    denied    these are denied, even if another permission implies them
+    denied    permissions that are denied, even if another permission implies them
     only_on   the name of the resource on which they are denied; by default all
     """
 
@@ -95,12 +97,14 @@ class Account(NamedTuple):
 
 
 UNRESTRICTED = Account("with all permissions")
-# One resource of each type, which an account may lack a permission on while it has it on the others.
+# One resource of each type, for accounts that lack a permission on only that resource.
 _SINGLE_RESOURCES = {Resource.TOPIC: "orders", Resource.GROUP: "billing"}
 
 
 def restricted_accounts(used, needed):
-    """The accounts to try a line with: one for each permission that it uses, a minimal one, and a new one."""
+    """Yield accounts to test a command with: one lacking each `used` permission, one with only `needed`, one with
+    none.
+    """
     for permission in sorted(used):
         yield Account(f"without {permission}", denied=frozenset([permission]))
         if permission not in needed and (name := _SINGLE_RESOURCES.get(permission.resource)):

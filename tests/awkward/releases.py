@@ -31,7 +31,7 @@ ZOOKEEPER_AUTHORIZER = "kafka.security.authorizer.AclAuthorizer"
 
 
 class Step(NamedTuple):
-    """`shows` is a regular expression for standard output followed by standard error."""
+    """A command line with its expected exit code; `shows` is a regex for standard output followed by standard error."""
 
     line: str
     shows: str = ""
@@ -101,7 +101,7 @@ DEGRADED = [
 
 
 def write_records(bootstrap):
-    """Returns the transactional producer, whose last transaction is still open."""
+    """Produce the test records, and return the transactional producer, whose last transaction is still open."""
     configs = {"bootstrap.servers": bootstrap, "log_level": 0}  # it would log each broker that stops
     plain = confluent_kafka.Producer(configs)
     plain.produce("users", "value", key="u7")

@@ -1,4 +1,4 @@
-"""What must hold for every run, compared with the truth: the same line, run by a super user."""
+"""The rules that every run must satisfy, compared with the truth: the same command line, run by a super user."""
 
 import re
 
@@ -7,14 +7,14 @@ from tests.awkward import permissions
 from tests.awkward.runs import JSON, SCRIPT, TYPED
 from tests.interference.site import CRASHED
 
-# A line that says that something could not be seen or done.
+# An output line that says that something could not be seen or done.
 NOTICE = re.compile(
     r"(?i)authoriz|permission|visible|not allowed|denied|may not|unknown|cannot|could not|not checked|--explain"
 )
 # A line about the run itself, or advice.
 NOT_ABOUT_CLUSTER = re.compile(r"^(Processed a total|Searched \d|Error while executing)|\bkcli [a-z]|SHOW TABLES")
 BOUND = re.compile(r"at least|at most|up to|[<>]=")
-# What Kafka's tools say of resources that brokers hide. In a script, kcli keeps their output.
+# What Kafka's tools print for resources that brokers hide. In a script, kcli keeps their output.
 KAFKAS_DENIALS = re.compile("doesn't exist|has no offset information|No topics found")
 UNKNOWN_CELLS = {"-", "?"}
 LOSS = re.compile(r"(?i)delet|compaction will|lose records")
@@ -84,7 +84,10 @@ def violations_of_change(line, form, account, run, truth):
 
 
 def _is_made(run, truth):
-    """Where replicas and their leaders go is up to the controller and to the planner, which may know less."""
+    """Return whether `run` made the same changes as the super user's run.
+
+    Exact replica and leader placement is ignored: it is up to the controller and the planner, which may know less.
+    """
 
     def results(changes):
         return {key: change for key, change in changes.items() if key[0] not in ("replicas", "leader")}
@@ -105,9 +108,9 @@ def _loses_records(run):
 
 
 def _rows(text):
-    """The words of each line, without what differs between runs."""
+    """Split each line of output into words, masking the values that differ between runs."""
     text = VOLATILE.sub("TIME", text)
-    return [words for row in text.splitlines() if (words := re.findall(r"[^\s,;]+", row))]
+    return [words for line in text.splitlines() if (words := re.findall(r"[^\s,;]+", line))]
 
 
 def _notices(text):
@@ -115,7 +118,7 @@ def _notices(text):
 
 
 def _compare_texts(text, truth, *, hides):
-    """The lines that the truth does not support, and the lines of the truth that are missing or incomplete."""
+    """Return the output lines that the super user's output does not support, and its lines that are missing."""
     rows = _rows(text)
     true_rows = _rows(truth)
     false = [" ".join(words) for words in rows if not _is_supported(words, true_rows, hides=hides)]
@@ -123,9 +126,9 @@ def _compare_texts(text, truth, *, hides):
 
 
 def _is_supported(words, true_rows, *, hides):
-    """Whether a line is a notice, advice, a bound, or a line of the truth with fewer words.
+    """Return whether an output line is a notice, advice, a bound, or a shortened line of the super user's output.
 
-    If brokers hide resources, counts and sums are those of the visible ones.
+    If brokers hide resources, numbers are ignored, since counts and sums cover only the visible resources.
     """
     if any(pattern.search(" ".join(words)) for pattern in (NOTICE, NOT_ABOUT_CLUSTER, BOUND)):
         return True
@@ -139,7 +142,9 @@ def _is_subsequence(words, others):
 
 
 def _compare_documents(value, truth, *, hides, path=""):
-    """The paths of the values that the truth does not support, and of those that are missing or null."""
+    """Return the JSON paths whose values contradict the super user's document, and the paths that are missing or
+    null.
+    """
     if value == truth or VOLATILE_FIELDS.search(path.rpartition(".")[2]):
         return [], []
     if value is None:
@@ -160,7 +165,7 @@ def _compare_documents(value, truth, *, hides, path=""):
 
 
 def _compare_element(element, true_elements, *, hides, path):
-    """Compare an element of a list with the most similar one of the truth."""
+    """Compare a list element with the most similar element of the super user's list."""
     comparisons = [_compare_documents(element, truth, hides=hides, path=path) for truth in true_elements]
     closest = min(comparisons, key=lambda result: tuple(map(len, result)), default=([f"{path} has {element}"], []))
     return ([], []) if closest[0] and NOTICE.search(str(element)) else closest

@@ -1,4 +1,4 @@
-"""Runs a line on the awkward cluster. Each run is a fork of the prepared simulation, so all begin alike."""
+"""Runs a command line on the awkward cluster. Each run is a fork of the prepared simulation, so all start alike."""
 
 import json
 import re
@@ -12,7 +12,7 @@ from tests.awkward.permissions import PRINCIPAL, UNRESTRICTED, checked_for
 from tests.interference.runs import in_fork
 from tests.interference.site import CLUSTER_IDS, CONTEXT, Observer, Site
 from tests.interference.wire import KafkaRequest
-from tests.support.managed_services import ACL_APIS, SERVICES, answer_about_acls
+from tests.support.managed_services import ACL_APIS, SERVICES, respond_to_acl_request
 
 SCRIPT = "in a script"
 TYPED = "on a terminal"
@@ -26,7 +26,7 @@ OVERWRITTEN = re.compile(r"(?m)^.*\r")
 
 
 class Run(NamedTuple):
-    """What a command has done.
+    """The outcome of one run of a command.
 
     output    standard output and standard error; in the form JSON, only standard error
     document  the parsed standard output in the form JSON, or None
@@ -81,11 +81,11 @@ class Stage:
         )
 
     def truth(self, line, form):
-        """The run of a super user at a broker that does not lag."""
+        """Run the command as a super user, against a broker that does not lag."""
         return in_fork(self._home, lambda home: self._run(line, form, None, home))
 
     def run(self, line, form, account):
-        """The run of the ordinary user, at the lagging broker of a service that reports accounts by number."""
+        """Run the command as the ordinary user, against the lagging broker, with principals reported as numeric IDs."""
         return in_fork(self._home, lambda home: self._run(line, form, account, home))
 
     def _run(self, line, form, account, home):
@@ -125,7 +125,7 @@ class Stage:
             assert not any(result.error_code for result in response.results), response
 
     def _facts(self):
-        """Topic ids differ between runs, so only the existence of a topic counts."""
+        """Return the cluster's state. Topic IDs differ between runs, so only the existence of a topic is kept."""
         self._site.pass_time(SETTLE_S)
         facts = self._site.facts()
         return {key: key[0] == "topic" or value for key, value in facts.items() if PRINCIPAL not in key}
@@ -135,16 +135,16 @@ class Stage:
         return text.replace("{observer}", re.search(r"directory\.id=(\S+)", meta.read_text())[1])
 
     def _document(self):
-        """Commands that print a document on each line get a list of them."""
+        """Parse the command's JSON output. Output with one document per line gives a list."""
         text = (self._directory / OUTPUT_FILE).read_text()
         try:
             return json.loads(text) if text.strip() else None
         except json.JSONDecodeError:
-            return [json.loads(row) for row in text.splitlines()]
+            return [json.loads(line) for line in text.splitlines()]
 
 
 class _Service(Observer):
-    """Notes the permissions and prompts, and spells principals as Confluent Cloud does."""
+    """Records the permissions used and any prompt, and rewrites ACL principals as Confluent Cloud does."""
 
     def __init__(self):
         self.used = set()
@@ -163,7 +163,7 @@ class _Service(Observer):
             request.data = frame
             return forward()
 
-        return answer_about_acls(SERVICES["confluent-cloud"], request.data[frames.SIZE_BYTES :], exchange)
+        return respond_to_acl_request(SERVICES["confluent-cloud"], request.data[frames.SIZE_BYTES :], exchange)
 
 
 def _final_screen(output):
@@ -176,7 +176,7 @@ async def _call(function, *arguments):
 
 
 async def _adopt_clock(clock):
-    """Give this process and its commands the cluster's time of day, which stands still between the runs."""
+    """Give this process and its commands the cluster's wall-clock time, which does not advance between runs."""
     real_time_ns = time.time_ns
     offset_ns = clock.timestamp_ms() * 1_000_000 - real_time_ns()
     time.time_ns = lambda: real_time_ns() + offset_ns

@@ -1,4 +1,4 @@
-"""`make test` plays a fixed sample of the awkward cluster; `make thorough` plays all of it."""
+"""`make test` runs a fixed sample of the awkward cluster's command lines; `make thorough` runs all of them."""
 
 import subprocess
 import sys
@@ -31,18 +31,18 @@ def commands_of(chosen):
     return {name for line in chosen for name in names[parse(line.text.partition(" < ")[0]).command]}
 
 
-def test_every_command_that_changes_a_cluster_has_a_line():
+def test_every_cluster_changing_command_has_an_awkward_cluster_case():
     assert CHANGES - WITHOUT_SCENARIO - commands_of(lines.CHANGES) == set()
 
 
-def test_every_tool_that_reads_a_cluster_has_a_line():
+def test_every_cluster_reading_tool_has_an_awkward_cluster_case():
     tools = {name.split()[0] for name in commands_of(lines.VIEWS + lines.CHANGES)}
     assert cli.COMMANDS.keys() - cli.ALIASES.keys() - tools == WITHOUT_LINE
 
 
 @pytest.mark.timeout(3600 if IS_THOROUGH else 600)
-def test_commands_say_only_what_is_true_whatever_permission_is_missing():
-    """It runs in a process of its own, which replaces the clock and forks for every run."""
+def test_commands_print_nothing_false_whatever_permission_is_missing():
+    """The campaign runs in a separate process, which replaces the clock and forks for every run."""
     command = [sys.executable, "-m", "tests.awkward", *([] if IS_THOROUGH else ["--sample", "--jobs", "1"])]
     result = subprocess.run(command, cwd=Path(__file__).parents[2], capture_output=True, text=True, check=False)
     assert result.returncode == 0, f"{' '.join(command)}\n{result.stdout}{result.stderr}"

@@ -1,4 +1,4 @@
-"""Three brokers with logins, an authorizer and tokens; one monitor, and one browser with an editor's tab."""
+"""Three brokers with authentication, an authorizer and tokens; one monitor, and one browser with an editor's tab."""
 
 import uuid
 from collections.abc import Iterator
@@ -28,7 +28,7 @@ SETTINGS = {
 
 
 class SecuredCluster(Cluster):
-    """Tests use the listeners without a login; the monitor uses TLS and SASL, with `options`."""
+    """A secured cluster. Tests use the unauthenticated listeners; the monitor uses TLS and SASL, with `options`."""
 
     def __init__(self, folder: Path, kind: type[Node]) -> None:
         super().__init__(folder, properties=SETTINGS, make=kind)
@@ -78,7 +78,7 @@ def browser() -> Iterator[Browser]:
 
 @pytest.fixture
 def editor(browser: Browser, monitor: str) -> Iterator[MonitorPage]:
-    """Its clock is two hours ahead of UTC."""
+    """The monitor's page, opened by an editor whose time zone is two hours ahead of UTC."""
     with open_tab(browser, monitor, timezone_id="Africa/Johannesburg") as page:
         yield MonitorPage(page)
 
@@ -91,7 +91,7 @@ def admin(cluster: SecuredCluster) -> Iterator[Admin]:
 
 @pytest.fixture
 def topic(cluster: SecuredCluster, monitor: str) -> str:
-    """A new topic with two partitions on one broker each, once the monitor knows it."""
+    """A new topic with two partitions and replication factor 1, returned once the monitor lists it."""
     name = create_topic(cluster.bootstrap, f"shop.{uuid.uuid4().hex[:8]}", 2, 1)
     until(lambda: name in response_text(monitor, "topic-names"), 60, "a poll")
     return name

@@ -24,10 +24,10 @@ def values(editor):
 
 def printed(cluster, topic: str) -> list[dict]:
     line = ("console-consumer", "--topic", topic, "--from-beginning", "--until", "latest", "--output", "json")
-    return [json.loads(row) for row in kcli(*line, *cluster.options).stdout.splitlines()]
+    return [json.loads(output_line) for output_line in kcli(*line, *cluster.options).stdout.splitlines()]
 
 
-def test_a_search_says_what_it_has_covered_and_goes_on(editor, cluster, topic: str) -> None:
+def test_record_search_reports_its_coverage_and_can_be_continued(editor, cluster, topic: str) -> None:
     produce(cluster.bootstrap, topic, [b"order %d%s" % (n, b" Lost" * (n % 100 == 0)) for n in range(7_000)])
     editor.go("records", name=topic, text="lost")
     editor.shows("Searched 5,000 of 7,000 records, back to", "50 match so far")
@@ -41,7 +41,7 @@ def test_a_search_says_what_it_has_covered_and_goes_on(editor, cluster, topic: s
     editor.shows("50 match so far")
 
 
-def test_records_are_selected_by_local_time_key_and_header_as_the_line_does(editor, cluster, topic: str) -> None:
+def test_search_by_time_key_and_header_matches_the_displayed_command(editor, cluster, topic: str) -> None:
     for minute in range(6):
         fields = {"key": b"ann", "headers": {"source": "web" if minute != 3 else "app"}}
         produce(cluster.bootstrap, topic, [b"%d" % minute], timestamp=NOON_UTC_MS + 60_000 * minute, **fields)
@@ -63,7 +63,7 @@ def test_live_records_arrive_until_they_are_stopped(editor, cluster, topic: str)
     editor.shows("Stopped. 1 new record.")
 
 
-def test_the_monitor_stops_reading_when_the_page_does(editor, topic: str) -> None:
+def test_stopping_a_live_record_view_frees_its_search_in_the_monitor(editor, topic: str) -> None:
     editor.go("records", name=topic, order="live")
     for _ in range(MAX_SEARCHES + 2):
         editor.shows("live 0 new records")
@@ -79,7 +79,7 @@ def test_the_monitor_ends_quietly_while_a_page_follows_records(browser, cluster,
         reader.shows("Stopped.", "The monitor")
 
 
-def test_a_record_is_sent_and_its_line_prints_it(editor, cluster, topic: str) -> None:
+def test_produced_record_is_printed_by_its_copied_consume_command(editor, cluster, topic: str) -> None:
     editor.go("records", name=topic)
     record = {"Key": "it's", "Value": '{"id": 12345678901234567890}', "Headers": "a=1\na=2", "Partition": "1"}
     editor.change("Produce record", record, preview="| kcli console-producer")
@@ -94,7 +94,9 @@ def test_a_record_is_sent_and_its_line_prints_it(editor, cluster, topic: str) ->
 
 @pytest.mark.parametrize("button", ["Produce again", "Edit and produce"])
 @pytest.mark.parametrize("value", [b"\xff\x00", b"two\r\nlines", b"large" * 20_000], ids=["binary", "crlf", "large"])
-def test_a_record_is_sent_again_with_the_same_bytes(editor, cluster, topic: str, button: str, value: bytes) -> None:
+def test_producing_a_record_again_from_the_page_keeps_its_bytes(
+    editor, cluster, topic: str, button: str, value: bytes
+) -> None:
     produce(cluster.bootstrap, topic, [value], key=b"k\n", headers=[("raw", b"\xfe"), ("none", None)])
     editor.go("records", name=topic)
     editor.main.locator(".records summary").click()
@@ -103,7 +105,7 @@ def test_a_record_is_sent_again_with_the_same_bytes(editor, cluster, topic: str,
     editor.press("Preview")
     expect(editor.dialog).to_contain_text("This cannot be undone.")
     editor.confirm()
-    first, second = ({**row, "offset": 0, "timestamp": 0} for row in printed(cluster, topic))
+    first, second = ({**record, "offset": 0, "timestamp": 0} for record in printed(cluster, topic))
     assert first == second
 
 
@@ -131,7 +133,7 @@ def test_records_are_checked_encoded_and_decoded_with_the_topics_schema(editor, 
     expect(editor.main.locator(".no-schema")).to_be_visible()
 
 
-def test_matches_are_marked_in_values_and_in_headers(editor, cluster, topic: str) -> None:
+def test_search_matches_are_highlighted_in_values_and_headers(editor, cluster, topic: str) -> None:
     produce(cluster.bootstrap, topic, [b"x" * 500 + b"<b>(4711"])
     produce(cluster.bootstrap, topic, [b"other"], headers={"trace": "a<B>(4711z"})
     editor.go("records", name=topic, text="<b>(4711", order="oldest")
@@ -139,7 +141,7 @@ def test_matches_are_marked_in_values_and_in_headers(editor, cluster, topic: str
     editor.shows("header trace: a<B>(4711z")
 
 
-def test_json_values_have_colours_and_a_match_may_span_their_tokens(editor, cluster, topic: str) -> None:
+def test_json_values_are_colored_and_a_search_match_may_span_tokens(editor, cluster, topic: str) -> None:
     produce(cluster.bootstrap, topic, [b'{"id": 7, "city": "Oslo: 1", "paid": true}'])
     editor.go("records", name=topic, text='7, "ci')
     expect(editor.main.locator("mark")).to_have_text(['7, "ci'])
@@ -148,27 +150,32 @@ def test_json_values_have_colours_and_a_match_may_span_their_tokens(editor, clus
     expect(values(editor)).to_have_text(['{"id": 7, "city": "Oslo: 1", "paid": true}'])
 
 
-def test_dead_letters_are_listed_replayed_and_repaired(editor, cluster, topic: str) -> None:
+def test_dead_letter_records_are_listed_replayed_and_repaired(editor, cluster, topic: str) -> None:
     if not cluster.has_registry:
         pytest.skip("Apache Kafka has no schema registry")
     schema_id = RegistryClient(cluster.login).register(f"{topic}-value", Schema(AVRO, json.dumps(ORDER)))
-    letters = create_topic(cluster.bootstrap, f"{topic}.DLT")
+    dead_letter_topic = create_topic(cluster.bootstrap, f"{topic}.DLT")
     headers = {"source": "web", "__connect.errors.topic": topic, "__connect.errors.exception.class.name": "Timeout"}
-    produce(cluster.bootstrap, letters, [prefix(schema_id) + bytes([2 * n]) for n in (1, 2, 3)], headers=headers)
-    editor.go("records", name=letters, partition=0, offset=1)
+    produce(
+        cluster.bootstrap, dead_letter_topic, [prefix(schema_id) + bytes([2 * n]) for n in (1, 2, 3)], headers=headers
+    )
+    editor.go("records", name=dead_letter_topic, partition=0, offset=1)
     editor.main.locator(".records summary").first.click()
     editor.change(f"Replay to {topic}", {"Even if already replayed": True}, preview="--letter 0/1")
     editor.main.locator(".records summary").first.click()
     editor.change(f"Repair and produce to {topic}", {"Value": '{"id": 20}'}, preview=f"--schema {schema_id}")
-    editor.go("dead-letters", name=letters)
+    editor.go("dead-letters", name=dead_letter_topic)
     expect(editor.row("Dead letters", "Timeout").get_by_role("cell")).to_contain_text([topic, "3", "1"])
     editor.change(f"Replay Timeout from {topic}", {"At most": "1"})
-    sent = {row["value_decoded"]["id"]: [header["key"] for header in row["headers"]] for row in printed(cluster, topic)}
+    sent = {
+        record["value_decoded"]["id"]: [header["key"] for header in record["headers"]]
+        for record in printed(cluster, topic)
+    }
     replayed = ["source", "kcli.replay.attempts"]
     assert sent == {1: replayed, 2: replayed, 20: ["source"]}
 
 
-def test_sql_shows_rows_as_text(editor, cluster, topic: str) -> None:
+def test_sql_results_are_sortable_and_html_in_them_is_shown_as_text(editor, cluster, topic: str) -> None:
     produce(cluster.bootstrap, topic, [json.dumps({"total": n, "note": TRAP}).encode() for n in (9, 10)])
     editor.go("sql")
     editor.fill({"Query": f'SELECT value.total, value.note FROM "{topic}"'})
@@ -178,7 +185,7 @@ def test_sql_shows_rows_as_text(editor, cluster, topic: str) -> None:
     expect(editor.main.get_by_role("rowheader")).to_have_text(["10", "9"])
 
 
-def test_sql_has_no_files_and_a_limit_of_rows(editor, tmp_path) -> None:
+def test_sql_view_cannot_access_files_and_shows_at_most_1000_rows(editor, tmp_path) -> None:
     (tmp_path / "notes.txt").write_text("private")
     for query in (f"SELECT * FROM read_text('{tmp_path}/notes.txt')", f"COPY (SELECT 1) TO '{tmp_path}/new.csv'"):
         editor.go("sql", query=query)

@@ -16,17 +16,17 @@ VIEWS = (
 )
 
 
-def test_a_new_user_can_log_in_and_the_password_is_nowhere(editor, cluster, monitor: str) -> None:
+def test_added_scram_user_can_authenticate_and_its_password_is_not_recorded(editor, cluster, monitor: str) -> None:
     editor.go("security")
     editor.change("Add user", {"Name": "ann", "Password": ACCOUNTS["ann"]}, preview="SCRAM-SHA-512")
-    login = cluster.secured.written("ann.properties", cluster.secured.kcli("SASL_SSL", "ann", "SCRAM-SHA-512"))
-    assert kcli("topics", "--list", *cluster.options[:3], login).returncode == 0
+    client_config = cluster.secured.written("ann.properties", cluster.secured.kcli("SASL_SSL", "ann", "SCRAM-SHA-512"))
+    assert kcli("topics", "--list", *cluster.options[:3], client_config).returncode == 0
     assert ACCOUNTS["ann"] not in response_text(monitor, "changes")
     editor.change("Delete the user ann")
     expect(editor.section("Users")).to_contain_text("No user has a SCRAM password.")
 
 
-def test_acls_are_sentences_that_decide_what_a_user_may_do(editor, topic: str) -> None:
+def test_acls_are_shown_as_sentences_and_decide_the_access_check(editor, topic: str) -> None:
     editor.go("topic", name=topic)
     editor.change(
         "Add ACL",
@@ -47,7 +47,7 @@ def test_acls_are_sentences_that_decide_what_a_user_may_do(editor, topic: str) -
     editor.undo_last("allow User:bob Read")
 
 
-def test_names_of_users_stay_text(editor, admin) -> None:
+def test_html_in_a_user_name_is_shown_as_plain_text(editor, admin) -> None:
     admin.alter_client_quotas((("user", TRAP),), {"consumer_byte_rate": 5e6})
     editor.go("security")
     editor.row("Quotas", "<img src=x").get_by_role("button", name="Remove").click()
@@ -81,7 +81,7 @@ def test_a_token_is_created_renewed_and_expired_and_its_secret_is_not_listed(edi
     editor.shows("There are no tokens.")
 
 
-def test_a_brokers_setting_is_changed_and_shows_among_the_differences(editor) -> None:
+def test_changed_broker_config_is_listed_among_configs_that_differ(editor) -> None:
     editor.go("broker", name=1, **{"settings.find": "log.cleaner.backoff.ms"})
     expect(editor.section("Log directories")).to_contain_text("node-1")
     editor.change("Change log.cleaner.backoff.ms", {"New value": "20s", "this broker": True}, preview="-> 20s")
@@ -91,7 +91,7 @@ def test_a_brokers_setting_is_changed_and_shows_among_the_differences(editor) ->
     )
 
 
-def test_a_log_level_is_changed(editor) -> None:
+def test_broker_log_level_can_be_changed_from_the_page(editor) -> None:
     editor.go("broker", name=0, **{"loggers.find": "kafka.request.logger"})
     editor.change("Change the level of kafka.request.logger", {"ERROR": True})
     expect(editor.row("Log levels", "kafka.request.logger")).to_contain_text("ERROR")
@@ -104,7 +104,7 @@ def test_a_feature_is_turned_off_and_on_again(editor) -> None:
     editor.undo_last("streams.version")
 
 
-def test_a_move_shows_its_progress_and_is_stopped(editor, cluster, admin, topic: str) -> None:
+def test_reassignment_shows_its_progress_and_can_be_stopped(editor, cluster, admin, topic: str) -> None:
     produce(cluster.bootstrap, topic, [b"%d" % n + bytes(100_000) for n in range(100)])
     editor.go("topic", name=topic)
     editor.preview("Change replicas", {"Replication factor": "2", "Replication throttle": "20kB"})
@@ -119,7 +119,7 @@ def test_a_move_shows_its_progress_and_is_stopped(editor, cluster, admin, topic:
     assert len(admin.describe_topics([topic])[0].partitions[0].replicas) == 1
 
 
-def test_a_viewer_changes_nothing_and_an_editor_is_named_in_the_audit_log(browser, cluster, tmp_path) -> None:
+def test_viewer_cannot_make_changes_and_editor_changes_are_audited(browser, cluster, tmp_path) -> None:
     passwords = tmp_path / "passwords"
     passwords.write_text(f"{hash_password('look', 'viewer')}\n{hash_password('touch', 'editor')}\n")
     with running_monitor(tmp_path, "--allow-changes", "--password-file", str(passwords), *cluster.options) as url:
@@ -136,7 +136,7 @@ def test_a_viewer_changes_nothing_and_an_editor_is_named_in_the_audit_log(browse
 
 
 @pytest.mark.parametrize("theme", ["light", "dark"])
-def test_every_view_fits_380_pixels_and_names_its_controls(browser, monitor: str, topic: str, theme: str) -> None:
+def test_every_view_fits_380_pixels_and_labels_its_controls(browser, monitor: str, topic: str, theme: str) -> None:
     unnamed = """() => [...document.querySelectorAll("main :is(input, select, textarea, button, a, table)")]
         .filter((control) => !control.ariaLabel && !control.labels?.length)
         .filter((control) => !(control.matches("a, button") && control.textContent))

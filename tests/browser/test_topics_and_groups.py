@@ -10,7 +10,7 @@ NOON_UTC_MS = 1_769_860_800_000  # 2026-01-31T12:00Z
 HOUR_MS = 3_600_000
 
 
-def test_a_refused_topic_can_be_corrected_in_its_form(editor) -> None:
+def test_rejected_topic_creation_can_be_corrected_in_its_form(editor) -> None:
     editor.go("topics")
     editor.press("Create topic")
     editor.fill({"Name": "wide", "Replication factor": "9"})
@@ -31,7 +31,7 @@ def test_a_retention_needs_a_unit_and_is_previewed_in_words(editor, cluster) -> 
     expect(dialog).to_contain_text(f"Create refunds at {cluster.options[1].split(',')[0]}")
 
 
-def test_internal_topics_are_hidden_until_they_are_asked_for(editor, admin, topic: str) -> None:
+def test_internal_topics_are_hidden_until_their_checkbox_is_selected(editor, admin, topic: str) -> None:
     admin.alter_group_offsets("hidden", {TopicPartition(topic, 0): CommittedOffset(0)})
     editor.go("topics")
     editor.shows(topic)
@@ -40,7 +40,7 @@ def test_internal_topics_are_hidden_until_they_are_asked_for(editor, admin, topi
     editor.shows("__consumer_offsets internal")
 
 
-def test_a_deleted_topic_comes_back_with_its_settings(editor, cluster, topic: str) -> None:
+def test_undoing_a_topic_deletion_restores_the_topic_with_its_configs(editor, cluster, topic: str) -> None:
     produce(cluster.bootstrap, topic, [b"1", b"2"])
     editor.go("topic", name=topic)
     editor.change("Change max.message.bytes", {"New value": "2MB"}, preview="max.message.bytes: ")
@@ -68,7 +68,7 @@ def test_a_shorter_retention_shows_what_it_deletes_and_can_be_reset(editor, clus
     expect(editor.row("Configs", "The age at which a segment is deleted")).to_contain_text("7d (604800000)")
 
 
-def test_settings_are_copied_to_another_topic(editor, cluster, topic: str) -> None:
+def test_configs_are_copied_to_another_topic(editor, cluster, topic: str) -> None:
     source = create_topic(cluster.bootstrap, segment_ms="60000")
     editor.go("topic", name=source)
     editor.shows("1m (60000)")
@@ -106,7 +106,7 @@ def test_a_group_is_reset_to_a_local_time_an_offset_and_the_beginning(editor, cl
     assert admin.list_group_offsets(["billing"])["billing"][topic, 0].offset == 2
 
 
-def test_a_deleted_group_gets_its_offsets_back(editor, admin, topic: str) -> None:
+def test_undoing_a_group_deletion_restores_its_offsets(editor, admin, topic: str) -> None:
     admin.alter_group_offsets("retired", {TopicPartition(topic, 1): CommittedOffset(0)})
     editor.go("group", name="retired")
     editor.shows(topic)
@@ -115,19 +115,19 @@ def test_a_deleted_group_gets_its_offsets_back(editor, admin, topic: str) -> Non
     assert admin.list_group_offsets(["retired"])["retired"][topic, 1].offset == 0
 
 
-def test_a_dialog_does_not_lead_away_from_a_view_that_was_opened_meanwhile(editor, admin, topic: str) -> None:
+def test_closing_a_dialog_does_not_navigate_away_from_a_newly_opened_view(editor, admin, topic: str) -> None:
     admin.alter_group_offsets("left", {TopicPartition(topic, 1): CommittedOffset(0)})
     editor.go("group", name="left")
     editor.shows(topic)
     editor.preview("Delete group")
     editor.confirm(close=False)
-    # The browser reports the end of a dialog later than it hides it.
+    # The browser fires a dialog's close event some time after it hides the dialog.
     editor.dialog.evaluate("dialog => { dialog.close(); location.hash = '#/changes'; }")
     expect(editor.page.locator("dialog")).to_have_count(0)
     assert editor.page.evaluate("location.hash") == "#/changes"
 
 
-def test_a_refresh_keeps_the_focus_and_a_link_keeps_the_page_and_the_time_range(editor, topic: str) -> None:
+def test_refresh_keeps_focus_and_reload_keeps_pagination_and_time_range(editor, topic: str) -> None:
     editor.go("topic", name=topic)
     editor.press("Week")
     editor.press("Next")

@@ -27,9 +27,9 @@ def main() -> int:
     parser.add_argument("--keep", action="store_true", help="keep the folders of a run without anomalies too")
     parser.add_argument("--strict", action="store_true", help="gaps that are too long count as anomalies")
     parser.add_argument("--compacted", action="store_true", help="compact the topic all the time; each key is new")
-    given = parser.parse_args()
-    seed = given.seed if given.seed is not None else Random().randrange(1 << 30)
-    plan = Plan(given.seconds, given.brokers, given.controllers, given.faults, compacted=given.compacted)
+    args = parser.parse_args()
+    seed = args.seed if args.seed is not None else Random().randrange(1 << 30)
+    plan = Plan(args.seconds, args.brokers, args.controllers, args.faults, compacted=args.compacted)
     shape = f"{plan.brokers} combined nodes" if not plan.controllers else f"{plan.brokers}+{plan.controllers} nodes"
     say(f"seed {seed}, {plan.seconds:g} s, {shape}, {','.join(plan.kinds)}")
     folder = Path(tempfile.mkdtemp(prefix="kcli-chaos-"))
@@ -48,10 +48,10 @@ def main() -> int:
         say(f"  {count} x {name}")
     for anomaly in report.anomalies[:20]:
         say(f"  {anomaly}")
-    if report.anomalies or (given.strict and gaps.over(report.gaps)):
+    if report.anomalies or (args.strict and gaps.over(report.gaps)):
         say(f"kept in {folder}")
         return 1
-    if given.keep:
+    if args.keep:
         say(f"kept in {folder}")
     else:
         shutil.rmtree(folder)

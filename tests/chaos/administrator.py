@@ -1,8 +1,8 @@
 """An admin client that creates and deletes topics during faults, and a check of the responses that it got.
 
-What it asks for and what it is told are events (invoke, ok, fail, info), as in tests/support/history.py: `ok` only when
-the cluster acknowledged, `fail` only where it certainly did nothing. At the end every topic whose making was
-acknowledged is there, unless its deletion was asked for; and none is whose deletion was acknowledged.
+Its requests and their outcomes are events (invoke, ok, fail, info), as in tests/support/history.py: `ok` only if the
+cluster acknowledged, `fail` only if the request certainly had no effect. At the end, every topic whose creation was
+acknowledged must exist, unless its deletion was requested; a topic whose deletion was acknowledged must not.
 """
 
 import json
@@ -19,9 +19,9 @@ from tests.support.clients import librdkafka_admin, rdkafka
 from tests.support.history import Anomaly
 
 PREFIX = "made-"
-KEPT = 5
+MAX_TOPICS = 5
 TIMEOUT_S = 15
-# What a broker says only when it did nothing.
+# Errors that a broker returns only if the request had no effect.
 REFUSALS = {"INVALID_REPLICATION_FACTOR", "POLICY_VIOLATION"}
 Kind = Literal["invoke", "ok", "fail", "info"]
 Operation = Literal["create", "delete"]
@@ -63,12 +63,12 @@ class Administrator:
 
     def longest_s(self, start_ns: int, end_ns: int) -> float:
         """The duration of the slowest operation that began in [start, end)."""
-        requests, slowest = 0, 0
+        invoked_ns, slowest = 0, 0
         for event in self.events:
             if event.kind == "invoke":
-                requests = event.time_ns
-            elif start_ns <= requests < end_ns:
-                slowest = max(slowest, event.time_ns - requests)
+                invoked_ns = event.time_ns
+            elif start_ns <= invoked_ns < end_ns:
+                slowest = max(slowest, event.time_ns - invoked_ns)
         return slowest / 1e9
 
     def _run(self) -> None:
@@ -76,7 +76,7 @@ class Administrator:
             created: list[str] = []
             number = 0
             while not self._stopping.wait(self._rng.uniform(0, 2 * self._pause_s)):
-                if len(created) >= KEPT:
+                if len(created) >= MAX_TOPICS:
                     topic = created.pop(self._rng.randrange(len(created)))
                     self._do("delete", topic, lambda t=topic: self._admin.delete_topics([t]))
                 else:
@@ -89,10 +89,10 @@ class Administrator:
             self._failure = e
             raise
 
-    def _do(self, operation: Operation, topic: str, ask: Any) -> bool:
+    def _do(self, operation: Operation, topic: str, send: Any) -> bool:
         self._note("invoke", operation, topic)
         try:
-            for future in ask().values():
+            for future in send().values():
                 future.result(TIMEOUT_S)
         except (confluent_kafka.KafkaException, TimeoutError) as e:
             name = e.args[0].name() if isinstance(e, confluent_kafka.KafkaException) else "no answer"
@@ -121,10 +121,10 @@ def check(events: Collection[AdminEvent], topics: Collection[str]) -> list[Anoma
             anomalies.append(Anomaly("undead-topic", topic, "its deletion was acknowledged, and it is there"))
     known_topics = {event.topic for event in events}
     anomalies += [
-        Anomaly("unwritten-topic", topic, "nobody made it") for topic in topics if _is_strange(topic, known_topics)
+        Anomaly("unwritten-topic", topic, "nobody made it") for topic in topics if _is_unexpected(topic, known_topics)
     ]
     return anomalies
 
 
-def _is_strange(topic: str, known: Collection[str]) -> bool:
+def _is_unexpected(topic: str, known: Collection[str]) -> bool:
     return topic.startswith(PREFIX) and topic not in known

@@ -1,9 +1,10 @@
 """A campaign: runs a real cluster under load with random faults, and checks all guarantees at the end.
 
-    report = Campaign(Plan(seconds=60), folder, seed=7, say=print).run()
+    report = Campaign(Plan(seconds=60), directory, seed=7, say=print).run()
 
-While it runs, clients write histories. When it is over the cluster is healed, must be in sync within 30 s, is
-read from start to end, judged (tests/support/history.py), stopped cleanly, and its replicas' bytes are compared.
+During the campaign, clients record histories. Afterwards the cluster is healed, and must be in sync within 30 s. It is
+then read from start to end, checked (tests/support/history.py) and stopped cleanly, and its replicas' bytes are
+compared.
 """
 
 import threading
@@ -29,12 +30,12 @@ from tests.support.workload import Workload
 
 TOPIC, METADATA = "chaos", "__cluster_metadata-0"
 PARTITIONS, REPLICAS, MIN_ISR = 12, 3, 2
-PRODUCERS, RATE, VALUE_BYTES, MAX_UNANSWERED = 3, 300, 200, 20_000
-FAULTS_A_MINUTE, RECORDS_A_SECOND = 60 / 9, 300_000 / 540  # below it, a run says nothing
+PRODUCERS, RATE, VALUE_BYTES, MAX_UNACKNOWLEDGED = 3, 300, 200, 20_000
+FAULTS_A_MINUTE, RECORDS_A_SECOND = 60 / 9, 300_000 / 540  # below these rates, a run is inconclusive
 HEAL_S, CALM_S, BACK_S = 30, 60, 90
-CALM = 0.7  # how many faults wait for a cluster that is in sync
+CALM = 0.7  # the fraction of faults that first wait for the cluster to be in sync
 FLOWS_S = 0.3
-AFTER_S = 10  # how long behind a fault's end its gap is looked for
+AFTER_S = 10  # how long after a fault's end an acknowledgement gap is still attributed to it
 PROPERTIES = {"log.segment.bytes": "1048576", "default.replication.factor": str(REPLICAS), **SMALL_INTERNAL_TOPICS}
 COMPACTING = {
     "log.cleanup.policy": "compact",
@@ -42,12 +43,16 @@ COMPACTING = {
     "log.cleaner.backoff.ms": "200",
     "log.roll.ms": "1000",
 }
-QUIET_S = 2  # for the last high watermark to come around
+QUIET_S = 2  # for the final high watermark to reach the followers
 
 
 @dataclass(frozen=True)
 class Plan:
-    """min_faults, min_records: the floors, and the run goes on until it has reached both; None: by the seconds."""
+    """The parameters of a chaos campaign.
+
+    `min_faults` and `min_records` are the minimums for a conclusive run; if None, they are derived from `seconds`. With
+    `min_faults` set, the run continues until it has reached both.
+    """
 
     seconds: float = 60
     brokers: int = 3
@@ -56,13 +61,13 @@ class Plan:
     min_faults: int | None = None
     min_records: int | None = None
     partitions: int = PARTITIONS
-    pace: float = 1.0  # what the time that nodes stay down, and the time between faults, are multiplied with
-    rate: int = RATE  # records a second of each producer
-    compacted: bool = False  # every record has a key of its own, so that none may go
+    pace: float = 1.0  # scales the nodes' downtime and the time between faults
+    rate: int = RATE  # records per second of each producer
+    compacted: bool = False  # every record has a unique key, so compaction may remove none
 
     @property
     def floors(self) -> tuple[int, int]:
-        """(faults, records)"""
+        """The minimum numbers of faults and of acknowledged records for a conclusive run."""
         by_time = int(FAULTS_A_MINUTE * self.seconds / 60), int(RECORDS_A_SECOND * self.seconds)
         return (
             by_time[0] if self.min_faults is None else self.min_faults,
@@ -79,7 +84,7 @@ class Report:
     slowest_admin_s: float = 0.0
 
     def void(self, plan: Plan) -> str:
-        """Why the run proves nothing; empty if it does."""
+        """Return why the run is inconclusive (too few faults or records), or "" if it is conclusive."""
         count, records = plan.floors
         if len(self.faults) < count or self.acknowledged < records:
             return f"{len(self.faults)} faults of {count}, {self.acknowledged} acknowledged records of {records}"
@@ -91,7 +96,7 @@ class Campaign:
         self.plan, self.folder, self.rng, self.say = plan, folder, Random(seed), say
         self.report = Report()
         self._never = threading.Event()
-        self._over_ns = 0  # when the last fault was over and all was in sync
+        self._over_ns = 0  # when the last fault had ended and all replicas were in sync
         compacting = COMPACTING if plan.compacted else {}
         self.cluster = Cluster(
             folder,
@@ -108,7 +113,7 @@ class Campaign:
             )
             load = Workload(
                 self.cluster.bootstrap, TOPIC, self.plan.partitions, PRODUCERS, VALUE_BYTES,
-                rate=self.plan.rate, max_unanswered=MAX_UNANSWERED,
+                rate=self.plan.rate, max_unanswered=MAX_UNACKNOWLEDGED,
                 settings={"enable.idempotence": self.plan.compacted},
             )  # fmt: skip
             admin = Administrator(self.cluster.bootstrap, Random(self.rng.random()))
@@ -117,7 +122,7 @@ class Campaign:
             try:
                 until(lambda: load.acknowledged >= self.plan.rate, HEAL_S, "the first records")
                 before = self._health()
-                self._torment(load)
+                self._inject_faults(load)
                 self._in_sync(HEAL_S, "at the end")
                 self._over_ns = monotonic_ns()
                 admin.stop()
@@ -132,9 +137,9 @@ class Campaign:
         self._compare()
         return self.report
 
-    # -- trouble
+    # -- fault injection
 
-    def _torment(self, load: Workload) -> None:
+    def _inject_faults(self, load: Workload) -> None:
         deadline, (min_faults, min_records) = monotonic() + self.plan.seconds, self.plan.floors
 
         def is_enough() -> bool:
@@ -161,7 +166,7 @@ class Campaign:
 
     @property
     def _wounded(self) -> bool:
-        """Whether a host that lost its page cache still lacks data; then no other fault may happen."""
+        """Whether the last fault was a power cut, so a node may still lack data and the next fault must wait."""
         return bool(self.report.faults) and self.report.faults[-1].kind == "power"
 
     def _inflict(self, fault: Fault) -> None:
@@ -200,24 +205,24 @@ class Campaign:
         """Wait until no partition is under-replicated."""
         lagging = ["nobody answers"]
 
-        def whole() -> bool:
+        def is_in_sync() -> bool:
             view = self.cluster.view()
             lagging[:] = ["nobody answers"] if view is None else view.lagging
             return not lagging
 
         try:
-            until(whole, seconds, "replicas in sync", SLOW_STEP_S)
+            until(is_in_sync, seconds, "replicas in sync", SLOW_STEP_S)
         except TimeoutError:
             raise AssertionError(f"not in sync within {seconds} s, {when}:\n" + "\n".join(lagging[:20])) from None
 
-    # -- judgement
+    # -- verification
 
     def _judge(self, load: Workload, admin: Administrator, before: dict[int, Health]) -> None:
         report, anomalies = self.report, self.report.anomalies
         report.acknowledged = load.acknowledged
         anomalies += load.judge()
         anomalies += [Anomaly("lost-place", TOPIC, place) for place in load.lost_places]
-        anomalies += [Anomaly("fatal-producer", TOPIC, each) for each in load.fatal]
+        anomalies += [Anomaly("fatal-producer", TOPIC, error) for error in load.fatal]
         self._in_sync(HEAL_S, "after the load")
         view = self.cluster.view()
         assert view is not None

@@ -85,7 +85,7 @@ class Trial:
         return subprocess.Popen(command, bufsize=0, **pipes)
 
     def _wait_for_a_random_moment(self, process: subprocess.Popen[bytes]) -> None:
-        """Mostly after the estimate is printed, which the writes follow at once; as often soon after it as late."""
+        """Wait a log-uniform random time, usually from when the estimate is printed, just before the writes begin."""
         if self.rng.random() < 0.85:
             next((line for line in process.stderr if line.startswith(b"To read from")), None)
         with suppress(subprocess.TimeoutExpired):
@@ -117,12 +117,12 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m tests.chaos.cloning", description=__doc__)
     parser.add_argument("--seconds", type=float, default=300, help="No new seed begins after this time.")
     parser.add_argument("--seed", type=int, default=0, help="The first one.")
-    given = parser.parse_args()
-    folder, deadline, seed = Path(tempfile.mkdtemp(prefix="kcli-cloning-")), monotonic() + given.seconds, given.seed
+    args = parser.parse_args()
+    folder, deadline, seed = Path(tempfile.mkdtemp(prefix="kcli-cloning-")), monotonic() + args.seconds, args.seed
     settings = clones.QUICK_CLEANER | {"offsets.topic.num.partitions": "2", "transaction.state.log.num.partitions": "2"}
     sys.stdout.write(f"The files stay in {folder} if a seed fails.\n")
     with Cluster(folder / "source", brokers=3, config=settings) as source:
-        while seed == given.seed or monotonic() < deadline:
+        while seed == args.seed or monotonic() < deadline:
             sys.stdout.write(f"seed {seed}: {Trial(source, folder, seed).run()}: the same as the source\n")
             sys.stdout.flush()
             seed += 1

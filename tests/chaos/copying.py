@@ -29,12 +29,12 @@ CODECS = ("none", "gzip", "lz4", "zstd", "snappy")
 TARGETS = {"same partitions": (PARTITIONS, 1 << 20), "by key": (5, 1 << 20), "small batches": (PARTITIONS, 5_000)}
 SMALL_ROUNDS = ("--limit-rate", "600kB", "--command-property", "max.partition.fetch.bytes=60000")
 FAULTS = ("kill -9", "kill -9", "Ctrl-C", "a killed broker", "kill -9 and a killed broker", "kill -9 and a pause")
-MAX_DELAY_S, PAUSE_S, LOOK_S, WAIT_S = 0.02, 3.0, 0.001, 120.0
-OTHER = b"of another producer"
+MAX_DELAY_S, PAUSE_S, POLL_S, WAIT_S = 0.02, 3.0, 0.001, 120.0
+FOREIGN_VALUE = b"of another producer"
 
 
 def fill(cluster: Cluster, rng: Random) -> str:
-    """A topic with all codecs, where every third transaction is aborted. A value begins with its partition."""
+    """Create a topic filled with all codecs and every third transaction aborted. Values begin with their partition."""
     topic = create_topic(cluster.bootstrap, partitions=PARTITIONS, replicas=REPLICAS)
     for codec in CODECS:
         settings = {"transactional.id": codec, "compression.type": codec, "batch.size": 20_000, "log_level": 0}
@@ -84,17 +84,20 @@ class Campaign:
                 break
             self.interrupted_writes += any(json.loads(path.read_text())["round"] for path in state.rglob("*.json"))
             if not paused:
-                produce(bootstrap, target, [OTHER], partition=self.rng.randrange(partitions))
+                produce(bootstrap, target, [FOREIGN_VALUE], partition=self.rng.randrange(partitions))
         result = json.loads(out)["result"]
         assert result["sourceChecksum"] == result["targetChecksum"], out
         self._compare(target, partitions)
 
     def _interrupt(self, process, state: Path):
-        """Strike shortly after the journal has been saved, as a write follows. Returns a broker that is paused."""
+        """Inject a fault just after `kcli copy` saves its journal, as a write follows.
+
+        Return the paused broker, if any.
+        """
         for _ in range(self.rng.randint(2, 4)):
             saved = _saved_at(state)
             while _saved_at(state) == saved and process.poll() is None:
-                self._never.wait(LOOK_S)
+                self._never.wait(POLL_S)
         self._never.wait(self.rng.uniform(0, MAX_DELAY_S))
         if process.poll() is not None:
             return None
@@ -116,7 +119,11 @@ class Campaign:
         position = {record.value: record.offset for records in self.records for record in records}
         copies = []
         for index in range(partitions):
-            records = [row for row in consume(self.cluster.bootstrap, target, partition=index) if row.value != OTHER]
+            records = [
+                record
+                for record in consume(self.cluster.bootstrap, target, partition=index)
+                if record.value != FOREIGN_VALUE
+            ]
             for source in range(PARTITIONS):
                 offsets = [position[record.value] for record in records if record.value[:1] == b"%d" % source]
                 assert offsets == sorted(set(offsets)), f"{target}-{index} has duplicates, or another order"
@@ -138,10 +145,10 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m tests.chaos.copying", description=__doc__)
     parser.add_argument("--seconds", type=float, default=120, help="No copy begins after this time.")
     parser.add_argument("--seed", type=int, default=Random().randrange(1 << 16))
-    given = parser.parse_args()
-    sys.stdout.write(f"Seed {given.seed}\n")
+    args = parser.parse_args()
+    sys.stdout.write(f"Seed {args.seed}\n")
     with tempfile.TemporaryDirectory(prefix="kcli-copying-") as folder, Cluster(Path(folder)) as cluster:
-        campaign, deadline = Campaign(cluster, Path(folder), Random(given.seed)), monotonic() + given.seconds
+        campaign, deadline = Campaign(cluster, Path(folder), Random(args.seed)), monotonic() + args.seconds
         copies = 0
         while monotonic() < deadline:
             name, target = list(TARGETS.items())[copies % len(TARGETS)]

@@ -42,7 +42,7 @@ COMMITTED = {"isolation.level": "read_committed", "enable.auto.commit": False, "
 
 
 class Copier(threading.Thread):
-    """A copier, and its successors with the same transactional id."""
+    """A transactional consume-transform-produce loop that restarts with the same transactional ID after a failure."""
 
     def __init__(self, bootstrap: str, number: int, seed: int) -> None:
         super().__init__(name=f"copier-{number}", daemon=True)
@@ -82,8 +82,8 @@ class Copier(threading.Thread):
             consumer.close()
 
     def _copy(self, consumer: confluent_kafka.Consumer, producer: confluent_kafka.Producer) -> bool:
-        """Run one transaction; False: the copier was dropped in the middle of it."""
-        messages = [each for each in consumer.consume(A_TRANSACTION, TRANSACTION_S) if each.error() is None]
+        """Run one transaction. Return False if the copier abandoned it midway, to simulate a crash."""
+        messages = [message for message in consumer.consume(A_TRANSACTION, TRANSACTION_S) if message.error() is None]
         if not messages:
             return True
         producer.begin_transaction()
@@ -103,18 +103,18 @@ class Copier(threading.Thread):
         except KafkaException as e:
             self.errors[e.args[0].name()] += 1
             if not e.args[0].txn_requires_abort():
-                raise  # fenced, or fatal, or not known: the next one under this id finds out
+                raise  # fenced, fatal, or outcome unknown: the next producer with this transactional ID resolves it
             producer.abort_transaction(CALL_S)
             self.aborts += 1
-            self._back(consumer)
+            self._seek_to_committed(consumer)
         return True
 
-    def _back(self, consumer: confluent_kafka.Consumer) -> None:
+    def _seek_to_committed(self, consumer: confluent_kafka.Consumer) -> None:
         """Continue from the committed offsets."""
-        for place in consumer.committed(consumer.assignment(), CALL_S):
-            if place.offset < 0:
-                place.offset = confluent_kafka.OFFSET_BEGINNING
-            consumer.seek(place)
+        for partition in consumer.committed(consumer.assignment(), CALL_S):
+            if partition.offset < 0:
+                partition.offset = confluent_kafka.OFFSET_BEGINNING
+            consumer.seek(partition)
 
 
 def fill(bootstrap: str, count: int) -> None:
@@ -130,19 +130,19 @@ def fill(bootstrap: str, count: int) -> None:
 
 
 def copied(bootstrap: str) -> list[int]:
-    """The committed records of the copy, by partition."""
+    """Return the committed values in the output topic, in partition order."""
     consumer = confluent_kafka.Consumer({"bootstrap.servers": bootstrap, "group.id": "judge", **COMMITTED})
     values: list[int] = []
     try:
         for partition in range(PARTITIONS):
-            place = confluent_kafka.TopicPartition(COPY, partition, 0)
-            _, end = consumer.get_watermark_offsets(place, CALL_S)
-            consumer.assign([place])
-            while consumer.position([place])[0].offset < end:
+            topic_partition = confluent_kafka.TopicPartition(COPY, partition, 0)
+            _, end = consumer.get_watermark_offsets(topic_partition, CALL_S)
+            consumer.assign([topic_partition])
+            while consumer.position([topic_partition])[0].offset < end:
                 messages = consumer.consume(1000, 1.0)
                 values += [int(message.value() or b"") for message in messages if message.error() is None]
-                if not messages and consumer.position([place])[0].offset < 0:
-                    break  # nothing is there
+                if not messages and consumer.position([topic_partition])[0].offset < 0:
+                    break  # the partition is empty
     finally:
         consumer.close()
     return values
@@ -156,14 +156,14 @@ class Campaign:
         self.kills = 0
 
     def run(self, seconds: float) -> list[str]:
-        """The problems at the end."""
+        """Run the campaign, and return a description of each lost, duplicated or uncopied record."""
         bootstrap = self.cluster.bootstrap
         for topic in (SOURCE, COPY):
             create_topic(bootstrap, topic, PARTITIONS, 3)
         fill(bootstrap, self.count)
         for copier in self.copiers:
             copier.start()
-        remaining = self._torment(seconds)
+        remaining = self._kill_brokers(seconds)
         for copier in self.copiers:
             copier.ends.set()
         for copier in self.copiers:
@@ -174,7 +174,7 @@ class Campaign:
         wrong = [f"{number} is there {times} times" for number, times in counts.items() if times > 1]
         return wrong + [f"{number} is lost" for number in range(self.count) if number not in counts]
 
-    def _torment(self, seconds: float) -> int:
+    def _kill_brokers(self, seconds: float) -> int:
         """Kill brokers until all records are copied; return how many are left when the time is over."""
         ends = monotonic() + seconds
         pause = threading.Event()
@@ -190,11 +190,11 @@ class Campaign:
         return self._left()
 
     def _left(self) -> int:
-        """How many records the group has not read."""
+        """Count the source records that the group has not committed yet."""
         consumer = confluent_kafka.Consumer({"bootstrap.servers": self.cluster.bootstrap, "group.id": GROUP})
         try:
-            partitions = [confluent_kafka.TopicPartition(SOURCE, each) for each in range(PARTITIONS)]
-            return self.count - sum(max(each.offset, 0) for each in consumer.committed(partitions, CALL_S))
+            partitions = [confluent_kafka.TopicPartition(SOURCE, index) for index in range(PARTITIONS)]
+            return self.count - sum(max(partition.offset, 0) for partition in consumer.committed(partitions, CALL_S))
         except KafkaException:
             return self.count
         finally:
@@ -206,12 +206,12 @@ def main() -> int:
     parser.add_argument("--records", type=int, default=100_000)
     parser.add_argument("--seconds", type=float, default=300)
     parser.add_argument("--seed", type=int, default=Random().randrange(1 << 30))
-    given = parser.parse_args()
+    args = parser.parse_args()
     folder = Path(tempfile.mkdtemp(prefix="kcli-exactly-once-"))
-    say(f"seed {given.seed}, {given.records} records")
+    say(f"seed {args.seed}, {args.records} records")
     with Cluster(folder, brokers=3, properties=PROPERTIES) as cluster:
-        campaign = Campaign(cluster, given.records, given.seed)
-        wrong = campaign.run(given.seconds)
+        campaign = Campaign(cluster, args.records, args.seed)
+        wrong = campaign.run(args.seconds)
         for copier in campaign.copiers:
             say(
                 f"{copier.name}: {copier.lives} lives, {copier.commits} commits, {copier.aborts} aborts,"

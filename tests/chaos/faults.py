@@ -1,7 +1,7 @@
 """The faults of a campaign: their kinds, targets and durations, chosen by a seed.
 
-A kind of fault is a word of the command line (kill, stop, pause, power); each draws a target: a leader, a follower, the
-active controller, two nodes at once, all at once.
+The kinds of fault are chosen on the command line (kill, stop, pause, power). Each fault has a random target: a leader,
+a follower, the active controller, two nodes at once, or all nodes at once.
 """
 
 from collections.abc import Sequence
@@ -25,8 +25,8 @@ LONG_PAUSES = 0.3
 class Fault:
     """
     seconds            how long the nodes stay down
-    calm               whether all was in sync before
-    begun_ns, ended_ns when it was done, and when all were back; monotonic
+    calm               whether all replicas were in sync before the fault
+    begun_ns, ended_ns monotonic times when the fault was injected, and when all nodes were back
     """
 
     kind: Kind
@@ -40,7 +40,7 @@ class Fault:
 
     @property
     def name(self) -> str:
-        """The name under which its gaps are counted."""
+        """The fault category under which acknowledgement gaps are reported."""
         lone = self.target == "controller" and "broker" not in self.victims[0].roles
         if self.kind == "stop" and not lone:
             return "stop"

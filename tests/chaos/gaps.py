@@ -1,7 +1,7 @@
 """The longest time without acknowledgements after each fault, and the limits for each kind of fault.
 
-A gap is the longest time between two acknowledgements in a row of one partition; a fault's gap is that of the partition
-which it hit hardest.
+A gap is the longest time between two consecutive acknowledgements of one partition; a fault's gap is that of the most
+affected partition.
 """
 
 from bisect import bisect_left
@@ -12,7 +12,8 @@ from statistics import median
 
 from tests.support.history import Event
 
-# (median, maximum) in seconds, by kind of fault; where nothing is said, it depends on the session or on the restart
+# Allowed (median, maximum) gap in seconds, by kind of fault. Unlisted kinds depend on the session timeout or the
+# restart.
 ALLOWED = {
     "kill leader": (1.5, 4.0),
     "kill follower": (1.5, 4.0),
@@ -22,7 +23,7 @@ ALLOWED = {
     "admin, kill controller": (3.0, 3.0),
     "admin, kill lone controller": (3.0, 3.0),
 }
-ADMIN_AFTER = ("kill controller", "kill lone controller")  # how long an admin operation takes then is told too
+ADMIN_AFTER = ("kill controller", "kill lone controller")  # for these faults, admin operation latency is reported too
 
 
 def acknowledgements(events: Iterable[Event]) -> dict[str, list[int]]:
@@ -31,12 +32,12 @@ def acknowledgements(events: Iterable[Event]) -> dict[str, list[int]]:
     for event in events:
         if event.kind == "ok" and event.operation == "send":
             times[event.partition].append(event.time_ns)
-    return {partition: sorted(each) for partition, each in times.items()}
+    return {partition: sorted(partition_times) for partition, partition_times in times.items()}
 
 
 def longest(times: Mapping[str, Sequence[int]], start_ns: int, end_ns: int) -> tuple[float, str]:
-    """(seconds, partition) of the longest gap that touches [start, end), as far as it lies before the end."""
-    gaps = [(_longest(each, start_ns, end_ns), partition) for partition, each in times.items()]
+    """Return (seconds, partition) of the longest acknowledgement gap that overlaps [start, end), cut off at the end."""
+    gaps = [(_longest(partition_times, start_ns, end_ns), partition) for partition, partition_times in times.items()]
     return max(gaps, default=(0.0, ""))
 
 
@@ -47,17 +48,17 @@ def _longest(times: Sequence[int], start_ns: int, end_ns: int) -> float:
 
 
 def table(gaps: Mapping[str, Sequence[float]]) -> list[str]:
-    """A line for each kind of fault: how many, median, maximum, and whether that is allowed."""
+    """Format a line for each kind of fault: the count, median and maximum of its gaps, and whether they are allowed."""
     width = max(map(len, gaps), default=0)
     return [f"  {kind.ljust(width)}  {_row(kind, sorted(gaps[kind]))}" for kind in sorted(gaps)]
 
 
 def over(gaps: Mapping[str, Sequence[float]]) -> list[str]:
-    """The kinds whose median or maximum is above what is allowed."""
+    """Return the kinds of fault whose median or maximum acknowledgement gap exceeds its limit."""
     return [
         kind
-        for kind, (middle, most) in ALLOWED.items()
-        if gaps.get(kind) and (median(gaps[kind]) > middle or max(gaps[kind]) > most)
+        for kind, (allowed_median, allowed_max) in ALLOWED.items()
+        if gaps.get(kind) and (median(gaps[kind]) > allowed_median or max(gaps[kind]) > allowed_max)
     ]
 
 
@@ -65,5 +66,5 @@ def _row(kind: str, values: Sequence[float]) -> str:
     line = f"{len(values):3d} measured  p50 {median(values):6.2f} s  max {values[-1]:6.2f} s"
     if kind not in ALLOWED:
         return line
-    middle, most = ALLOWED[kind]
-    return f"{line}  {'over' if over({kind: values}) else 'within'} p50 {middle} s, max {most} s"
+    allowed_median, allowed_max = ALLOWED[kind]
+    return f"{line}  {'over' if over({kind: values}) else 'within'} p50 {allowed_median} s, max {allowed_max} s"

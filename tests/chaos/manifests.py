@@ -23,7 +23,7 @@ PACE = ("--yes", "--throttle", "1MB", "--batch-size", "4", "--interval", "50")
 
 
 def random_manifest(rng: Random) -> dict:
-    """Topics keep their partitions and users their passwords, since these could not be undone."""
+    """Generate a random manifest. Partition counts and passwords are fixed, since changing them cannot be undone."""
     users = [f"user-{number}" for number in range(USERS)]
     sentences = [f"{start} t{number}*" for start in ("read", "write", "deny delete") for number in range(TOPICS)]
     return {
@@ -66,7 +66,10 @@ class Campaign:
         return json.loads(self.kcli("manifest", "history", "--output", "json"))["changes"]
 
     def run_with_kills(self, *words: str) -> None:
-        """The moment of a kill follows the progress of the run, so that it is the same on a slow machine."""
+        """Kill a kcli command several times, then let it finish, and check that it left nothing behind.
+
+        Kills are timed by the command's progress output, so that they hit the same steps on a slow machine.
+        """
         entries = len(self.history())
         for _ in range(self.rng.randint(1, MAX_KILLS)):
             with self.start(*words) as process:
@@ -99,13 +102,13 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m tests.chaos.manifests", description=__doc__)
     parser.add_argument("--rounds", type=int, default=10)
     parser.add_argument("--seed", type=int, default=1)
-    given = parser.parse_args()
+    args = parser.parse_args()
     with (
         tempfile.TemporaryDirectory(prefix="kcli-manifests-") as folder,
         Cluster(Path(folder), properties=OPEN_WITH_ACLS) as cluster,
     ):
-        campaign = Campaign(cluster, Path(folder), given.seed)
-        for number in range(1, given.rounds + 1):
+        campaign = Campaign(cluster, Path(folder), args.seed)
+        for number in range(1, args.rounds + 1):
             campaign.round(undo=number % 2 == 0)
             sys.stdout.write(f"Round {number} is right, after {campaign.kills} kills so far.\n")
             sys.stdout.flush()

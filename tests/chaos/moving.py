@@ -37,9 +37,9 @@ from tests.support.nodes import HOST
 from tests.support.waiting import until
 
 BROKERS, PARTITIONS, REPLICAS = 4, 100, 3
-CANCELS, END_S, ASK_MS = 0.5, 120, 5_000
+CANCELS, END_S, REQUEST_TIMEOUT_MS = 0.5, 120, 5_000
 MOVED_BYTES, VALUE_BYTES = 60_000_000, 100_000
-LEAST, MOST = 0.9, 1.3  # of bytes / rate
+MIN_RATIO, MAX_RATIO = 0.9, 1.3  # allowed duration of a move, as a multiple of bytes / rate
 DRAINED_PARTITIONS, DRAINED = 8, 3
 
 
@@ -55,14 +55,17 @@ class Moving(Campaign):
             TopicPartition(TOPIC, index): self.rng.sample(range(BROKERS), REPLICAS)
             for index in range(self.plan.partitions)
         }
-        self.moves += self._ask(targets)
-        if self.rng.random() < CANCELS:  # at once, or they would be done
-            self.cancels += self._ask(dict.fromkeys(self.rng.sample(list(targets), len(targets) // 2)))
+        self.moves += self._reassign(targets)
+        if self.rng.random() < CANCELS:  # cancel at once, before the moves complete
+            self.cancels += self._reassign(dict.fromkeys(self.rng.sample(list(targets), len(targets) // 2)))
         self._never.wait(self.rng.uniform(0, 0.2))
         super()._inflict(fault)
 
-    def _ask(self, targets: Mapping[tuple[str, int], Sequence[int] | None]) -> int:
-        """How many moves the controller accepted. Moves without a response may have begun, too."""
+    def _reassign(self, targets: Mapping[tuple[str, int], Sequence[int] | None]) -> int:
+        """Request reassignments, and return how many the controller accepted.
+
+        Without a response, some may have begun.
+        """
         with suppress(Failure), admin_of(self.cluster) as admin:
             return sum(refused is None for refused in admin.alter_partition_reassignments(targets).values())
         return 0
@@ -92,7 +95,7 @@ class Moving(Campaign):
 
 def admin_of(cluster: Cluster) -> KafkaAdmin:
     places = tuple((HOST, node.port) for node in cluster.brokers)
-    settings = {"request.timeout.ms": str(ASK_MS), "default.api.timeout.ms": str(ASK_MS)}
+    settings = {"request.timeout.ms": str(REQUEST_TIMEOUT_MS), "default.api.timeout.ms": str(REQUEST_TIMEOUT_MS)}
     return connect(Connection(places, settings))
 
 
@@ -117,10 +120,10 @@ def measured(folder: Path, rate: int) -> int:
         view = cluster.view()
         assert view is not None
         before = next(topic for topic in view.topics if topic.name == TOPIC).partitions[0].replicas
-        new = next(each for each in range(3) if each not in before)
+        new = next(broker for broker in range(3) if broker not in before)
         plan = folder / "plan.json"
-        row = {"topic": TOPIC, "partition": 0, "replicas": [before[0], new]}
-        plan.write_text(json.dumps({"version": 1, "partitions": [row]}))
+        assignment = {"topic": TOPIC, "partition": 0, "replicas": [before[0], new]}
+        plan.write_text(json.dumps({"version": 1, "partitions": [assignment]}))
         common = ("--bootstrap-server", cluster.bootstrap, "--reassignment-json-file", str(plan))
         began = monotonic()
         output = kcli("reassign-partitions", *common, "--execute", "--throttle", str(rate))
@@ -131,15 +134,15 @@ def measured(folder: Path, rate: int) -> int:
                 return not admin.list_partition_reassignments()
 
         until(ended, 10 * MOVED_BYTES / rate, "the end of the move")
-        took, wanted = monotonic() - began, MOVED_BYTES / rate
+        took, expected = monotonic() - began, MOVED_BYTES / rate
         verified = kcli("reassign-partitions", *common, "--verify")
         say(verified.stdout.decode())
-        say(f"{MOVED_BYTES} bytes at {rate} took {took:.2f} s, {took / wanted:.2f} of bytes / rate")
-        return 0 if LEAST <= took / wanted <= MOST and verified.returncode == 0 else 1
+        say(f"{MOVED_BYTES} bytes at {rate} took {took:.2f} s, {took / expected:.2f} of bytes / rate")
+        return 0 if MIN_RATIO <= took / expected <= MAX_RATIO and verified.returncode == 0 else 1
 
 
 def applied(folder: Path, seed: int) -> int:
-    """Drain a broker with an automatic throttle and one move for each broker, in spite of Ctrl-C and kill -9."""
+    """Drain a broker with an automatic throttle and one move per broker, despite Ctrl-C and kill -9; then roll back."""
     os.environ["XDG_STATE_HOME"] = str(folder)
     with Cluster(folder, brokers=BROKERS, controllers=1) as cluster:
         create_topic(cluster.bootstrap, TOPIC, DRAINED_PARTITIONS, 2)
@@ -159,7 +162,7 @@ def applied(folder: Path, seed: int) -> int:
                 until(lambda: _receivers(cluster) is not None and process.poll() is not None, END_S, "the end of a run")
             with admin_of(cluster) as admin:
                 if process.returncode == 0:
-                    until(lambda: find_throttles(admin) == NOWHERE, ASK_MS / 1000, "no throttle to be left")
+                    until(lambda: find_throttles(admin) == NOWHERE, REQUEST_TIMEOUT_MS / 1000, "no throttle to be left")
                 else:
                     assert find_throttles(admin) != NOWHERE or not admin.list_partition_reassignments()
             return process.returncode
@@ -181,7 +184,7 @@ def applied(folder: Path, seed: int) -> int:
 
 
 def _heed_interrupts() -> None:
-    """A campaign in the background of a shell ignores SIGINT, and so would its children."""
+    """Restore the default SIGINT handler: a shell's background job ignores SIGINT, and so would its children."""
     signal.signal(signal.SIGINT, signal.SIG_DFL)
 
 
@@ -191,7 +194,10 @@ def _replicas(cluster: Cluster) -> list[tuple[int, ...]]:
 
 
 def _receivers(cluster: Cluster) -> Counter[int] | None:
-    """How many partitions are moving to each broker, which must be one at most; None if the cluster does not answer."""
+    """Count the partitions moving to each broker, asserting at most one.
+
+    Return None if the cluster does not respond.
+    """
     with suppress(Failure), admin_of(cluster) as admin:
         receivers = Counter(broker for move in admin.list_partition_reassignments() for broker in move.adding)
         assert max(receivers.values(), default=0) <= 1, f"more than one move to a broker: {receivers}"
@@ -210,14 +216,14 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=None)
     parser.add_argument("--rate", type=int, help="measure one move at so many bytes a second")
     parser.add_argument("--apply", action="store_true", help="interrupt, resume and roll back one plan")
-    given = parser.parse_args()
-    seed = given.seed if given.seed is not None else Random().randrange(1 << 30)
+    args = parser.parse_args()
+    seed = args.seed if args.seed is not None else Random().randrange(1 << 30)
     folder = Path(tempfile.mkdtemp(prefix="kcli-moving-"))
     try:
-        if given.apply:
+        if args.apply:
             code = applied(folder, seed)
         else:
-            code = measured(folder, given.rate) if given.rate else campaign(folder, seed, given.seconds)
+            code = measured(folder, args.rate) if args.rate else campaign(folder, seed, args.seconds)
     except (AssertionError, TimeoutError) as e:
         say(f"{e}\nseed {seed}, kept in {folder}")
         return 1

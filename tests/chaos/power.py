@@ -1,11 +1,12 @@
 """python -m tests.chaos.power JOURNAL DATA CONFIG: a node that records in a file which data would survive a power cut.
 
-A killed process leaves the page cache behind, a host without power does not. The node's own disk writes a line for
-each file that it makes, cuts or syncs and for each folder that it syncs; after kill -9, `cut` plays the power cut: each
-file loses what was not synced, but for a random part, and a file whose name was not synced may be gone.
+A killed process leaves the page cache intact; a host that loses power does not. The node's disk writes a journal line
+for each file that it creates, truncates or syncs, and for each directory that it syncs. After kill -9, `cut` simulates
+the power cut: each file loses a random part of its unsynced data, and a file whose directory entry was not synced may
+vanish.
 
-What is written over bytes that were synced, and a rename without a sync of its folder, count as durable here; the
-simulator's disk (tests/sim/inodes.py) is stricter.
+Overwrites of synced bytes, and a rename without a sync of its directory, count as durable here; the simulator's disk
+(tests/sim/inodes.py) is stricter.
 """
 
 import os
@@ -31,7 +32,7 @@ class Journal:
         os.write(self._fd, ("\t".join([what, *map(str, fields)]) + "\n").encode())
 
 
-class NotingFile:
+class JournalingFile:
     def __init__(self, file: OsFile, inode: int, journal: Journal) -> None:
         self._inode, self._journal = inode, journal
         self._file = file
@@ -47,18 +48,18 @@ class NotingFile:
         self._journal.note(SYNCED, self._inode, size)
 
 
-class NotingDisk(OsDisk):
+class JournalingDisk(OsDisk):
     def __init__(self, journal: Journal, data: str) -> None:
-        """data: the folder whose unsynced data may be lost. A sync of the volume syncs all of it."""
+        """`data` is the directory whose unsynced data may be lost. A sync of the volume syncs that whole directory."""
         self._journal, self._data = journal, data
 
-    def open(self, path: str, *, create: bool = False) -> NotingFile:  # type: ignore[override]
+    def open(self, path: str, *, create: bool = False) -> JournalingFile:  # type: ignore[override]
         new = create and not os.path.exists(path)
         file = super().open(path, create=create)
         inode = os.stat(path).st_ino
         if new:
             self._journal.note(MADE, inode, path)
-        return NotingFile(file, inode, self._journal)
+        return JournalingFile(file, inode, self._journal)
 
     def replace(self, path: str, data: bytes) -> None:
         super().replace(path, data)
@@ -93,7 +94,7 @@ class FragileNode(Broker):
         return [sys.executable, "-m", "tests.chaos.power", str(self.journal), str(self.data), str(self.config)]
 
     def cut_power(self, rng: Random) -> int:
-        """Returns how many bytes were lost."""
+        """Kill the node and discard unsynced data as a power cut would. Return how many bytes were lost."""
         self.kill()
         return cut(self.journal, self.data, rng)
 
@@ -120,7 +121,7 @@ def cut(journal: Path, folder: Path, rng: Random) -> int:
 
 
 def read(journal: str) -> tuple[dict[int, int], set[str]]:
-    """(bytes synced by inode, paths whose names are not synced)."""
+    """Parse the sync journal into (synced bytes by inode, paths whose directory entries are not synced)."""
     synced: dict[int, int] = {}
     unnamed: set[str] = set()
     for line in journal.splitlines():
@@ -129,7 +130,7 @@ def read(journal: str) -> tuple[dict[int, int], set[str]]:
             unnamed = {path for path in unnamed if os.path.dirname(path) != fields[0]}
         elif what == MOVED:
             old, new, replaces = fields
-            if replaces == "1":  # the name is there, before and after: what the power cut may take is none of it
+            if replaces == "1":  # the name exists before and after the rename, so a power cut cannot remove it
                 unnamed.discard(old)
                 continue
             unnamed = {new + path[len(old) :] if f"{path}/".startswith(f"{old}/") else path for path in unnamed}
@@ -150,7 +151,7 @@ def _files(folder: str) -> list[str]:
 
 def _main(arguments: Sequence[str]) -> int:
     journal, data, *rest = arguments
-    return main(rest, NotingDisk(Journal(journal), data))
+    return main(rest, JournalingDisk(Journal(journal), data))
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Compares the bytes of a partition's replicas in the folders of stopped nodes."""
+"""Compares the bytes of a partition's replicas in the directories of stopped nodes."""
 
 import struct
 from collections.abc import Iterator, Sequence
@@ -14,7 +14,7 @@ BEFORE_LENGTH = 12
 
 @dataclass(frozen=True)
 class Replica:
-    """What is on disk from `start` (inclusive) to `end` (exclusive): whole batches by base offset, and the epochs."""
+    """A replica's log on disk from offset `start` to `end` (exclusive): batches by base offset, and leader epochs."""
 
     start: int
     end: int
@@ -23,7 +23,7 @@ class Replica:
 
 
 def load(folder: Path) -> Replica:
-    """Read a partition's folder. An incomplete batch at its end is ignored."""
+    """Read a partition's directory. An incomplete batch at its end is ignored."""
     batches: dict[int, bytes] = {}
     start = end = 0
     for number, segment in enumerate(sorted(folder.glob("*.log"))):
@@ -36,7 +36,7 @@ def load(folder: Path) -> Replica:
 
 
 def _batches(data: bytes) -> Iterator[tuple[int, int, bytes]]:
-    """(base offset, last offset, bytes) of each batch."""
+    """Yield (base offset, last offset, bytes) for each complete batch."""
     at = 0
     while at + HEAD.size <= len(data):
         base, length, _, _, _, _, delta = HEAD.unpack_from(data, at)
@@ -48,7 +48,7 @@ def _batches(data: bytes) -> Iterator[tuple[int, int, bytes]]:
 
 
 def differences(folders: Sequence[Path]) -> list[str]:
-    """The differences between the replicas in these folders, from their latest start to their end."""
+    """List the differences between the replicas in these directories, from the highest log start offset on."""
     missing = [f"{folder} is missing" for folder in folders if not folder.exists()]
     if missing:
         return missing
@@ -62,14 +62,14 @@ def differences(folders: Sequence[Path]) -> list[str]:
         if len({replica.batches.get(base) for replica in replicas}) > 1:
             differences.append(f"{folders[0].name}: the batches at offset {base} differ")
             break
-    epochs = {tuple(row for row in replica.epochs if start < row[1] < end) for replica in replicas}
+    epochs = {tuple(entry for entry in replica.epochs if start < entry[1] < end) for replica in replicas}
     if len(epochs) > 1:
         differences.append(f"{folders[0].name}: the leader epochs differ: {sorted(epochs)}")
     return differences
 
 
 def forks(folders: Sequence[Path]) -> list[str]:
-    """Offsets at which the metadata logs of a quorum have different batches."""
+    """Report the first offset at which the metadata logs of a quorum have different batches, if any."""
     logs = [load(folder).batches for folder in folders if folder.exists()]
     for base in sorted({base for log in logs for base in log}):
         copies = [log[base] for log in logs if base in log]

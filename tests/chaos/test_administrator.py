@@ -22,6 +22,8 @@ Step = tuple[Operation, Kind]
         ([], True, ["unwritten-topic"]),
     ],
 )
-def test_topics_are_held_against_what_was_acknowledged(steps: list[Step], exists: bool, found: list[str]) -> None:
+def test_final_topics_are_checked_against_acknowledged_operations(
+    steps: list[Step], exists: bool, found: list[str]
+) -> None:
     events = [AdminEvent(kind, operation, 0, "made-1") for operation, last in steps for kind in ("invoke", last)]
-    assert [each.name for each in check(events, ["made-1"] if exists else [])] == found
+    assert [anomaly.name for anomaly in check(events, ["made-1"] if exists else [])] == found

@@ -1,6 +1,6 @@
-"""A short campaign: at least six kills of a real cluster under load, and no broken promise.
+"""A short campaign: at least six kills of a real cluster under load, and no violated guarantee.
 
-It is bounded by faults, not by time: on a slow machine it takes longer, and says as much.
+It is bounded by faults, not by time: on a slow machine it takes longer, but proves just as much.
 """
 
 from pathlib import Path

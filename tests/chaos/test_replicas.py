@@ -19,36 +19,36 @@ def folder(path: Path, *segments: bytes, epochs: tuple[tuple[int, int], ...] = (
     return path
 
 
-def test_replicas_that_rolled_elsewhere_are_the_same(tmp_path: Path) -> None:
+def test_replicas_with_different_segment_boundaries_are_equal(tmp_path: Path) -> None:
     first = folder(tmp_path / "a", batch(0, 10) + batch(10, 5))
-    two = folder(tmp_path / "b", batch(0, 10), batch(10, 5))
-    assert replicas.differences([first, two]) == []
+    second = folder(tmp_path / "b", batch(0, 10), batch(10, 5))
+    assert replicas.differences([first, second]) == []
 
 
-def test_only_what_both_still_have_is_compared(tmp_path: Path) -> None:
+def test_replicas_are_compared_from_the_highest_log_start_offset(tmp_path: Path) -> None:
     first = folder(tmp_path / "a", batch(0, 10), batch(10, 5))
-    two = folder(tmp_path / "b", batch(10, 5), base=10, epochs=((0, 10),))
-    assert replicas.differences([first, two]) == []
+    second = folder(tmp_path / "b", batch(10, 5), base=10, epochs=((0, 10),))
+    assert replicas.differences([first, second]) == []
 
 
-def test_a_missing_end_is_reported(tmp_path: Path) -> None:
+def test_replicas_with_different_end_offsets_are_reported(tmp_path: Path) -> None:
     first, second = folder(tmp_path / "a", batch(0, 10)), folder(tmp_path / "b", batch(0, 10), batch(10, 5))
     assert replicas.differences([first, second]) == ["a ends at [10, 15]"]
 
 
-def test_other_bytes_are_reported(tmp_path: Path) -> None:
+def test_replicas_with_different_batch_bytes_are_reported(tmp_path: Path) -> None:
     first, second = folder(tmp_path / "a", batch(0, 10, body=b"x")), folder(tmp_path / "b", batch(0, 10, body=b"y"))
     assert replicas.differences([first, second]) == ["a: the batches at offset 0 differ"]
 
 
-def test_other_epochs_below_the_end_are_reported(tmp_path: Path) -> None:
+def test_replicas_with_different_leader_epochs_are_reported(tmp_path: Path) -> None:
     first = folder(tmp_path / "a", batch(0, 10), epochs=((0, 0), (2, 5), (3, 10)))
-    two = folder(tmp_path / "b", batch(0, 10), epochs=((0, 0),))
-    assert replicas.differences([first, two]) == ["a: the leader epochs differ: [(), ((2, 5),)]"]
+    second = folder(tmp_path / "b", batch(0, 10), epochs=((0, 0),))
+    assert replicas.differences([first, second]) == ["a: the leader epochs differ: [(), ((2, 5),)]"]
 
 
-def test_logs_of_a_quorum_may_end_apart_and_may_not_fork(tmp_path: Path) -> None:
+def test_quorum_logs_may_differ_in_length_but_must_not_diverge(tmp_path: Path) -> None:
     first = folder(tmp_path / "a", batch(0, 10) + batch(10, 5, 1))
-    two, three = folder(tmp_path / "b", batch(0, 10)), folder(tmp_path / "c", batch(0, 10) + batch(10, 5, 2))
-    assert replicas.forks([first, two]) == []
-    assert replicas.forks([first, two, three]) == ["a: the batches at offset 10 differ"]
+    second, third = folder(tmp_path / "b", batch(0, 10)), folder(tmp_path / "c", batch(0, 10) + batch(10, 5, 2))
+    assert replicas.forks([first, second]) == []
+    assert replicas.forks([first, second, third]) == ["a: the batches at offset 10 differ"]

@@ -23,7 +23,7 @@ def test_a_command_reports_the_compiled_build() -> None:
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="it reads /proc")
-def test_a_node_that_is_started_as_in_chaos_has_loaded_the_compiled_log(
+def test_node_started_without_a_fork_server_loads_the_compiled_log_module(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(Broker, "fork_servers", {})

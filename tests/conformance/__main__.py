@@ -124,14 +124,14 @@ def main() -> int:
     parser.add_argument("--only", default="")
     parser.add_argument("--disk", type=Path)
     parser.add_argument("--record", nargs="+", choices=recording.names(), default=[])
-    given = parser.parse_args()
+    args = parser.parse_args()
     try:
-        if given.record:
-            for name in given.record:
+        if args.record:
+            for name in args.record:
                 say(f"{name}: {recording.record(name)} calls")
             return 0
-        table = [*TABLE, *([("moving in: the given folder", moving.from_given_disk)] if given.disk else [])]
-        return run([row for row in table if given.only in row[0]], given.disk)
+        table = [*TABLE, *([("moving in: the given folder", moving.from_given_disk)] if args.disk else [])]
+        return run([entry for entry in table if args.only in entry[0]], args.disk)
     except Unavailable as e:
         say(str(e))
         return 1

@@ -1,4 +1,4 @@
-"""`kcli perf max` at its full length, on brokers with a known ceiling. A check takes minutes."""
+"""Full-length `kcli perf max` runs on brokers with a known throughput limit. A check takes minutes."""
 
 import json
 from collections.abc import Callable
@@ -23,7 +23,7 @@ def search(bootstrap: str, p99: str, exit_code: int) -> Any:
 
 
 def quota(kind: type[Node]) -> Callable[[Bench], str]:
-    """The result is within 10 % of a quota, although the quota allows a burst at first."""
+    """Return a check that `perf max` finds a rate within 10% of a quota, although the quota allows an initial burst."""
 
     def check(bench: Bench) -> str:
         with kind(bench.folder / f"ceiling-{kind.__name__}") as broker:
@@ -39,7 +39,7 @@ def quota(kind: type[Node]) -> Callable[[Bench], str]:
 
 
 def delay(bench: Bench) -> str:
-    """No rate meets a limit that is shorter than a delay of every response."""
+    """Check that `perf max` finds no rate if every response is delayed beyond the latency limit."""
     folder, port = ("--dir", str(bench.folder / "delayed")), free_port()
     try:
         for words in (

@@ -1,7 +1,7 @@
 """What `python -m tests.conformance` checks: a table of names and functions; a check that returns has passed.
 
-Each takes a Bench, which starts brokers and makes folders when they are first asked for, and returns a few words for
-the table. AssertionError is a difference.
+Each check takes a Bench, which starts brokers and creates directories on first use, and returns a few words for the
+result table. An AssertionError means a difference from Apache Kafka.
 """
 
 import re
@@ -24,7 +24,7 @@ Done = subprocess.CompletedProcess[bytes]
 
 
 class Skipped(Exception):
-    """A check needs something that this machine does not have; the message names it."""
+    """A check needs something that this machine does not have; the message says what."""
 
 
 class Bench:
@@ -43,14 +43,16 @@ class Bench:
 
     @cached_property
     def pair(self) -> tuple[Node, Node]:
-        """Our broker and Kafka's, with short sessions, for clients that are to find no difference."""
+        """A kcli broker and a Kafka broker, both allowing short sessions, for clients that must behave alike on
+        both.
+        """
         settings = {"group.min.session.timeout.ms": "1000", "num.partitions": "4"}
         folder = Path(tempfile.mkdtemp(dir=self.folder))  # a new one when the last try failed
         ours, theirs = (kind(folder / kind.__name__, settings) for kind in (Broker, kafka.KafkaBroker))
         return self.stack.enter_context(ours), self.stack.enter_context(theirs)
 
     def mixed(self, arrangement: Arrangement) -> Mixed:
-        """The mixed cluster of an arrangement: one for all of its steps."""
+        """Return the mixed cluster for an arrangement, which all steps of that arrangement share."""
         if arrangement.name not in self._mixed:
             folder = self.folder / f"mixed-{len(self._mixed)}"
             self._mixed[arrangement.name] = cluster = Mixed(folder, arrangement)
@@ -58,7 +60,7 @@ class Bench:
         return self._mixed[arrangement.name]
 
     def moved(self, kind: type[Node], name: str, data: Path) -> Node:
-        """A node of `kind` that starts on a copy of `data`."""
+        """Start a node of `kind` on a copy of the data directory `data`."""
         node = kind(self.folder / name)
         shutil.copytree(data, node.data)
         node.start()
@@ -66,7 +68,7 @@ class Bench:
         return node
 
 
-def say(tool: str, *args: str, node: Node, stdin: bytes = b"") -> str:
+def run_tool(tool: str, *args: str, node: Node, stdin: bytes = b"") -> str:
     """Run Kafka's tool against `node`; it must succeed. Returns its standard output."""
     result = kafka.tool(tool, "--bootstrap-server", node.bootstrap, *args, stdin=stdin)
     assert result.returncode == 0, f"kafka-{tool} {' '.join(args)}: exit {result.returncode}\n{_tail(result)}"
@@ -74,7 +76,7 @@ def say(tool: str, *args: str, node: Node, stdin: bytes = b"") -> str:
 
 
 def same_as_recorded(name: str) -> Callable[[Bench], str]:
-    """Kafka's tool cannot tell our broker from Kafka's: each call of a record prints the same."""
+    """Return a check that Kafka's tool prints its recorded output against our broker, for each call of a recording."""
 
     def check(bench: Bench) -> str:
         return _replay(
@@ -85,7 +87,7 @@ def same_as_recorded(name: str) -> Callable[[Bench], str]:
 
 
 def kcli_as_recorded(name: str) -> Callable[[Bench], str]:
-    """kcli prints against Kafka's broker what Kafka's tool printed there."""
+    """Return a check that kcli prints, against Kafka's broker, what Kafka's tool was recorded to print there."""
 
     def check(bench: Bench) -> str:
         return _replay(
@@ -111,7 +113,7 @@ def _replay(name: str, kind: type[Node], runner: Callable[[Path], records.Run], 
 
 
 def _with_sorted_offsets(out: str) -> str:
-    """Kafka's share consumer prints acknowledged offsets from a `Set.copyOf`, whose order differs with each process."""
+    """Sort acknowledged offsets: Kafka's share consumer prints them from a `Set.copyOf`, whose order varies."""
     offsets = r'("offsets_acknowledged".*?"offsets":\[)([\d,]+)'
     return re.sub(offsets, lambda match: match[1] + ",".join(sorted(match[2].split(","), key=int)), out)
 
@@ -127,7 +129,7 @@ def _compare(step: records.Step, got: records.Printed) -> list[str]:
 
 
 def perf_test(bench: Bench) -> str:
-    say("topics", "--create", "--topic", "perf", "--partitions", "2", node=bench.ours)
+    run_tool("topics", "--create", "--topic", "perf", "--partitions", "2", node=bench.ours)
     result = kafka.tool(
         "producer-perf-test",
         *("--topic", "perf", "--num-records", "50000", "--record-size", "200", "--throughput", "-1"),
@@ -136,33 +138,33 @@ def perf_test(bench: Bench) -> str:
     out = result.stdout.decode()
     assert result.returncode == 0, _tail(result)
     assert "50000 records sent" in out, out
-    ends = say("get-offsets", "--topic", "perf", node=bench.ours).split()
+    ends = run_tool("get-offsets", "--topic", "perf", node=bench.ours).split()
     assert sum(int(line.rpartition(":")[2]) for line in ends) == 50_000, ends
     return out.strip().splitlines()[-1].split(",")[1].strip()
 
 
 def configs(bench: Bench) -> str:
     node = bench.ours
-    say("topics", "--create", "--topic", "conf", node=node)
+    run_tool("topics", "--create", "--topic", "conf", node=node)
     entity = ("--entity-type", "topics", "--entity-name", "conf")
-    out = say("configs", "--alter", "--add-config", "retention.ms=1000,cleanup.policy=compact", *entity, node=node)
+    out = run_tool("configs", "--alter", "--add-config", "retention.ms=1000,cleanup.policy=compact", *entity, node=node)
     assert out == "Completed updating config for topic conf.\n", out
-    out = say("configs", "--describe", *entity, node=node)
+    out = run_tool("configs", "--describe", *entity, node=node)
     assert "  retention.ms=1000 sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:retention.ms=1000}\n" in out, out
-    say("configs", "--alter", "--delete-config", "retention.ms", *entity, node=node)
-    assert "retention.ms" not in say("configs", "--describe", *entity, node=node)
-    everything = say("configs", "--describe", "--all", *entity, node=node)
-    ours, theirs = _names(everything), _names(say_theirs(bench))
+    run_tool("configs", "--alter", "--delete-config", "retention.ms", *entity, node=node)
+    assert "retention.ms" not in run_tool("configs", "--describe", *entity, node=node)
+    everything = run_tool("configs", "--describe", "--all", *entity, node=node)
+    ours, theirs = _names(everything), _names(describe_on_kafka(bench))
     assert ours == theirs, f"missing {sorted(theirs - ours)}, more {sorted(ours - theirs)}"
-    broker = say("configs", "--describe", "--all", "--entity-type", "brokers", "--entity-name", "0", node=node)
+    broker = run_tool("configs", "--describe", "--all", "--entity-type", "brokers", "--entity-name", "0", node=node)
     return f"{len(ours)} topic settings, {len(_names(broker))} of the broker"
 
 
-def say_theirs(bench: Bench) -> str:
-    """All settings of a topic, as Kafka's own broker describes them."""
-    say("topics", "--create", "--if-not-exists", "--topic", "conf", node=bench.theirs)
+def describe_on_kafka(bench: Bench) -> str:
+    """Return the output of `kafka-configs --describe --all` for a topic on Apache Kafka."""
+    run_tool("topics", "--create", "--if-not-exists", "--topic", "conf", node=bench.theirs)
     entity = ("--entity-type", "topics", "--entity-name", "conf")
-    return say("configs", "--describe", "--all", *entity, node=bench.theirs)
+    return run_tool("configs", "--describe", "--all", *entity, node=bench.theirs)
 
 
 def _names(output: str) -> set[str]:
@@ -171,14 +173,14 @@ def _names(output: str) -> set[str]:
 
 def other_tools(bench: Bench) -> str:
     node = bench.ours
-    say("topics", "--create", "--topic", "other", node=node)
-    say("console-producer", "--topic", "other", node=node, stdin=b"a\nb\nc\n")
+    run_tool("topics", "--create", "--topic", "other", node=node)
+    run_tool("console-producer", "--topic", "other", node=node, stdin=b"a\nb\nc\n")
     document = bench.folder / "delete.json"
     document.write_text('{"partitions": [{"topic": "other", "partition": 0, "offset": 2}], "version": 1}')
-    deleted = say("delete-records", "--offset-json-file", str(document), node=node)
+    deleted = run_tool("delete-records", "--offset-json-file", str(document), node=node)
     assert "partition: other-0\tlow_watermark: 2" in deleted, deleted
-    assert say("get-offsets", "--topic", "other", "--time", "earliest", node=node) == "other:0:2\n"
-    folders = say("log-dirs", "--describe", "--topic-list", "other", node=node)
+    assert run_tool("get-offsets", "--topic", "other", "--time", "earliest", node=node) == "other:0:2\n"
+    folders = run_tool("log-dirs", "--describe", "--topic-list", "other", node=node)
     assert '"partition":"other-0"' in folders, folders
     status = kafka.tool("metadata-quorum", "--bootstrap-server", node.bootstrap, "describe", "--status")
     assert b"LeaderId:               0" in status.stdout, _tail(status)
@@ -188,11 +190,11 @@ def other_tools(bench: Bench) -> str:
 
 
 def dump_log(bench: Bench) -> str:
-    """Kafka's dump tool reads every file that our broker wrote, and finds nothing wrong in it."""
+    """Check that Kafka's dump tool reads every file that our broker wrote, and finds nothing wrong."""
     node = Broker(bench.folder / "dumped", {"log.segment.bytes": "1048576", "log.index.interval.bytes": "1024"})
     with node:
         for number in range(3):
-            say(
+            run_tool(
                 "console-producer",
                 *("--topic", "dumped", "--compression-codec", ("none", "zstd", "lz4")[number]),
                 node=node,
@@ -221,7 +223,7 @@ def _dumped(path: Path, *options: str) -> str:
 
 
 def unpacked(bench: Bench) -> Path:
-    """The data folder given by --disk: a folder, or an archive of one."""
+    """Return the data directory given by --disk, extracting it first if it is an archive."""
     assert bench.disk
     if bench.disk.is_dir():
         return bench.disk
@@ -231,7 +233,7 @@ def unpacked(bench: Bench) -> Path:
 
 
 def extract(archive: Path, folder: Path) -> None:
-    """By tar, which keeps files inside the folder: Python's module cannot do that before 3.11.4."""
+    """Extract an archive with tar, which keeps files inside the directory: tarfile cannot do that before 3.11.4."""
     folder.mkdir(exist_ok=True)
     subprocess.run(["tar", "-xf", archive, "-C", folder], check=True)
 

@@ -1,4 +1,4 @@
-"""Clones over TLS and SCRAM, from Apache Kafka and from our broker; and Apache Kafka on the folder of a clone."""
+"""Clones over TLS and SCRAM, from Apache Kafka and from our broker; and Apache Kafka on the directory of a clone."""
 
 import json
 import shutil
@@ -9,7 +9,7 @@ from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.testing import Cluster
 from kcli_protocol.special_timestamps import EARLIEST
-from tests.conformance.checks import Bench, say
+from tests.conformance.checks import Bench, run_tool
 from tests.support import clones
 from tests.support.broker import kcli
 from tests.support.clients import produce
@@ -33,7 +33,7 @@ def run(*words: str, code: int = 0) -> tuple[str, str]:
 
 
 def clone_of(kind: type[Node]) -> Callable[[Bench], str]:
-    """A user who may only read clones and pulls. Then Apache Kafka starts on the files, in place of our node."""
+    """Return a check that a read-only user can clone and pull, and that Apache Kafka starts on the clone's files."""
 
     def check(bench: Bench) -> str:
         folder = bench.folder / f"cloning-{kind.__name__}"
@@ -48,8 +48,15 @@ def clone_of(kind: type[Node]) -> Callable[[Bench], str]:
             topics = RandomTopics(source.bootstrap, seed=7)
             topics.write()
             topics.delete_some()
-            login = secured.written("ann.properties", secured.kcli("SASL_SSL", "ann", MECHANISM))
-            up = ["cluster", "up", "--from-bootstrap-server", secured.bootstrap("SASL_SSL"), "--from-config", login]
+            credentials = secured.written("ann.properties", secured.kcli("SASL_SSL", "ann", MECHANISM))
+            up = [
+                "cluster",
+                "up",
+                "--from-bootstrap-server",
+                secured.bootstrap("SASL_SSL"),
+                "--from-config",
+                credentials,
+            ]
             up += [*topics.options, "--dir", cluster.path, "--port", "0", "--output", "json"]
             _allow_reading(source, topics, up)
             bootstrap = json.loads(run(*up)[0])["bootstrapServers"]
@@ -65,13 +72,13 @@ def clone_of(kind: type[Node]) -> Callable[[Bench], str]:
 
 
 def without_a_leader(bench: Bench) -> str:
-    """A broker of the source is down, with one of two partitions. A later pull gets the part of it that was chosen."""
+    """Check that a partition whose source broker is down is skipped by the clone, and copied by a later pull."""
     cluster = LocalCluster(str(bench.folder / "cloning-outage" / "clone"))
     bench.stack.callback(lambda: local.kill_nodes(cluster.folders()))
 
     def logs(output: str) -> list[tuple[int, int, int]]:
-        rows = json.loads(output)["clone"]["partitions"]
-        return [(row["partition"], row["startOffset"], row["endOffset"]) for row in rows]
+        partitions = json.loads(output)["clone"]["partitions"]
+        return [(entry["partition"], entry["startOffset"], entry["endOffset"]) for entry in partitions]
 
     with Cluster(bench.folder / "cloning-outage" / "source", brokers=2, controllers=1) as source:
         run("topics", "--create", "--topic", "t", "--replica-assignment", "0,1", "--bootstrap-server", source.bootstrap)
@@ -90,7 +97,7 @@ def without_a_leader(bench: Bench) -> str:
 
 
 def _allow_reading(source: Node, topics: RandomTopics, up: list[str]) -> None:
-    """Create the user, and give it the rights that --explain names."""
+    """Create the user, and grant the permissions that --explain suggests."""
     at = ("--bootstrap-server", source.bootstrap)
     credential = f"{MECHANISM}=[password={ACCOUNTS['ann']}]"
     run("configs", *at, "--alter", "--entity-type", "users", "--entity-name", "ann", "--add-config", credential)
@@ -115,7 +122,9 @@ def _compare(topics: RandomTopics, bootstrap: str, starts: dict | None = None) -
 
 
 def _start_kafka_on(cluster: LocalCluster, folder: Path, topics: RandomTopics, starts: dict) -> str:
-    """It has the same records; Java's consumer continues where the group stood; a producer can write."""
+    """Start Apache Kafka on the clone's files, and check its records, its group's offsets, and that it accepts
+    writes.
+    """
     kafka, name = KafkaBroker(folder), topics.names["transactions"]
     shutil.copytree(cluster.folder(0).data, kafka.data)
     try:
@@ -125,16 +134,18 @@ def _start_kafka_on(cluster: LocalCluster, folder: Path, topics: RandomTopics, s
         with admin_of(kafka.bootstrap) as admin:
             committed = admin.list_group_offsets([topics.group])[topics.group]
         produce(kafka.bootstrap, name, [b"local"], config={"enable.idempotence": True})
-        records = clones.consumed(kafka.bootstrap, [key for key in topics.keys if key[0] == name], "read_committed")
+        records = clones.consumed(
+            kafka.bootstrap, [partition for partition in topics.keys if partition[0] == name], "read_committed"
+        )
         unread = {
-            f"Partition:{key[1]}\tOffset:{offset}"
-            for key, rows in records.items()
-            for offset, *_ in rows
-            if offset >= committed[key].offset
+            f"Partition:{partition[1]}\tOffset:{offset}"
+            for partition, entries in records.items()
+            for offset, *_ in entries
+            if offset >= committed[partition].offset
         }
         shown = [f"--formatter-property=print.{text}" for text in ("partition=true", "offset=true", "value=false")]
         reading = ("--topic", name, "--group", topics.group, "--max-messages", str(len(unread)), "--timeout-ms=60000")
-        lines = say("console-consumer", *reading, *shown, node=kafka).splitlines()
+        lines = run_tool("console-consumer", *reading, *shown, node=kafka).splitlines()
         assert {line for line in lines if line.startswith("Partition:")} == unread, f"{lines} instead of {unread}"
     finally:
         kafka.stop()

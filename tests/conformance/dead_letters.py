@@ -1,6 +1,8 @@
-"""kcli dead-letters on the letters of the real frameworks: a Connect worker, Streams, Spring, and a share group.
+"""kcli dead-letters on the dead-letter records of real frameworks: a Connect worker, Streams, Spring, and a share
+group.
 
-Each fails at the one record of its topic. The record is replayed, fails again, and is then left for its attempts.
+Each framework fails on the one record of its topic. The record is replayed, fails again, and is then skipped because of
+--max-attempts.
 """
 
 import json
@@ -37,7 +39,7 @@ def of_frameworks(bench: Bench) -> str:
         assert result.returncode == 0, result.stderr
         return json.loads(result.stdout)
 
-    def letters(topic: str, count: int) -> dict:
+    def dead_letter_group(topic: str, count: int) -> dict:
         until(lambda: len(consume(node.bootstrap, f"dlq.{topic}")) == count, WAIT_S, f"letter {count} of {topic}")
         (group,) = call("dead-letters", f"dlq.{topic}")["groups"]
         return group
@@ -50,7 +52,7 @@ def of_frameworks(bench: Bench) -> str:
     call("configs", "--alter", "--group", "share", "--add-config", group_settings)
     with _running(_connect(node, folder), folder), _running(_others(node, folder), folder):
         for topic, expected in EXPECTED.items():
-            group = letters(topic, 1)
+            group = dead_letter_group(topic, 1)
             assert (group["origin"], group["exception"], group["stage"], group["consumers"]) == (topic, *expected), (
                 group
             )
@@ -58,10 +60,10 @@ def of_frameworks(bench: Bench) -> str:
             replayed = consume(node.bootstrap, topic, partition=1)[1]
             headers = (("trace", b"7"), ("kcli.replay.attempts", b"1"))
             assert (replayed.key, replayed.value, replayed.headers) == (b"ann", b"{broken", headers), replayed
-            example = letters(topic, 2)["example"]
+            example = dead_letter_group(topic, 2)["example"]
             assert (example["originPartition"], example["originOffset"]) == (1, 1), example
             second = call("dead-letters", "replay", f"dlq.{topic}", "--max-attempts", "1")
-            assert (second["replayedBefore"], [row["reason"] for row in second["left"]]) == (1, ["max-attempts"]), (
+            assert (second["replayedBefore"], [entry["reason"] for entry in second["left"]]) == (1, ["max-attempts"]), (
                 second
             )
     return f"{len(EXPECTED)} kinds of letters were grouped, replayed, and left after their second failure"
@@ -96,7 +98,10 @@ def _connect(node: Node, folder: Path) -> list[str]:
 
 
 def _others(node: Node, folder: Path) -> list[str]:
-    """Spring comes last, so that the clients of Apache Kafka's release are used."""
+    """Compile the Streams, Spring and share group application, and return its command line.
+
+    Spring is last on the class path, so that the clients of Apache Kafka's release are used.
+    """
     jars = [Path(f"{libs}/*") for libs in (kafka.streams_libs(), kafka.spring_libs())]
     source = SOURCES / "dead_letters" / "Failing.java"
     built(program("javac"), "-cp", ":".join(map(str, jars)), "-d", str(folder), str(source), folder=folder)

@@ -17,7 +17,7 @@ GUIDE = (ROOT / "docs/guides/test-in-other-languages.md").read_text()
 
 
 class Example(NamedTuple):
-    """A test of the guide, the files of its project below SOURCES, its runner, and how that fetches the client."""
+    """An example test from the guide, with its project files below SOURCES, its runner, and its install command."""
 
     test: str
     project: tuple[str, ...]

@@ -11,12 +11,12 @@ from tests.support.waiting import until
 
 TOPIC = "failover"
 RECORDS, A_SECOND, RECORD_BYTES = 45_000, 3_000, 100
-KILLS_AT = (5_000, 20_000)  # when the consumer has so many
+KILLS_AT = (5_000, 20_000)  # consumed record counts at which the leader is killed
 END_S = 180
 
 
 def failover(bench: Bench) -> str:
-    """Nothing is lost or doubled, and neither tool ends with an error."""
+    """Check that leader kills lose and duplicate no records, and that neither tool exits with an error."""
     with Cluster(bench.folder / "failover") as cluster:
         create_topic(cluster.bootstrap, TOPIC, partitions=1, replicas=3, min_insync_replicas="2")
         got = bench.folder / "consumed"
@@ -51,7 +51,7 @@ def failover(bench: Bench) -> str:
 def _kill_and_return(cluster: Cluster) -> None:
     def leader() -> int:
         view = cluster.view()
-        return 1 + (view.leaders(TOPIC)[0] if view else -1)  # never 0 for a node, since 0 is asked for again
+        return 1 + (view.leaders(TOPIC)[0] if view else -1)  # shifted by 1, since `until` retries while the result is 0
 
     def moved() -> bool:
         return leader() not in (0, victim + 1)

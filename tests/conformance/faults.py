@@ -1,4 +1,6 @@
-"""Java's clients meet each kind of fault, and correct applications in Java and with librdkafka survive random ones."""
+"""How Java clients react to each kind of fault, and that correct Java and librdkafka applications survive random
+faults.
+"""
 
 import subprocess
 from collections.abc import Iterable
@@ -19,7 +21,7 @@ SEED, LEADER_CHANGES = 7, 5
 
 
 class Scene(NamedTuple):
-    """A fault for the client of this scene, what the application sees, and how many records the log has then."""
+    """A fault to inject, what the application should see, and how many records the log should have afterwards."""
 
     request: str
     fault: dict[str, Any]
@@ -75,7 +77,7 @@ def random_faults(bench: Bench) -> str:
 
 
 def _write_and_read_with_librdkafka(cluster: Cluster) -> None:
-    """An idempotent producer goes on until leaders have changed several times; a group must read each record."""
+    """Produce idempotently until leaders have changed several times, and check that a group reads every record."""
     settings = {"bootstrap.servers": cluster.bootstrap, "log_level": 0}
     # With more requests in flight, librdkafka may retry a stored batch under a new epoch, which duplicates it.
     producer = Producer(settings | {"enable.idempotence": True, "max.in.flight": 1})
@@ -100,7 +102,7 @@ def _write_and_read_with_librdkafka(cluster: Cluster) -> None:
     assert (producer.flush(END_S), errors) == (0, []), errors
 
     def complete_count() -> int | None:
-        """None while a new leader's high watermark is behind, so that its partition seems to end early."""
+        """Count the records in the logs; None while a new leader's high watermark is behind and hides some."""
         records = [record for index in range(3) for record in consume(cluster.bootstrap, "numbers", partition=index)]
         return len(records) if {record.value for record in records} == set(written) else None
 
@@ -113,7 +115,7 @@ def _leader_changes(cluster: Cluster) -> int:
 
 
 def _play(cluster: Cluster, scenes: Iterable[str]) -> dict[str, str]:
-    """What the application in Java has seen in each scene."""
+    """Run the Java application for these scenarios, and return what it observed in each."""
     logging = f"-Dlog4j2.configurationFile={kafka.libs().parent}/tools.xml"
     command = kafka.java(str(PROGRAM), "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", logging)
     result = subprocess.run(

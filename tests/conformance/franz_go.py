@@ -1,7 +1,7 @@
 """franz-go's own tests against a broker of either kind: what passes on Apache Kafka passes on ours.
 
-They come with its Go module. Run are those that speak to a broker: pipelines of classic, consumer and share groups and
-of transactions, whose members come and go, and the faults that were once reported to its author.
+The tests come with its Go module. Only those that talk to a broker are run: pipelines of classic, consumer and share
+groups and of transactions, whose members join and leave, and regression tests for reported issues.
 """
 
 import os
@@ -15,7 +15,7 @@ from tests.support import kafka
 from tests.support.nodes import Node
 
 PACKAGE = "github.com/twmb/franz-go/pkg/kgo"
-WANTED = (
+TEST_PATTERN = (
     "^Test(848|AddRemove|Client_|Consume(Max|Regex|TopicR)|DirectPartition|Group(ETL|Simple)|HookPollStart$"
     "|Issue([1-8]..$|1034|Fetch|ProduceSync)|Pause|Ping|Pooling|ShareGroup|TxnEtl|UnknownGroup)"
 )
@@ -36,14 +36,14 @@ def own_tests(bench: Bench) -> str:
 
 
 def _run(tests: Path, node: Node) -> str:
-    """The output of the tests."""
+    """Run the selected franz-go tests against `node`, and return their output."""
     environment = {
         "KGO_SEEDS": node.bootstrap,
         "KGO_TEST_RF": "1",
         "KGO_TEST_RECORDS": str(RECORDS),
         "KGO_LOG_LEVEL": "none",
     }
-    command = [str(tests), "-test.v", "-test.run", WANTED, "-test.timeout", f"{RUN_S}s"]
+    command = [str(tests), "-test.v", "-test.run", TEST_PATTERN, "-test.timeout", f"{RUN_S}s"]
     return subprocess.run(
         command, env={**os.environ, **environment}, capture_output=True, text=True, timeout=RUN_S + 60, check=False
     ).stdout

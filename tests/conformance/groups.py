@@ -1,8 +1,8 @@
-"""Kafka's consumer and its tools for groups on our broker, and its decoder on what our coordinator wrote."""
+"""Runs Kafka's consumer and group tools against our broker, and Kafka's decoder on our coordinator's records."""
 
 import json
 
-from tests.conformance.checks import Bench, say
+from tests.conformance.checks import Bench, run_tool
 from tests.support import kafka
 
 TOPIC, GROUP = "in-groups", "readers"
@@ -10,17 +10,17 @@ TOPIC, GROUP = "in-groups", "readers"
 
 def read_by_group(bench: Bench) -> str:
     node = bench.ours
-    say("topics", "--create", "--topic", TOPIC, "--partitions", "2", node=node)
+    run_tool("topics", "--create", "--topic", TOPIC, "--partitions", "2", node=node)
     lines = b"".join(b"%d\n" % number for number in range(10))
-    say("console-producer", "--topic", TOPIC, node=node, stdin=lines)
+    run_tool("console-producer", "--topic", TOPIC, node=node, stdin=lines)
     reading = ("console-consumer", "--topic", TOPIC, "--group", GROUP, "--from-beginning", "--max-messages")
-    first = say(*reading, "6", node=node).split()
-    rest = say(*reading, "4", node=node).split()
+    first = run_tool(*reading, "6", node=node).split()
+    rest = run_tool(*reading, "4", node=node).split()
     assert sorted(first + rest, key=int) == [str(number) for number in range(10)], (first, rest)
-    description = say("consumer-groups", "--describe", "--group", GROUP, node=node)
+    description = run_tool("consumer-groups", "--describe", "--group", GROUP, node=node)
     lags = [row.split()[5] for row in description.splitlines() if row.startswith(GROUP)]
     assert lags == ["0", "0"], description
-    say(
+    run_tool(
         "consumer-groups",
         "--reset-offsets",
         "--to-earliest",
@@ -31,36 +31,36 @@ def read_by_group(bench: Bench) -> str:
         TOPIC,
         node=node,
     )
-    again = say(*reading, "10", node=node).split()
+    again = run_tool(*reading, "10", node=node).split()
     assert sorted(again, key=int) == sorted(first + rest, key=int)
-    say("consumer-groups", "--delete", "--group", GROUP, node=node)
-    assert GROUP not in say("consumer-groups", "--list", node=node).split()
+    run_tool("consumer-groups", "--delete", "--group", GROUP, node=node)
+    assert GROUP not in run_tool("consumer-groups", "--list", node=node).split()
     return f"10 records twice, {_decoded(bench)} records of the coordinator decoded"
 
 
 def read_by_consumer_group(bench: Bench) -> str:
-    """The same in a group of KIP-848."""
+    """Consume, describe and delete a group that uses the consumer protocol (KIP-848)."""
     node, topic, group = bench.ours, "in-consumer-groups", "new-readers"
-    say("topics", "--create", "--topic", topic, "--partitions", "2", node=node)
-    say("console-producer", "--topic", topic, node=node, stdin=b"".join(b"%d\n" % number for number in range(10)))
+    run_tool("topics", "--create", "--topic", topic, "--partitions", "2", node=node)
+    run_tool("console-producer", "--topic", topic, node=node, stdin=b"".join(b"%d\n" % number for number in range(10)))
     new = ("--command-property", "group.protocol=consumer", "--command-property", "auto.offset.reset=earliest")
     reading = ("console-consumer", "--topic", topic, "--group", group, *new, "--max-messages")
-    first, rest = say(*reading, "6", node=node).split(), say(*reading, "4", node=node).split()
+    first, rest = run_tool(*reading, "6", node=node).split(), run_tool(*reading, "4", node=node).split()
     assert sorted(first + rest, key=int) == [str(number) for number in range(10)], (first, rest)
-    listed = say("consumer-groups", "--list", "--type", "consumer", node=node).split()
+    listed = run_tool("consumer-groups", "--list", "--type", "consumer", node=node).split()
     assert group in listed, listed
-    description = say("consumer-groups", "--describe", "--group", group, node=node)
+    description = run_tool("consumer-groups", "--describe", "--group", group, node=node)
     lags = [row.split()[5] for row in description.splitlines() if row.startswith(group)]
     assert lags == ["0", "0"], description
     kinds = {kind for kind, id_ in _keys(bench) if id_ == group}
     assert kinds == {"1", "3", "5", "6", "7", "8"}, kinds
-    say("consumer-groups", "--delete", "--group", group, node=node)
-    assert group not in say("consumer-groups", "--list", node=node).split()
+    run_tool("consumer-groups", "--delete", "--group", group, node=node)
+    assert group not in run_tool("consumer-groups", "--list", node=node).split()
     return "10 records, each type of record decoded"
 
 
 def _decoded(bench: Bench) -> int:
-    """How many records of our group Kafka's own tool finds in our __consumer_offsets."""
+    """Return how many records Kafka's dump-log decodes in our __consumer_offsets, and check the types of GROUP's."""
     keys = _keys(bench)
     kinds = {kind for kind, group in keys if group == GROUP}
     assert kinds == {"1", "2"}, kinds
@@ -68,7 +68,7 @@ def _decoded(bench: Bench) -> int:
 
 
 def _keys(bench: Bench) -> list[tuple[str, str]]:
-    """What Kafka's own tool reads in our __consumer_offsets: types of records, and their groups."""
+    """Return the record type and group id of each record that Kafka's dump-log decodes in our __consumer_offsets."""
     logs = [str(path) for path in bench.ours.data.glob("__consumer_offsets-*/*.log") if path.stat().st_size]
     result = kafka.tool("dump-log", "--offsets-decoder", "--files", ",".join(sorted(logs)))
     keys = []

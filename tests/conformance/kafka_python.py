@@ -1,8 +1,8 @@
-"""kafka-python's own integration tests against a broker of either kind: what passes on Apache Kafka passes on ours.
+"""Runs kafka-python's integration tests against both brokers: a test that passes on Apache Kafka must pass on ours.
 
-They come with its source distribution, which the ordinary package client fetches into the cache folder. What starts a
-broker there is not part of it; its tests take one that runs by KAFKA_URI, and say with KAFKA_VERSION as clients of
-which release they speak. Below 4.0 they want a ZooKeeper, too, of which they use the address only.
+The tests come with kafka-python's source distribution, which pip downloads into the cache directory. It lacks the code
+that starts a broker, so the tests use a running broker at KAFKA_URI; KAFKA_VERSION sets the release whose protocol they
+speak. Below 4.0 they also require a ZooKeeper, but use only its address.
 """
 
 import os
@@ -49,7 +49,7 @@ def as_client_of(release: str) -> Callable[[Bench], str]:
 
 
 def _fetched() -> Path:
-    """The unpacked distribution of the installed version, ready to be tested."""
+    """Download and unpack the source distribution of the installed kafka-python, and return its directory."""
     release = version("kafka-python")
     home = kafka.cache() / "clients"
     folder = home / f"kafka_python-{release}"
@@ -58,7 +58,7 @@ def _fetched() -> Path:
         _pip("download", *options)
         extract(Path(f"{folder}.tar.gz"), home)
         _pip("install", "--target", str(home / "codecs"), "lz4", "python-snappy", "zstandard")
-        (folder / "test" / "__init__.py").touch()  # else Python's own package of that name is found
+        (folder / "test" / "__init__.py").touch()  # otherwise Python's own `test` package is imported
         (folder / "test" / "service.py").write_text(SERVICE)
     return folder
 
@@ -70,7 +70,7 @@ def _pip(*args: str) -> None:
 
 
 def _run(folder: Path, node: Node, release: str) -> dict[str, str]:
-    """test -> passed, failed or skipped."""
+    """Run the integration tests against `node`, and return "passed", "failed" or "skipped" for each test."""
     address = f"kafka://{node.bootstrap}"
     environment = {
         "KAFKA_VERSION": release,

@@ -1,8 +1,9 @@
 """A mixed cluster: three combined nodes, some of ours and some of Apache Kafka, in one KRaft cluster on 127.0.0.1.
 
-An arrangement says which nodes are whose, whether the voters are static (controller.quorum.voters, kraft.version 0) or
-dynamic (kraft.version 1), and whose storage tool formats each node. The steps (tests/conformance/mixed_steps.py) share
-the arrangement's cluster; the first one starts it, the last one stops it.
+An arrangement specifies which implementation runs each node, whether the voters are static (controller.quorum.voters,
+kraft.version 0) or dynamic (kraft.version 1), and which storage tool formats each node. The steps
+(tests/conformance/mixed_steps.py) share the arrangement's cluster; the first step starts it, and the last step stops
+it.
 """
 
 import json
@@ -24,7 +25,7 @@ from tests.support.nodes import CLUSTER_ID, HOST, Node
 from tests.support.waiting import until
 
 WAIT_S = 60.0
-START_S = 180.0  # Apache Kafka's node may have to start beside a load that takes all of the machine
+START_S = 180.0  # Apache Kafka's node may have to start while a load test uses the whole machine
 OURS, THEIRS = "ours", "Apache Kafka's"
 SMALL = {
     **{f"{name}.replication.factor": "3" for name in ("offsets.topic", "transaction.state.log")},
@@ -79,7 +80,7 @@ class Member(Node):
         return self.data / "__cluster_metadata-0"
 
     def checkpoints(self) -> list[str]:
-        """Names of the snapshots that it holds, oldest first; without 0-0, which a formatting tool wrote."""
+        """Return the names of the node's metadata snapshots, oldest first, except 0-0, which the format tool wrote."""
         names = (path.stem for path in self.metadata.glob("*.checkpoint"))
         return sorted(name for name in names if int(name.partition("-")[0]) > 0)
 
@@ -100,7 +101,7 @@ class TheirMember(Member):
 @dataclass(frozen=True)
 class Arrangement:
     """
-    kinds      whose each node is
+    kinds      the implementation of each node: OURS or THEIRS
     dynamic    the first node is formatted --standalone, the others join it
     crosswise  each node is formatted by the other side's storage tool
     """
@@ -120,14 +121,14 @@ ARRANGEMENTS = (
 
 
 class Mixed:
-    """One cluster and what steps ask of it."""
+    """One mixed cluster, with the operations that the steps need."""
 
     def __init__(self, folder: Path, arrangement: Arrangement) -> None:
         self.folder, self.arrangement = folder, arrangement
         self.stack = ExitStack()
         self.nodes: list[Member] = []
         self.topics: list[str] = []
-        self.votes: set[tuple[str, str]] = set()  # whose vote elected whose controller
+        self.votes: set[tuple[str, str]] = set()  # the kinds of voter and of elected controller in the elections so far
         for node_id, kind in enumerate(arrangement.kinds):
             member_type = OurMember if kind == OURS else TheirMember
             node = member_type(folder / f"node-{node_id}", SMALL, node_id=node_id)
@@ -136,7 +137,7 @@ class Mixed:
             self.nodes.append(node)
         self.bootstrap = ",".join(node.bootstrap for node in self.nodes)
 
-    # -- its life
+    # -- lifecycle
 
     def up(self) -> None:
         if self.arrangement.dynamic:
@@ -163,7 +164,7 @@ class Mixed:
             node.format_options = ["--standalone" if node is self.nodes[0] else "--no-initial-controllers"]
 
     def revive(self) -> None:
-        """Start what a failed step left stopped."""
+        """Start the nodes that a failed step left stopped."""
         for node in self.nodes:
             if node.process is None or node.process.poll() is not None:
                 node.start()
@@ -174,10 +175,10 @@ class Mixed:
             if node.process is not None and node.process.poll() is None:
                 node.kill()
 
-    # -- whom to ask
+    # -- queries
 
     def of(self, kind: str) -> Member:
-        """A running node of this kind."""
+        """Return a running node of this kind."""
         return next(node for node in self.nodes if node.kind == kind and node.process is not None)
 
     @property
@@ -205,7 +206,7 @@ class Mixed:
         return status
 
     def controller(self) -> Member | None:
-        """The active controller, if all running nodes name the same one."""
+        """Return the active controller if all running nodes agree on it, otherwise None."""
         leader_ids = {int(self.status(node)["leaderId"]) for node in self.running}
         leader = self.nodes[leader_ids.pop()] if len(leader_ids) == 1 and -1 not in leader_ids else None
         return leader if leader in self.running else None
@@ -224,45 +225,45 @@ class Mixed:
         until(all_see_all, WAIT_S, f"brokers {sorted(ids)} to be unfenced on every node")
 
     def wait_in_sync(self, topics: Sequence[str] = ()) -> None:
-        """Every replica of these topics (all by default) is in sync, as every running node tells it."""
+        """Wait until every running node reports all replicas of these topics (all by default) as in sync."""
 
         def in_sync() -> bool:
-            return not [row for node in self.running for row in self.out_of_sync(node, topics or self.topics)]
+            return not [problem for node in self.running for problem in self.out_of_sync(node, topics or self.topics)]
 
         until(in_sync, WAIT_S, f"all replicas to be in sync; {self.out_of_sync(self.running[0], self.topics)} are not")
 
     def out_of_sync(self, node: Node, topics: Sequence[str]) -> list[str]:
-        """Partitions with a replica out of the ISR, without a leader, or not known to `node`."""
+        """Describe the partitions that are under-replicated or leaderless, and the topics that `node` does not know."""
         described = self.metadata_of(node).topics
-        rows = []
+        problems = []
         for name in topics:
             partitions = described[name].partitions if name in described else {}
             if not partitions:
-                rows.append(f"{name} is not known to node {node.node_id}")
-            rows += [
-                f"{name}-{number} (leader {each.leader}, isr {each.isrs})"
-                for number, each in partitions.items()
-                if each.leader < 0 or len(each.isrs) < len(each.replicas)
+                problems.append(f"{name} is not known to node {node.node_id}")
+            problems += [
+                f"{name}-{number} (leader {partition.leader}, isr {partition.isrs})"
+                for number, partition in partitions.items()
+                if partition.leader < 0 or len(partition.isrs) < len(partition.replicas)
             ]
-        return rows
+        return problems
 
     def leaders(self, topic: str, node: Node | None = None) -> dict[int, int]:
-        """partition -> leader"""
+        """Return the leader of each partition of the topic."""
         partitions = self.metadata_of(node or self.running[0], topic).topics[topic].partitions
-        return {number: each.leader for number, each in partitions.items()}
+        return {number: partition.leader for number, partition in partitions.items()}
 
     def create(self, node: Node, prefix: str, partitions: int = 3, replicas: int = 3, **config: str) -> str:
-        """A topic, made through `node` with librdkafka. Returns its name."""
+        """Create a topic through `node` with librdkafka, and return its name."""
         name = f"{prefix}-{uuid4().hex[:6]}"
         settings = {key.replace("_", "."): value for key, value in config.items()}
-        admin = _admin(node)  # kept: without it the client is gone before its answer is there
+        admin = _admin(node)  # keep a reference, or the client is destroyed before its response arrives
         for future in admin.create_topics([rdkafka.NewTopic(name, partitions, replicas, config=settings)]).values():
             future.result(WAIT_S)
         if replicas == len(self.nodes):
             self.topics.append(name)
         return name
 
-    def enthrone(self, kind: str) -> Member:
+    def elect_controller_of_kind(self, kind: str) -> Member:
         """Bounce active controllers until one of `kind` leads the quorum. Raises TimeoutError.
 
         A controller that resigns prefers the longest log, and then the lowest id. So the node with the highest id
@@ -272,11 +273,11 @@ class Mixed:
             active = self.wait_controller()
             if active.kind == kind:
                 return active
-            self.dethrone(active, [node for node in self.running if node is not active and node.kind != kind])
+            self.bounce_controller(active, [node for node in self.running if node is not active and node.kind != kind])
         raise TimeoutError(f"no controller of {kind} after {MAX_BOUNCES} elections")
 
-    def dethrone(self, active: Member, paused: Sequence[Member] = ()) -> Member:
-        """Stop the active controller, let the others elect, and start it again. Returns the new one.
+    def bounce_controller(self, active: Member, paused: Sequence[Member] = ()) -> Member:
+        """Stop the active controller, wait for an election, and restart it. Returns the new active controller.
 
         paused  followers that miss the records which the controller writes while it stops
         """

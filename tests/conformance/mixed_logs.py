@@ -44,13 +44,15 @@ class FoundLog:
             if batch.header(data).is_control:
                 controls = [control.decode(record.key, record.value) for record in body.of_batch(data, 0)]
                 voter_sets += [
-                    {voter.voter_id for voter in each.voters} for each in controls if isinstance(each, control.Voters)
+                    {voter.voter_id for voter in record.voters}
+                    for record in controls
+                    if isinstance(record, control.Voters)
                 ]
         return voter_sets
 
 
 def read_log(folder: Path) -> FoundLog:
-    """Every whole batch of the segments in `folder`; a tail that is being written is left out."""
+    """Read every complete batch of the segments in `folder`; a tail that is being written is left out."""
     batches: dict[int, bytes] = {}
     segments = sorted(folder.glob("*.log"))
     start = end = int(segments[0].stem) if segments else 0
@@ -67,21 +69,21 @@ def metadata_log(node: Member) -> FoundLog:
 
 
 def replicas(nodes: Sequence[Member], topics: Sequence[str]) -> dict[str, list[FoundLog]]:
-    """Every partition's copies, one for each node."""
+    """Return the logs of every partition of these topics, one log for each node."""
     names = sorted(path.name for name in topics for path in nodes[0].data.glob(f"{name}-*") if path.is_dir())
     return {name: [read_log(node.data / name) for node in nodes] for name in names}
 
 
 def differing_replicas(nodes: Sequence[Member], topics: Sequence[str]) -> list[str]:
-    """Partitions whose copies end elsewhere, or hold other bytes where more than one has them."""
-    found = []
+    """Return the partitions whose replicas differ in their end offset, or in the bytes of their common range."""
+    differing = []
     for name, copies in replicas(nodes, topics).items():
         low = max(copy.start for copy in copies)
         ends = {copy.end for copy in copies}
         parts = [copy.part(low, max(ends)) for copy in copies]
         if len(ends) > 1 or any(part != parts[0] for part in parts):
-            found.append(name)
-    return found
+            differing.append(name)
+    return differing
 
 
 def dumped_records(node: Member) -> list[MetadataRecord]:

@@ -7,32 +7,34 @@ from tests.support import kafka
 from tests.support.clients import consume, produce
 from tests.support.waiting import until
 
-MAX_ASKED = 20  # each time it is one of Kafka's brokers with a chance of one in three at least
+MAX_ATTEMPTS = 20  # each attempt reaches one of Kafka's brokers with a chance of at least one in three
 VALUES = [b"%06d" % n + b"." * 500 for n in range(4000)]  # two segments of SMALL
 
 
 def in_place(kind: str) -> Step:
-    """A node of `kind` stops, the other side's server goes on with its folder, and afterwards it comes back."""
+    """Return a step in which the other implementation takes over the directory of a node of `kind`, then hands it
+    back.
+    """
 
     def step(cluster: Mixed) -> str:
         topic = cluster.create(cluster.nodes[0], "in-place", 3)
         cluster.wait_in_sync([topic])
         node = cluster.of(kind)
         guest = (TheirMember if kind == OURS else OurMember).in_place_of(node)
-        before = _written(cluster, topic, "before")
-        _replaced(cluster, node, guest)
-        before += _written(cluster, topic, "with the other server")
-        _replaced(cluster, guest, node)
-        before += _written(cluster, topic, "afterwards")
-        for each in cluster.nodes:
-            read = sum(len(consume(each.bootstrap, topic, partition=number)) for number in range(3))
-            assert read == before, f"{read} of {before} records through node {each.node_id}"
+        before = _produce_everywhere(cluster, topic, "before")
+        _replace_node(cluster, node, guest)
+        before += _produce_everywhere(cluster, topic, "with the other server")
+        _replace_node(cluster, guest, node)
+        before += _produce_everywhere(cluster, topic, "afterwards")
+        for member in cluster.nodes:
+            read = sum(len(consume(member.bootstrap, topic, partition=number)) for number in range(3))
+            assert read == before, f"{read} of {before} records through node {member.node_id}"
         return f"node {node.node_id} was {guest.kind} for a while: {before} records, in sync before and after"
 
     return step
 
 
-def _replaced(cluster: Mixed, old: Member, new: Member) -> None:
+def _replace_node(cluster: Mixed, old: Member, new: Member) -> None:
     old.stop()
     cluster.nodes[old.node_id] = new
     try:
@@ -45,7 +47,7 @@ def _replaced(cluster: Mixed, old: Member, new: Member) -> None:
     cluster.wait_in_sync()
 
 
-def _written(cluster: Mixed, topic: str, when: str) -> int:
+def _produce_everywhere(cluster: Mixed, topic: str, when: str) -> int:
     """Write through every node to every partition. Returns how many records."""
     count = 0
     for node in cluster.nodes:
@@ -58,8 +60,8 @@ def _written(cluster: Mixed, topic: str, when: str) -> int:
 
 
 def by_reassignment(cluster: Mixed) -> str:
-    """A partition goes from Kafka's node to ours and back, while Kafka's controller is active."""
-    cluster.enthrone(THEIRS)
+    """Reassign a partition from Kafka's node to ours and back, while Kafka's controller is active."""
+    cluster.elect_controller_of_kind(THEIRS)
     theirs, ours = cluster.of(THEIRS), cluster.of(OURS)
     topic = cluster.create(theirs, "moved", 1, replicas=1, min_insync_replicas="1")
     _reassign(cluster, topic, theirs)
@@ -74,13 +76,13 @@ def by_reassignment(cluster: Mixed) -> str:
 
 
 def _reassign(cluster: Mixed, topic: str, target: Member) -> None:
-    """Have `target` alone hold partition 0. The tool asks any broker, and ours do not hand this on: ask again then."""
+    """Move partition 0 to `target` alone. Retries if the tool picks one of our brokers, which do not forward this."""
     plan = cluster.folder / f"{topic}.json"
     moves = [{"topic": topic, "partition": 0, "replicas": [target.node_id]}]
     plan.write_text(json.dumps({"version": 1, "partitions": moves}))
-    asking = ("reassign-partitions", "--bootstrap-server", cluster.of(THEIRS).bootstrap)
-    for _ in range(MAX_ASKED):
-        partition = kafka.tool(*asking, "--execute", "--reassignment-json-file", str(plan))
+    command = ("reassign-partitions", "--bootstrap-server", cluster.of(THEIRS).bootstrap)
+    for _ in range(MAX_ATTEMPTS):
+        partition = kafka.tool(*command, "--execute", "--reassignment-json-file", str(plan))
         if b"UnsupportedVersionException" not in partition.stdout:  # where this tool prints its errors
             break
     assert partition.returncode == 0, partition.stdout.decode()[-600:]

@@ -12,7 +12,7 @@ from tests.support.workload import Workload
 ROUND = 200  # records acknowledged between two events of a step under load
 JAVA_ROUND = 20
 PARTITIONS = 3
-MAX_FILLERS = 400  # topics made so that snapshots are due
+MAX_FILLERS = 400  # topics created to trigger metadata snapshots
 SNAPSHOT_S = 150.0  # Apache Kafka looks for old snapshots once a minute
 
 
@@ -27,7 +27,7 @@ def is_one_quorum(cluster: Mixed) -> str:
     def all_vote() -> bool:
         statuses = [cluster.status(node) for node in cluster.running]
         return all(
-            len(each["currentVoters"]) == len(cluster.nodes) and not each["currentObservers"] for each in statuses
+            len(status["currentVoters"]) == len(cluster.nodes) and not status["currentObservers"] for status in statuses
         )
 
     until(all_vote, WAIT_S, "every node to be a voter")
@@ -40,13 +40,13 @@ def voters_change(cluster: Mixed) -> str:
     if not cluster.arrangement.dynamic:
         return "not asked: the voters are static"
     for kind, tool in ((THEIRS, cluster.kcli), (OURS, cluster.java)):
-        active = cluster.enthrone(THEIRS if kind == OURS else OURS)
+        active = cluster.elect_controller_of_kind(THEIRS if kind == OURS else OURS)
         node = cluster.of(kind)
-        (voter,) = [each for each in cluster.status()["currentVoters"] if each["id"] == node.node_id]
+        (voter,) = [entry for entry in cluster.status()["currentVoters"] if entry["id"] == node.node_id]
         named = ("--controller-id", str(node.node_id), "--controller-directory-id", voter["directoryId"])
         tool("metadata-quorum", "remove-controller", *named)
         sets = mixed_logs.metadata_log(active).voter_sets()
-        assert any(node.node_id not in each for each in sets[-2:]), f"{_named(node)} was not removed: {sets}"
+        assert any(node.node_id not in voter_ids for voter_ids in sets[-2:]), f"{_named(node)} was not removed: {sets}"
         is_one_quorum(cluster)
     return "one of each kind removed by the other side's tool and controller, and joined again"
 
@@ -55,18 +55,18 @@ def votes_cross(cluster: Mixed) -> str:
     pairs = {(OURS, THEIRS), (THEIRS, OURS)}
     single, several = sorted((OURS, THEIRS), key=cluster.arrangement.kinds.count)
     for _ in range(MAX_BOUNCES):
-        cluster.enthrone(single)
-        cluster.dethrone(cluster.enthrone(several))
+        cluster.elect_controller_of_kind(single)
+        cluster.bounce_controller(cluster.elect_controller_of_kind(several))
         if pairs <= cluster.votes:
             return "ours elected by Apache Kafka's vote, Apache Kafka's by ours"
     raise TimeoutError(f"only these were elected by the other side: {sorted(cluster.votes)}")
 
 
 def reign(kind: str) -> Step:
-    """Topics made and records written and read through every node, while one of `kind` is the active controller."""
+    """Return a step that creates topics, produces and consumes through every node, with a controller of `kind`."""
 
     def step(cluster: Mixed) -> str:
-        active = cluster.enthrone(kind)
+        active = cluster.elect_controller_of_kind(kind)
         topics = [cluster.create(node, "reign", PARTITIONS) for node in cluster.nodes]
         cluster.wait_in_sync(topics)
         led = {leader for name in topics for leader in cluster.leaders(name).values()}
@@ -107,7 +107,7 @@ def java_clients(cluster: Mixed) -> str:
 
 
 def kill(kind: str) -> Step:
-    """kill -9 of a leader of `kind`, under load."""
+    """Return a step that kills a partition leader of `kind` with SIGKILL, under load."""
 
     def step(cluster: Mixed) -> str:
         return _under_load(cluster, kind, Member.kill, "killed")
@@ -116,10 +116,10 @@ def kill(kind: str) -> Step:
 
 
 def leave(kind: str) -> Step:
-    """A node of `kind` stops cleanly, under load, while the other side has the active controller."""
+    """Return a step that stops a node of `kind` cleanly under load, with the other side's controller active."""
 
     def step(cluster: Mixed) -> str:
-        cluster.enthrone(THEIRS if kind == OURS else OURS)
+        cluster.elect_controller_of_kind(THEIRS if kind == OURS else OURS)
         return _under_load(cluster, kind, _stop_cleanly, "stopped cleanly")
 
     return step
@@ -138,14 +138,14 @@ def _under_load(cluster: Mixed, kind: str, strike: Callable[[Member], object], w
     load = Workload(cluster.bootstrap, topic, PARTITIONS, producers=1, value_bytes=200)
     load.start()
     try:
-        _goes_on(load, "before the stop")
+        _wait_for_progress(load, "before the stop")
         strike(victim)
         until(lambda: not _led(cluster, topic) & {victim.node_id, -1}, WAIT_S, "other leaders")
-        _goes_on(load, f"after {_named(victim)} was {what}")
+        _wait_for_progress(load, f"after {_named(victim)} was {what}")
         victim.start()
         cluster.wait_unfenced()
         cluster.wait_in_sync([topic])
-        _goes_on(load, "after its return")
+        _wait_for_progress(load, "after its return")
     finally:
         load.stop()
     anomalies = load.judge()
@@ -158,16 +158,16 @@ def _led(cluster: Mixed, topic: str) -> set[int]:
     return set(cluster.leaders(topic).values())
 
 
-def _goes_on(load: Workload, when: str) -> None:
+def _wait_for_progress(load: Workload, when: str) -> None:
     goal = load.acknowledged + ROUND
     until(lambda: load.acknowledged >= goal, WAIT_S, f"{ROUND} acknowledgements {when}")
 
 
 def snapshot_for(kind: str) -> Step:
-    """A node of `kind` returns after the other side's controller dropped the log that it would need."""
+    """Return a step in which a node of `kind` must fetch a metadata snapshot from the other side's controller."""
 
     def step(cluster: Mixed) -> str:
-        active = cluster.enthrone(THEIRS if kind == OURS else OURS)
+        active = cluster.elect_controller_of_kind(THEIRS if kind == OURS else OURS)
         node = cluster.of(kind)
         node.stop()
         end = mixed_logs.metadata_log(node).end
@@ -201,23 +201,23 @@ def described_alike(cluster: Mixed) -> str:
     quorum = ("metadata-quorum", "describe", "--status")
     values = {}
     for node in cluster.nodes:
-        values[f"kcli at {_named(node)}"] = _still(cluster.kcli(*quorum, node=node))
-        values[f"Kafka's tool at {_named(node)}"] = _still(cluster.java(*quorum, node=node))
+        values[f"kcli at {_named(node)}"] = _without_counters(cluster.kcli(*quorum, node=node))
+        values[f"Kafka's tool at {_named(node)}"] = _without_counters(cluster.java(*quorum, node=node))
     _same("metadata-quorum describe --status", values)
     return f"topics and quorum, by both tools, asked of {len(cluster.nodes)} nodes"
 
 
-def _still(status: str) -> list[str]:
-    """A status without its counters."""
+def _without_counters(status: str) -> list[str]:
+    """Return the lines of a quorum status without the values that keep changing."""
     moving = ("HighWatermark:", "MaxFollowerLag:", "MaxFollowerLagTimeMs:")
     return [line for line in status.splitlines() if not line.startswith(moving)]
 
 
 def _same(what: str, outputs: dict[str, list[str]]) -> None:
     first, *others = outputs
-    for other in others:
-        differing = sorted(set(outputs[first]) ^ set(outputs[other]))
-        assert not differing, f"{what}: {first} and {other} differ in {differing[:4]}"
+    for source in others:
+        differing = sorted(set(outputs[first]) ^ set(outputs[source]))
+        assert not differing, f"{what}: {first} and {source} differ in {differing[:4]}"
 
 
 def replicas_alike(cluster: Mixed) -> str:

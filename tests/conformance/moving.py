@@ -1,4 +1,4 @@
-"""Moves a data folder between Apache Kafka and our server, in both directions."""
+"""Moves a data directory between Apache Kafka and our server, in both directions."""
 
 from collections.abc import Callable
 from pathlib import Path
@@ -6,7 +6,7 @@ from pathlib import Path
 import confluent_kafka
 from confluent_kafka import ConsumerGroupTopicPartitions, KafkaError, KafkaException, TopicPartition
 
-from tests.conformance.checks import Bench, say, unpacked
+from tests.conformance.checks import Bench, run_tool, unpacked
 from tests.support.broker import Broker
 from tests.support.clients import (
     Record,
@@ -23,7 +23,8 @@ from tests.support.waiting import until
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 WAIT_S = 30
-GROUPS = [f"orders-{number}" for number in range(50)]  # every partition of their topic, hashes of both signs
+# Their hashes have both signs, and cover every partition of __consumer_offsets.
+GROUPS = [f"orders-{number}" for number in range(50)]
 NOT_YET = (
     KafkaError.NOT_COORDINATOR,
     KafkaError.COORDINATOR_LOAD_IN_PROGRESS,
@@ -33,8 +34,8 @@ Content = dict[tuple[str, int], list[Record]]
 Offsets = dict[str, dict[int, int]]
 
 
-def filled(node: Node, *, transactions: bool) -> None:
-    """Write topics of all kinds: codecs, segments, keys, deleted records, settings, a deleted topic, transactions."""
+def fill(node: Node, *, transactions: bool) -> None:
+    """Write topics of all kinds: codecs, segments, keys, deleted records, configs, a deleted topic, transactions."""
     create_topic(node.bootstrap, "codecs", partitions=2, segment_bytes="1048576")
     for number, codec in enumerate(CODECS):
         values = [b"%s-%d-" % (codec.encode(), i) + b"x" * 700 for i in range(600)]
@@ -45,7 +46,7 @@ def filled(node: Node, *, transactions: bool) -> None:
     produce(node.bootstrap, "trimmed", [b"%d" % i for i in range(100)], key=b"k")
     create_topic(node.bootstrap, "empty", partitions=3)
     create_topic(node.bootstrap, "gone")
-    say("topics", "--delete", "--topic", "gone", node=node)
+    run_tool("topics", "--delete", "--topic", "gone", node=node)
     for number, group in enumerate(GROUPS):
         commit(node, group, number)
     if transactions:
@@ -65,7 +66,7 @@ def commit(node: Node, group: str, offset: int) -> None:
     def committed() -> bool:
         try:
             consumer.commit(offsets=offsets, asynchronous=False)
-        except KafkaException as e:  # Kafka's node has yet to take up the partitions of its coordinator
+        except KafkaException as e:  # Kafka's coordinator has not loaded its partitions yet
             if e.args[0].code() not in NOT_YET:
                 raise
             return False
@@ -76,7 +77,7 @@ def commit(node: Node, group: str, offset: int) -> None:
 
 
 def offsets(node: Node) -> Offsets:
-    """What each group that the node lists has committed."""
+    """Return the committed offsets of each group that the node lists."""
     admin = librdkafka_admin(node.bootstrap)
     listed = [group.group_id for group in admin.list_consumer_groups().result(WAIT_S).valid]
     assert len(listed) == len(set(listed)), "a group is listed twice"
@@ -88,7 +89,7 @@ def offsets(node: Node) -> Offsets:
 
 
 def wait_for_offsets(node: Node, expected: Offsets) -> None:
-    """A node that has just started may not list all groups yet."""
+    """Wait until the node has the expected offsets; a node that has just started may not list all groups yet."""
     until(lambda: offsets(node) == expected, WAIT_S, f"{len(expected)} groups with their offsets on {node.bootstrap}")
 
 
@@ -109,7 +110,7 @@ def _moves(bench: Bench, source: Path, before: Content, kind: type[Node], name: 
     after = content(node)
     for where in before | after:
         assert after.get(where) == before.get(where), f"{where} differs after the move"
-    described = say("topics", "--describe", node=node)
+    described = run_tool("topics", "--describe", node=node)
     assert described.count("\tTopic: ") >= len(before), described
     produce(node.bootstrap, "codecs" if ("codecs", 0) in before else "plain", [b"after the move"])
     create_topic(node.bootstrap, "made-after-the-move")
@@ -122,7 +123,7 @@ def _moves(bench: Bench, source: Path, before: Content, kind: type[Node], name: 
 
 
 def _groups_move(bench: Bench, source: Path, committed: Offsets, kinds: tuple[type[Node], ...], name: str) -> str:
-    """What groups have committed goes with the folder from one kind of broker to the next, and so does what changes."""
+    """Check that committed offsets, and changes to them, survive moving the data directory between broker kinds."""
     expected = dict(committed)
     for number, kind in enumerate(kinds):
         node = bench.moved(kind, f"{name}-groups-{number}", source)
@@ -145,7 +146,7 @@ def move(origin: type[Node], target: type[Node]) -> Callable[[Bench], str]:
         name = f"{origin.__name__}-{target.__name__}"
         node = origin(bench.folder / f"{name}-before")
         with node:
-            filled(node, transactions=origin is KafkaBroker)
+            fill(node, transactions=origin is KafkaBroker)
             before, committed = content(node), offsets(node)
         assert committed == {group: {0: number, 1: number + 1} for number, group in enumerate(GROUPS)}
         lines = _moves(bench, node.data, before, target, name)
@@ -155,7 +156,7 @@ def move(origin: type[Node], target: type[Node]) -> Callable[[Bench], str]:
 
 
 def move_shares(bench: Bench) -> str:
-    """What a share group has accepted stays so on the next kind of broker: it gets each record once."""
+    """Check that share group state survives moving the data directory, so that each record is delivered once."""
     earliest = (
         "--entity-type",
         "groups",
@@ -170,15 +171,15 @@ def move_shares(bench: Bench) -> str:
         if source is None:
             node = bench.stack.enter_context(kind(bench.folder / name))
             create_topic(node.bootstrap, "jobs")
-            say("configs", "--alter", *earliest, node=node)
+            run_tool("configs", "--alter", *earliest, node=node)
         else:
             node = bench.moved(kind, name, source)
         values = [f"{number}-{at}" for at in range(4)]
         produce(node.bootstrap, "jobs", [value.encode() for value in values])
         written += values
-        count = 3 if kind is Broker else 5  # some are left for the next one
+        count = 3 if kind is Broker else 5  # some records are left for the next broker
         options = ("--topic", "jobs", "--group", "workers", "--max-messages", str(count), "--timeout-ms", "60000")
-        read += say("console-share-consumer", *options, node=node).split()
+        read += run_tool("console-share-consumer", *options, node=node).split()
         node.stop()
         source = node.data
     assert read == written, f"written {written}, read {read}"
@@ -186,7 +187,7 @@ def move_shares(bench: Bench) -> str:
 
 
 def from_given_disk(bench: Bench) -> str:
-    """Our server serves what Kafka serves from the folder that was given."""
+    """Check that our server serves the same records as Kafka from the data directory that the user supplied."""
     source = unpacked(bench)
     theirs = bench.moved(KafkaBroker, "given-theirs", source)
     before = content(theirs)

@@ -1,8 +1,8 @@
 """Clients in other languages: every step that passes on Apache Kafka's broker passes on ours.
 
-Their programs are in tests/conformance/clients, one folder each. They take an address, and print "ok STEP" for each
-step until one fails: codecs, a group whose partitions are shared and taken over, what it committed, transactions.
-They are built below the cache folder, with what their own package clients fetch.
+The programs are in tests/conformance/clients, one directory each. They take an address, and print "ok STEP" for each
+step until one fails: codecs, group rebalances, committed offsets, transactions. They are built under the cache
+directory, with dependencies from their own package managers.
 """
 
 import shutil
@@ -19,7 +19,7 @@ BUILD_S, WALK_S = 900, 600
 
 
 def walk(name: str) -> Callable[[Bench], str]:
-    """name: a folder of tests/conformance/clients, and a key of BUILDS."""
+    """Return a check that runs the client `name`: a directory of tests/conformance/clients, and a key of BUILDS."""
 
     def check(bench: Bench) -> str:
         folder = kafka.cache() / "clients" / name
@@ -35,7 +35,7 @@ def walk(name: str) -> Callable[[Bench], str]:
 
 
 def _steps(command: list[str], node: Node) -> tuple[list[str], str]:
-    """The steps that passed, and the output of the one that failed."""
+    """Run a client program, and return the steps that passed and its standard error."""
     result = subprocess.run([*command, node.bootstrap], capture_output=True, text=True, timeout=WALK_S, check=False)
     steps = [line.removeprefix("ok ") for line in result.stdout.splitlines() if line.startswith("ok ")]
     return steps, result.stderr

@@ -1,4 +1,4 @@
-"""Makes golden records: runs Apache Kafka's tools against its broker, and writes their output."""
+"""Creates golden records: runs Apache Kafka's tools against its broker, and saves their output."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -7,14 +7,14 @@ from tests.support import kafka, records
 from tests.support.places import place_for
 
 FOR_BOTH = Path(__file__).parent.parent / "golden" / "records"
-FOR_KAFKA = Path(__file__).parent / "records"  # of what only Apache Kafka's broker can do, or does in that way
+FOR_KAFKA = Path(__file__).parent / "records"  # records of behavior that only Apache Kafka's broker has
 FAILURES = Path(__file__).parent.parent / "golden" / "failures"  # for calls under the names of Kafka's scripts
 FOLDERS = (FOR_BOTH, FOR_KAFKA, FAILURES)
 CALL_S = 60
 
 
 class _KilledBroker(kafka.KafkaBroker):
-    """A broker that a record has unregistered would wait for ever for its controlled shutdown."""
+    """A broker that is stopped by killing it: once unregistered, it would wait forever for a controlled shutdown."""
 
     def stop(self) -> int:
         self.kill()
@@ -32,7 +32,7 @@ def path_of(name: str) -> Path:
 
 
 def record(name: str) -> int:
-    """Write a record anew. Returns how many calls it holds."""
+    """Regenerate a golden record, and return how many calls it has."""
     path = path_of(name)
     text = path.read_text()
     exchanges = []

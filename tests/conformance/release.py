@@ -18,11 +18,11 @@ from tests.support import kafka
 from tests.support.message_schemas import read_documents, read_schemas
 
 DESCRIBE = Path(__file__).parent / "clients" / "release" / "Describe.java"
-# Sizes of the entries of a class file's constant pool, by their tags; texts (tag 1) have a length of their own.
+# Sizes of the entries of a class file's constant pool, by tag; strings (tag 1) have a length prefix instead.
 CONSTANT_SIZES = {5: 8, 6: 8, 7: 2, 8: 2, 15: 3, 16: 2, 19: 2, 20: 2} | dict.fromkeys((3, 4, 9, 10, 11, 12, 17, 18), 4)
 TEXT, LONG, DOUBLE, LITERAL = 1, 5, 6, 8
 TOOL_JARS = {"kafka-tools": "", "kafka-shell": "", "kafka_2.13": "kafka/(admin|tools)/"}  # with their tools' packages
-OPTION = re.compile(r"(--)?[a-z]+(-[a-z0-9]+)*")  # a class file does not say which of its short texts are options
+OPTION = re.compile(r"(--)?[a-z]+(-[a-z0-9]+)*")  # a class file does not say which of its short strings are options
 Definitions = dict[str, str]  # details by kind and name
 
 
@@ -51,9 +51,9 @@ def definitions(version: str) -> Definitions:
 
 
 def _apis(version: str) -> Definitions:
-    rows = {}
+    entries = {}
     for schema in read_schemas(kafka.clients_jar(version)).values():
-        rows[f"API {schema.name}"] = f"key {schema.key}, versions {schema.first}-{schema.last}"
+        entries[f"API {schema.name}"] = f"key {schema.key}, versions {schema.first}-{schema.last}"
         for struct_name, fields in schema.structs.items():
             for field in fields:
                 versions = f"{field.first}+" if field.last == schema.last else f"{field.first}-{field.last}"
@@ -62,42 +62,42 @@ def _apis(version: str) -> Definitions:
                     details += f", null from {field.null_from}"
                 if field.default is not None:
                     details += f", default {field.default!r}"
-                rows[f"API {schema.name} {struct_name}.{field.name}"] = details
-    return rows
+                entries[f"API {schema.name} {struct_name}.{field.name}"] = details
+    return entries
 
 
 def _records(version: str) -> Definitions:
-    rows = {}
+    entries = {}
     for jar in sorted(kafka.libs(version).glob(f"kafka-*-{version}.jar")):
         if jar != kafka.clients_jar(version):
             for document in read_documents(jar):
-                rows[f"record {document['name']}"] = str(document["fields"])
-    return rows
+                entries[f"record {document['name']}"] = str(document["fields"])
+    return entries
 
 
 def _described(version: str) -> Definitions:
-    """What Apache Kafka's own classes report."""
+    """Return the definitions that Describe.java reads from Apache Kafka's classes."""
     result = subprocess.run(kafka.java(str(DESCRIBE), version=version), capture_output=True, text=True, check=True)
-    rows = (line.split("\t", 2) for line in result.stdout.splitlines())
-    return {f"{kind} {name}": details for kind, name, details in rows}
+    lines = (line.split("\t", 2) for line in result.stdout.splitlines())
+    return {f"{kind} {name}": details for kind, name, details in lines}
 
 
 def _tool_texts(version: str) -> Definitions:
     """The names of options and the sentences in the classes of the tools: messages, help texts, headings."""
-    rows = {}
+    entries = {}
     for jar, packages in TOOL_JARS.items():
         with ZipFile(kafka.libs(version) / f"{jar}-{version}.jar") as archive:
             for name in archive.namelist():
                 if name.endswith(".class") and re.match(packages, name):
                     tool = name.removesuffix(".class").rsplit("/", 1)[-1].partition("$")[0]
                     texts = [" ".join(text.split()) for text in texts_of_class(archive.read(name))]
-                    rows |= {f"text of {tool}: {text}": "" for text in texts if " " in text}
-                    rows |= {f"option or word of {tool}: {text}": "" for text in texts if OPTION.fullmatch(text)}
-    return rows
+                    entries |= {f"text of {tool}: {text}": "" for text in texts if " " in text}
+                    entries |= {f"option or word of {tool}: {text}": "" for text in texts if OPTION.fullmatch(text)}
+    return entries
 
 
 def texts_of_class(data: bytes) -> list[str]:
-    """The string literals in the constant pool of a Java class file; its other texts are names and signatures."""
+    """Return the string literals in the constant pool of a Java class file, without names and signatures."""
     (count,) = struct.unpack_from(">H", data, 8)
     position, index, texts, literals = 10, 1, {}, []
     while index < count:

@@ -122,18 +122,21 @@ class Campaign:
             )
             assert not sent.errors, {*sent.errors.values()}
 
-        plan = [{"topic": TOPIC, "partition": index, "replicas": row} for index, row in enumerate(PLANNED_REPLICAS)]
+        plan = [
+            {"topic": TOPIC, "partition": index, "replicas": replicas}
+            for index, replicas in enumerate(PLANNED_REPLICAS)
+        ]
         (self._directory / "plan.json").write_text(json.dumps({"version": 1, "partitions": plan}))
         self._reassign("apply", "plan.json", "--throttle", str(THROTTLE), restarts_receiver=True)
         self._expect(lambda: self._replicas() == PLANNED_REPLICAS, "the replicas of the plan")
 
         self._reassign("drain", str(RECEIVER), "--throttle", str(THROTTLE))
-        self._expect(lambda: all(RECEIVER not in row for row in self._replicas()), "an empty broker")
+        self._expect(lambda: all(RECEIVER not in replicas for replicas in self._replicas()), "an empty broker")
 
         # A rollback has the throttle of the run that it undoes.
         self._reassign("rollback")
         self._expect(lambda: self._replicas() == PLANNED_REPLICAS, "the replicas from before the drain")
-        self._expect(lambda: self._leaders() == [row[0] for row in PLANNED_REPLICAS], "the preferred leaders")
+        self._expect(lambda: self._leaders() == [replicas[0] for replicas in PLANNED_REPLICAS], "the preferred leaders")
 
         for partition in range(len(FIRST_REPLICAS)):
             assert [record.value for record in consume(self._cluster.bootstrap, TOPIC, partition=partition)] == values
@@ -157,7 +160,9 @@ class Campaign:
         self._expect(lambda: not self._throttle_configs(), "all throttles to be cleared")
 
     def _restart_receiver(self, meter: CopyMeter, command: RunningKcli) -> None:
-        """A broker reads the lists of throttled replicas when it starts, and exits if it cannot parse them."""
+        """Restart the receiving broker in mid-copy: at startup it exits if it cannot parse the throttled replica
+        lists.
+        """
         until(
             lambda: meter.received[RECEIVER] > TOTAL_BYTES / 4 or command.process.poll() is not None,
             COMMAND_S,
@@ -177,7 +182,7 @@ class Campaign:
         )
 
     def _expect(self, condition: Callable[[], bool], description: str) -> None:
-        """The broker that responds may not have the latest metadata yet."""
+        """Wait for a condition, because the broker that responds may not have the latest metadata yet."""
         until(condition, METADATA_S, description, SLOW_STEP_S)
 
     def _replicas(self) -> list[tuple[int, ...]]:

@@ -1,6 +1,6 @@
-"""Draining a broker of four under a throttle, with killed clients, Ctrl-C, and a broker that dies.
+"""Draining one of four brokers under a throttle, with killed clients, Ctrl-C, and a broker that dies.
 
-The client is a process of its own, as a user's is; the world in memory has the rest of these stories.
+The client is a separate process, as it is for a user. The remaining scenarios run against the in-memory cluster.
 """
 
 import json
@@ -22,11 +22,13 @@ NODES, PARTITIONS, RECORDS = 4, 4, 200
 RECORD = bytes(10_000)
 SLOW, FAST = "150kB", "20MB"
 WAIT_S = 60
-LOOK = ("--interval", "100")
+POLL_INTERVAL = ("--interval", "100")
 
 
 class Moved(Cluster):
-    """A cluster with two topics: `orders`, with 2 MB a partition and half of it on broker 3; `audit` is not on 3."""
+    """A cluster with two topics: `orders` has 2 MB per partition and a replica of each on broker 3; `audit` has
+    none.
+    """
 
     def __init__(self, folder: Path, make: type[Node]) -> None:
         super().__init__(folder / "nodes", brokers=NODES, properties=SMALL_INTERNAL_TOPICS, make=make)
@@ -45,7 +47,7 @@ class Moved(Cluster):
         return _output_and_code(done)
 
     def part(self, *args: str) -> tuple[str, int]:
-        """A command of kcli reassign."""
+        """Run a subcommand of `kcli reassign`, and return its output and exit code."""
         word, *rest = args
         done = kcli(
             "reassign", word, "--bootstrap-server", self.bootstrap, *rest,
@@ -59,11 +61,11 @@ class Moved(Cluster):
         return RunningKcli(*line, cwd=self.folder, XDG_STATE_HOME=str(self.folder))
 
     def moving(self) -> list[Any]:
-        told, _ = self.run("reassign", "--list", "--output", "json")
-        return list(json.loads(told[: told.rindex("}") + 1])["reassignments"])
+        output, _ = self.run("reassign", "--list", "--output", "json")
+        return list(json.loads(output[: output.rindex("}") + 1])["reassignments"])
 
     def holds(self, broker: int) -> list[int]:
-        """The partitions of orders on a broker."""
+        """Return the partitions of `orders` that have a replica on the broker."""
         view = self.view(self.nodes[0])
         assert view
         return [
@@ -78,32 +80,34 @@ def _output_and_code(result: CompletedProcess[bytes]) -> tuple[str, int]:
 
 def emptied(cluster: Moved) -> None:
     """A broker is drained although the clients are killed, and gets its replicas back."""
-    told, code = cluster.part("drain", "3", "--throttle", SLOW, "--plan-file", "plan.json")
-    assert (code, "4 partitions to change, 4 new replicas, 8.0 MB to copy" in told) == (0, True), told
+    output, code = cluster.part("drain", "3", "--throttle", SLOW, "--plan-file", "plan.json")
+    assert (code, "4 partitions to change, 4 new replicas, 8.0 MB to copy" in output) == (0, True), output
     assert cluster.holds(3) == [0, 1, 2, 3], "a dry run moves nothing"
 
-    with cluster.begin("apply", "plan.json", "--throttle", SLOW, "--batch-size", "2", *LOOK) as client:
+    with cluster.begin("apply", "plan.json", "--throttle", SLOW, "--batch-size", "2", *POLL_INTERVAL) as client:
         until(lambda: len(cluster.moving()) == 2, WAIT_S, "the first batch to move", SLOW_STEP_S)
         client.process.kill()
 
-    with cluster.begin("apply", "plan.json", "--batch-size", "2", "--throttle", SLOW, "--watch", *LOOK) as client:
+    with cluster.begin(
+        "apply", "plan.json", "--batch-size", "2", "--throttle", SLOW, "--watch", *POLL_INTERVAL
+    ) as client:
         until(lambda: b"copied" in client.stdout + client.stderr, WAIT_S, "a word on how far it is")
         client.process.send_signal(signal.SIGINT)
-        said, code = _output_and_code(client.wait(WAIT_S))
-    assert code == 130, said
-    assert "Resume with: kcli reassign apply plan.json --bootstrap-server" in said
-    assert "Still moving, with the throttle: orders-" in said, said
+        interrupted_output, code = _output_and_code(client.wait(WAIT_S))
+    assert code == 130, interrupted_output
+    assert "Resume with: kcli reassign apply plan.json --bootstrap-server" in interrupted_output
+    assert "Still moving, with the throttle: orders-" in interrupted_output, interrupted_output
     assert "Would clear the throttle of topic orders." in cluster.part("unthrottle", "--force", "--dry-run")[0]
 
-    told, code = cluster.part("apply", "plan.json", "--batch-size", "2", "--throttle", FAST, *LOOK)
-    assert (code, "4 partitions are where the plan wants them." in told) == (0, True), told
+    output, code = cluster.part("apply", "plan.json", "--batch-size", "2", "--throttle", FAST, *POLL_INTERVAL)
+    assert (code, "4 partitions are where the plan wants them." in output) == (0, True), output
     assert cluster.holds(3) == []
     assert cluster.part("unthrottle")[0] == "No throttle is set.\n"
     for partition in range(PARTITIONS):
         assert len(consume(cluster.bootstrap, "orders", partition=partition)) == RECORDS
 
-    told, code = cluster.part("rollback", *LOOK)
-    assert (code, "The throttles have been cleared." in told) == (0, True), told
+    output, code = cluster.part("rollback", *POLL_INTERVAL)
+    assert (code, "The throttles have been cleared." in output) == (0, True), output
     assert cluster.holds(3) == [0, 1, 2, 3]
     view = cluster.view(cluster.nodes[0])
     assert view
@@ -112,26 +116,28 @@ def emptied(cluster: Moved) -> None:
 
 def stopped(cluster: Moved) -> None:
     """With --abort-on, the run stops when partitions outside the plan become under-replicated, and continues later."""
-    told, code = cluster.part("drain", "3", "--plan-file", "plan.json")
-    assert code == 0, told
+    output, code = cluster.part("drain", "3", "--plan-file", "plan.json")
+    assert code == 0, output
     limits = ("--throttle", "1kB", "--batch-size", "2", "--abort-on", "under-replicated")
-    with cluster.begin("apply", "plan.json", *limits, *LOOK) as client:
+    with cluster.begin("apply", "plan.json", *limits, *POLL_INTERVAL) as client:
         until(lambda: len(cluster.moving()) == 2, WAIT_S, "the first batch to move", SLOW_STEP_S)
         cluster.nodes[1].kill()
-        said, code = _output_and_code(client.wait(WAIT_S))
-    assert code == 1, said
-    assert "Stopped: broker 1 is no longer alive; under-replicated outside the plan: audit-0." in said, said
+        aborted_output, code = _output_and_code(client.wait(WAIT_S))
+    assert code == 1, aborted_output
+    assert "Stopped: broker 1 is no longer alive; under-replicated outside the plan: audit-0." in aborted_output, (
+        aborted_output
+    )
     cluster.nodes[1].start()
     assert cluster.moving() == []
-    told, code = cluster.part("apply", "plan.json", "--throttle", "none", *LOOK)
-    assert code == 0, told
+    output, code = cluster.part("apply", "plan.json", "--throttle", "none", *POLL_INTERVAL)
+    assert code == 0, output
     assert cluster.holds(3) == []
 
 
 def steered(cluster: Moved) -> None:
-    """Other commands on its machine change the throttle of a run, stop it, and roll it back while it is running."""
+    """Other commands on the same machine change the throttle of a running reassignment, stop it, and roll it back."""
     assert cluster.part("drain", "3", "--plan-file", "plan.json")[1] == 0
-    with cluster.begin("apply", "plan.json", "--throttle", "1kB", "--batch-size", "1", *LOOK) as client:
+    with cluster.begin("apply", "plan.json", "--throttle", "1kB", "--batch-size", "1", *POLL_INTERVAL) as client:
         until(cluster.moving, WAIT_S, "the first move to begin", SLOW_STEP_S)
         assert cluster.part("throttle", "2kB")[1] == 0
         until(lambda: b"2.0 kB/s by another command" in client.stderr, WAIT_S, "the run to adopt the rate")
@@ -140,32 +146,41 @@ def steered(cluster: Moved) -> None:
         output, code = _output_and_code(client.wait(WAIT_S))
     assert (code, "Stopped by another command." in output, cluster.moving()) == (1, True, []), output
 
-    with cluster.begin("apply", "plan.json", *LOOK) as client:
+    with cluster.begin("apply", "plan.json", *POLL_INTERVAL) as client:
         until(cluster.moving, WAIT_S, "the run to resume", SLOW_STEP_S)
         assert len(cluster.moving()) == 1, "the run keeps its batch size"
-        output, code = cluster.part("rollback", "--throttle", FAST, *LOOK)
+        output, code = cluster.part("rollback", "--throttle", FAST, *POLL_INTERVAL)
         assert (code, client.wait(WAIT_S).returncode) == (0, 1), output
     assert (cluster.holds(3), cluster.moving()) == ([0, 1, 2, 3], [])
     assert cluster.part("unthrottle")[0] == "No throttle is set.\n"
 
 
 def shared(cluster: Moved) -> None:
-    """Two operators share a cluster with a standing throttle; one rolls back a move to a broker that has died."""
+    """Two operators share a cluster with a permanent throttle; one rolls back a move to a broker that has died."""
     standing = ("configs", "--entity-type", "brokers", "--entity-name", "2")
     assert cluster.run(*standing, "--alter", "--add-config", f"{FOLLOWER_RATE}=70000000")[1] == 0
     for name, topic, replicas in (("long", "orders", [0, 2]), ("short", "audit", [0, 3])):
-        row = {"topic": topic, "partition": 0, "replicas": replicas}
-        (cluster.folder / f"{name}.json").write_text(json.dumps({"version": 1, "partitions": [row]}))
-    with cluster.begin("apply", "long.json", "--throttle", "1kB", *LOOK) as client:
+        entry = {"topic": topic, "partition": 0, "replicas": replicas}
+        (cluster.folder / f"{name}.json").write_text(json.dumps({"version": 1, "partitions": [entry]}))
+    with cluster.begin("apply", "long.json", "--throttle", "1kB", *POLL_INTERVAL) as client:
         until(cluster.moving, WAIT_S, "the long move to begin", SLOW_STEP_S)
-        line = ("reassign", "apply", "short.json", "--throttle", FAST, "--bootstrap-server", cluster.bootstrap, *LOOK)
+        line = (
+            "reassign",
+            "apply",
+            "short.json",
+            "--throttle",
+            FAST,
+            "--bootstrap-server",
+            cluster.bootstrap,
+            *POLL_INTERVAL,
+        )
         with RunningKcli(*line, cwd=cluster.folder, XDG_STATE_HOME=str(cluster.folder / "other")) as other:
             output, code = _output_and_code(other.wait(WAIT_S))
         assert (code, "A lower throttle of 1.0 kB/s stays on brokers 0, 3." in output) == (0, True), output
         assert f"{FOLLOWER_RATE}=1000 " in cluster.run(*standing[:-1], "3", "--describe")[0]
         client.process.kill()
     cluster.nodes[2].stop()
-    output, code = cluster.part("rollback", *LOOK)
+    output, code = cluster.part("rollback", *POLL_INTERVAL)
     assert "Cancelled the reassignments in progress: orders-0." in output, output
     assert (code, "The throttle on broker 2 was not cleared: it is not alive." in output) == (1, True), output
     assert "Replicas: 3,0\t" in cluster.run("topics", "--describe", "--topic", "orders")[0]
@@ -175,26 +190,26 @@ def shared(cluster: Moved) -> None:
 
 
 def superseded(cluster: Moved) -> None:
-    """A move that gets its former replicas as a new target does not end. That is why a rollback cancels first."""
+    """A reassignment whose new target is its original replicas never completes, so a rollback cancels it first."""
     for name, replicas in (("there", [0, 2]), ("back", [3, 0])):
-        row = {"topic": "orders", "partition": 0, "replicas": replicas}
-        (cluster.folder / f"{name}.json").write_text(json.dumps({"version": 1, "partitions": [row]}))
+        entry = {"topic": "orders", "partition": 0, "replicas": replicas}
+        (cluster.folder / f"{name}.json").write_text(json.dumps({"version": 1, "partitions": [entry]}))
         execute = ("--execute", "--additional", "--throttle", "1000", "--reassignment-json-file", f"{name}.json")
         assert cluster.run("reassign", *execute)[1] == 0
     [move] = cluster.moving()
     assert (move["replicas"], move["addingReplicas"], move["removingReplicas"]) == ([3, 0, 2], [2], [2])
-    output, code = cluster.part("apply", "back.json", *LOOK)
+    output, code = cluster.part("apply", "back.json", *POLL_INTERVAL)
     assert (code, cluster.moving()) == (0, []), output
 
 
 def on(make: type[Node]) -> Callable[[Bench], str]:
-    """All stories on nodes of a kind, for the table."""
+    """Return a conformance check that runs all scenarios on nodes of one kind."""
 
     def check(bench: Bench) -> str:
-        for story in (emptied, stopped, steered, shared, superseded):
-            with Moved(bench.folder / f"safe-{story.__name__}", make) as cluster:
+        for scenario in (emptied, stopped, steered, shared, superseded):
+            with Moved(bench.folder / f"safe-{scenario.__name__}", make) as cluster:
                 cluster.fill()
-                story(cluster)
+                scenario(cluster)
         return "a drain, a run that aborts, a run that is stopped, two operators, and a superseded move"
 
     return check

@@ -1,7 +1,7 @@
 """A Kafka Streams application on our broker and on Apache Kafka's: it counts words, and must count each of them once.
 
-Meanwhile the application is started anew, and the broker is killed. The application is in clients/streams: two threads,
-a repartition topic, a store with a changelog, exactly once.
+During the run the application is restarted and the broker is killed. The application is in clients/streams: two
+threads, a repartition topic, a store with a changelog, and exactly-once processing.
 """
 
 import shutil
@@ -28,7 +28,7 @@ OWN_TOPICS = {f"{APPLICATION}-totals-changelog": PARTITIONS, f"{APPLICATION}-wor
 
 
 def count_words(protocol: str) -> Callable[[Bench], str]:
-    """protocol: group.protocol of the application."""
+    """Return a check that runs the word count on both brokers, with `protocol` as its group.protocol."""
 
     def check(bench: Bench) -> str:
         folder = _classes()
@@ -39,7 +39,9 @@ def count_words(protocol: str) -> Callable[[Bench], str]:
 
 
 def move(bench: Bench) -> str:
-    """A data folder moves from Apache Kafka to our server and back; each time, the application has just been killed."""
+    """A data directory moves from Apache Kafka to our server and back; each time, the application has just been
+    killed.
+    """
     written, data = Counter[bytes](), None
     for part, kind in enumerate((kafka.KafkaBroker, Broker, kafka.KafkaBroker)):
         node = kind(bench.folder / f"streams-{part}")
@@ -61,7 +63,7 @@ def move(bench: Bench) -> str:
 
 
 def _classes() -> Path:
-    """The folder of the application's classes, compiled anew."""
+    """Compile the application, and return the directory of its classes."""
     folder = kafka.cache() / "clients" / "streams"
     folder.mkdir(parents=True, exist_ok=True)
     source = SOURCES / "streams" / "WordCount.java"
@@ -101,7 +103,7 @@ def _make_topics(node: Node) -> None:
 
 @contextmanager
 def _application(node: Node, protocol: str, classes: Path, *, killed: bool = False) -> Iterator[None]:
-    """The application, until the end of the block: then it is told to end, and does so in order; or it is killed."""
+    """Run the application during the block; then stop it cleanly with SIGTERM, or with SIGKILL if `killed`."""
     log = node.folder / "application.log"
     logging = f"-Dlog4j2.configurationFile={kafka.libs().parent}/tools.xml"
     options = ("-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", logging)
@@ -122,7 +124,7 @@ def _application(node: Node, protocol: str, classes: Path, *, killed: bool = Fal
     finally:
         running.kill()
         running.wait()
-    # The clients' own lines have the word, too: of what they try again after the kill.
+    # Match only line starts: the clients also log "failed" for requests that they retry after the kill.
     failures = [line for line in log.read_text(errors="replace").splitlines() if line.startswith("failed ")]
     assert not failures, failures
 
@@ -141,7 +143,7 @@ def _write(node: Node, part: int) -> Counter[bytes]:
 
 
 def _counts(node: Node) -> Counter[bytes]:
-    """The latest count of each word. Counts only rise: a word that is counted anew would be seen."""
+    """Return the latest count of each word, and check that counts only rise, which would reveal a restart from zero."""
     counts = Counter[bytes]()
     for record in consume(node.bootstrap, "counts"):
         assert record.key is not None

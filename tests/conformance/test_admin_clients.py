@@ -1,4 +1,4 @@
-"""The admin clients of librdkafka and kafka-python make, describe, change and delete what a real broker holds."""
+"""The librdkafka and kafka-python admin clients create, describe, alter and delete resources on a real broker."""
 
 from collections.abc import Iterator
 from typing import Any
@@ -29,7 +29,7 @@ def python_admin(broker: Node) -> Iterator[Any]:
 
 
 def results(futures: dict[Any, Any]) -> dict[Any, Any]:
-    """Each future's result, or the name of its error."""
+    """Return each future's result, or the name of its error, by key."""
     results = {}
     for key, future in futures.items():
         try:
@@ -39,7 +39,7 @@ def results(futures: dict[Any, Any]) -> dict[Any, Any]:
     return results
 
 
-def test_topics_are_made_described_grown_and_deleted(broker: Node, admin: Any) -> None:
+def test_topics_are_created_described_expanded_and_deleted(broker: Node, admin: Any) -> None:
     name = create_topic(broker.bootstrap, partitions=2)
     topics = admin.list_topics(timeout=WAIT_S).topics
     assert sorted(topics[name].partitions) == [0, 1]
@@ -73,13 +73,13 @@ def test_an_invalid_topic_is_rejected_and_not_created(admin: Any, topic: Any, er
     assert set(admin.list_topics(timeout=WAIT_S).topics) == before
 
 
-def test_a_trial_makes_nothing(admin: Any) -> None:
+def test_create_topics_with_validate_only_creates_nothing(admin: Any) -> None:
     topic = rdkafka.NewTopic("only-tried", 1, 1)
     assert results(admin.create_topics([topic], validate_only=True)) == {"only-tried": None}
     assert "only-tried" not in admin.list_topics(timeout=WAIT_S).topics
 
 
-def test_configs_are_described_with_their_source_and_changed_one_by_one(broker: Node, admin: Any) -> None:
+def test_topic_configs_are_described_and_altered_incrementally(broker: Node, admin: Any) -> None:
     name = create_topic(broker.bootstrap, retention_ms="60000")
 
     def described() -> dict[str, tuple[str | None, bool]]:
@@ -117,7 +117,7 @@ def test_deleted_records_are_not_read_again(broker: Node, admin: Any) -> None:
     name = create_topic(broker.bootstrap)
     produce(broker.bootstrap, name, [b"%d" % number for number in range(10)])
     deleted = results(admin.delete_records([TopicPartition(name, 0, 4)]))
-    assert [row.low_watermark for row in deleted.values()] == [4]
+    assert [result.low_watermark for result in deleted.values()] == [4]
     assert [record.offset for record in consume(broker.bootstrap, name, start=4)] == [4, 5, 6, 7, 8, 9]
     with librdkafka_consumer(broker.bootstrap) as consumer:
         assert consumer.get_watermark_offsets(TopicPartition(name, 0), timeout=WAIT_S) == (4, 10)
@@ -136,20 +136,20 @@ def test_offsets_are_listed_by_every_spec(broker: Node, admin: Any) -> None:
         rdkafka.OffsetSpec.for_timestamp(1_700_000_000_001): (1, 1_700_000_000_002),
     }
     for spec, expected in requests.items():
-        (found,) = results(admin.list_offsets({where: spec})).values()
-        assert (found.offset, found.timestamp) == expected
+        (listed,) = results(admin.list_offsets({where: spec})).values()
+        assert (listed.offset, listed.timestamp) == expected
 
 
-def test_the_cluster_says_who_it_is(broker: Node, admin: Any) -> None:
+def test_describe_cluster_returns_the_cluster_id_and_broker(broker: Node, admin: Any) -> None:
     described = admin.describe_cluster(request_timeout=WAIT_S).result(WAIT_S)
     assert described.cluster_id == CLUSTER_ID
     assert [(node.id, node.host, node.port) for node in described.nodes] == [(broker.node_id, HOST, broker.port)]
 
 
-def test_kafka_pythons_admin_client_is_served_too(broker: Node, python_admin: Any) -> None:
+def test_kafka_python_admin_client_describes_and_deletes_topics(broker: Node, python_admin: Any) -> None:
     name = create_topic(broker.bootstrap, partitions=3)
     (described,) = python_admin.describe_topics([name])
-    assert [row["partition_index"] for row in described["partitions"]] == [0, 1, 2]
+    assert [partition["partition_index"] for partition in described["partitions"]] == [0, 1, 2]
     produce(broker.bootstrap, name, [b"x" * 1000], partition=1)
     python_admin.delete_records({kafka.TopicPartition(name, 1): 1})
     assert consume(broker.bootstrap, name, partition=1, start=1) == []
@@ -157,7 +157,7 @@ def test_kafka_pythons_admin_client_is_served_too(broker: Node, python_admin: An
     until(lambda: name not in python_admin.list_topics(), WAIT_S, "the topic to be gone")
 
 
-def test_folders_and_producers_are_described(broker: Node, python_admin: Any) -> None:
+def test_log_dirs_and_producers_are_described(broker: Node, python_admin: Any) -> None:
     name = create_topic(broker.bootstrap)
     produce(broker.bootstrap, name, [b"x" * 1000], config={"enable.idempotence": True})
     description = str(python_admin.describe_log_dirs())

@@ -40,8 +40,8 @@ class Reader:
         await self.client.stop()
 
     async def poll(self) -> None:
-        for rows in (await self.client.getmany(timeout_ms=50)).values():
-            self.values += [row.value for row in rows]
+        for records in (await self.client.getmany(timeout_ms=50)).values():
+            self.values += [record.value for record in records]
 
     @property
     def partitions(self) -> set[int]:
@@ -56,7 +56,7 @@ async def read(condition: Callable[[], bool], *readers: Reader) -> None:
                 await reader.poll()
 
 
-def test_members_share_and_take_over_and_read_on(node: Node) -> None:
+def test_aiokafka_members_share_partitions_take_over_and_resume(node: Node) -> None:
     topic = create_topic(node.bootstrap, partitions=PARTITIONS)
     for partition in range(PARTITIONS):
         produce(node.bootstrap, topic, VALUES[partition::PARTITIONS], partition=partition)

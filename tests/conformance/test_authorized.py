@@ -1,4 +1,4 @@
-"""The rights that ACLs give to a client, also when they change while it works. `--kafka` tests Apache Kafka."""
+"""ACL enforcement, including ACLs that change while a client is running. `--kafka` tests Apache Kafka."""
 
 from collections.abc import Iterator
 from contextlib import closing
@@ -27,7 +27,7 @@ def secured(tmp_path_factory: pytest.TempPathFactory) -> Secured:
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node], secured: Secured) -> Iterator[Node]:
-    """A secured node. Its plain listener is for the node itself and for the set-up of the test."""
+    """A secured node. Its plaintext listener is for the node itself and for test setup."""
     node = broker_kind(tmp_path_factory.mktemp("authorized"), {"offsets.topic.num.partitions": "1"})
     node.properties |= secured.properties(node) | {
         "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -57,24 +57,24 @@ def forbid(node: Node, topic: str) -> None:
 
 
 def sent(producer: confluent_kafka.Producer, topic: str) -> int | None:
-    """Produce one record; the error's code, or None."""
+    """Produce one record, and return the error code, or None on success."""
     error_codes: list[int | None] = []
     producer.produce(topic, b"x", on_delivery=lambda error, _: error_codes.append(error and error.code()))
     producer.flush(WAIT_S)
     return error_codes[0]
 
 
-def test_rights_hold_until_they_are_taken(node: Node, secured: Secured) -> None:
+def test_deleting_acls_revokes_access_of_running_clients(node: Node, secured: Secured) -> None:
     """This includes a producer and a consumer whose requests take fast paths."""
-    topic, login = create_topic(node.bootstrap), secured.librdkafka("ann")
+    topic, credentials = create_topic(node.bootstrap), secured.librdkafka("ann")
     allow(node, binding(TOPIC, topic, READ), binding(TOPIC, topic, WRITE), binding(GROUP, "g", READ))
-    producer = confluent_kafka.Producer(login | {"linger.ms": 0})
+    producer = confluent_kafka.Producer(credentials | {"linger.ms": 0})
     until(lambda: sent(producer, topic) is None, WAIT_S, "the ACL to hold")
     for _ in range(50):
         assert sent(producer, topic) is None
-    consumer = confluent_kafka.Consumer(login | {"group.id": "g", "auto.offset.reset": "earliest"})
+    consumer = confluent_kafka.Consumer(credentials | {"group.id": "g", "auto.offset.reset": "earliest"})
     consumer.subscribe([topic])
-    assert [each.value() for each in consumer.consume(50, WAIT_S)] == [b"x"] * 50
+    assert [message.value() for message in consumer.consume(50, WAIT_S)] == [b"x"] * 50
     forbid(node, topic)
     refused = KafkaError.TOPIC_AUTHORIZATION_FAILED
     until(lambda: sent(producer, topic) == refused, WAIT_S, "the producer to be refused")
@@ -90,8 +90,8 @@ def test_rights_hold_until_they_are_taken(node: Node, secured: Secured) -> None:
     consumer.close()
 
 
-def test_a_session_of_many_partitions_ends_where_rights_do(node: Node, secured: Secured) -> None:
-    """kafka-python names its partitions once, and then only what changes."""
+def test_deleting_an_acl_applies_to_an_incremental_fetch_session(node: Node, secured: Secured) -> None:
+    """kafka-python lists its partitions in the first fetch, and after that sends only changes."""
     topic = create_topic(node.bootstrap, partitions=50)
     allow(node, binding(TOPIC, topic, READ))
     settings = secured.python("ann") | {"ssl_cafile": secured.trust, "auto_offset_reset": "earliest"}
@@ -99,7 +99,7 @@ def test_a_session_of_many_partitions_ends_where_rights_do(node: Node, secured: 
         consumer.assign([kafka.TopicPartition(topic, index) for index in range(50)])
         for value in (b"first", b"second"):
             assert not produce(node.bootstrap, topic, [value]).errors
-            assert [each.value for each in islice(consumer, 1)] == [value]
+            assert [record.value for record in islice(consumer, 1)] == [value]
         forbid(node, topic)
 
         def refused() -> bool:
@@ -112,7 +112,7 @@ def test_a_session_of_many_partitions_ends_where_rights_do(node: Node, secured: 
         until(refused, WAIT_S, "the consumer to be refused")
 
 
-def test_who_has_no_rights_sees_nothing(node: Node, secured: Secured) -> None:
+def test_user_without_acls_sees_no_topics_and_cannot_produce(node: Node, secured: Secured) -> None:
     topic = create_topic(node.bootstrap)
     bob = rdkafka.AdminClient(secured.librdkafka("bob") | {"log_level": 0})
     assert bob.list_topics(timeout=WAIT_S).topics == {}
@@ -123,7 +123,7 @@ def test_who_has_no_rights_sees_nothing(node: Node, secured: Secured) -> None:
     ) in node.log
 
 
-def test_a_denial_is_reported_with_the_acl_that_made_it(node: Node, secured: Secured) -> None:
+def test_denial_is_logged_with_the_matching_acl(node: Node, secured: Secured) -> None:
     topic = create_topic(node.bootstrap)
     allow(node, binding(TOPIC, topic, READ), binding(TOPIC, topic, WRITE, rdkafka.AclPermissionType.DENY))
     assert sent(confluent_kafka.Producer(secured.librdkafka("ann")), topic) == KafkaError.TOPIC_AUTHORIZATION_FAILED

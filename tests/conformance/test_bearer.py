@@ -1,4 +1,4 @@
-"""Clients log in by OAUTHBEARER, with tokens that nobody signed, and with those of an authorization server.
+"""Clients authenticate with OAUTHBEARER, using unsigned tokens or tokens from an authorization server.
 
 With `--kafka` the broker is Apache Kafka's: the same tests pass there.
 """
@@ -35,24 +35,26 @@ def server() -> Iterator[AuthorizationServer]:
 def node(
     tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node], server: AuthorizationServer
 ) -> Iterator[Node]:
-    """Listeners UNSIGNED and SIGNED beside the usual one."""
+    """A node with the listeners UNSIGNED and SIGNED in addition to the default listener."""
     node = broker_kind(tmp_path_factory.mktemp("bearer"), {"offsets.topic.num.partitions": "1"})
     node.ports = {name: free_port() for name in ("UNSIGNED", "SIGNED")}
     own = ",".join(f"{name}://{HOST}:{port}" for name, port in node.ports.items())
     keys = tmp_path_factory.mktemp("keys") / "keys.json"
     keys.write_bytes(server.keys())
-    given = node.properties
-    given |= {name: f"{given[name]},{own}" for name in ("listeners", "advertised.listeners")}
-    given["listener.security.protocol.map"] += ",UNSIGNED:SASL_PLAINTEXT,SIGNED:SASL_PLAINTEXT"
-    given["sasl.enabled.mechanisms"] = "OAUTHBEARER"
-    given["listener.name.unsigned.oauthbearer.sasl.jaas.config"] = f'{MODULE} unsecuredLoginStringClaim_sub="node";'
-    given["listener.name.signed.oauthbearer.sasl.jaas.config"] = f"{MODULE};"
-    given["listener.name.signed.oauthbearer.sasl.server.callback.handler.class"] = HANDLERS.format("Validator")
-    given["listener.name.signed.sasl.oauthbearer.jwks.endpoint.url"] = keys.as_uri()
-    given["listener.name.signed.sasl.oauthbearer.expected.issuer"] = "tests"
-    given["listener.name.signed.sasl.oauthbearer.allow.unverified.audience"] = "true"
+    properties = node.properties
+    properties |= {name: f"{properties[name]},{own}" for name in ("listeners", "advertised.listeners")}
+    properties["listener.security.protocol.map"] += ",UNSIGNED:SASL_PLAINTEXT,SIGNED:SASL_PLAINTEXT"
+    properties["sasl.enabled.mechanisms"] = "OAUTHBEARER"
+    properties["listener.name.unsigned.oauthbearer.sasl.jaas.config"] = (
+        f'{MODULE} unsecuredLoginStringClaim_sub="node";'
+    )
+    properties["listener.name.signed.oauthbearer.sasl.jaas.config"] = f"{MODULE};"
+    properties["listener.name.signed.oauthbearer.sasl.server.callback.handler.class"] = HANDLERS.format("Validator")
+    properties["listener.name.signed.sasl.oauthbearer.jwks.endpoint.url"] = keys.as_uri()
+    properties["listener.name.signed.sasl.oauthbearer.expected.issuer"] = "tests"
+    properties["listener.name.signed.sasl.oauthbearer.allow.unverified.audience"] = "true"
     with pytest.MonkeyPatch.context() as patch:
-        # Java reads this; Kafka takes tokens and keys from nowhere else.
+        # For the JVM: Apache Kafka loads tokens and keys only from allowed URLs and files.
         patch.setenv("JDK_JAVA_OPTIONS", f"{ALLOWED}.urls={keys.as_uri()},{server.url} {ALLOWED}.files={keys}")
         with node as running:
             yield running
@@ -62,8 +64,8 @@ def at(node: Node, listener: str) -> str:
     return f"{HOST}:{node.ports[listener]}"
 
 
-def test_librdkafka_shows_a_token(node: Node) -> None:
-    login = {
+def test_librdkafka_authenticates_with_an_unsigned_token(node: Node) -> None:
+    client_config = {
         "bootstrap.servers": at(node, "UNSIGNED"),
         "security.protocol": "SASL_PLAINTEXT",
         "sasl.mechanism": "OAUTHBEARER",
@@ -71,18 +73,18 @@ def test_librdkafka_shows_a_token(node: Node) -> None:
         "sasl.oauthbearer.config": "principal=ann",
     }
     topic = create_topic(node.bootstrap)
-    producer = confluent_kafka.Producer(login)
+    producer = confluent_kafka.Producer(client_config)
     for value in VALUES:
         producer.produce(topic, value)
     assert producer.flush(WAIT_S) == 0
-    consumer = confluent_kafka.Consumer(login | {"group.id": topic, "auto.offset.reset": "earliest"})
+    consumer = confluent_kafka.Consumer(client_config | {"group.id": topic, "auto.offset.reset": "earliest"})
     consumer.subscribe([topic])
     assert [message.value() for message in consumer.consume(len(VALUES), WAIT_S)] == VALUES
     consumer.close()
 
 
 def settings(folder: Path, url: str, secret: str = SECRET) -> Path:
-    """A client.properties, as it is given to Kafka's tools."""
+    """Write a client.properties file for Kafka's tools, and return its path."""
     path = folder / "client.properties"
     path.write_text(
         "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\n"
@@ -92,11 +94,11 @@ def settings(folder: Path, url: str, secret: str = SECRET) -> Path:
     return path
 
 
-def test_kcli_shows_a_token_of_the_authorization_server(
+def test_kcli_authenticates_with_a_token_from_the_authorization_server(
     node: Node, server: AuthorizationServer, tmp_path: Path
 ) -> None:
-    topic, login = create_topic(node.bootstrap), ["--command-config", str(settings(tmp_path, server.url))]
-    listed = kcli("topics", "--list", "--bootstrap-server", at(node, "SIGNED"), *login)
+    topic, auth_options = create_topic(node.bootstrap), ["--command-config", str(settings(tmp_path, server.url))]
+    listed = kcli("topics", "--list", "--bootstrap-server", at(node, "SIGNED"), *auth_options)
     assert topic in listed.stdout.decode().split(), listed.stderr
     wrong = ["--command-config", str(settings(tmp_path, server.url, "wrong"))]
     refused = kcli("topics", "--list", "--bootstrap-server", at(node, "SIGNED"), *wrong)
@@ -113,31 +115,33 @@ def test_a_performance_test_with_kafka_python_authenticates_with_a_token(
     assert result.stdout.startswith(b"5 records sent, "), result.stderr
 
 
-def test_a_token_that_nobody_signed_is_refused_where_they_must_be(node: Node) -> None:
-    login = ["sasl.mechanism=OAUTHBEARER", "security.protocol=SASL_PLAINTEXT"]
-    login.append(f'sasl.jaas.config={MODULE} unsecuredLoginStringClaim_sub="ann";')
-    words = [word for line in login for word in ("--command-property", line)]
+def test_unsigned_token_is_rejected_by_a_validating_listener(node: Node) -> None:
+    properties = ["sasl.mechanism=OAUTHBEARER", "security.protocol=SASL_PLAINTEXT"]
+    properties.append(f'sasl.jaas.config={MODULE} unsecuredLoginStringClaim_sub="ann";')
+    words = [word for line in properties for word in ("--command-property", line)]
     assert kcli("topics", "--list", "--bootstrap-server", at(node, "UNSIGNED"), *words).returncode == 0
     refused = kcli("topics", "--list", "--bootstrap-server", at(node, "SIGNED"), *words)
     assert refused.returncode == 1
     assert b'{"status":"invalid_token"}' in refused.stderr
 
 
-def test_kafkas_own_tool_logs_in(node: Node, server: AuthorizationServer, tmp_path: Path) -> None:
-    topic, login = create_topic(node.bootstrap), settings(tmp_path, server.url)
+def test_kafkas_topics_tool_authenticates_with_oauthbearer(
+    node: Node, server: AuthorizationServer, tmp_path: Path
+) -> None:
+    topic, config_file = create_topic(node.bootstrap), settings(tmp_path, server.url)
     try:
         result = kafka.tool(
-            "topics", "--list", "--bootstrap-server", at(node, "SIGNED"), "--command-config", str(login)
+            "topics", "--list", "--bootstrap-server", at(node, "SIGNED"), "--command-config", str(config_file)
         )
     except kafka.Unavailable as error:
         pytest.skip(str(error))
     assert topic in result.stdout.decode().split(), result.stderr + result.stdout
 
 
-def test_nodes_log_in_to_one_another_by_tokens(
+def test_nodes_authenticate_to_each_other_with_oauthbearer(
     tmp_path: Path, broker_kind: type[Node], server: AuthorizationServer
 ) -> None:
-    """Set as Apache Kafka wants it: login handlers have the mechanism's name before them."""
+    """Configured as Apache Kafka requires: login callback handler configs are prefixed with the mechanism name."""
     keys, own = tmp_path / "keys.json", dict[str, str]()
     keys.write_bytes(server.keys())
     for listener in ("inner", "controller"):

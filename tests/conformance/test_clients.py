@@ -62,18 +62,18 @@ def test_librdkafka_reads_what_kafka_python_wrote(broker: Node, codec: str) -> N
 
 
 @pytest.mark.parametrize(("acks", "idempotent"), [("0", False), ("1", False), ("all", False), ("all", True)])
-def test_every_kind_of_acknowledgement(broker: Node, acks: str, idempotent: bool) -> None:
+def test_records_are_delivered_with_every_acks_value(broker: Node, acks: str, idempotent: bool) -> None:
     topic = create_topic(broker.bootstrap)
     sent = produce(broker.bootstrap, topic, VALUES, config={"acks": acks, "enable.idempotence": idempotent})
     assert sent.errors == {}
-    with librdkafka_consumer(broker.bootstrap) as consumer:  # acks 0 says nothing about when
+    with librdkafka_consumer(broker.bootstrap) as consumer:  # with acks=0 the records may not have arrived yet
         consumer.assign([TopicPartition(topic, 0, 0)])
         assert len(consumer.consume(len(VALUES), WAIT_S)) >= 1
     got = consume(broker.bootstrap, topic)
     assert [record.value for record in got] == VALUES
 
 
-def test_keys_headers_nulls_and_timestamps_come_back(broker: Node) -> None:
+def test_keys_headers_nulls_and_timestamps_round_trip(broker: Node) -> None:
     topic = create_topic(broker.bootstrap)
     producer = confluent_kafka.Producer({"bootstrap.servers": broker.bootstrap})
     producer.produce(topic, b"v", key=b"\xff\x00", headers=list(HEADERS), timestamp=1_700_000_000_123)
@@ -89,14 +89,14 @@ def test_keys_headers_nulls_and_timestamps_come_back(broker: Node) -> None:
     assert consume_with_kafka_python(broker.bootstrap, topic) == expected
 
 
-def test_reading_may_begin_anywhere(broker: Node) -> None:
+def test_consumer_can_start_at_any_offset(broker: Node) -> None:
     topic = create_topic(broker.bootstrap)
     produce(broker.bootstrap, topic, VALUES, config={"batch.num.messages": 7})
     for start in (1, 250, 499, 500):
         assert pairs(consume(broker.bootstrap, topic, start=start)) == in_order(VALUES)[start:]
 
 
-def test_a_partition_is_its_own_log(broker: Node) -> None:
+def test_each_partition_has_independent_offsets(broker: Node) -> None:
     topic = create_topic(broker.bootstrap, partitions=3)
     for partition in range(3):
         produce(broker.bootstrap, topic, [b"p%d" % partition], partition=partition)
@@ -122,7 +122,7 @@ def test_offsets_are_found_by_time(broker: Node) -> None:
         assert (found_offset.offset, found_offset.timestamp) == (3, 1_700_000_003_000)
 
 
-def test_a_topic_may_stamp_the_append_time(broker: Node) -> None:
+def test_log_append_time_overrides_the_producers_timestamp(broker: Node) -> None:
     topic = create_topic(broker.bootstrap, message_timestamp_type="LogAppendTime")
     produce(broker.bootstrap, topic, [b"v"], timestamp=1)
     with librdkafka_consumer(broker.bootstrap) as consumer:
@@ -134,25 +134,25 @@ def test_a_topic_may_stamp_the_append_time(broker: Node) -> None:
 
 
 @pytest.mark.parametrize("codec", ["gzip", "snappy", "lz4", "zstd", "uncompressed"])
-def test_a_topic_may_have_a_codec_of_its_own(broker: Node, codec: str) -> None:
+def test_records_round_trip_with_a_topic_level_compression_type(broker: Node, codec: str) -> None:
     topic = create_topic(broker.bootstrap, compression_type=codec)
     assert produce(broker.bootstrap, topic, VALUES, config={"compression.type": "lz4"}).errors == {}
     assert pairs(consume(broker.bootstrap, topic)) == in_order(VALUES)
 
 
-def test_a_message_beyond_the_topics_limit_is_refused_alone(broker: Node) -> None:
+def test_record_above_max_message_bytes_is_rejected(broker: Node) -> None:
     topic = create_topic(broker.bootstrap, max_message_bytes="1000")
     sent = produce(broker.bootstrap, topic, [b"x" * 2000], config={"batch.num.messages": 1})
     assert sent.errors == {b"x" * 2000: "MSG_SIZE_TOO_LARGE"}
     assert produce(broker.bootstrap, topic, [b"fits"]).offsets == {b"fits": 0}
 
 
-def test_a_message_too_old_for_its_topic_is_refused(broker: Node) -> None:
+def test_record_older_than_the_topic_allows_gets_invalid_timestamp(broker: Node) -> None:
     topic = create_topic(broker.bootstrap, message_timestamp_before_max_ms="1000")
     assert produce(broker.bootstrap, topic, [b"old"], timestamp=1_000).errors == {b"old": "INVALID_TIMESTAMP"}
 
 
-def test_an_unknown_topic_is_made_by_the_first_write_and_not_by_a_look(broker: Node) -> None:
+def test_topic_is_auto_created_by_produce_but_not_by_listing(broker: Node) -> None:
     topic = create_topic(broker.bootstrap) + "-unheard-of"
     with closing(kafka.admin.KafkaAdminClient(bootstrap_servers=broker.bootstrap)) as admin:
         assert topic not in admin.list_topics()
@@ -160,7 +160,7 @@ def test_an_unknown_topic_is_made_by_the_first_write_and_not_by_a_look(broker: N
     assert pairs(consume(broker.bootstrap, topic)) == [(0, b"v")]
 
 
-def test_a_reader_waits_at_the_end_and_is_woken_by_a_write(broker: Node) -> None:
+def test_waiting_fetch_is_completed_by_a_produce(broker: Node) -> None:
     topic = create_topic(broker.bootstrap)
     with librdkafka_consumer(
         broker.bootstrap, {"fetch.wait.max.ms": 20_000, "enable.partition.eof": False}
@@ -172,7 +172,7 @@ def test_a_reader_waits_at_the_end_and_is_woken_by_a_write(broker: Node) -> None
         assert message.value() == b"awake"
 
 
-def test_reading_behind_the_end_is_out_of_range(broker: Node) -> None:
+def test_fetch_past_the_log_end_gets_offset_out_of_range(broker: Node) -> None:
     topic = create_topic(broker.bootstrap)
     produce(broker.bootstrap, topic, [b"v"])
     with librdkafka_consumer(broker.bootstrap) as consumer:

@@ -17,27 +17,27 @@ def cluster(tmp_path: Path) -> Iterator[DescribedCluster]:
         yield running
 
 
-def test_three_nodes_are_one_cluster(cluster: DescribedCluster) -> None:
-    assert {cluster.leader(ask) for ask in range(NODES)} <= set(range(NODES))
-    assert len({cluster.leader(ask) for ask in range(NODES)}) == 1
-    for ask in range(NODES):  # two of them are not the active controller, and hand it on
+def test_three_nodes_agree_on_the_controller_and_topics(cluster: DescribedCluster) -> None:
+    assert {cluster.leader(via) for via in range(NODES)} <= set(range(NODES))
+    assert len({cluster.leader(via) for via in range(NODES)}) == 1
+    for via in range(NODES):  # two nodes are not the active controller, and forward the request
         cluster.kcli(
-            "topics", "--create", "--topic", f"t{ask}", "--partitions", "3", "--replication-factor", "3", ask=ask
+            "topics", "--create", "--topic", f"t{via}", "--partitions", "3", "--replication-factor", "3", ask=via
         )
-    for ask in range(NODES):
-        until(lambda ask=ask: cluster.leaders("t2", ask) != [], 10, "the topic on all nodes")  # type: ignore[misc]
-        assert sorted(cluster.leaders("t0", ask)) == [0, 1, 2]
+    for via in range(NODES):
+        until(lambda via=via: cluster.leaders("t2", via) != [], 10, "the topic on all nodes")  # type: ignore[misc]
+        assert sorted(cluster.leaders("t0", via)) == [0, 1, 2]
 
 
-def test_the_cluster_goes_on_without_any_one_node(cluster: DescribedCluster) -> None:
+def test_cluster_survives_the_loss_of_any_one_node(cluster: DescribedCluster) -> None:
     cluster.kcli("topics", "--create", "--topic", "first", "--partitions", "3", "--replication-factor", "3")
     active = cluster.leader(0)
     for victim in (active, (active + 1) % NODES):
-        ask = (victim + 1) % NODES
+        via = (victim + 1) % NODES
         cluster.nodes[victim].kill()
-        cluster.kcli("topics", "--create", "--topic", f"without-{victim}", "--replication-factor", "2", ask=ask)
-        until(lambda v=victim, a=ask: v not in cluster.leaders("first", a), 20, "new leaders", SLOW_STEP_S)  # type: ignore[misc]
-        assert -1 not in cluster.leaders("first", ask)
+        cluster.kcli("topics", "--create", "--topic", f"without-{victim}", "--replication-factor", "2", ask=via)
+        until(lambda v=victim, a=via: v not in cluster.leaders("first", a), 20, "new leaders", SLOW_STEP_S)  # type: ignore[misc]
+        assert -1 not in cluster.leaders("first", via)
         cluster.nodes[victim].start()
         names = set(cluster.kcli("topics", "--list", ask=victim).split())
         assert {"first", f"without-{victim}"} <= names

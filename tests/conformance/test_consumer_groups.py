@@ -31,7 +31,7 @@ WAIT_S = 60
 
 
 class Member(Rd):
-    """A consumer of librdkafka that speaks the new protocol."""
+    """A librdkafka consumer that uses the KIP-848 consumer protocol."""
 
     def __init__(self, bootstrap: str, topic: str, group: str, **config: Any) -> None:
         self.consumer = confluent_kafka.Consumer(
@@ -55,7 +55,7 @@ def broker(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node]) ->
 
 
 @pytest.mark.parametrize("config", [{}, {"group.remote.assignor": "range"}], ids=["uniform", "range"])
-def test_librdkafka_consumers_share_and_take_over(broker: Node, config: dict[str, str]) -> None:
+def test_librdkafka_consumers_share_and_take_over_partitions(broker: Node, config: dict[str, str]) -> None:
     topic = create_topic(broker.bootstrap, partitions=4)
     group = f"g-{topic}"
     a, b = (Member(broker.bootstrap, topic, group, **config) for _ in range(2))
@@ -69,12 +69,14 @@ def test_librdkafka_consumers_share_and_take_over(broker: Node, config: dict[str
         until(lambda: shared(4, a), WAIT_S, "the one that is left to own all")
         admin = librdkafka_admin(broker.bootstrap)
         listed = admin.list_consumer_groups().result(WAIT_S).valid
-        assert (group, "STABLE", "CONSUMER") in {(row.group_id, row.state.name, row.type.name) for row in listed}
+        assert (group, "STABLE", "CONSUMER") in {
+            (listing.group_id, listing.state.name, listing.type.name) for listing in listed
+        }
         described = admin.describe_consumer_groups([group])[group].result(WAIT_S)
         assert [len(member.assignment.topic_partitions) for member in described.members] == [4]
 
 
-def test_an_expression_follows_new_topics(broker: Node) -> None:
+def test_regex_subscription_picks_up_new_topics(broker: Node) -> None:
     first = create_topic(broker.bootstrap, partitions=1)
     with closing(Member(broker.bootstrap, f"^{first}.*", f"g-{first}")) as a:
         until(lambda: share(a) == [{0}], WAIT_S, "the first topic")
@@ -82,7 +84,7 @@ def test_an_expression_follows_new_topics(broker: Node) -> None:
         until(lambda: share(a) and len(a.consumer.assignment()) == 3, WAIT_S, "the topic that came later, too")
 
 
-def test_kafkas_consumer_shares_with_librdkafka_and_its_share_is_taken_over(broker: Node) -> None:
+def test_librdkafka_takes_over_the_partitions_of_a_killed_java_consumer(broker: Node) -> None:
     topic = create_topic(broker.bootstrap, partitions=4)
     group = f"g-{topic}"
     with closing(Member(broker.bootstrap, topic, group)) as a:
@@ -98,8 +100,8 @@ def test_kafkas_consumer_shares_with_librdkafka_and_its_share_is_taken_over(brok
         until(lambda: shared(4, a), WAIT_S, "the half of the one that was killed")
 
 
-def test_a_group_is_upgraded_and_goes_back_while_it_reads(broker: Node) -> None:
-    """Consumer by consumer, from the classic protocol to the new one and back: nothing is left out or read twice."""
+def test_group_migrates_online_to_the_consumer_protocol_and_back(broker: Node) -> None:
+    """Migrate one consumer at a time from the classic protocol and back; no record is skipped or read twice."""
     topic, group = create_topic(broker.bootstrap, partitions=4), "rolling"
     sent: list[bytes] = []
     read: list[bytes] = []
@@ -116,7 +118,8 @@ def test_a_group_is_upgraded_and_goes_back_while_it_reads(broker: Node) -> None:
         return new
 
     def commit(consumer: confluent_kafka.Consumer) -> None:
-        with contextlib.suppress(confluent_kafka.KafkaException):  # one that has read nothing since
+        # Fails if the consumer has read nothing since its last commit.
+        with contextlib.suppress(confluent_kafka.KafkaException):
             consumer.commit(asynchronous=False)
 
     def replace(old: Rd, kind: type[Rd], others: Rd) -> Rd:
@@ -146,8 +149,8 @@ def test_a_group_is_upgraded_and_goes_back_while_it_reads(broker: Node) -> None:
     assert sorted(read + a.values + b.values) == sorted(sent)
 
 
-def test_a_group_outlives_its_coordinator(tmp_path: Path) -> None:
-    """Nobody's partitions or epoch change when the broker that coordinates is killed."""
+def test_consumer_group_survives_coordinator_failover(tmp_path: Path) -> None:
+    """No member's partitions or epoch change when the coordinator's broker is killed."""
     properties = PROPERTIES | {
         "offsets.topic.num.partitions": "1",
         "offsets.topic.replication.factor": "3",

@@ -1,4 +1,7 @@
-"""kcli copy with a real broker; librdkafka writes the sources and reads both sides. Kills: tests/chaos/copying.py."""
+"""kcli copy with a real broker; librdkafka writes the sources and reads both sides.
+
+See tests/chaos/copying.py for kills.
+"""
 
 import json
 from contextlib import closing
@@ -57,7 +60,7 @@ def test_a_copy_is_exact_and_a_second_run_copies_only_new_records(broker, copy) 
     assert contents(broker, f"copy-{source}", 1) == contents(broker, source, 1)
 
 
-def test_a_record_that_the_target_refuses_is_named_and_left(broker, copy, kcli) -> None:
+def test_copy_reports_and_skips_a_record_that_the_target_rejects(broker, copy, kcli) -> None:
     source, target = create_topic(broker.bootstrap), create_topic(broker.bootstrap, max_message_bytes="1000")
     produce(broker.bootstrap, source, [*VALUES[:70], bytes(2000), *VALUES[70:]], config={"linger.ms": 500})
     data = copy(f"{source} --to-topic {target}", exit_code=1)
@@ -70,7 +73,10 @@ def test_a_record_that_the_target_refuses_is_named_and_left(broker, copy, kcli) 
 
 
 def interrupted_copy(broker, copy, kcli) -> tuple[str, str]:
-    """The target accepts 70 records, refuses the next one, accepts 30, and then refuses too many; now it would not."""
+    """Run a copy that aborts after too many rejected records, then fix the target's config. Return both topic names.
+
+    The target accepts 70 records, rejects one, accepts 30, and then rejects more than the limit.
+    """
     source, target = create_topic(broker.bootstrap), create_topic(broker.bootstrap, cleanup_policy="compact")
     for values, key in ((VALUES[:70], b"key"), ([b"no key"], None), (VALUES[70:], b"key")):
         produce(broker.bootstrap, source, values, key=key, config={"linger.ms": 500, "compression.type": "gzip"})
@@ -87,7 +93,7 @@ def interrupted_copy(broker, copy, kcli) -> tuple[str, str]:
     return source, target
 
 
-def test_a_copy_continues_where_the_target_refused_too_many_records(broker, copy, kcli) -> None:
+def test_copy_resumes_after_aborting_on_too_many_rejected_records(broker, copy, kcli) -> None:
     source, target = interrupted_copy(broker, copy, kcli)
     produce(broker.bootstrap, target, [b"of another producer"])
     continued = copy(f"{source} --to-topic {target}", exit_code=1)
@@ -123,12 +129,12 @@ def test_there_are_no_checksums_if_the_target_has_deleted_copies(broker, copy, k
     assert (data["result"]["sourceChecksum"], data["result"]["targetChecksum"]) == (None, None)
 
 
-def test_a_number_that_means_1970_is_refused_with_the_option_for_offsets(kcli) -> None:
+def test_until_value_in_1970_is_rejected_with_a_hint_to_until_offset(kcli) -> None:
     _, err, code = kcli("copy orders --to-topic copies --until 500")
     assert (code, "1970" in err, "--until-offset" in err) == (1, True, True)
 
 
-def test_aborted_records_are_left_out_and_open_transactions_are_named(broker, copy) -> None:
+def test_copy_skips_aborted_records_and_reports_open_transactions(broker, copy) -> None:
     source = create_topic(broker.bootstrap)
     producer = confluent_kafka.Producer({"bootstrap.servers": broker.bootstrap, "transactional.id": source})
     producer.init_transactions(30)
@@ -143,7 +149,7 @@ def test_aborted_records_are_left_out_and_open_transactions_are_named(broker, co
     assert [value for _, _, value, _ in contents(broker, f"copy-{source}")] == [b"kept"]
 
 
-def test_keys_choose_the_partitions_as_other_producers_would(broker, copy) -> None:
+def test_copy_repartitions_by_key_like_the_murmur2_partitioner(broker, copy) -> None:
     source = create_topic(broker.bootstrap)
     target, expected = (create_topic(broker.bootstrap, partitions=2, compression_type="gzip") for _ in range(2))
     producer = confluent_kafka.Producer({"bootstrap.servers": broker.bootstrap, "partitioner": "murmur2"})
@@ -157,10 +163,12 @@ def test_keys_choose_the_partitions_as_other_producers_would(broker, copy) -> No
         f"{source} has 1 partition and {target} has 2",
         f"{target} will soon delete up to 30 records of {source}",
     ]
-    assert contents(broker, target, 1) == [row for row in contents(broker, expected, 1) if 1020 <= row[0] < 1050]
+    assert contents(broker, target, 1) == [
+        record for record in contents(broker, expected, 1) if 1020 <= record[0] < 1050
+    ]
 
 
-def test_without_a_journal_a_second_copy_needs_yes(broker, copy, kcli) -> None:
+def test_repeating_a_copy_without_its_journal_requires_yes(broker, copy, kcli) -> None:
     source = create_topic(broker.bootstrap)
     produce(broker.bootstrap, source, VALUES)
     copy(f"{source} --to-prefix copy- --create")
@@ -179,14 +187,14 @@ def test_a_topic_is_not_copied_onto_itself_through_another_address(broker, kcli)
     )
 
 
-def test_each_cluster_gets_only_its_own_login(broker, calls, tmp_path) -> None:
+def test_source_and_target_clusters_use_separate_credentials(broker, calls, tmp_path) -> None:
     secured, node = Secured(tmp_path), Broker(tmp_path / "secured")
     node.properties |= secured.properties(node)
-    login, address = secured.written("ann.properties", secured.kcli("SASL_SSL")), secured.bootstrap("SASL_SSL")
+    config_file, address = secured.written("ann.properties", secured.kcli("SASL_SSL")), secured.bootstrap("SASL_SSL")
     source = create_topic(broker.bootstrap)
     produce(broker.bootstrap, source, VALUES)
-    there = f"--bootstrap-server {broker.bootstrap} --to-bootstrap-server {address} --to-config {login}"
-    back = f"--bootstrap-server {address} --command-config {login} --to-bootstrap-server {broker.bootstrap}"
+    there = f"--bootstrap-server {broker.bootstrap} --to-bootstrap-server {address} --to-config {config_file}"
+    back = f"--bootstrap-server {address} --command-config {config_file} --to-bootstrap-server {broker.bootstrap}"
     with node:
         for line in (f"copy {source} --create {there}", f"copy {source} --create --to-prefix back- {back}"):
             result = calls.kcli(line.split(), b"", tmp_path)

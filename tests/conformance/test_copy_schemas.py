@@ -1,4 +1,4 @@
-"""kcli copy between two clusters, each with a schema registry of its own."""
+"""kcli copy between two clusters with separate schema registries."""
 
 import json
 from collections.abc import Iterator
@@ -26,18 +26,20 @@ class Side(NamedTuple):
         return consume(self.bootstrap, topic, partition=0, start=confluent_kafka.OFFSET_BEGINNING)
 
     def decoded(self, topic: str) -> list[tuple]:
-        """Keys and values as a reader of this cluster sees them."""
-        decoder, rows = RecordDecoder(lambda: self.registry), []
+        """Return the topic's keys and values, decoded with this cluster's registry."""
+        decoder, pairs = RecordDecoder(lambda: self.registry), []
         for record in self.records(topic):
             headers = record.headers or ()
             key, value = decoder.key(record.key, headers, topic), decoder.value(record.value, headers, topic)
-            rows.append((key.value if key else record.key, value.value if value else record.value))
-        return rows
+            pairs.append((key.value if key else record.key, value.value if value else record.value))
+        return pairs
 
 
 def avro(name: str, *references: Reference, **fields: str) -> Schema:
-    rows = [{"name": field, "type": kind} | ({"default": 0} if kind == "int" else {}) for field, kind in fields.items()]
-    return Schema(AVRO, json.dumps({"type": "record", "name": name, "fields": rows}), references)
+    field_list = [
+        {"name": field, "type": kind} | ({"default": 0} if kind == "int" else {}) for field, kind in fields.items()
+    ]
+    return Schema(AVRO, json.dumps({"type": "record", "name": name, "fields": field_list}), references)
 
 
 def started(folder) -> Iterator[Side]:
@@ -53,7 +55,9 @@ def source(tmp_path_factory) -> Iterator[Side]:
 
 @pytest.fixture(scope="module")
 def target(tmp_path_factory) -> Iterator[Side]:
-    """Its first ids mean other schemas, and the subject money has another first version."""
+    """A cluster whose registry uses the first IDs for other schemas, and has a different first version of subject
+    money.
+    """
     for side in started(tmp_path_factory.mktemp("target")):
         side.registry.register("money", avro("Money", euros="int"))
         for number in range(30):
@@ -64,7 +68,7 @@ def target(tmp_path_factory) -> Iterator[Side]:
 @pytest.fixture
 def copy(calls, source, target, tmp_path):
     def call(line: str, exit_code: int = 0, *, to: Side = target) -> dict | str:
-        """Returns the JSON output, or the error if there is none."""
+        """Run kcli copy. Return its JSON output, or its error message if there is no output."""
         clusters = f"--bootstrap-server {source.bootstrap} --to-bootstrap-server {to.bootstrap}"
         result = calls.kcli(f"copy {line} {clusters} --create --output json".split(), b"", tmp_path)
         assert result.returncode == exit_code, result.stderr
@@ -76,7 +80,7 @@ def copy(calls, source, target, tmp_path):
     return call
 
 
-def test_ids_that_mean_other_schemas_are_refused_unless_the_bytes_are_wanted(source, target, copy) -> None:
+def test_conflicting_schema_ids_are_rejected_without_keep_schema_ids(source, target, copy) -> None:
     topic = create_topic(source.bootstrap)
     schema_id = source.registry.register(f"{topic}-value", avro("Stock", left="int"))
     values = [*[b"text"] * 50, framing.prefix(schema_id) + b"\x06", *[b"text"] * 50]
@@ -90,7 +94,7 @@ def test_ids_that_mean_other_schemas_are_refused_unless_the_bytes_are_wanted(sou
     assert [record.value for record in target.records(topic)] == values
 
 
-def test_copies_are_read_as_their_originals(source, target, copy) -> None:
+def test_copy_with_schemas_decodes_like_the_source(source, target, copy) -> None:
     """Keys and values, two versions with the newer one first, a reference, a GUID in a header, and binary data."""
     topic, registry = create_topic(source.bootstrap), source.registry
     registry.register("money", avro("Money", cents="int"))
@@ -121,7 +125,7 @@ def test_copies_are_read_as_their_originals(source, target, copy) -> None:
     assert json.loads(target.registry.version("Refund").schema.metadata) == {"properties": {"a": "b"}}
 
 
-def test_a_schema_that_the_target_would_refuse_is_found_by_a_dry_run(source, target, copy) -> None:
+def test_dry_run_reports_a_schema_that_the_target_registry_rejects(source, target, copy) -> None:
     topic = create_topic(source.bootstrap)
     target.registry.register(f"{topic}-value", Schema(AVRO, '"string"'))
     schema_id = source.registry.register(f"{topic}-value", Schema(AVRO, '"boolean"'))
@@ -130,7 +134,7 @@ def test_a_schema_that_the_target_would_refuse_is_found_by_a_dry_run(source, tar
     assert error.startswith(f"The target registry rejected a schema for subject {topic}-value: ")
 
 
-def test_within_one_registry_only_the_ids_of_a_context_need_to_change(source, copy) -> None:
+def test_copy_within_one_registry_remaps_only_ids_of_a_schema_context(source, copy) -> None:
     plain, in_context = (create_topic(source.bootstrap) for _ in range(2))
     for topic, context in ((plain, ""), (in_context, ":.eu:")):
         schema_id = source.registry.register(f"{context}{topic}-value", avro("Pay", **{f"cents{len(context)}": "int"}))

@@ -1,4 +1,4 @@
-"""kcli makes, shows, renews and ends delegation tokens, and logs in by one.
+"""kcli creates, describes, renews and expires delegation tokens, and authenticates with one.
 
 With `--kafka` the broker is Apache Kafka's: the same tests pass there.
 """
@@ -20,14 +20,16 @@ MODULES = "org.apache.kafka.common.security"
 @pytest.fixture(scope="module")
 def address(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node]) -> Iterator[str]:
     node, port = broker_kind(tmp_path_factory.mktemp("tokens"), {"offsets.topic.num.partitions": "1"}), free_port()
-    given = node.properties
+    properties = node.properties
     for name in ("listeners", "advertised.listeners"):
-        given[name] += f",LOGINS://{HOST}:{port}"
-    given["listener.security.protocol.map"] += ",LOGINS:SASL_PLAINTEXT"
-    given["sasl.enabled.mechanisms"] = "PLAIN,SCRAM-SHA-256"
-    given["listener.name.logins.plain.sasl.jaas.config"] = f'{MODULES}.plain.PlainLoginModule required user_ann="a";'
-    given["listener.name.logins.scram-sha-256.sasl.jaas.config"] = f"{MODULES}.scram.ScramLoginModule required;"
-    given["delegation.token.secret.key"] = "key"
+        properties[name] += f",LOGINS://{HOST}:{port}"
+    properties["listener.security.protocol.map"] += ",LOGINS:SASL_PLAINTEXT"
+    properties["sasl.enabled.mechanisms"] = "PLAIN,SCRAM-SHA-256"
+    properties["listener.name.logins.plain.sasl.jaas.config"] = (
+        f'{MODULES}.plain.PlainLoginModule required user_ann="a";'
+    )
+    properties["listener.name.logins.scram-sha-256.sasl.jaas.config"] = f"{MODULES}.scram.ScramLoginModule required;"
+    properties["delegation.token.secret.key"] = "key"
     with node as running:
         create_topic(running.bootstrap, "known")
         yield f"{HOST}:{port}"
@@ -35,9 +37,9 @@ def address(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node]) -
 
 def run(address: str, mechanism: str, options: str, *words: str) -> subprocess.CompletedProcess[bytes]:
     module = "plain.PlainLoginModule" if mechanism == "PLAIN" else "scram.ScramLoginModule"
-    login = ["security.protocol=SASL_PLAINTEXT", f"sasl.mechanism={mechanism}"]
-    login.append(f"sasl.jaas.config={MODULES}.{module} required {options};")
-    typed = [word for line in login for word in ("--command-property", line)]
+    properties = ["security.protocol=SASL_PLAINTEXT", f"sasl.mechanism={mechanism}"]
+    properties.append(f"sasl.jaas.config={MODULES}.{module} required {options};")
+    typed = [word for line in properties for word in ("--command-property", line)]
     return kcli(words[0], "--bootstrap-server", address, *typed, *words[1:])
 
 
@@ -47,12 +49,12 @@ def as_ann(address: str, *words: str) -> str:
     return result.stdout.decode()
 
 
-def test_a_token_from_its_making_to_its_end(address: str) -> None:
+def test_delegation_token_is_created_used_renewed_and_expired(address: str) -> None:
     token = json.loads(as_ann(address, "--create", "--max-life-time-period", "-1", "--output", "json"))["token"]
-    login = f'username="{token["id"]}" password="{token["hmac"]}" tokenauth="true"'
+    jaas_options = f'username="{token["id"]}" password="{token["hmac"]}" tokenauth="true"'
 
     def listed() -> subprocess.CompletedProcess[bytes]:
-        return run(address, "SCRAM-SHA-256", login, "topics", "--list")
+        return run(address, "SCRAM-SHA-256", jaas_options, "topics", "--list")
 
     until(lambda: b"known" in listed().stdout, 20, "the token to be known")
     assert token["id"] in as_ann(address, "--describe")

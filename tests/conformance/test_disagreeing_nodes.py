@@ -1,4 +1,4 @@
-"""Nodes whose settings do not fit the running cluster: they log one line, and the others continue."""
+"""Nodes whose configs do not fit the running cluster: they log one line, and the others continue."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -24,7 +24,7 @@ def errors(node: Node) -> list[str]:
     return [line for line in node.log.splitlines() if " ERROR " in line]
 
 
-def test_a_node_of_another_cluster_and_one_with_other_voters(cluster: DescribedCluster, tmp_path: Path) -> None:
+def test_mismatched_cluster_id_or_voters_are_logged_as_errors(cluster: DescribedCluster, tmp_path: Path) -> None:
     first, _, third = cluster.nodes
     voters = first.properties["controller.quorum.voters"]
     settings = {"controller.quorum.voters": voters, "process.roles": "broker"}
@@ -48,7 +48,7 @@ def test_a_node_of_another_cluster_and_one_with_other_voters(cluster: DescribedC
     cluster.kcli("topics", "--create", "--topic", "still-there", ask=0)
 
 
-def test_a_node_that_waits_for_its_quorum_ends_when_it_is_asked_to(tmp_path: Path) -> None:
+def test_node_waiting_for_its_quorum_stops_cleanly_on_a_signal(tmp_path: Path) -> None:
     node = Broker(tmp_path / "alone", node_id=1)
     node.properties["controller.quorum.voters"] = f"1@{HOST}:{node.controller_port},2@{HOST}:1,3@{HOST}:2"
     node.format()

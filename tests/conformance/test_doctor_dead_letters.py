@@ -1,4 +1,7 @@
-"""kcli doctor finds why dead letters are lost, and its commands mend that. `--kafka`: on Apache Kafka."""
+"""kcli doctor finds why dead-letter records are lost, and suggests commands that fix it.
+
+`--kafka` tests Apache Kafka.
+"""
 
 import shlex
 from pathlib import Path
@@ -35,7 +38,9 @@ FINDINGS = [
 ]
 
 
-def test_each_cause_is_named_with_commands_that_mend_it(tmp_path: Path, broker_kind: type[Node], calls: Calls) -> None:
+def test_each_cause_of_lost_dead_letters_is_reported_with_a_working_fix(
+    tmp_path: Path, broker_kind: type[Node], calls: Calls
+) -> None:
     with broker_kind(tmp_path) as node:
 
         def kcli(line: str, exit_codes: tuple[int, ...] = (0,)) -> list[str]:

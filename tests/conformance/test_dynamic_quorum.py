@@ -1,4 +1,6 @@
-"""Voters that stand in the metadata log: processes formatted for a dynamic quorum, added, removed, moved (KIP-853)."""
+"""Dynamic quorums (KIP-853), whose voters are stored in the metadata log: formatting, adding, removing and replacing
+voters.
+"""
 
 import contextlib
 import json
@@ -17,7 +19,7 @@ from tests.support.waiting import SLOW_STEP_S, until
 
 
 class Member(Broker):
-    """A combined node of a dynamic quorum; `asked` is what it is formatted with."""
+    """A combined node of a dynamic quorum; the extra positional arguments are passed to the format command."""
 
     def __init__(self, folder: Path, node_id: int, first_port: int, *asked: str, **properties: str) -> None:
         super().__init__(folder, {name.replace("_", "."): value for name, value in properties.items()}, node_id=node_id)
@@ -30,8 +32,8 @@ class Member(Broker):
 
     @property
     def directory_id(self) -> str:
-        rows = (self.data / "meta.properties").read_text().splitlines()
-        return next(row.removeprefix("directory.id=") for row in rows if row.startswith("directory.id="))
+        lines = (self.data / "meta.properties").read_text().splitlines()
+        return next(line.removeprefix("directory.id=") for line in lines if line.startswith("directory.id="))
 
 
 def run(node: Broker, *line: str) -> tuple[int, str, str]:
@@ -49,7 +51,7 @@ def status(node: Broker) -> dict[str, Any]:
 
 def members(node: Broker) -> tuple[list[int], list[int]]:
     quorum = status(node)
-    return tuple([row["id"] for row in quorum[kind]] for kind in ("currentVoters", "currentObservers"))  # type: ignore[return-value]
+    return tuple([replica["id"] for replica in quorum[kind]] for kind in ("currentVoters", "currentObservers"))  # type: ignore[return-value]
 
 
 @pytest.fixture
@@ -71,12 +73,14 @@ def add(asked: Broker, new: Member) -> tuple[int, str, str]:
     return run(asked, "metadata-quorum", "--command-config", str(new.config), "add-controller")
 
 
-def remove(asked: Broker, node: int, directory_id: str) -> tuple[int, str, str]:
+def remove(via: Broker, node: int, directory_id: str) -> tuple[int, str, str]:
     line = ("remove-controller", "--controller-id", str(node), "--controller-directory-id", directory_id)
-    return run(asked, "metadata-quorum", *line)
+    return run(via, "metadata-quorum", *line)
 
 
-def test_a_quorum_grows_and_shrinks(tmp_path: Path, stack: contextlib.ExitStack) -> None:
+def test_controllers_are_added_to_and_removed_from_a_dynamic_quorum(
+    tmp_path: Path, stack: contextlib.ExitStack
+) -> None:
     first = Member(tmp_path / "1", 1, 0, "--standalone")
     others = [Member(tmp_path / str(n), n, first.controller_port, "--no-initial-controllers") for n in (2, 3)]
     two, three = others
@@ -95,7 +99,7 @@ def test_a_quorum_grows_and_shrinks(tmp_path: Path, stack: contextlib.ExitStack)
     assert (code, out) == (1, "")
     assert err.startswith(f"The voter id for ReplicaKey(id=2, directoryId={two.directory_id}) is already part of")
 
-    # The leader removes itself, and goes on as an observer.
+    # The leader removes itself, and continues as an observer.
     leader = next(node for node in (first, two, three) if node.node_id == status(first)["leaderId"])
     remaining = [node for node in (first, two, three) if node is not leader]
     assert remove(leader, leader.node_id, leader.directory_id) == (
@@ -119,10 +123,10 @@ def test_a_quorum_grows_and_shrinks(tmp_path: Path, stack: contextlib.ExitStack)
     assert members(remaining[0])[0] == [n.node_id for n in remaining]
 
 
-def test_a_voter_that_was_wiped_does_not_vote_until_it_has_joined_again(
-    tmp_path: Path, stack: contextlib.ExitStack
-) -> None:
-    """Its vote was on the disk that is gone: the new one observes, says so, and joins by itself where it may."""
+def test_reformatted_voter_is_an_observer_until_it_rejoins(tmp_path: Path, stack: contextlib.ExitStack) -> None:
+    """The voter's vote was on the lost disk, so the node becomes an observer, logs why, and rejoins if auto-join is
+    on.
+    """
     directories = {n: uuid_text(UUID(int=(n << 100) + n)) for n in (1, 2, 3)}
     nodes = [Member(tmp_path / str(n), n, 0) for n in directories]
     voters = ",".join(f"{n.node_id}@{HOST}:{n.controller_port}:{directories[n.node_id]}" for n in nodes)
@@ -131,7 +135,7 @@ def test_a_voter_that_was_wiped_does_not_vote_until_it_has_joined_again(
         node.properties["controller.quorum.bootstrap.servers"] = f"{HOST}:{nodes[0].controller_port}"
     begin(stack, *nodes)
     first, _, three = nodes
-    assert [row["directoryId"] for row in status(first)["currentVoters"]] == list(directories.values())
+    assert [voter["directoryId"] for voter in status(first)["currentVoters"]] == list(directories.values())
 
     three.stop()
     shutil.rmtree(three.data)
@@ -146,7 +150,7 @@ def test_a_voter_that_was_wiped_does_not_vote_until_it_has_joined_again(
     three.start()
     expected = [directories[1], directories[2], three.directory_id]
     until(
-        lambda: [row["directoryId"] for row in status(first)["currentVoters"]] == expected,
+        lambda: [voter["directoryId"] for voter in status(first)["currentVoters"]] == expected,
         40,
         "the voter's new disk",
         SLOW_STEP_S,

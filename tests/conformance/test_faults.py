@@ -1,4 +1,4 @@
-"""Real clients meet each kind of fault on a cluster of three nodes, and react as their manuals say."""
+"""Real clients run into each kind of fault on a three-node cluster, and react as their documentation says."""
 
 import json
 import re
@@ -13,7 +13,7 @@ from confluent_kafka import KafkaError, KafkaException, TopicPartition
 from kcli.testing import Cluster
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
 from kcli_protocol.messages.list_groups import ListGroupsRequest
-from tests.support.asking import Asking
+from tests.support.asking import RawClient
 from tests.support.clients import WAIT_S, consume, create_topic, librdkafka_consumer, produce
 from tests.support.schemas import validate
 from tests.support.waiting import until
@@ -31,7 +31,7 @@ def cluster(tmp_path_factory):
 
 @pytest.fixture
 def topic(cluster):
-    """A topic whose leader has taken a first record, so that no client meets an error that is no fault."""
+    """A topic whose leader has accepted a first record, so that clients see only injected errors."""
     name = create_topic(cluster.bootstrap, replicas=3)
     produce(cluster.bootstrap, name, [b"first"], config={"retry.backoff.ms": BACKOFF_MS})
     return name
@@ -60,22 +60,20 @@ each_producer = pytest.mark.parametrize("send", [send_with_librdkafka, send_with
 
 
 def copies(cluster, topic):
-    """How often the record of a test is in the log."""
+    """Count the copies of the test record (b"x") in the log."""
     return [record.value for record in consume(cluster.bootstrap, topic)].count(b"x")
 
 
 @each_producer
 @pytest.mark.parametrize("effect", [{"error": "NOT_ENOUGH_REPLICAS"}, {"close_connection": True}], ids=str)
-def test_a_producer_repeats_a_refused_batch_which_is_then_in_the_log_once(cluster, topic, send, effect) -> None:
+def test_producer_retries_a_rejected_batch_which_is_then_written_once(cluster, topic, send, effect) -> None:
     with cluster.fault("Produce", topic=topic, times=2, **effect) as fault:
         assert send(cluster, topic) is None
     assert (fault.fired, copies(cluster, topic)) == (2, 1)
 
 
 @each_producer
-def test_a_producer_reports_an_error_that_is_not_retriable_and_its_batch_is_not_in_the_log(
-    cluster, topic, send
-) -> None:
+def test_producer_reports_a_non_retriable_error_and_writes_nothing(cluster, topic, send) -> None:
     with cluster.fault("Produce", error="TOPIC_AUTHORIZATION_FAILED") as fault:
         assert send(cluster, topic) == "TOPIC_AUTHORIZATION_FAILED"
     assert (fault.fired, copies(cluster, topic)) == (1, 0)
@@ -137,7 +135,7 @@ def test_a_consumer_of_librdkafka_reports_the_errors_of_fetches_and_commits(clus
         assert consumer.committed([TopicPartition(topic, 0)], WAIT_S)[0].offset == 1
 
 
-def test_a_consumer_of_kafka_python_reads_on_after_a_retriable_error_in_its_session(cluster, topic) -> None:
+def test_kafka_python_consumer_continues_after_a_retriable_fetch_error(cluster, topic) -> None:
     consumer = kafka.KafkaConsumer(
         topic, bootstrap_servers=cluster.bootstrap, auto_offset_reset="earliest", fetch_max_wait_ms=50
     )
@@ -169,15 +167,15 @@ def test_a_forwarded_request_fails_once_at_the_broker_that_receives_it(cluster) 
         request = CreateTopicsRequest([CreatableTopic(name, 1, 1) for name in ("refused", f"made-{node}")], 10_000)
         with (
             cluster.fault("CreateTopics", topic="refused", error="POLICY_VIOLATION") as fault,
-            Asking(address) as client,
+            RawClient(address) as client,
         ):
-            errors = {row.name: row.error_code for row in client.ask(request).topics}
+            errors = {topic.name: topic.error_code for topic in client.ask(request).topics}
         assert (errors, fault.fired) == ({"refused": 44, f"made-{node}": 0}, 1)
 
 
-def test_the_nodes_count_together_and_a_paused_or_killed_one_follows_when_it_is_back(cluster) -> None:
+def test_fault_counts_are_shared_by_nodes_and_survive_pause_and_kill(cluster) -> None:
     def failures(address, count=40):
-        with Asking(address) as client:
+        with RawClient(address) as client:
             return sum(client.ask(ListGroupsRequest()).error_code == 44 for _ in range(count))
 
     with cluster.fault("ListGroups", error="POLICY_VIOLATION", skip=25, times=50), ThreadPoolExecutor(3) as threads:
@@ -211,7 +209,7 @@ def validated(schema_name, text):
     return document
 
 
-def test_the_commands_of_the_cluster_work_and_show_a_fault_that_closes_all_connections(cluster, kcli) -> None:
+def test_cluster_commands_still_work_under_a_fault_closing_all_connections(cluster, kcli) -> None:
     (added,) = validated("cluster-fault", kcli("cluster fault --close-connection --output json")[0])["faults"]
     rule = "closed connection for any request (always)"
     status = kcli("cluster status")[0]
@@ -224,10 +222,10 @@ def test_the_commands_of_the_cluster_work_and_show_a_fault_that_closes_all_conne
     assert kcli("cluster fault --list") == ("There are no faults.\n", "", 0)
 
 
-def test_the_list_counts_a_fault_and_the_doctor_warns_of_it_while_it_can_fire(cluster, kcli) -> None:
+def test_fault_list_shows_the_fired_count_and_doctor_warns_while_active(cluster, kcli) -> None:
     kcli("cluster fault --request list-groups --client-id tests --error policy_violation --delay 1ms --times 2")
     rule = "delay of 0.001 s, POLICY_VIOLATION for ListGroups, client id tests (2 times)"
-    with Asking(cluster.addresses[1]) as client:
+    with RawClient(cluster.addresses[1]) as client:
         client.ask(ListGroupsRequest())
         report, _, exit_code = kcli("doctor faults")
         assert (f"is active: {rule}." in report, f"--dir {cluster.dir}" in report, exit_code) == (True, True, 2)
@@ -248,14 +246,14 @@ def test_the_list_counts_a_fault_and_the_doctor_warns_of_it_while_it_can_fire(cl
         ("requests --request Fetch --group billing", "Fetch requests have no group."),
     ],
 )
-def test_a_line_that_cannot_work_is_refused(kcli, line, message) -> None:
+def test_invalid_cluster_fault_command_line_is_rejected(kcli, line, message) -> None:
     output, errors, exit_code = kcli(f"cluster {line}")
     assert (output, message in errors, exit_code) == ("", True, 1)
 
 
-def test_the_command_shows_requests_as_lines_and_as_json(cluster, kcli) -> None:
+def test_cluster_requests_prints_requests_as_text_and_json(cluster, kcli) -> None:
     def watch(options):
-        with ThreadPoolExecutor(1) as thread, Asking(cluster.addresses[1], "two words") as client:
+        with ThreadPoolExecutor(1) as thread, RawClient(cluster.addresses[1], "two words") as client:
             output = thread.submit(kcli, f"cluster requests --request ListGroups --max-requests 1 {options}")
             until(lambda: client.ask(ListGroupsRequest(["Stable"])) and output.done(), WAIT_S, "the command to end")
         return output.result()[0]

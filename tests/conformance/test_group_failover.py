@@ -30,7 +30,7 @@ def leader_of_offsets(cluster: Cluster) -> int:
     return -1 if view is None else view.leaders("__consumer_offsets")[0]
 
 
-def test_a_group_outlives_its_coordinator(tmp_path: Path) -> None:
+def test_group_survives_a_coordinator_kill_without_a_rebalance(tmp_path: Path) -> None:
     with Cluster(tmp_path, brokers=3, properties=PROPERTIES) as cluster:
         topic = create_topic(cluster.bootstrap, partitions=2, replicas=3)
         changes: list[Any] = []
@@ -41,9 +41,9 @@ def test_a_group_outlives_its_coordinator(tmp_path: Path) -> None:
             for partition in range(2):
                 produce(cluster.bootstrap, topic, VALUES, partition=partition)
             until(lambda: share(a, b) is not None and len(a.values) == len(b.values) == 100, WAIT_S, "all values")
-            for each in (a, b):
-                each.consumer.commit(asynchronous=False)
-                each.consumer.subscribe([topic], on_revoke=lambda *partitions: changes.append(partitions))
+            for member in (a, b):
+                member.consumer.commit(asynchronous=False)
+                member.consumer.subscribe([topic], on_revoke=lambda *partitions: changes.append(partitions))
             until(lambda: shared(2, a, b), WAIT_S, "them to share anew, with a callback")
             changes.clear()
             owned = [a.partitions, b.partitions]
@@ -58,22 +58,22 @@ def test_a_group_outlives_its_coordinator(tmp_path: Path) -> None:
 
             def committed() -> bool:
                 share(a, b)
-                places = [confluent_kafka.TopicPartition(topic, index) for index in range(2)]
+                partitions = [confluent_kafka.TopicPartition(topic, index) for index in range(2)]
                 try:
-                    return [place.offset for place in a.consumer.committed(places, 5)] == [100, 100]
+                    return [partition.offset for partition in a.consumer.committed(partitions, 5)] == [100, 100]
                 except confluent_kafka.KafkaException:
                     return False
 
             until(committed, WAIT_S, "the committed offsets")
-            for each in (a, b):
-                again = [confluent_kafka.TopicPartition(topic, index, 100) for index in each.partitions]
-                each.consumer.commit(offsets=again, asynchronous=False)
+            for member in (a, b):
+                again = [confluent_kafka.TopicPartition(topic, index, 100) for index in member.partitions]
+                member.consumer.commit(offsets=again, asynchronous=False)
             assert [a.partitions, b.partitions] == owned
             assert changes == []
 
 
-def test_console_consumers_outlive_their_coordinator(tmp_path: Path) -> None:
-    """Nothing that was printed is printed again, and nothing is left out."""
+def test_console_consumers_survive_a_coordinator_kill(tmp_path: Path) -> None:
+    """No record is printed twice, and none is skipped."""
     with Cluster(tmp_path, brokers=3, properties=PROPERTIES) as cluster:
         topic = create_topic(cluster.bootstrap, partitions=2, replicas=3)
         with Consumer(cluster, topic, SLOW) as a, Consumer(cluster, topic, SLOW) as b:
@@ -97,14 +97,14 @@ def test_console_consumers_outlive_their_coordinator(tmp_path: Path) -> None:
             assert third.values == [b"new", b"new"]
 
 
-def test_a_member_names_the_partition_that_nobody_leads(tmp_path: Path) -> None:
+def test_group_consumer_reports_a_leaderless_partition_and_exits_with_1(tmp_path: Path) -> None:
     with Cluster(tmp_path, brokers=3, properties=PROPERTIES) as cluster:
         topic = create_topic(cluster.bootstrap, partitions=3)
         view = cluster.view()
         assert view is not None
         (gone,) = (partition for partition, leader in view.leaders(topic).items() if leader == 2)
         with Consumer(cluster, topic, f"{SLOW} --timeout-ms 100") as reader:
-            reader.ended()  # the topic of groups is made for the first one
+            reader.ended()  # the first consumer causes __consumer_offsets to be created
         for partition in range(3):
             produce(cluster.bootstrap, topic, VALUES, partition=partition)
         cluster.nodes[2].kill()

@@ -1,6 +1,4 @@
-"""Consumer groups with other projects' clients: partitions are shared, taken over, and read from the committed
-offset.
-"""
+"""Consumer groups with third-party clients: partitions are shared, taken over, and read from the committed offset."""
 
 from collections.abc import Iterator
 from contextlib import closing
@@ -32,7 +30,7 @@ def groups_broker(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[No
 
 
 @pytest.mark.parametrize("strategy", ["range", "roundrobin", "cooperative-sticky"])
-def test_librdkafka_consumers_share_and_take_over(groups_broker: Node, strategy: str) -> None:
+def test_librdkafka_consumers_share_partitions_and_take_over_on_leave(groups_broker: Node, strategy: str) -> None:
     node = groups_broker
     topic = create_topic(node.bootstrap, partitions=4)
     group = f"g-{topic}"
@@ -47,11 +45,15 @@ def test_librdkafka_consumers_share_and_take_over(groups_broker: Node, strategy:
         until(lambda: shared(4, a), WAIT_S, "the one that is left to own all")
     with closing(Rd(node.bootstrap, topic, group, strategy)) as c:
         until(lambda: shared(4, c), WAIT_S, "a third one to own all")
-        places = [confluent_kafka.TopicPartition(topic, index) for index in range(4)]
-        until(lambda: any(place.offset > 0 for place in c.consumer.committed(places, WAIT_S)), WAIT_S, "offsets")
+        partitions = [confluent_kafka.TopicPartition(topic, index) for index in range(4)]
+        until(
+            lambda: any(assigned.offset > 0 for assigned in c.consumer.committed(partitions, WAIT_S)), WAIT_S, "offsets"
+        )
 
 
-def test_kafka_python_reads_on_where_it_stopped_even_after_a_restart(tmp_path: Path, broker_kind: type[Node]) -> None:
+def test_kafka_python_resumes_at_its_commit_even_after_a_broker_restart(
+    tmp_path: Path, broker_kind: type[Node]
+) -> None:
     with broker_kind(tmp_path, PROPERTIES) as node:
         topic = create_topic(node.bootstrap)
         produce(node.bootstrap, topic, VALUES)
@@ -69,8 +71,8 @@ def test_kafka_python_reads_on_where_it_stopped_even_after_a_restart(tmp_path: P
             offsets: list[int] = []
 
             def polled() -> bool:
-                for rows in consumer.poll(timeout_ms=200).values():
-                    offsets.extend(row.offset for row in rows)
+                for records in consumer.poll(timeout_ms=200).values():
+                    offsets.extend(record.offset for record in records)
                 return len(offsets) >= count
 
             with closing(consumer):
@@ -85,14 +87,14 @@ def test_kafka_python_reads_on_where_it_stopped_even_after_a_restart(tmp_path: P
         assert read(20) == list(range(40, 60))
 
 
-def test_a_consumer_that_dies_is_replaced_when_its_session_is_over(groups_broker: Node) -> None:
+def test_partitions_of_a_stalled_consumer_are_reassigned_after_its_timeout(groups_broker: Node) -> None:
     node = groups_broker
     topic = create_topic(node.bootstrap, partitions=2)
     group = f"g-{topic}"
     dead = Rd(node.bootstrap, topic, group, "range", **{"session.timeout.ms": 1500, "max.poll.interval.ms": 1600})
     with closing(Rd(node.bootstrap, topic, group)) as alive:
         until(lambda: shared(2, dead, alive), WAIT_S, "two consumers to share")
-        until(lambda: shared(2, alive), WAIT_S, "the one that still polls to own both")  # the other polls no more
+        until(lambda: shared(2, alive), WAIT_S, "the one that still polls to own both")  # `dead` no longer polls
     dead.close()
 
 
@@ -108,11 +110,11 @@ def test_groups_are_listed_described_and_deleted(groups_broker: Node) -> None:
             "range",
             1,
         )
-        assert {place.partition for place in description.members[0].assignment.topic_partitions} == {0, 1}
+        assert {partition.partition for partition in description.members[0].assignment.topic_partitions} == {0, 1}
         with pytest.raises(confluent_kafka.KafkaException, match="NON_EMPTY_GROUP"):
             admin.delete_consumer_groups([group])[group].result(WAIT_S)
     listed = admin.list_consumer_groups(states={confluent_kafka.ConsumerGroupState.EMPTY}).result(WAIT_S).valid
-    assert group in {row.group_id for row in listed}
+    assert group in {listing.group_id for listing in listed}
     admin.delete_consumer_groups([group])[group].result(WAIT_S)
     with pytest.raises(confluent_kafka.KafkaException, match="GROUP_ID_NOT_FOUND"):
         admin.delete_consumer_groups([group])[group].result(WAIT_S)

@@ -60,7 +60,7 @@ def measure(kcli):
     return run
 
 
-def test_the_clients_of_a_secured_cluster_connect_and_take_kafka_pythons_arguments(cluster) -> None:
+def test_secured_cluster_clients_connect_and_accept_kafka_python_options(cluster) -> None:
     with cluster.requests("Produce") as requests:
         cluster.producer(client_id="shop", acks=1).send("orders", b"book").get(30)
     assert [(request.client_id, request.principal) for request in requests] == [("shop", "User:admin")]
@@ -89,7 +89,7 @@ def test_a_reset_closes_the_clients_even_if_they_wait_for_a_paused_node(cluster)
         consumer.poll()
 
 
-def test_both_clients_produce_the_same_records(cluster, kcli, measure) -> None:
+def test_kcli_and_kafka_python_perf_producers_write_the_same_records(cluster, kcli, measure) -> None:
     options = "orders --num-records 300 --record-size 20 --keys 7 --headers 1 --random-seed 3"
     assert kcli(f"producer-perf-test {options}")[2] == 0
     result = measure("producer-perf-test", f"{options} --warmup-records 100")
@@ -100,12 +100,12 @@ def test_both_clients_produce_the_same_records(cluster, kcli, measure) -> None:
     assert records[:300] == records[300:]
 
 
-def test_both_clients_consume_the_same_bytes_and_their_results_can_be_merged(kcli, measure, tmp_path) -> None:
+def test_kcli_and_kafka_python_perf_consumers_agree_and_can_be_merged(kcli, measure, tmp_path) -> None:
     kcli("producer-perf-test orders --num-records 1200 --record-size 20 --record-size-max 90 --keys 7")
-    own = json.loads(kcli("consumer-perf-test orders --num-records 1200 --json")[0])
+    kcli_result = json.loads(kcli("consumer-perf-test orders --num-records 1200 --json")[0])
     result = measure("consumer-perf-test", "orders --num-records 1200")
-    assert (result["records"], result["bytes"], result["batches"]) == (1200, own["bytes"], None)
-    (tmp_path / "own.json").write_text(json.dumps(own))
+    assert (result["records"], result["bytes"], result["batches"]) == (1200, kcli_result["bytes"], None)
+    (tmp_path / "own.json").write_text(json.dumps(kcli_result))
     (tmp_path / "other.json").write_text(json.dumps(result))
     merged = in_process.kcli(["perf", "merge", "own.json", "other.json"], b"", tmp_path)
     assert json.loads(merged.stdout)["records"] == 2400

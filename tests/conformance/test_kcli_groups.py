@@ -1,4 +1,6 @@
-"""kcli console-consumer as a member of groups: partitions are shared, taken over, read on from what was printed."""
+"""kcli console-consumer as a group member: partitions are shared, taken over, and resumed after the last printed
+record.
+"""
 
 import json
 import re
@@ -80,7 +82,7 @@ def drain(node: Node, topic: str, protocol: str = "default") -> tuple[list[bytes
 
 
 @pytest.mark.parametrize("protocol", ["range", "cooperative-sticky", "consumer"])
-def test_a_member_with_an_end_reads_the_backlog_commits_and_exits(node: Node, protocol: str) -> None:
+def test_exit_at_end_consumer_reads_the_backlog_commits_and_exits(node: Node, protocol: str) -> None:
     topic = create_topic(node.bootstrap, partitions=3)
     for partition in range(2):
         produce(node.bootstrap, topic, VALUES, partition=partition)
@@ -90,7 +92,7 @@ def test_a_member_with_an_end_reads_the_backlog_commits_and_exits(node: Node, pr
     assert drain(node, topic, protocol) == ([b"new"], "Processed a total of 1 messages\n", 0)
 
 
-def test_a_member_with_an_end_names_the_partitions_that_another_member_has(node: Node) -> None:
+def test_exit_at_end_consumer_reports_partitions_of_other_members(node: Node) -> None:
     topic = create_topic(node.bootstrap, partitions=2)
     produce(node.bootstrap, topic, [b"first"], partition=0)
     with Consumer(node, topic) as other_member:
@@ -101,11 +103,11 @@ def test_a_member_with_an_end_names_the_partitions_that_another_member_has(node:
     assert re.match(rf"The backlog of {topic}-[01] is left to other members of the group g-{topic}.\n", messages)
 
 
-def test_a_member_with_an_end_does_not_wait_for_a_missing_topic(node: Node) -> None:
+def test_exit_at_end_consumer_does_not_wait_for_a_missing_topic(node: Node) -> None:
     assert drain(node, "zzz") == ([], "Topic zzz does not exist\nProcessed a total of 0 messages\n", 1)
 
 
-def test_records_that_arrive_during_a_run_with_an_end_are_left_for_the_next_run(node: Node) -> None:
+def test_exit_at_end_consumer_leaves_late_records_for_the_next_run(node: Node) -> None:
     topic = create_topic(node.bootstrap, partitions=1)
     backlog = [b"%04d" % number * 250 for number in range(500)]  # more than a pipe holds
     produce(node.bootstrap, topic, backlog)
@@ -133,7 +135,7 @@ def test_a_member_whose_output_is_closed_says_how_many_records_it_commits(node: 
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
-def test_a_signal_commits_and_leaves(node: Node, number: int) -> None:
+def test_signal_makes_the_consumer_commit_and_leave_the_group(node: Node, number: int) -> None:
     topic = create_topic(node.bootstrap)
     produce(node.bootstrap, topic, VALUES)
     with Consumer(node, topic) as first:
@@ -147,7 +149,7 @@ def test_a_signal_commits_and_leaves(node: Node, number: int) -> None:
 
 @pytest.mark.parametrize("protocol", [protocol for protocol in PROTOCOLS if protocol != "range"])
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL])
-def test_two_share_the_partitions_and_one_takes_over(node: Node, number: int, protocol: str) -> None:
+def test_two_consumers_share_partitions_and_the_survivor_takes_over(node: Node, number: int, protocol: str) -> None:
     topic = create_topic(node.bootstrap, partitions=4)
     with Consumer(node, topic, "", protocol) as first, Consumer(node, topic, "", protocol) as second:
         sent = 0
@@ -168,7 +170,7 @@ def test_two_share_the_partitions_and_one_takes_over(node: Node, number: int, pr
         assert first.stop()[1] == 130
         values = [value for value in first.values + second.values if value != b"after"]
     assert set(values) == {b"%d" % value for value in range(sent)}
-    if number == signal.SIGINT:  # one that is killed has not committed its last
+    if number == signal.SIGINT:  # a killed consumer has not committed its last records
         assert len(values) == sent
 
 
@@ -180,7 +182,7 @@ def test_two_share_the_partitions_and_one_takes_over(node: Node, number: int, pr
     ],
 )
 @pytest.mark.parametrize("leads", [True, False], ids=["leads", "follows"])
-def test_partitions_are_shared_with_a_client_that_nobody_here_wrote(
+def test_kcli_consumer_shares_partitions_with_a_librdkafka_consumer(
     node: Node, protocol: str, mine: str, leads: bool
 ) -> None:
     topic = create_topic(node.bootstrap, partitions=4)
@@ -213,7 +215,7 @@ def test_partitions_are_shared_with_a_client_that_nobody_here_wrote(
             assert sorted(values + ours.values) == [b"0", b"1", b"2", b"3", *[b"first"] * 4 * leads]
 
 
-def test_a_measured_run_commits_what_it_has_counted(node: Node) -> None:
+def test_consumer_perf_test_commits_the_records_that_it_counted(node: Node) -> None:
     topic = create_topic(node.bootstrap, partitions=2)
     for partition in range(2):
         produce(node.bootstrap, topic, VALUES, partition=partition)
@@ -226,7 +228,7 @@ def test_a_measured_run_commits_what_it_has_counted(node: Node) -> None:
 
 
 @pytest.mark.parametrize("protocol", ["classic", "consumer"])
-def test_a_verifiable_consumer_reports_its_end(node: Node, protocol: str) -> None:
+def test_verifiable_consumer_reports_its_shutdown_events_on_sigterm(node: Node, protocol: str) -> None:
     topic = create_topic(node.bootstrap)
     produce(node.bootstrap, topic, VALUES)
     line = f"verifiable-consumer --topic {topic} --group-id v-{topic} --group-protocol {protocol}"
@@ -236,7 +238,7 @@ def test_a_verifiable_consumer_reports_its_end(node: Node, protocol: str) -> Non
         result = consumer.wait(WAIT_S)
     assert result.returncode == 143
     records = [json.loads(line) for line in result.stdout.splitlines()]
-    assert [row["name"] for row in records] == [
+    assert [event["name"] for event in records] == [
         *("startup_complete", "partitions_assigned", "records_consumed", "offsets_committed"),
         *("shutdown_requested", "partitions_revoked", "shutdown_complete"),
     ]

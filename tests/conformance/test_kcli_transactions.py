@@ -26,7 +26,7 @@ FENCED = 90
 def broker(
     tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node], request: pytest.FixtureRequest
 ) -> Iterator[Node]:
-    """With transactions of both versions."""
+    """A broker with transaction.version 2 or 0."""
     level = request.param
 
     class OfLevel(broker_kind):  # type: ignore[misc, valid-type]
@@ -49,7 +49,7 @@ def producer(node: Node, name: str, **settings: str) -> Iterator[TransactionalPr
 
 
 def committed(node: Node, topic: str) -> list[bytes]:
-    """All that librdkafka reads of what is committed."""
+    """Return all committed values of partition 0, as read by librdkafka."""
     reader = consumer(node, "reader", **{"enable.partition.eof": True})
     reader.assign([confluent_kafka.TopicPartition(topic, 0, 0)])
     values: list[bytes] = []
@@ -75,26 +75,26 @@ def test_committed_transactions_are_consumed_and_aborted_ones_are_not(broker: No
     assert committed(broker, topic) == VALUES
 
 
-def test_a_zombie_is_shut_out(broker: Node) -> None:
+def test_zombie_producer_is_fenced_and_its_transaction_aborted(broker: Node) -> None:
     topic = create_topic(broker.bootstrap)
     with producer(broker, "z") as zombie, producer(broker, "z2") as other:
         zombie.begin()
         zombie.send_chunk(topic, RecordChunk([b"of the zombie"]))
         zombie.flush()
-        with producer(broker, "z") as heir:
-            heir.begin()
-            heir.send_chunk(topic, RecordChunk([b"of the heir"]))
+        with producer(broker, "z") as successor:
+            successor.begin()
+            successor.send_chunk(topic, RecordChunk([b"of the heir"]))
             with pytest.raises(Refused) as fenced:
                 zombie.commit()
             assert fenced.value.code == FENCED
-            heir.commit()
+            successor.commit()
         other.begin()
         other.send_chunk(topic, RecordChunk([b"of another"]))
         other.commit()
     assert committed(broker, topic) == [b"of the heir", b"of another"]
 
 
-def test_lines_are_written_all_or_none(broker: Node) -> None:
+def test_transactional_console_producer_writes_all_lines_or_none(broker: Node) -> None:
     topic = create_topic(broker.bootstrap)
     args = ("console-producer", "--bootstrap-server", broker.bootstrap, "--topic", topic)
     large = b"x" * 2_000_000

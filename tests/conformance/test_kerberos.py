@@ -1,4 +1,4 @@
-"""Clients log in by GSSAPI, with tickets of a Kerberos realm that the tests start.
+"""Clients authenticate with GSSAPI, using tickets of a Kerberos realm that the tests start.
 
 With `--kafka` the broker is Apache Kafka's: the same tests pass there.
 """
@@ -34,22 +34,24 @@ def realm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[kerberos.Realm]:
 
 @pytest.fixture(scope="module")
 def address(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node], realm: kerberos.Realm) -> Iterator[str]:
-    """Of a listener that takes tickets; the topic `known` is there."""
+    """The address of a GSSAPI listener, on a broker that has the topic `known`."""
     node, port = broker_kind(tmp_path_factory.mktemp("kerberos"), {"offsets.topic.num.partitions": "1"}), free_port()
     principal = f"kafka/localhost@{kerberos.REALM}"
-    given = node.properties
-    given["listeners"] += f",TICKETS://{HOST}:{port}"
-    given["advertised.listeners"] += f",TICKETS://localhost:{port}"
-    given["listener.security.protocol.map"] += ",TICKETS:SASL_PLAINTEXT"
-    given["sasl.kerberos.service.name"] = "kafka"
-    given["listener.name.tickets.gssapi.sasl.jaas.config"] = KEY.format(realm.key_of(principal), principal)
-    given["listener.name.tickets.sasl.kerberos.principal.to.local.rules"] = "RULE:[2:$1](cleaner)s/clean/wash/,DEFAULT"
+    properties = node.properties
+    properties["listeners"] += f",TICKETS://{HOST}:{port}"
+    properties["advertised.listeners"] += f",TICKETS://localhost:{port}"
+    properties["listener.security.protocol.map"] += ",TICKETS:SASL_PLAINTEXT"
+    properties["sasl.kerberos.service.name"] = "kafka"
+    properties["listener.name.tickets.gssapi.sasl.jaas.config"] = KEY.format(realm.key_of(principal), principal)
+    properties["listener.name.tickets.sasl.kerberos.principal.to.local.rules"] = (
+        "RULE:[2:$1](cleaner)s/clean/wash/,DEFAULT"
+    )
     with node as running:
         create_topic(running.bootstrap, "known")
         yield f"localhost:{port}"
 
 
-def login(realm: kerberos.Realm, folder: Path, principal: str) -> Path:
+def client_config(realm: kerberos.Realm, folder: Path, principal: str) -> Path:
     path, name = folder / "client.properties", f"{principal}@{kerberos.REALM}"
     path.write_text(
         "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=GSSAPI\nsasl.kerberos.service.name=kafka\n"
@@ -59,20 +61,24 @@ def login(realm: kerberos.Realm, folder: Path, principal: str) -> Path:
 
 
 @pytest.mark.parametrize("principal", ["ann", "cleaner/host"])
-def test_kcli_shows_a_ticket(address: str, realm: kerberos.Realm, tmp_path: Path, principal: str) -> None:
-    words = ["--bootstrap-server", address, "--command-config", str(login(realm, tmp_path, principal))]
+def test_kcli_authenticates_with_a_kerberos_keytab(
+    address: str, realm: kerberos.Realm, tmp_path: Path, principal: str
+) -> None:
+    words = ["--bootstrap-server", address, "--command-config", str(client_config(realm, tmp_path, principal))]
     listed = kcli("topics", "--list", *words)
     assert "known" in listed.stdout.decode().split(), listed.stderr
 
 
-def test_who_has_no_short_name_is_not_let_in(address: str, realm: kerberos.Realm, tmp_path: Path) -> None:
-    words = ["--bootstrap-server", address, "--command-config", str(login(realm, tmp_path, "bad/host/more"))]
+def test_kerberos_principal_without_a_matching_name_rule_is_rejected(
+    address: str, realm: kerberos.Realm, tmp_path: Path
+) -> None:
+    words = ["--bootstrap-server", address, "--command-config", str(client_config(realm, tmp_path, "bad/host/more"))]
     refused = kcli("topics", "--list", *words)
     assert refused.returncode == 1
     assert b"Traceback" not in refused.stderr
 
 
-def test_a_ticket_that_kinit_got_is_enough(address: str, realm: kerberos.Realm, tmp_path: Path) -> None:
+def test_kcli_authenticates_with_a_ticket_cache_from_kinit(address: str, realm: kerberos.Realm, tmp_path: Path) -> None:
     cache, name = tmp_path / "cache", f"bob@{kerberos.REALM}"
     realm.run("kinit", "-k", "-t", str(realm.key_of(name)), "-c", str(cache), name)
     words = ["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=GSSAPI", "sasl.kerberos.service.name=kafka"]
@@ -82,7 +88,7 @@ def test_a_ticket_that_kinit_got_is_enough(address: str, realm: kerberos.Realm, 
     assert "known" in listed.stdout.decode().split(), listed.stderr
 
 
-def test_without_a_ticket_one_line_says_so(address: str, tmp_path: Path) -> None:
+def test_missing_kerberos_ticket_gives_a_short_error(address: str, tmp_path: Path) -> None:
     words = ["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=GSSAPI", "sasl.kerberos.service.name=kafka"]
     words.append(f'sasl.jaas.config=Krb5LoginModule required useTicketCache=true ticketCache="{tmp_path / "none"}";')
     typed = [word for line in words for word in ("--command-property", line)]
@@ -92,14 +98,14 @@ def test_without_a_ticket_one_line_says_so(address: str, tmp_path: Path) -> None
     assert len(refused.stderr.splitlines()) == 2
 
 
-def test_kafkas_own_tool_logs_in(address: str, realm: kerberos.Realm, tmp_path: Path) -> None:
+def test_kafkas_topic_command_authenticates_with_kerberos(address: str, realm: kerberos.Realm, tmp_path: Path) -> None:
     try:
         libs = kafka.libs()
     except kafka.Unavailable as error:
         pytest.skip(str(error))
     tool = ["java", "-Xmx256m", "-cp", f"{libs}/*", "org.apache.kafka.tools.TopicCommand", "--list"]
     result = subprocess.run(
-        [*tool, "--bootstrap-server", address, "--command-config", str(login(realm, tmp_path, "eve"))],
+        [*tool, "--bootstrap-server", address, "--command-config", str(client_config(realm, tmp_path, "eve"))],
         capture_output=True, text=True, timeout=90, check=False, env=os.environ,
     )  # fmt: skip
     assert "known" in result.stdout.split(), result.stderr + result.stdout

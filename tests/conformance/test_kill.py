@@ -1,4 +1,4 @@
-"""kill -9 under load: nothing that was acknowledged is lost, doubled or moved."""
+"""kill -9 under load: no acknowledged record is lost, duplicated or moved to another offset."""
 
 from pathlib import Path
 from random import Random

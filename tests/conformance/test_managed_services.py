@@ -80,7 +80,7 @@ def services(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Services]:
 
 
 def table_of_the_manual() -> dict[str, dict[str, bool]]:
-    """For each service, whether each command works."""
+    """Parse the guide's table into {service: {command: whether it works}}."""
     headings, _, *rows = (line.strip("|").split("|") for line in PAGE.read_text().splitlines() if line.startswith("|"))
     return {
         heading.strip().lower().replace(" ", "-"): {
@@ -128,26 +128,27 @@ def test_the_monitor_reports_no_failed_request(services: Services, service: str)
     assert "failed" not in services.output(service, "monitor --once")
 
 
-def test_the_monitor_does_not_call_unknown_replicas_in_sync(services: Services) -> None:
+def test_monitor_does_not_show_unreported_replicas_as_in_sync(services: Services) -> None:
     assert "the cluster reports no replicas" in services.output("event-hubs", "monitor --once")
 
 
-def test_a_manifest_has_no_replicas_that_are_not_reported(services: Services) -> None:
+def test_manifest_ignores_replicas_if_the_service_does_not_report_them(services: Services) -> None:
     exported = services.output("event-hubs", "manifest export --topic orders")
     assert "orders: {partitions: 3}" in exported
     (services.work / "kafka.yaml").write_text(exported.replace("partitions: 3", "partitions: 3, replicas: 3"))
     services.output("event-hubs", "manifest diff kafka.yaml")
 
 
-def test_a_plan_without_sizes_shows_none(services: Services) -> None:
+def test_reassignment_preview_has_null_sizes_if_the_service_reports_none(services: Services) -> None:
     preview = services.data("confluent-cloud", "reassign set-rf --topic orders 2")["preview"]
     assert (preview["partitions"], preview["brokers"][0]["before"]["bytes"]) == (3, None)
 
 
-def test_a_bucket_is_not_a_disk(services: Services) -> None:
+def test_redpanda_tiered_storage_bucket_is_not_counted_as_a_disk(services: Services) -> None:
     def sizes(service: str) -> list[int]:
         return [
-            row["bytes"] for row in services.data(service, "topics describe orders --sizes")["topics"][0]["partitions"]
+            partition["bytes"]
+            for partition in services.data(service, "topics describe orders --sizes")["topics"][0]["partitions"]
         ]
 
     assert sizes("redpanda") == sizes("kafka")
@@ -155,11 +156,11 @@ def test_a_bucket_is_not_a_disk(services: Services) -> None:
     assert BUCKET in services.output("redpanda", "log-dirs --describe")
 
 
-def test_the_list_of_brokers_misses_no_controller(services: Services) -> None:
+def test_broker_list_does_not_mention_a_controller_on_warpstream(services: Services) -> None:
     assert "controller" not in services.output("warpstream", "brokers")
 
 
-def test_a_copy_of_a_topic_without_replicas_gets_the_default(services: Services) -> None:
+def test_copy_from_event_hubs_uses_the_default_replication_factor(services: Services) -> None:
     source, target = services.addresses["event-hubs"], services.addresses["kafka"]
     copy = f"copy --topic orders -b {source} --to-bootstrap-server {target} --to-topic copied --create"
     result = kcli_process(*copy.split(), cwd=services.work)
@@ -168,17 +169,17 @@ def test_a_copy_of_a_topic_without_replicas_gets_the_default(services: Services)
     services.output("kafka", "topics delete copied --yes")
 
 
-def test_a_deleted_topic_without_replicas_returns_with_the_default(services: Services) -> None:
+def test_topic_undo_on_event_hubs_uses_the_default_replication_factor(services: Services) -> None:
     for command in ("topics create refunds", "topics delete refunds --yes", "topics undo --yes"):
         services.output("event-hubs", command)
     assert services.data("kafka", "topics describe refunds")["topics"][0]["replicationFactor"] == 3
     services.output("kafka", "topics delete refunds --yes")
 
 
-def test_partitions_move_where_there_are_no_throttles_and_no_elections(services: Services) -> None:
+def test_reassignment_works_on_redpanda_but_throttles_are_rejected(services: Services) -> None:
     def plan(*replicas: int) -> None:
-        rows = [{"topic": "tiered", "partition": 0, "replicas": replicas}]
-        (services.work / "plan.json").write_text(json.dumps({"version": 1, "partitions": rows}))
+        partitions = [{"topic": "tiered", "partition": 0, "replicas": replicas}]
+        (services.work / "plan.json").write_text(json.dumps({"version": 1, "partitions": partitions}))
 
     services.output("kafka", "topics create tiered --replica-assignment 0:1")
     plan(1, 0)
@@ -198,7 +199,7 @@ def test_partitions_move_where_there_are_no_throttles_and_no_elections(services:
 def test_a_service_account_is_granted_access_by_name_and_listed_by_number(services: Services) -> None:
     acl = f"--allow-principal {SERVICE_ACCOUNT} --operation Read --topic payments"
     services.output("confluent-cloud", f"acls --add {acl}")
-    assert [row["principal"] for row in services.data("confluent-cloud", "acls --list")["acls"]] == [ACCOUNT_NUMBER]
+    assert [entry["principal"] for entry in services.data("confluent-cloud", "acls --list")["acls"]] == [ACCOUNT_NUMBER]
     services.output("confluent-cloud", f"acls --remove --force {acl}")
     assert services.data("kafka", "acls --list")["acls"] == []
 

@@ -1,4 +1,4 @@
-"""A manifest with all sections on a real broker, beside a client; `pytest --kafka` runs it on Apache Kafka."""
+"""A manifest with all sections on a real broker with an active client; `pytest --kafka` runs it on Apache Kafka."""
 
 import json
 

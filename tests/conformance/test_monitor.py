@@ -1,6 +1,6 @@
 """The page of kcli monitor in a browser, for a cluster with problems and with names that contain HTML.
 
-`--kafka`: of Apache Kafka. tests/browser has every task of the page.
+With `--kafka`, the cluster runs Apache Kafka. tests/browser covers every task of the page.
 """
 
 import json
@@ -113,14 +113,14 @@ def admin(cluster: Cluster) -> Iterator[Admin]:
         ("constructor", "", ["This page does not exist."]),
     ],
 )
-def test_a_view_shows_the_trouble_and_takes_names_for_text(editor: MonitorPage, view, name, texts) -> None:
+def test_monitor_view_shows_problems_and_escapes_html_in_names(editor: MonitorPage, view, name, texts) -> None:
     editor.go(view, name=name)
     editor.shows(*texts)
     assert editor.page.locator("img").count() == 0
     assert editor.page.title().endswith("kcli monitor")
 
 
-def test_filter_and_order_survive_a_reload_and_back(editor: MonitorPage) -> None:
+def test_filter_and_sort_order_survive_back_navigation_and_reload(editor: MonitorPage) -> None:
     editor.go("topics")
     editor.press("Size")
     editor.page.keyboard.press("/")
@@ -146,7 +146,7 @@ def test_a_record_is_found_and_copied(editor: MonitorPage) -> None:
     assert json.loads(editor.clipboard())["headers"] == [{"key": TRAP, "value": TRAP}]
 
 
-def test_a_topic_is_created_after_its_preview_and_that_is_undone(editor: MonitorPage, admin: Admin) -> None:
+def test_topic_is_created_after_a_preview_and_the_creation_can_be_undone(editor: MonitorPage, admin: Admin) -> None:
     editor.go("topics")
     dialog = editor.preview("Create topic", {"Name": "payments", "Partitions": "4", "Retention": "2d"})
     expect(dialog).to_contain_text("--partitions 4 --config retention.ms=172800000 --bootstrap-server")
@@ -159,7 +159,9 @@ def test_a_topic_is_created_after_its_preview_and_that_is_undone(editor: Monitor
     until(lambda: admin.describe_topics(["payments"]) == (), WAIT_S, "the deletion")
 
 
-def test_a_dot_in_the_name_of_a_deleted_topic_matches_no_other(editor: MonitorPage, cluster, admin: Admin) -> None:
+def test_deleting_a_topic_with_a_dot_in_its_name_deletes_no_other_topic(
+    editor: MonitorPage, cluster, admin: Admin
+) -> None:
     for name in ("a.b", "a-b"):
         create_topic(cluster.bootstrap, name)
     editor.go("topic", name="a.b")
@@ -168,7 +170,7 @@ def test_a_dot_in_the_name_of_a_deleted_topic_matches_no_other(editor: MonitorPa
     until(lambda: [topic.name for topic in admin.describe_topics(["a.b", "a-b"])] == ["a-b"], WAIT_S, "the deletion")
 
 
-def test_a_form_that_stops_arriving_is_no_error(monitor: str) -> None:
+def test_monitor_tolerates_a_client_that_disconnects_mid_request(monitor: str) -> None:
     """The fixture checks that the monitor has printed nothing."""
     head = b"POST /api/line HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: 9\r\n\r\n"
     with socket.create_connection((HOST, urlsplit(monitor).port)) as connection:
@@ -176,7 +178,7 @@ def test_a_form_that_stops_arriving_is_no_error(monitor: str) -> None:
     assert response_text(monitor, "session")
 
 
-def test_offsets_are_reset_when_somebody_has_seen_what_that_skips(editor: MonitorPage, admin: Admin) -> None:
+def test_offsets_are_reset_only_after_the_preview_is_confirmed(editor: MonitorPage, admin: Admin) -> None:
     admin.alter_group_offsets("idle", {TopicPartition("orders", 0): CommittedOffset(0)})
     editor.go("group", name="idle")
     editor.shows("Empty")
@@ -188,16 +190,16 @@ def test_offsets_are_reset_when_somebody_has_seen_what_that_skips(editor: Monito
     assert admin.list_group_offsets(["idle"])["idle"]["orders", 0].offset == 1
 
 
-def test_a_script_gets_the_newest_records_in_one_document(monitor: str) -> None:
-    answer = json.loads(response_text(monitor, "records?name=orders&partition=1&find=ONERROR"))
+def test_records_api_returns_the_newest_matches_in_one_json_document(monitor: str) -> None:
+    response = json.loads(response_text(monitor, "records?name=orders&partition=1&find=ONERROR"))
     record = {"partition": 1, "offset": 0, "key": TRAP, "value": TRAP, "bytes": len(TRAP.encode())}
-    record |= {"headers": [{"name": TRAP, "value": TRAP}], "time": answer["records"][0]["time"]}
-    assert answer == {"records": [record], "failed": []}
+    record |= {"headers": [{"name": TRAP, "value": TRAP}], "time": response["records"][0]["time"]}
+    assert response == {"records": [record], "failed": []}
     *_, progress, _ = map(json.loads, response_text(monitor, "records?name=orders&order=newest").splitlines())
     assert progress["total"] == 2
 
 
-def test_a_script_resets_offsets_with_requests_that_have_no_body(monitor: str, admin: Admin) -> None:
+def test_api_resets_offsets_with_post_requests_that_have_no_body(monitor: str, admin: Admin) -> None:
     home, _, key = monitor.partition("#key=")
 
     def post(endpoint: str) -> None:
@@ -218,7 +220,7 @@ def test_a_script_resets_offsets_with_requests_that_have_no_body(monitor: str, a
     assert admin.list_group_offsets(["scripted"])["scripted"]["orders", 0].offset == 1
 
 
-def test_without_the_key_a_dialog_has_only_the_line_to_copy(browser: Browser, monitor: str) -> None:
+def test_without_the_access_key_a_dialog_only_offers_the_command_to_copy(browser: Browser, monitor: str) -> None:
     with open_tab(browser, f"{monitor.partition('#')[0]}#/topic?name=orders") as page:
         reader = MonitorPage(page)
         expect(page.get_by_role("banner")).to_contain_text("read-only")
@@ -228,7 +230,7 @@ def test_without_the_key_a_dialog_has_only_the_line_to_copy(browser: Browser, mo
 
 
 def test_a_page_of_another_origin_can_change_nothing(editor: MonitorPage, monitor: str, tmp_path: Path) -> None:
-    """Not even if it knows the key."""
+    """Cross-origin requests fail even with the correct access key."""
     home, _, key = monitor.partition("#key=")
     send = """async ([url, key]) => {
         const body = JSON.stringify({ form: "stop-moves" });
@@ -245,7 +247,7 @@ def test_a_page_of_another_origin_can_change_nothing(editor: MonitorPage, monito
     assert "reassign stop" not in response_text(monitor, "changes")
 
 
-def test_a_small_terminal_shows_the_same_and_records(cluster: Cluster, tmp_path: Path) -> None:
+def test_terminal_monitor_shows_brokers_and_records_at_80_by_24(cluster: Cluster, tmp_path: Path) -> None:
     line = [sys.executable, "-m", "kcli", "monitor", "--terminal", "--bootstrap-server", cluster.bootstrap]
     surroundings = {"PYTHONPATH": str(ROOT), "XDG_STATE_HOME": str(tmp_path), "HOME": str(tmp_path), "TERM": "xterm"}
     screen = Terminal()
@@ -264,7 +266,7 @@ def test_a_small_terminal_shows_the_same_and_records(cluster: Cluster, tmp_path:
             process.kill()
 
 
-def test_bytes_are_those_that_a_broker_counts_where_it_offers_metrics(tmp_path: Path) -> None:
+def test_monitor_byte_rates_come_from_broker_metrics_when_available(tmp_path: Path) -> None:
     size, count = 50_000, 10
     with (
         Broker(tmp_path, {"metrics.listener": f"localhost:{free_port()}"}) as node,

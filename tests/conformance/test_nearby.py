@@ -21,7 +21,7 @@ STATISTICS_MS = 100
 
 
 class Reader:
-    """A consumer with a rack, and what it says of itself: from which broker it fetches."""
+    """A librdkafka consumer with client.rack, whose statistics show from which broker it fetches."""
 
     def __init__(self, bootstrap: str, rack: str) -> None:
         self.values: list[bytes] = []
@@ -34,28 +34,30 @@ class Reader:
                 "auto.offset.reset": "earliest",
                 "client.rack": rack,
                 "statistics.interval.ms": STATISTICS_MS,
-                "stats_cb": self._hear,
+                "stats_cb": self._on_statistics,
             }
         )
         self._consumer.assign([confluent_kafka.TopicPartition(TOPIC, 0, 0)])
 
-    def _hear(self, statistics: str) -> None:
+    def _on_statistics(self, statistics: str) -> None:
         self._told = json.loads(statistics)
 
     def has_read(self, values: list[bytes]) -> bool:
-        self.values += [each.value() or b"" for each in self._consumer.consume(500, 0.1) if each.error() is None]
+        self.values += [
+            message.value() or b"" for message in self._consumer.consume(500, 0.1) if message.error() is None
+        ]
         return self.values == values
 
     def fetches_from(self, broker: int, leader: int) -> bool:
         self._consumer.poll(0.05)
-        row = self._told.get("topics", {}).get(TOPIC, {}).get("partitions", {}).get("0", {})
-        return (row.get("broker"), row.get("leader")) == (broker, leader)
+        partition = self._told.get("topics", {}).get(TOPIC, {}).get("partitions", {}).get("0", {})
+        return (partition.get("broker"), partition.get("leader")) == (broker, leader)
 
     def received_bytes(self, broker: int) -> int:
-        return sum(each["rxbytes"] for each in self._told["brokers"].values() if each["nodeid"] == broker)
+        return sum(stats["rxbytes"] for stats in self._told["brokers"].values() if stats["nodeid"] == broker)
 
     def has_counted(self, size: int) -> bool:
-        """Whether its statistics, which may be older than the records it has returned, have so many bytes."""
+        """Return whether the statistics, which may lag behind the returned records, show at least `size` bytes."""
         self._consumer.poll(0.05)
         return bool(self._told.get("rx_bytes", 0) >= size)
 
@@ -65,7 +67,7 @@ class Reader:
 
 @pytest.fixture
 def cluster(tmp_path: Path) -> Iterator[DescribedCluster]:
-    """Its topic holds FIRST, and has a replica in every rack."""
+    """A cluster whose topic holds FIRST and has a replica in every rack."""
     cluster = DescribedCluster(tmp_path, properties=RACKS | SMALL_INTERNAL_TOPICS)
     for node in cluster.nodes:
         node.properties["broker.rack"] = f"rack-{node.node_id}"
@@ -75,7 +77,7 @@ def cluster(tmp_path: Path) -> Iterator[DescribedCluster]:
         yield cluster
 
 
-def test_a_consumer_reads_from_the_replica_in_its_rack_and_from_another_when_that_is_gone(
+def test_librdkafka_fetches_from_its_rack_and_fails_over_to_another_replica(
     cluster: DescribedCluster,
 ) -> None:
     reader = Reader(cluster.bootstrap, f"rack-{NEAR}")
@@ -95,7 +97,7 @@ def test_a_consumer_reads_from_the_replica_in_its_rack_and_from_another_when_tha
     cluster.nodes[NEAR].start()
 
 
-def test_kcli_reads_from_the_replica_in_its_rack_and_from_the_leader_when_that_is_gone(
+def test_kcli_fetches_from_its_rack_and_falls_back_to_the_leader(
     cluster: DescribedCluster,
 ) -> None:
     def read_from() -> int:

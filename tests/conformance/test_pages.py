@@ -126,7 +126,7 @@ SECONDS = 200  # far more than the pages of any machine take, also on a busy com
 FILE = re.compile(r"^`(\S+)`:\n\n```\w+\n(.*?)^```", re.MULTILINE | re.DOTALL)
 COMMANDS = re.compile(r"^```sh\n(.*?)^```", re.MULTILINE | re.DOTALL)
 
-# Own network and own processes: all ports are free, and `kcli server-stop` stops only the servers of the pages.
+# Separate network and PID namespaces: all ports are free, and `kcli server-stop` stops only the servers of the pages.
 NEW_MACHINE = ["unshare", "--net", "--pid", "--fork", "--mount-proc", "--kill-child"]
 if hasattr(os, "geteuid") and os.geteuid() != 0:
     NEW_MACHINE.append("--map-root-user")
@@ -140,7 +140,7 @@ def can_make_machines() -> bool:
 
 
 def write_page(page: str, folder: Path) -> str:
-    """Write the files that a page shows into a folder. Return the line that runs the page's commands there."""
+    """Write the files that a page shows into a directory. Return the line that runs the page's commands there."""
     text = (ROOT / page).read_text()
     folder.mkdir()
     for name, content in FILE.findall(text):
@@ -162,7 +162,9 @@ def write_program(path: Path, fork_server: socket.socket) -> None:
 
 
 def run_pages(pages: list[str], home: Path) -> dict[str, str]:
-    """Run the commands of pages on one new machine, whose home folder is empty, and return what each page printed."""
+    """Run the commands of pages on one new machine, whose home directory is empty, and return what each page
+    printed.
+    """
     environment = {
         "HOME": str(home),
         "PATH": f"{home / 'bin'}{os.pathsep}{os.environ['PATH']}",
@@ -189,7 +191,7 @@ def run_pages(pages: list[str], home: Path) -> dict[str, str]:
 @pytest.mark.skipif(not can_make_machines(), reason="unshare cannot make a network and a process list here")
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("machine", MACHINES)
-def test_the_commands_of_the_pages_run(machine: str, tmp_path: Path) -> None:
+def test_shell_commands_in_the_manual_run_and_print_the_expected_output(machine: str, tmp_path: Path) -> None:
     pages = MACHINES[machine]
     printed = run_pages(list(pages), tmp_path)
     for page, patterns in pages.items():

@@ -1,4 +1,4 @@
-"""kcli producer-perf-test goes on when a leader is killed under it: nothing is lost, nothing is there twice."""
+"""kcli producer-perf-test continues when a leader is killed: no record is lost or duplicated."""
 
 import json
 from pathlib import Path
@@ -20,8 +20,8 @@ PROPERTIES = {
 
 def end(cluster: Cluster, topic: str) -> int:
     result = kcli("get-offsets", "--bootstrap-server", cluster.bootstrap, "--topic", topic)
-    row = result.stdout.decode().strip()
-    return int(row.rpartition(":")[2]) if row else 0
+    line = result.stdout.decode().strip()
+    return int(line.rpartition(":")[2]) if line else 0
 
 
 def leader(cluster: Cluster, topic: str) -> int:
@@ -43,8 +43,8 @@ def kill_leader(cluster: Cluster, topic: str, after_records: int) -> None:
     [("", ["run"]), ("--transactional-id x --transaction-duration-ms 50", ["run", "__transaction_state"])],
     ids=["plain", "transactions"],
 )
-def test_a_run_goes_on_when_leaders_are_killed(tmp_path: Path, more: str, killed: list[str]) -> None:
-    """Of the topic, and of the partition that its transactions are coordinated by."""
+def test_producer_perf_test_survives_leader_kills_without_loss(tmp_path: Path, more: str, killed: list[str]) -> None:
+    """Kills the leader of the topic and, with transactions, also the transaction coordinator."""
     records = RECORDS_PER_KILL * len(killed)
     with Cluster(tmp_path, brokers=3, properties=PROPERTIES) as cluster:
         created = kcli(

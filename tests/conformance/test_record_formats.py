@@ -69,7 +69,7 @@ class Shop:
         self.topic = create_topic(self.bootstrap)
 
     def kcli(self, line, *more, stdin=""):
-        """Standard output, standard error, exit code. No option names the registry."""
+        """Run kcli without a registry option, and return standard output, standard error and the exit code."""
         arguments = [*line.split(), *more, "--topic", self.topic, "--bootstrap-server", self.bootstrap]
         result = self._calls.kcli(arguments, stdin.encode(), self.folder)
         return result.stdout.decode(), result.stderr.decode(), result.returncode
@@ -78,7 +78,7 @@ class Shop:
         return SerializationContext(self.topic, field, [] if headers is None else headers)
 
     def send(self, *records):
-        """records: key, value and headers"""
+        """Produce records, each a tuple of key, value and headers."""
         producer = Producer({"bootstrap.servers": self.bootstrap})
         for key, value, headers in records:
             producer.produce(self.topic, value, key, headers=headers)
@@ -111,7 +111,7 @@ def line_message():
     return text_format.Parse('by { full_name: "Ann" } at { seconds: 1 } count: 7', line_class())
 
 
-def test_avro_in_both_directions(shop):
+def test_console_tools_and_confluent_serializers_exchange_avro(shop):
     key = AvroSerializer(shop.registry, '"string"')("ann", shop.context(MessageField.KEY))
     value = AvroSerializer(shop.registry, order_schema(shop))(AVRO_ORDER, shop.context())
     shop.send((key, value, []), (None, b"plain", []), (None, b"\0\0\0\x77\x77?", []), (key, None, []))
@@ -134,7 +134,7 @@ def test_avro_in_both_directions(shop):
     assert AvroDeserializer(shop.registry)(written.value, shop.context()) == AVRO_ORDER
 
 
-def test_protobuf_in_both_directions(shop, registry_cluster):
+def test_console_tools_and_confluent_serializers_exchange_protobuf(shop, registry_cluster):
     line, in_header = line_message(), shop.context()
     with_prefix = ProtobufSerializer(type(line), shop.registry)(line, shop.context())
     serializer = ProtobufSerializer(type(line), shop.registry, {"schema.id.serializer": header_schema_id_serializer})
@@ -149,7 +149,7 @@ def test_protobuf_in_both_directions(shop, registry_cluster):
         assert ProtobufDeserializer(type(line), {}, reader)(written, shop.context()) == line
 
 
-def test_json_schema_in_both_directions(shop):
+def test_console_tools_and_confluent_serializers_exchange_json_schema(shop):
     shop.registry.register_schema("price", Schema('{"type": "number", "minimum": 0}', "JSON"))
     item = {"title": "Item", "type": "object", "properties": {"price": {"$ref": "price.json"}}}
     schema = Schema(json.dumps(item), "JSON", [SchemaReference("price.json", "price", 1)])
@@ -163,7 +163,7 @@ def test_json_schema_in_both_directions(shop):
     assert deserializer(shop.records()[-1].value, shop.context()) == {"price": 0.5}
 
 
-def test_printed_json_has_decoded_values_and_is_copied_or_encoded_anew(shop):
+def test_json_output_can_be_produced_again_verbatim_or_reencoded(shop):
     in_header = shop.context()
     serializer = AvroSerializer(
         shop.registry, order_schema(shop), conf={"schema.id.serializer": header_schema_id_serializer}
@@ -181,7 +181,7 @@ def test_printed_json_has_decoded_values_and_is_copied_or_encoded_anew(shop):
     assert (AvroDeserializer(shop.registry)(changed.value, shop.context())["id"], list(changed.headers)) == (1, [])
 
 
-def test_a_subject_reads_values_without_an_id(shop):
+def test_schema_option_decodes_values_that_have_no_schema_id(shop):
     shop.registry.register_schema(f"{shop.topic}-value", Schema(json.dumps(CUSTOMER), "AVRO"))
     shop.send((None, b"\x06ann", [("order", b"4711")]))
     out, err, _ = shop.kcli(f"console-consumer {ALL} --schema topic --grep 4711 --grep", '"name": "ann"')
@@ -189,7 +189,7 @@ def test_a_subject_reads_values_without_an_id(shop):
     assert err.endswith("1 record matches. The match is in a header of 1 record; to print it, use -f '%k %h %s\\n'.\n")
 
 
-def test_a_value_without_a_schema_is_named_also_in_a_batch_of_its_own(shop):
+def test_value_without_a_schema_is_reported_even_in_a_separate_batch(shop):
     shop.send((None, None, []), (None, b'"bob"', []))
     shop.send((None, AvroSerializer(shop.registry, '"string"')("ann", shop.context()), []))
     out, err, code = shop.kcli(f"console-consumer {ALL}")
@@ -197,7 +197,7 @@ def test_a_value_without_a_schema_is_named_also_in_a_batch_of_its_own(shop):
     assert err.splitlines()[1:] == [f"1 of 2 values has no schema: {shop.topic}-0, offset 1."]
 
 
-def test_confluents_scripts(shop):
+def test_kafka_avro_console_scripts_accept_confluents_properties(shop):
     schema = {"type": "record", "name": "R", "fields": [{"name": "note", "type": ["null", "string"]}]}
     properties = (
         f"value.schema={json.dumps(schema)}",

@@ -32,7 +32,7 @@ def test_a_client_retries_an_unavailable_registry(cluster, connect) -> None:
 
 
 @pytest.mark.parametrize(("error", "status"), [(500, 500), ("40403", 404)])
-def test_an_error_has_the_status_and_code_of_the_fault(cluster, connect, error, status) -> None:
+def test_registry_fault_returns_its_http_status_and_error_code(cluster, connect, error, status) -> None:
     with (
         connect() as registry,
         cluster.fault("SchemaRegistry", error=error),
@@ -51,7 +51,7 @@ def test_an_error_has_the_status_and_code_of_the_fault(cluster, connect, error, 
         ({"lose_response": True}, httpx2.TransportError, True),
     ],
 )
-def test_a_failed_request_is_processed_only_if_the_effect_says_so(
+def test_registry_fault_effect_decides_if_the_request_is_processed(
     cluster, connect, effect, exception, is_processed
 ) -> None:
     subject = "-".join(effect)
@@ -62,14 +62,14 @@ def test_a_failed_request_is_processed_only_if_the_effect_says_so(
     assert " ERROR " not in cluster.log(0)
 
 
-def test_a_delay_makes_the_client_time_out(cluster) -> None:
+def test_registry_delay_fault_makes_the_client_time_out(cluster) -> None:
     with cluster.fault("SchemaRegistry", delay=60) as fault:
         with pytest.raises(httpx2.ReadTimeout):
             httpx2.get(f"{cluster.schema_registry_url}/subjects", timeout=httpx2.Timeout(30, read=0.2))
         fault.wait()
 
 
-def test_only_the_older_of_two_failing_faults_fires(cluster) -> None:
+def test_only_the_older_of_two_error_faults_fires_for_a_request(cluster) -> None:
     with cluster.fault("SchemaRegistry", error=503, times=1), cluster.fault("SchemaRegistry", error=429, times=1):
         statuses = [httpx2.get(f"{cluster.schema_registry_url}/subjects").status_code for _ in range(3)]
     assert statuses == [503, 429, 200]
@@ -93,7 +93,7 @@ def test_a_fault_for_all_kafka_requests_does_not_affect_the_registry(cluster) ->
         ({}, "The fault has no effect."),
     ],
 )
-def test_an_impossible_fault_is_rejected(cluster, options, message) -> None:
+def test_invalid_schema_registry_fault_is_rejected(cluster, options, message) -> None:
     with pytest.raises(Failure) as raised:
         cluster.fault("SchemaRegistry", **options)
     assert raised.value.message == message

@@ -22,7 +22,7 @@ SCHEMA = """// Apache Kafka's schemas begin with comments.
 }"""
 
 
-def test_a_schema_has_its_fields_with_their_versions(tmp_path: Path) -> None:
+def test_message_schema_is_read_from_a_jar_with_field_versions(tmp_path: Path) -> None:
     with ZipFile(tmp_path / "clients.jar", "w") as archive:
         archive.writestr("common/message/PingRequest.json", SCHEMA)
     request = read_schemas(tmp_path / "clients.jar")["PingRequest"]
@@ -36,7 +36,7 @@ def test_a_schema_has_its_fields_with_their_versions(tmp_path: Path) -> None:
     ]
 
 
-def test_differences_name_what_was_added_removed_and_changed() -> None:
+def test_release_differences_list_added_removed_and_changed_definitions() -> None:
     old = {"API Ping": "versions 0-1", "error 1 A": "same", "text of Tool: Bye now": ""}
     new = {"API Ping": "versions 0-2", "error 1 A": "same", "setting x": "INT, 5"}
     assert list(differences(old, new)) == [
@@ -47,9 +47,10 @@ def test_differences_name_what_was_added_removed_and_changed() -> None:
     ]
 
 
-def test_texts_of_a_class_file() -> None:
+def test_string_literals_are_extracted_from_a_java_class_file() -> None:
     text, signature = b"Deleted topic ", b"(Ljava/lang/String;)V"
-    constants = [b"\x01" + struct.pack(">H", len(text)) + text, b"\x05" + bytes(8)]  # a long takes two places
+    # A long takes two constant pool slots.
+    constants = [b"\x01" + struct.pack(">H", len(text)) + text, b"\x05" + bytes(8)]
     constants.append(b"\x01" + struct.pack(">H", len(signature)) + signature)
     constants.append(b"\x08" + struct.pack(">H", 1))  # the first constant is a literal
     data = b"\xca\xfe\xba\xbe" + bytes(4) + struct.pack(">H", 6) + b"".join(constants)

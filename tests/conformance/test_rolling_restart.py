@@ -34,7 +34,7 @@ def shared_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster
 
 @pytest.fixture
 def cluster(shared_cluster: Cluster) -> Cluster:
-    """All its nodes run, and all replicas are in sync."""
+    """Return the shared cluster, with all nodes running and all replicas in sync."""
     for node in shared_cluster.nodes:
         shared_cluster.start(node)
     wait_for_replicas(shared_cluster)
@@ -42,7 +42,7 @@ def cluster(shared_cluster: Cluster) -> Cluster:
 
 
 class Load:
-    """Writes numbers with acks all, and reads them, until it is stopped."""
+    """Produces numbers with acks=all and consumes them, until it is stopped."""
 
     def __init__(self, cluster: Cluster) -> None:
         self.errors: list[str] = []
@@ -126,7 +126,7 @@ def test_clients_get_no_errors_during_a_rolling_restart(cluster: Cluster) -> Non
     assert [cluster.log(node).count("is ready") for node in cluster.nodes] == [count + 1 for count in starts]
 
 
-def test_after_an_interrupt_all_nodes_run(cluster: Cluster) -> None:
+def test_interrupted_rolling_restart_leaves_all_nodes_running(cluster: Cluster) -> None:
     before = {node: (cluster.dir / f"node-{node}" / "process").read_text() for node in cluster.nodes}
     with RunningKcli("cluster", "rolling-restart", "--dir", str(cluster.dir)) as restarting:
         until(
@@ -147,14 +147,14 @@ def test_after_an_interrupt_all_nodes_run(cluster: Cluster) -> None:
     until(lambda: {cluster.state(node) for node in cluster.nodes} == {"running"}, 60, "all nodes")
 
 
-def test_no_node_is_restarted_while_another_one_is_stopped(cluster: Cluster) -> None:
+def test_rolling_restart_is_rejected_while_a_node_is_stopped(cluster: Cluster) -> None:
     cluster.stop(1)
     out, err, code = run(cluster, "rolling-restart")
     assert (out, code) == ("", 1)
     assert err == f"Node 1 is not running: it is stopped.\nFirst: kcli cluster start 1 --dir {cluster.dir}\n"
 
 
-def test_a_partition_moves_the_leaders_to_the_larger_side(cluster: Cluster) -> None:
+def test_network_partition_moves_leaders_to_the_majority_side(cluster: Cluster) -> None:
     # A restart moves the leaders away from a node.
     elect = ("--election-type", "preferred", "--all-topic-partitions", "--bootstrap-server", cluster.bootstrap)
     assert kcli("leader-election", *elect).returncode == 0
@@ -164,7 +164,7 @@ def test_a_partition_moves_the_leaders_to_the_larger_side(cluster: Cluster) -> N
     until(lambda: "Leader: 0" not in described(cluster), 100, "other leaders", SLOW_STEP_S)
     assert isrs(cluster) == [{"1", "2"}] * PARTITIONS
     result = kcli("doctor", "brokers", "--bootstrap-server", cluster.addresses[0])
-    assert b"Broker 0 is cut off from brokers 1, 2" in result.stdout  # it regards them as alive
+    assert b"Broker 0 is cut off from brokers 1, 2" in result.stdout  # broker 0 still regards them as alive
     assert run(cluster, "heal") == ("All nodes reach one another again.\n", "", 0)
     wait_for_replicas(cluster)
     assert run(cluster, "heal") == ("There is no partition.\n", "", 0)

@@ -14,12 +14,12 @@ from tests.support.nodes import Node
 
 @pytest.fixture
 def cluster(tmp_path: Path, broker_kind: type[Node]) -> Iterator[Moved]:
-    with Moved(tmp_path, SmallKafkaBroker if broker_kind is KafkaBroker else broker_kind) as made:
-        made.fill()
-        yield made
+    with Moved(tmp_path, SmallKafkaBroker if broker_kind is KafkaBroker else broker_kind) as running:
+        running.fill()
+        yield running
 
 
-def test_a_broker_is_emptied_by_clients_that_are_killed_and_stopped(cluster: Moved) -> None:
+def test_drain_completes_although_its_client_is_killed_and_interrupted(cluster: Moved) -> None:
     safe_moves.emptied(cluster)
 
 
@@ -27,7 +27,7 @@ def test_abort_on_stops_a_run_when_a_broker_of_other_partitions_dies(cluster: Mo
     safe_moves.stopped(cluster)
 
 
-def test_throttle_stop_and_rollback_work_beside_a_live_run(cluster: Moved) -> None:
+def test_throttle_stop_and_rollback_act_on_a_running_reassignment(cluster: Moved) -> None:
     safe_moves.steered(cluster)
 
 
@@ -35,5 +35,5 @@ def test_two_operators_keep_each_others_throttles_and_a_rollback_cancels_first(c
     safe_moves.shared(cluster)
 
 
-def test_a_move_back_to_the_former_replicas_has_to_be_cancelled(cluster: Moved) -> None:
+def test_reassignment_back_to_the_original_replicas_must_be_canceled(cluster: Moved) -> None:
     safe_moves.superseded(cluster)

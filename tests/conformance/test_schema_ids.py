@@ -1,4 +1,4 @@
-"""A schema id means something only in its registry, and only until that is reset."""
+"""A schema id is valid only in its own registry, and only until that registry is reset."""
 
 import json
 import subprocess
@@ -25,7 +25,7 @@ def cluster(tmp_path_factory):
 
 
 def start_over(cluster, field):
-    """Reset the cluster; schema 1 then has this field."""
+    """Reset the cluster, and register a schema with this field as id 1."""
     cluster.reset()
     schema = {"type": "record", "name": "R", "fields": [{"name": field, "type": "int"}]}
     registry = RegistryClient({"schema.registry.url": cluster.schema_registry_url})
@@ -33,7 +33,7 @@ def start_over(cluster, field):
     assert kcli("topics", "create", "t", "-b", cluster.bootstrap).returncode == 0
 
 
-def test_a_consumer_forgets_the_schemas_of_a_replaced_topic(cluster):
+def test_consumer_drops_cached_schemas_when_its_topic_is_recreated(cluster):
     start_over(cluster, "price")
     produce(cluster.bootstrap, "t", [HUNDRED])
     with RunningKcli("consume", "t", "--from-beginning", "--max-messages", "2", "-b", cluster.bootstrap) as consumer:
@@ -43,7 +43,7 @@ def test_a_consumer_forgets_the_schemas_of_a_replaced_topic(cluster):
         assert consumer.wait().stdout == b'{"price":100}\n{"age":100}\n'
 
 
-def test_a_producer_sends_no_former_schema_id_to_a_replaced_topic(cluster):
+def test_producer_sends_no_stale_schema_id_to_a_recreated_topic(cluster):
     start_over(cluster, "price")
     command = [sys.executable, "-m", "kcli", "produce", "t", "--schema", "t-value", "-b", cluster.bootstrap]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0) as producer:
@@ -55,7 +55,7 @@ def test_a_producer_sends_no_former_schema_id_to_a_replaced_topic(cluster):
     assert consume(cluster.bootstrap, "t") == []
 
 
-def test_a_printed_record_that_means_something_else_at_its_target_gets_one_warning(cluster):
+def test_producing_json_whose_schema_id_changed_meaning_warns_once(cluster):
     start_over(cluster, "price")
     produce(cluster.bootstrap, "t", [HUNDRED, HUNDRED])
     lines = kcli("consume", "t", "--last", "2", "--json", "-b", cluster.bootstrap).stdout

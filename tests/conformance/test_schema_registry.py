@@ -46,7 +46,7 @@ def cluster(tmp_path_factory) -> Iterator[Cluster]:
 
 @pytest.fixture
 def new_client(cluster):
-    """Each client has an empty cache, so it has to ask the registry."""
+    """Return a function that creates clients. Each has an empty cache, so it must query the registry."""
     clients = []
 
     def connect() -> SchemaRegistryClient:
@@ -66,7 +66,7 @@ def avro(schema: object, *references: SchemaReference) -> Schema:
     return Schema(json.dumps(schema), "AVRO", list(references))
 
 
-def test_avro_with_a_reference(new_client):
+def test_avro_schema_with_a_reference_round_trips(new_client):
     client = new_client()
     customer_id = client.register_schema("customer", avro(CUSTOMER))
     order = avro(ORDER, SchemaReference("shop.Customer", "customer", 1))
@@ -79,7 +79,7 @@ def test_avro_with_a_reference(new_client):
     assert (refusal.value.http_status_code, refusal.value.error_code) == (422, 42206)
 
 
-def test_a_guid_in_the_headers(new_client):
+def test_schema_guid_in_record_headers_round_trips(new_client):
     context = value_of("guid")
     serializer = AvroSerializer(new_client(), '"string"', conf={"schema.id.serializer": header_schema_id_serializer})
     data = serializer("hello!", context)
@@ -87,7 +87,7 @@ def test_a_guid_in_the_headers(new_client):
     assert AvroDeserializer(new_client())(data, context) == "hello!"
 
 
-def test_json_schema_with_a_reference(new_client):
+def test_json_schema_with_a_reference_round_trips(new_client):
     client = new_client()
     client.register_schema("price", Schema('{"type": "number", "minimum": 0}', "JSON"))
     text = json.dumps({"title": "Offer", "type": "object", "properties": {"price": {"$ref": "price.json"}}})
@@ -96,7 +96,7 @@ def test_json_schema_with_a_reference(new_client):
     assert JSONDeserializer(None, schema_registry_client=new_client())(data, value_of("json")) == {"price": 1.5}
 
 
-def test_protobuf_with_an_import_and_a_nested_message(new_client):
+def test_protobuf_with_an_import_and_a_nested_message_round_trips(new_client):
     pool = compile_schema(ORDER_PROTO, {"shop/customer.proto": CUSTOMER_PROTO}, "shop/order.proto").pool
     line_class = message_factory.GetMessageClass(pool.FindMessageTypeByName("shop.Order.Line"))
     line = line_class(customer={"name": "Ann"}, at={"seconds": 5}, count=0)
@@ -113,7 +113,7 @@ def test_protobuf_with_an_import_and_a_nested_message(new_client):
     )
 
 
-def test_versions_and_compatibility(new_client):
+def test_subject_versions_follow_compatibility_checks_and_deletions(new_client):
     client = new_client()
     first_id = client.register_schema("numbers", avro("int"))
     assert client.test_compatibility("numbers", avro({"type": "double"}))
@@ -137,7 +137,7 @@ def test_normalized_schemas_share_an_id(new_client):
     assert len({new_client().register_schema("name", Schema(text, "JSON"), True) for text in texts}) == 1
 
 
-def test_the_latest_version_with_some_metadata(new_client):
+def test_latest_schema_version_can_be_looked_up_by_metadata(new_client):
     client = new_client()
     for major, schema in (("1", "int"), ("2", "long")):
         metadata = Metadata(None, MetadataProperties({"major": major}), None)
@@ -145,7 +145,7 @@ def test_the_latest_version_with_some_metadata(new_client):
     assert new_client().get_latest_with_metadata("tagged", {"major": "1"}).version == 1
 
 
-def test_modes(new_client):
+def test_readonly_subject_mode_rejects_new_schemas(new_client):
     client = new_client()
     assert (client.get_global_mode(), client.update_mode("frozen", "READONLY")) == ("READWRITE", "READONLY")
     with pytest.raises(SchemaRegistryError) as refusal:

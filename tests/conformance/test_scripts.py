@@ -1,4 +1,4 @@
-"""Scripts written for Kafka's tools: they wait for a broker that starts late, and meet no prompt."""
+"""Scripts written for Kafka's tools: their calls wait for a broker that starts late, and are never prompted."""
 
 import os
 import subprocess
@@ -15,7 +15,7 @@ from tests.support.terminal import Terminal
 from tests.support.waiting import until
 
 WAIT_S = 60
-# Each call, with what it says while it waits.
+# Each call, with the notice that it prints while it waits.
 EARLY_CALLS = {
     "kafka-topics.sh --create --if-not-exists --topic orders": "for up to 60 s",
     "kafka-topics.sh --list --command-property request.timeout.ms=2000": "for up to 60 s",
@@ -77,7 +77,7 @@ def captured(call: str, terminal: Terminal) -> "subprocess.Popen[bytes]":
     "call",
     [f"kafka-consumer-groups.sh {RESET}", "kafka-configs --alter --topic orders --add-config retention.ms=3600000"],
 )
-def test_a_script_is_not_prompted(broker: Broker, terminal: Terminal, call: str) -> None:
+def test_kafka_script_names_do_not_prompt_on_a_terminal(broker: Broker, terminal: Terminal, call: str) -> None:
     with captured(f"{call} --bootstrap-server {broker.bootstrap}", terminal) as process:
         output, _ = process.communicate(timeout=WAIT_S)
     assert (process.returncode, terminal.look(), b"[y/N]" in output) == (0, b"", False)
@@ -92,7 +92,7 @@ def test_a_script_needs_yes_in_a_protected_context(broker: Broker, terminal: Ter
     assert kcli("kafka-topics.sh", "--create", "--topic", "guarded", "--yes").stdout == b"Created topic guarded.\n"
 
 
-def test_a_prompt_of_kcli_appears_on_the_terminal(broker: Broker, terminal: Terminal) -> None:
+def test_kcli_prompt_goes_to_the_terminal_even_if_output_is_captured(broker: Broker, terminal: Terminal) -> None:
     reset = RESET.replace("billing", "audit")
     with captured(f"consumer-groups {reset} --bootstrap-server {broker.bootstrap}", terminal) as process:
         terminal.shows(b"[y/N]")

@@ -1,4 +1,4 @@
-"""Other projects' clients log in to a broker, and a secured port refuses wrong data.
+"""Third-party clients authenticate with a broker, and a secured listener rejects invalid data.
 
 With `--kafka` the broker is Apache Kafka's: the same tests pass there.
 """
@@ -53,40 +53,40 @@ def call(node: Node, tool: str, *words: str) -> subprocess.CompletedProcess[byte
 
 
 @pytest.mark.parametrize("mechanism", MECHANISMS)
-def test_librdkafka_logs_in(node: Node, secured: Secured, mechanism: str) -> None:
-    topic, login = create_topic(node.bootstrap), secured.librdkafka(mechanism=mechanism)
-    producer = confluent_kafka.Producer(login)
+def test_librdkafka_authenticates_with_each_sasl_mechanism(node: Node, secured: Secured, mechanism: str) -> None:
+    topic, config = create_topic(node.bootstrap), secured.librdkafka(mechanism=mechanism)
+    producer = confluent_kafka.Producer(config)
     for value in VALUES:
         producer.produce(topic, value)
     assert producer.flush(WAIT_S) == 0
-    consumer = confluent_kafka.Consumer(login | {"group.id": topic, "auto.offset.reset": "earliest"})
+    consumer = confluent_kafka.Consumer(config | {"group.id": topic, "auto.offset.reset": "earliest"})
     consumer.subscribe([topic])
     assert [message.value() for message in consumer.consume(len(VALUES), WAIT_S)] == VALUES
     consumer.close()
 
 
 @pytest.mark.parametrize("mechanism", MECHANISMS)
-def test_kafka_python_logs_in(node: Node, secured: Secured, mechanism: str) -> None:
-    topic, login = create_topic(node.bootstrap), secured.python(mechanism=mechanism) | {"ssl_cafile": secured.trust}
-    producer = KafkaProducer(**login)
+def test_kafka_python_authenticates_with_each_sasl_mechanism(node: Node, secured: Secured, mechanism: str) -> None:
+    topic, config = create_topic(node.bootstrap), secured.python(mechanism=mechanism) | {"ssl_cafile": secured.trust}
+    producer = KafkaProducer(**config)
     for value in VALUES:
         producer.send(topic, value)
     producer.close()
-    consumer = KafkaConsumer(topic, **login, auto_offset_reset="earliest", consumer_timeout_ms=WAIT_S * 1000)
+    consumer = KafkaConsumer(topic, **config, auto_offset_reset="earliest", consumer_timeout_ms=WAIT_S * 1000)
     assert [next(consumer).value for _ in VALUES] == VALUES
     consumer.close()
 
 
 @pytest.mark.parametrize("mechanism", MECHANISMS)
-def test_aiokafka_logs_in(node: Node, secured: Secured, mechanism: str) -> None:
+def test_aiokafka_authenticates_with_each_sasl_mechanism(node: Node, secured: Secured, mechanism: str) -> None:
     topic = create_topic(node.bootstrap)
 
     async def main() -> list[bytes]:
-        login = secured.python(mechanism=mechanism) | {"ssl_context": ssl.create_default_context(cafile=secured.trust)}
-        async with AIOKafkaProducer(**login) as producer:
+        config = secured.python(mechanism=mechanism) | {"ssl_context": ssl.create_default_context(cafile=secured.trust)}
+        async with AIOKafkaProducer(**config) as producer:
             for value in VALUES:
                 await producer.send_and_wait(topic, value)
-        async with AIOKafkaConsumer(topic, **login, auto_offset_reset="earliest") as consumer, asyncio.timeout(WAIT_S):
+        async with AIOKafkaConsumer(topic, **config, auto_offset_reset="earliest") as consumer, asyncio.timeout(WAIT_S):
             return [(await anext(consumer)).value for _ in VALUES]
 
     assert asyncio.run(main()) == VALUES
@@ -95,7 +95,9 @@ def test_aiokafka_logs_in(node: Node, secured: Secured, mechanism: str) -> None:
 @pytest.mark.parametrize(
     ("store", "says"), [("client", ""), ("", "rejects this client"), ("foreign", "rejects this client")]
 )
-def test_a_certificate_is_asked_for_and_looked_at(node: Node, secured: Secured, store: str, says: str) -> None:
+def test_ssl_listener_requires_a_trusted_client_certificate(
+    node: Node, secured: Secured, store: str, says: str
+) -> None:
     shown = {"ssl.keystore.location": getattr(secured, store), "ssl.keystore.type": "PEM"} if store else {}
     config = secured.written(f"ssl-{store}.properties", {**secured.kcli("SSL"), **shown})
     result = kcli("topics", "--list", "--bootstrap-server", secured.bootstrap("SSL"), "--command-config", config)
@@ -106,7 +108,7 @@ def test_a_certificate_is_asked_for_and_looked_at(node: Node, secured: Secured, 
 
 
 @pytest.mark.parametrize("listener", ["SSL", "SASL_SSL", "SASL_PLAINTEXT"])
-def test_who_says_something_else_is_cut_off_and_others_are_served(node: Node, secured: Secured, listener: str) -> None:
+def test_garbage_on_a_secured_listener_closes_only_that_connection(node: Node, secured: Secured, listener: str) -> None:
     for request in (b"GET / HTTP/1.1\r\n\r\n", struct.pack(">ihhihi", 14, 3, 0, 1, 0, 0), b"\x16\x03\x01\xff\xff" * 99):
         with create_connection((HOST, secured.ports[listener]), WAIT_S) as strange:
             strange.sendall(request)
@@ -124,7 +126,7 @@ def cut(receive: object, size: int) -> bytes:
         return b""
 
 
-def test_slow_handshakes_keep_nobody_out(node: Node, secured: Secured) -> None:
+def test_stalled_tls_handshakes_do_not_block_other_clients(node: Node, secured: Secured) -> None:
     slow = [create_connection((HOST, secured.ports["SASL_SSL"]), WAIT_S) for _ in range(600)]
     context = ssl.create_default_context(cafile=secured.trust)
     with context.wrap_socket(
@@ -132,18 +134,18 @@ def test_slow_handshakes_keep_nobody_out(node: Node, secured: Secured) -> None:
     ) as good:
         good.sendall(VERSIONS)
         assert good.recv(4)
-    for each in slow:
-        each.close()
+    for connection in slow:
+        connection.close()
 
 
-def test_a_key_store_is_changed_while_the_node_runs(node: Node, secured: Secured, tmp_path: Path) -> None:
-    """KIP-226: the same path again is read anew."""
+def test_keystore_can_be_replaced_while_the_broker_runs(node: Node, secured: Secured, tmp_path: Path) -> None:
+    """KIP-226: setting the same path again reloads the keystore."""
     name = "listener.name.ssl.ssl.keystore.location"
-    anybody = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    anybody.check_hostname, anybody.verify_mode = False, ssl.CERT_NONE
+    unverified = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    unverified.check_hostname, unverified.verify_mode = False, ssl.CERT_NONE
 
     def shown() -> bytes | None:
-        with create_connection((HOST, secured.ports["SSL"]), WAIT_S) as plain, anybody.wrap_socket(plain) as there:
+        with create_connection((HOST, secured.ports["SSL"]), WAIT_S) as plain, unverified.wrap_socket(plain) as there:
             return there.getpeercert(binary_form=True)
 
     old = shown()
@@ -166,8 +168,8 @@ def test_a_key_store_is_changed_while_the_node_runs(node: Node, secured: Secured
     until(lambda: shown() != old, WAIT_S, "the new certificate")
 
 
-def test_no_password_is_in_a_log_or_an_answer(node: Node, secured: Secured) -> None:
-    """Neither logins nor settings write a password to a log or a response, at any log level."""
+def test_passwords_never_appear_in_logs_or_responses(node: Node, secured: Secured) -> None:
+    """Neither authentication nor configs write a password to a log or a response, at any log level."""
     broker = ("--entity-type=brokers", "--entity-name=0")
     if "kcli_server" in node.log:  # ours
         result = call(node, "configs", "--alter", "--broker-logger=0", "--add-config", "kcli_server=DEBUG")

@@ -1,6 +1,6 @@
-"""What keeps the log of transactions small on a running broker: unused ids are forgotten, and it is compacted.
+"""Upkeep of the transaction state log on a running broker: unused transactional ids expire, and it is compacted.
 
-With --kafka Apache Kafka is the broker, and does the same.
+With --kafka the same tests run against Apache Kafka.
 """
 
 from collections.abc import Iterator, Mapping
@@ -10,7 +10,7 @@ from confluent_kafka import KafkaError, KafkaException
 
 from kcli_protocol.ids import TRANSACTIONS_TOPIC
 from kcli_protocol.messages.list_transactions import ListTransactionsRequest, ListTransactionsResponse
-from tests.support.asking import Asking
+from tests.support.asking import RawClient
 from tests.support.clients import consume, create_topic
 from tests.support.librdkafka_transactions import CALL_S, producer, write
 from tests.support.nodes import Node
@@ -30,7 +30,7 @@ ROUNDS = 40
 
 
 def ended(node: Node, transactional_id: str) -> bool:
-    """Whether its transaction is over; the id may be forgotten by now."""
+    """Return whether the id's transaction is over; the id may already have expired."""
     return listed(node).get(transactional_id) not in ("Ongoing", "PrepareCommit")
 
 
@@ -42,19 +42,19 @@ def broker(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node]) ->
 
 
 def values(node: Node, topic: str) -> list[bytes | None]:
-    """What readers of committed data see."""
+    """Return the values that a read_committed consumer sees."""
     return [record.value for record in consume(node.bootstrap, topic)]
 
 
 def listed(node: Node) -> Mapping[str, str]:
-    """The transactional ids that the broker knows, each with its state."""
-    with Asking(node.bootstrap) as client:
-        answer: ListTransactionsResponse = client.ask(ListTransactionsRequest())
-    assert answer.error_code in (0, KafkaError.COORDINATOR_LOAD_IN_PROGRESS), answer
-    return {row.transactional_id: row.transaction_state for row in answer.transaction_states}
+    """Return the transactional ids that the broker knows, each with its state."""
+    with RawClient(node.bootstrap) as client:
+        response: ListTransactionsResponse = client.ask(ListTransactionsRequest())
+    assert response.error_code in (0, KafkaError.COORDINATOR_LOAD_IN_PROGRESS), response
+    return {entry.transactional_id: entry.transaction_state for entry in response.transaction_states}
 
 
-def test_an_id_that_nobody_uses_is_forgotten_unless_its_transaction_is_open(broker: Node) -> None:
+def test_idle_transactional_id_expires_unless_its_transaction_is_open(broker: Node) -> None:
     topic = create_topic(broker.bootstrap)
     idle, used = producer(broker, "idle"), producer(broker, "used")
     write(idle, topic, b"1")
@@ -69,7 +69,7 @@ def test_an_id_that_nobody_uses_is_forgotten_unless_its_transaction_is_open(brok
     assert values(broker, topic) == [b"1", b"2"]
 
 
-def test_who_was_forgotten_learns_it_and_begins_anew(broker: Node) -> None:
+def test_expired_transactional_id_gets_an_error_and_can_be_reused(broker: Node) -> None:
     topic = create_topic(broker.bootstrap)
     former = producer(broker, "former")
     until(lambda: "former" not in listed(broker), CALL_S, "the id to be forgotten")
@@ -84,7 +84,7 @@ def test_who_was_forgotten_learns_it_and_begins_anew(broker: Node) -> None:
     assert values(broker, topic) == [b"1"]
 
 
-def test_the_log_of_transactions_is_compacted_while_they_go_on(
+def test_transaction_state_log_is_compacted_while_transactions_run(
     tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node]
 ) -> None:
     settings = {"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1", **COMPACTION}
@@ -93,7 +93,7 @@ def test_the_log_of_transactions_is_compacted_while_they_go_on(
         writers = [producer(node, f"writer-{number}") for number in range(3)]
 
         def compacted() -> bool:
-            """Write on until hardly more than the last record of each id is left."""
+            """Commit one more round of transactions, and return whether most of the log has been compacted away."""
             for writer in writers:
                 write(writer, topic, b"x")
                 writer.commit_transaction(CALL_S)

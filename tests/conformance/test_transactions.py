@@ -18,7 +18,7 @@ def broker(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node]) ->
 
 
 def committed(node: Node, topic: str) -> list[bytes]:
-    """All that readers of committed data see; it waits for open transactions to end."""
+    """Return the values that a read_committed consumer sees, after open transactions have ended."""
     reader = consumer(node, "reader")
     place = confluent_kafka.TopicPartition(topic, 0, 0)
     _, end = reader.get_watermark_offsets(place, CALL_S)
@@ -30,7 +30,7 @@ def committed(node: Node, topic: str) -> list[bytes]:
         if message.error() is None:
             values.append(message.value() or b"")
         if message.offset() == end - 2:
-            break  # the last one is a marker
+            break  # the last offset is a transaction marker
     reader.close()
     return values
 
@@ -47,7 +47,7 @@ def test_committed_transactions_are_consumed_and_aborted_ones_are_not(broker: No
     assert committed(broker, topic) == [b"1", b"2", b"3"]
 
 
-def test_a_zombie_is_shut_out(broker: Node) -> None:
+def test_zombie_producer_is_fenced_by_a_new_one_with_the_same_id(broker: Node) -> None:
     topic = create_topic(broker.bootstrap)
     zombie = producer(broker, "z")
     write(zombie, topic, b"of the zombie")

@@ -1,4 +1,6 @@
-"""Moves of leaders and coordinators, errors that are true, and held and damaged requests, with real clients."""
+"""Leader and coordinator moves, injected errors made real (`for_real`), held and corrupt requests, with real
+clients.
+"""
 
 import json
 import signal
@@ -16,7 +18,7 @@ from kcli.errors import Failure
 from kcli.testing import Cluster
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic
 from tests.support import in_process
-from tests.support.asking import Asking
+from tests.support.asking import RawClient
 from tests.support.broker import RunningKcli
 from tests.support.clients import WAIT_S, consume, create_topic, produce
 from tests.support.schemas import validate
@@ -63,7 +65,7 @@ def kcli(cluster, tmp_path):
 
 @contextmanager
 def member(cluster, topic, config, **callbacks):
-    """A consumer that polls in the group that is named like its topic."""
+    """Run a polling consumer in a group that has the same name as its topic."""
     stop = Event()
 
     def poll():
@@ -94,16 +96,16 @@ def open_transaction(cluster, topic):
 
 
 def leader_at(cluster, node, topic):
-    """The leader and its epoch in the metadata of a node."""
-    with Asking(cluster.addresses[node]) as asking:
-        (partition,) = asking.ask(MetadataRequest([MetadataRequestTopic(name=topic)])).topics[0].partitions
+    """Return the leader and its epoch according to the metadata of a node."""
+    with RawClient(cluster.addresses[node]) as client:
+        (partition,) = client.ask(MetadataRequest([MetadataRequestTopic(name=topic)])).topics[0].partitions
     return partition.leader_id, partition.leader_epoch
 
 
 def test_all_nodes_know_a_moved_leader_and_no_record_is_lost(cluster, topic) -> None:
     for node in cluster.nodes:
         cluster.move_leader(topic, 0, to=node)
-        assert {cluster.leader(topic, 0), *(leader_at(cluster, other, topic)[0] for other in cluster.nodes)} == {node}
+        assert {cluster.leader(topic, 0), *(leader_at(cluster, peer, topic)[0] for peer in cluster.nodes)} == {node}
         produce(cluster.bootstrap, topic, [b"x"], config=QUICK)
     assert len(consume(cluster.bootstrap, topic)) == 3
 
@@ -118,7 +120,7 @@ def test_a_coordinator_moves_to_any_broker_with_its_group(cluster, admin, topic)
     assert len(admin.describe_topics(["__consumer_offsets"])[0].partitions[0].replicas) == 2
 
 
-def test_the_commands_move_and_show_and_obey_the_guard(cluster, topic, kcli, monkeypatch) -> None:
+def test_leader_and_coordinator_commands_move_show_and_obey_read_only(cluster, topic, kcli, monkeypatch) -> None:
     assert kcli(f"leader {topic}-0 --to 2") == kcli(f"leader {topic}-0") == (0, f"Broker 2 leads {topic}-0.\n", "")
     assert kcli("coordinator --transactional-id t --to 1")[1] == "Broker 1 coordinates the transactional id 't'.\n"
     for command, line in ("leader", f"{topic}-0"), ("coordinator", "--group billing"):
@@ -133,7 +135,7 @@ def test_the_commands_move_and_show_and_obey_the_guard(cluster, topic, kcli, mon
     )
 
 
-def test_a_move_that_is_impossible_is_rejected(cluster, topic, kcli) -> None:
+def test_impossible_leader_or_coordinator_move_is_rejected(cluster, topic, kcli) -> None:
     single = create_topic(cluster.bootstrap)
     assert "is not a partition" in kcli("leader orders")[2]
     assert "There is no topic 'orders'" in kcli("leader orders-0")[2]
@@ -148,7 +150,7 @@ def test_a_move_that_is_impossible_is_rejected(cluster, topic, kcli) -> None:
     assert refusal.startswith("Broker 2 cannot lead: it is paused.")
 
 
-def test_a_true_error_of_a_leader_moves_it_and_the_producer_follows(cluster, topic) -> None:
+def test_for_real_not_leader_fault_moves_the_leader_and_producer_follows(cluster, topic) -> None:
     former = cluster.leader(topic, 0)
     with cluster.fault("Produce", topic=topic, error="NOT_LEADER_OR_FOLLOWER", for_real=True, times=1):
         assert not produce(cluster.bootstrap, topic, [b"x"], config=QUICK).errors
@@ -156,7 +158,7 @@ def test_a_true_error_of_a_leader_moves_it_and_the_producer_follows(cluster, top
     assert len(consume(cluster.bootstrap, topic)) == 1
 
 
-def test_a_true_error_of_a_coordinator_moves_it(cluster, topic) -> None:
+def test_for_real_not_coordinator_fault_moves_the_coordinator(cluster, topic) -> None:
     producer, former = open_transaction(cluster, topic), cluster.coordinator(transactional_id=topic)
     with cluster.fault("EndTxn", error="NOT_COORDINATOR", for_real=True, times=1):
         producer.commit_transaction(WAIT_S)
@@ -171,7 +173,7 @@ def test_a_true_error_of_a_coordinator_moves_it(cluster, topic) -> None:
         cluster.wait_for_group(topic, members=1)
 
 
-def test_an_unknown_member_of_a_classic_group_is_gone_and_joins_again(cluster, admin, topic) -> None:
+def test_for_real_unknown_member_id_removes_a_classic_member_that_rejoins(cluster, admin, topic) -> None:
     with member(cluster, topic, CLASSIC):
         cluster.wait_for_group(topic, members=1)
         # The delay keeps the consumer from joining again before the group is examined.
@@ -181,7 +183,7 @@ def test_an_unknown_member_of_a_classic_group_is_gone_and_joins_again(cluster, a
         cluster.wait_for_group(topic, members=1)
 
 
-def test_an_unknown_member_of_a_consumer_group_leaves_and_joins_in_an_epoch_each(cluster, admin, topic) -> None:
+def test_for_real_unknown_member_id_bumps_the_consumer_group_epoch_twice(cluster, admin, topic) -> None:
     with member(cluster, topic, CONSUMER):
         cluster.wait_for_group(topic, members=1)
         former_epoch = admin.describe_groups([topic])[topic].epoch
@@ -191,7 +193,7 @@ def test_an_unknown_member_of_a_consumer_group_leaves_and_joins_in_an_epoch_each
         assert admin.describe_groups([topic])[topic].epoch == former_epoch + 2
 
 
-def test_a_true_rebalance_begins(cluster, admin, topic) -> None:
+def test_for_real_rebalance_in_progress_fault_starts_a_rebalance(cluster, admin, topic) -> None:
     with member(cluster, topic, CLASSIC):
         cluster.wait_for_group(topic, members=1)
         with cluster.fault("Heartbeat", error="REBALANCE_IN_PROGRESS", for_real=True, delay=60, times=1) as fault:
@@ -218,7 +220,7 @@ def test_the_transaction_of_a_fenced_producer_is_aborted(cluster, topic, request
         assert reader.poll(WAIT_S).value() == b"later"
 
 
-def test_a_held_commit_leaves_its_transaction_open_until_the_release(cluster, admin, topic, kcli) -> None:
+def test_held_end_txn_keeps_the_transaction_open_until_it_is_released(cluster, admin, topic, kcli) -> None:
     producer = open_transaction(cluster, topic)
     (fault,) = json.loads(kcli("fault --request EndTxn --hold --times 1 --json")[1])["faults"]
     with ThreadPoolExecutor() as executor:
@@ -243,7 +245,7 @@ def test_a_consumer_reports_a_corrupt_batch_and_fetches_a_truncated_one_again(cl
         assert "failed CRC32C check" in consumer.poll(WAIT_S).error().str()
 
 
-def test_a_broker_with_stale_metadata_reports_the_former_leader_and_epoch(cluster, topic) -> None:
+def test_stale_metadata_fault_reports_the_previous_leader_and_epoch(cluster, topic) -> None:
     cluster.move_leader(topic, 0, to=1)
     former = leader_at(cluster, 0, topic)
     with cluster.fault(topic=topic, node=0, stale=True, times=1) as fault:
@@ -279,7 +281,7 @@ def test_a_group_that_subscribes_by_a_regex_is_stable_when_it_has_the_partitions
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
-def test_the_watcher_of_requests_prints_all_before_it_ends(cluster, topic, number) -> None:
+def test_requests_follow_prints_pending_requests_before_a_signal_ends_it(cluster, topic, number) -> None:
     line = f"cluster requests --follow --json --request Produce --topic {topic} --dir {cluster.dir}"
     with RunningKcli(*line.split()) as watcher:
         until(lambda: b"Watching" in watcher.stderr, WAIT_S, "the recording")

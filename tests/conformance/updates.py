@@ -62,12 +62,12 @@ STATE_VIEWS = (
 
 
 def through_both_releases(bench: Bench) -> str:
-    """One folder is used by 4.3.1, ours, 4.4.0 and ours again, with the records, offsets and users of all before."""
+    """Run 4.3.1, ours, 4.4.0 and ours again on one directory; each must keep all earlier records, offsets and users."""
     node: Node = _with_users(FormerKafkaBroker(bench.folder / "both-releases"))
     _format(node, "--add-scram", _credential("user-0"))
     bench.stack.callback(lambda: node.stop())
     node.start()
-    moving.filled(node, transactions=True)
+    moving.fill(node, transactions=True)
     users = ["user-0"]
     for number, (kind, levels) in enumerate(((Broker, LEVELS_4_3), (KafkaBroker, LEVELS_4_4), (Broker, LEVELS_4_4)), 1):
         users.append(f"user-{number}")
@@ -81,7 +81,7 @@ def through_both_releases(bench: Bench) -> str:
         assert moving.content(node) == records, f"{kind.__name__} has other records"
         moving.wait_for_offsets(node, offsets)
         for user in users:
-            _log_in(node, user)
+            _authenticate(node, user)
         assert _levels(node) == levels, f"{kind.__name__} has {_levels(node)}"
         if levels == LEVELS_4_3:
             _upgrade(node)
@@ -89,7 +89,7 @@ def through_both_releases(bench: Bench) -> str:
 
 
 def only_formatted(bench: Bench) -> str:
-    """The first start takes the features and users that `format` was told, whichever side formats and starts."""
+    """Check that the first start uses the features and users passed to `format`, whichever side formats and starts."""
     pairs = ((FormerKafkaBroker, Broker), (KafkaBroker, Broker), (Broker, KafkaBroker))
     for formatter, server in pairs:
         formatted = _with_users(formatter(bench.folder / f"formatted-by-{formatter.__name__}"))
@@ -99,14 +99,14 @@ def only_formatted(bench: Bench) -> str:
         node = server.in_place_of(formatted)
         bench.stack.callback(node.stop)
         node.start()
-        _log_in(node, "ann")
+        _authenticate(node, "ann")
         assert _levels(node) == {"metadata.version": 29, "share.version": 0}, (formatter.__name__, _levels(node))
         node.stop()
     return f"{len(pairs)} folders"
 
 
 def from_release(commit: str, *, node_by_node: bool) -> Callable[[Bench], str]:
-    """Three nodes of a release of kcli are updated under load, and their features are upgraded."""
+    """Return a check that updates three nodes of an earlier kcli release under load, and upgrades their features."""
 
     def check(bench: Bench) -> str:
         settings = {"min.insync.replicas": "2", "offsets.topic.replication.factor": "3"}
@@ -137,7 +137,7 @@ def from_release(commit: str, *, node_by_node: bool) -> Callable[[Bench], str]:
 
 
 def journal_of_release(commit: str) -> Callable[[Bench], str]:
-    """The command of a release of kcli makes changes. Today's command lists them, and undoes each by its id."""
+    """Return a check that the current kcli can list and undo the changes that an earlier release journaled."""
 
     def check(bench: Bench) -> str:
         directory = bench.folder / f"journal-{commit}"
@@ -171,17 +171,20 @@ def journal_of_release(commit: str) -> Callable[[Bench], str]:
 
 
 def _history(node: Node) -> list[tuple[str, str]]:
-    """The tool and the id of each entry, the newest first."""
-    return [(row["tool"], row["id"]) for row in json.loads(_run(node, "history", "--json"))["changes"]]
+    """Return the tool and the id of each history entry, the newest first."""
+    return [(change["tool"], change["id"]) for change in json.loads(_run(node, "history", "--json"))["changes"]]
 
 
 def _state(node: Node) -> list[str]:
-    """What the changes touch, without the epoch of the features, which an undo does not restore."""
+    """Return the state that the changes affect, without the feature epoch, which an undo does not restore."""
     return [re.sub(r"Epoch: \d+", "", _run(node, *view.split())) for view in STATE_VIEWS]
 
 
 def _update(cluster: Cluster, load: Workload, *, node_by_node: bool) -> None:
-    """While both versions run, all nodes are killed: then the controller asks the others for the ends of their logs."""
+    """Update the nodes.
+
+    While versions are mixed, kill all nodes, so that the controller queries the log end offsets.
+    """
     nodes = cluster.nodes
     for indexes in ([0], [1], [2]) if node_by_node else ([0, 1, 2],):
         _wait_until_healthy(cluster, load)
@@ -220,7 +223,7 @@ def _check_out(commit: str, source: Path) -> str:
 
 
 def _release(commit: str, source: Path) -> type[Node]:
-    """Nodes that run the code of a commit. Raises Skipped."""
+    """Return a node class that runs the code of a commit. Raises Skipped."""
     paths = _check_out(commit, source)
 
     class ReleasedBroker(Broker):
@@ -234,7 +237,7 @@ def _release(commit: str, source: Path) -> type[Node]:
 
 
 def _with_users(node: Node) -> Node:
-    """Add a listener at which clients log in."""
+    """Add a listener on which clients authenticate with SCRAM."""
     listener, properties = f"USERS://{HOST}:{free_port()}", node.properties
     properties |= {name: f"{properties[name]},{listener}" for name in ("listeners", "advertised.listeners")}
     properties["listener.security.protocol.map"] += ",USERS:SASL_PLAINTEXT"
@@ -254,7 +257,7 @@ def _format(node: Node, *options: str) -> None:
     assert result.returncode == 0, f"format failed:\n{result.stdout}{result.stderr}"
 
 
-def _log_in(node: Node, user: str) -> None:
+def _authenticate(node: Node, user: str) -> None:
     settings = node.folder / "client.properties"
     settings.write_text(
         f"security.protocol=SASL_PLAINTEXT\nsasl.mechanism={SCRAM}\n"
@@ -272,9 +275,9 @@ def _run(node: Node, tool: str, *words: str) -> str:
 
 
 def _levels(node: Node) -> dict[str, int]:
-    """The levels of the features that differ between 4.3 and 4.4."""
+    """Return the levels of the features that differ between 4.3 and 4.4."""
     features = json.loads(_run(node, "features", "describe", "--output", "json"))["features"]
-    return {row["feature"]: row["level"] for row in features if row["feature"] in LEVELS_4_4}
+    return {feature["feature"]: feature["level"] for feature in features if feature["feature"] in LEVELS_4_4}
 
 
 def _upgrade(node: Node) -> None:

@@ -1,7 +1,7 @@
-"""A reassignment on four nodes: kcli on Apache Kafka's brokers, Kafka's tool on ours; and throttled moves.
+"""Reassignments on four nodes: kcli against Apache Kafka's brokers, Kafka's tool against kcli's; and throttled moves.
 
-A move lasts because it is throttled: it is looked at, refused a second time, given another throttle, cancelled. kcli
-and Kafka's tool take turns at it on Kafka's nodes, and have to print the same.
+A throttle keeps a reassignment running while it is listed, rejected when resubmitted, given a new throttle, and
+canceled. kcli and Kafka's tool take turns on Kafka's nodes, and must print the same output.
 """
 
 import json
@@ -28,13 +28,15 @@ class SmallKafkaBroker(kafka.KafkaBroker):
         return [*kafka.java("kafka.Kafka", *HEAP, logging), str(self.config)]
 
     def stop(self) -> int:
-        # The last ones would wait for a quorum that is gone, and nobody reads what they leave.
+        # In a clean shutdown the last nodes would wait for a quorum that is gone, and their data is not needed.
         self.kill()
         return 0
 
 
 def walk(make: Make, *, theirs: bool) -> Callable[[Bench], str]:
-    """Play the recorded walk on nodes of a kind. theirs: with Kafka's tools, else with kcli."""
+    """Return a check that replays the recorded reassignment on nodes from `make`, with Kafka's tools if `theirs`, else
+    kcli.
+    """
 
     def check(bench: Bench) -> str:
         folder = bench.folder / f"walk-{'tool' if theirs else 'kcli'}"
@@ -54,7 +56,9 @@ def walk(make: Make, *, theirs: bool) -> Callable[[Bench], str]:
 
 
 def side_by_side(bench: Bench) -> str:
-    """kcli and Kafka's tool look at the same moves of Kafka's nodes, between brokers and between directories."""
+    """Compare the output of kcli and Kafka's tool for moves between brokers and between log directories on Kafka's
+    nodes.
+    """
     folder = bench.folder / "side-by-side"
     folder.mkdir()
     cluster = Cluster(folder / "nodes", brokers=NODES, make=SmallKafkaBroker)
@@ -75,8 +79,8 @@ class Pair:
     def __init__(self, folder: Path, bootstrap: str) -> None:
         self.folder, self.bootstrap, self.compared = folder, bootstrap, 0
 
-    def write(self, name: str, *rows: dict[str, object]) -> tuple[str, str]:
-        (self.folder / name).write_text(json.dumps({"version": 1, "partitions": rows}))
+    def write(self, name: str, *partitions: dict[str, object]) -> tuple[str, str]:
+        (self.folder / name).write_text(json.dumps({"version": 1, "partitions": partitions}))
         return "--reassignment-json-file", name
 
     def kcli(self, tool: str, *args: str) -> tuple[str, int]:
@@ -89,7 +93,7 @@ class Pair:
         return result.stdout.decode(), result.returncode
 
     def same(self, *args: str) -> str:
-        """Run both; they must print the same and have the same exit code. Returns the output."""
+        """Run kcli and Kafka's tool, assert that output and exit code are equal, and return the output."""
         ours, theirs = self.kcli(TOOL, *args), self.theirs(*args)
         assert ours == theirs, f"{' '.join(args)}\nkcli:\n{ours}\nKafka's tool:\n{theirs}"
         self.compared += 1

@@ -1,4 +1,4 @@
-"""Containers of the image, as compose files, Testcontainers and people start them."""
+"""Containers of the image, started as compose files, Testcontainers and users start them."""
 
 import shlex
 from pathlib import Path
@@ -28,12 +28,12 @@ NODE = {
 }
 
 
-def serves(container: Container, line: str = STARTED) -> None:
+def wait_until_serving(container: Container, line: str = STARTED) -> None:
     until(lambda: line in container.log, SECONDS, line)
 
 
-def controls(docker: Engine, kafka: Container, at: str) -> None:
-    """Faults, requests, waits and a reset by docker exec, for a client outside."""
+def check_control_commands(docker: Engine, kafka: Container, at: str) -> None:
+    """Check that faults, request tracing, waits and a reset work by docker exec, for a client outside the container."""
     kafka.sh("kcli cluster fault --request Produce --topic b --lose-response --times 1")
     kafka.sh("kcli cluster requests --request Produce --max-requests 2 > /tmp/requests 2>&1 &")
     until(lambda: "Watching" in kafka.sh("cat /tmp/requests"), SECONDS, "the recording")
@@ -47,9 +47,9 @@ def controls(docker: Engine, kafka: Container, at: str) -> None:
     assert docker.sh(f"kcli topics {at} --list").split() == []
 
 
-def test_a_container_without_a_word_is_a_broker_that_ends_when_it_is_asked_to(docker: Engine) -> None:
+def test_container_without_arguments_runs_a_broker_and_stops_cleanly(docker: Engine) -> None:
     kafka = docker.run("plain", {})
-    serves(kafka)
+    wait_until_serving(kafka)
     assert kafka.is_healthy()
     kafka.sh("nc -z localhost 9092")  # a usual health check of compose files
     kafka.sh("/opt/kafka/bin/kafka-topics.sh --bootstrap-server localhost:9092 --create --topic orders")
@@ -64,7 +64,7 @@ def test_the_image_has_the_compiled_build(docker: Engine) -> None:
     assert container.log.endswith(" [compiled]\n")
 
 
-def test_a_container_that_is_stopped_while_it_starts_does_not_wait_to_be_killed(docker: Engine) -> None:
+def test_container_stopped_during_startup_exits_without_being_killed(docker: Engine) -> None:
     """The first process of a container gets no signal for which it has no handler."""
     for line in ("===> User", "===> Configuring", "===> Using provided cluster id"):
         kafka = docker.run("early", {})
@@ -106,9 +106,9 @@ echo 'kafka-storage format --ignore-formatted -t "{id}" -c /etc/kafka/kafka.prop
         ("node", SCRAM.format(id=NODE["CLUSTER_ID"]), RUNNING),
     ],
 )
-def test_testcontainers_start_it(docker: Engine, language: str, steps: str, line: str) -> None:
+def test_testcontainers_kafka_modules_can_start_the_image(docker: Engine, language: str, steps: str, line: str) -> None:
     """The container waits for a script that Testcontainers copies into it once the port is known."""
-    variables = NODE | {  # not every shell keeps one with a hyphen
+    variables = NODE | {  # not every shell passes on a variable with a hyphen in its name
         "KAFKA_LISTENERS": "PLAINTEXT://0.0.0.0:9093,BROKER://0.0.0.0:9092,CONTROLLER://0.0.0.0:9094",
         "KAFKA_LISTENER_NAME_SECURE_SCRAM-SHA-512_SASL_JAAS_CONFIG": "ScramLoginModule required;",
     }
@@ -118,7 +118,7 @@ def test_testcontainers_start_it(docker: Engine, language: str, steps: str, line
     advertised = f"PLAINTEXT://localhost:{port},BROKER://{language}:9092"
     script = f"#!/bin/bash\nexport KAFKA_ADVERTISED_LISTENERS={advertised}\n{steps}\n"
     kafka.sh(f"printf %s {shlex.quote(script)} > /tmp/new; chmod 777 /tmp/new; mv /tmp/new /tmp/start.sh")
-    serves(kafka, line)
+    wait_until_serving(kafka, line)
     at = f"--bootstrap-server localhost:{port}"
     docker.sh(f"kcli topics {at} --create --topic a; echo hello | kcli console-producer {at} --topic a")
     assert docker.sh(f"kcli console-consumer {at} --topic a --from-beginning --max-messages 1") == "hello\n"
@@ -126,21 +126,21 @@ def test_testcontainers_start_it(docker: Engine, language: str, steps: str, line
     assert "listener.name.secure.scram-sha-512.sasl.jaas.config=ScramLoginModule required;" in settings
     users = docker.sh(f"kcli configs {at} --describe --entity-type users")
     assert ("ann" in users) == (language == "node")
-    controls(docker, kafka, at)
+    check_control_commands(docker, kafka, at)
     assert docker.sh(f"kcli configs {at} --describe --entity-type users") == users
     kafka.end()
 
 
-def test_a_node_whose_only_address_is_a_mapped_port_can_be_controlled(docker: Engine) -> None:
+def test_cluster_commands_work_if_the_node_advertises_only_a_mapped_port(docker: Engine) -> None:
     port = docker.publish("mapped", 9092)
     variables = NODE | {
         "KAFKA_LISTENERS": "BROKER://:9092,CONTROLLER://:9094",
         "KAFKA_ADVERTISED_LISTENERS": f"BROKER://localhost:{port}",
     }
     kafka = docker.run("mapped", variables)
-    serves(kafka)
+    wait_until_serving(kafka)
     at = f"--bootstrap-server localhost:{port}"
-    controls(docker, kafka, at)
+    check_control_commands(docker, kafka, at)
     assert "group.initial.rebalance.delay.ms=3000 " in docker.sh(f"kcli configs {at} --describe --broker 1 --all")
     assert kafka.stop() == 0
 
@@ -148,7 +148,7 @@ def test_a_node_whose_only_address_is_a_mapped_port_can_be_controlled(docker: En
 JAAS = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="ann" password="secret"{};'
 
 
-def test_stores_passwords_and_log_ins_come_from_the_folder_of_secrets(docker: Engine, tmp_path: Path) -> None:
+def test_keystore_passwords_and_jaas_config_come_from_the_secrets_directory(docker: Engine, tmp_path: Path) -> None:
     ours = certificate_authority.create("tests")
     issued = certificate_authority.issue(ours, "node", ["localhost"]).encode()
     key, certificate = load_pem_private_key(issued, None), x509.load_pem_x509_certificate(issued)
@@ -171,7 +171,7 @@ def test_stores_passwords_and_log_ins_come_from_the_folder_of_secrets(docker: En
     }
     tmp_path.chmod(0o755)
     kafka = docker.run("secured", secured, volumes=[f"{tmp_path}:/etc/kafka/secrets"])
-    serves(kafka)
+    wait_until_serving(kafka)
     assert kafka.is_healthy()
     (tmp_path / "client.properties").write_text(
         f"security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.jaas.config={JAAS.format('')}\n"
@@ -182,7 +182,7 @@ def test_stores_passwords_and_log_ins_come_from_the_folder_of_secrets(docker: En
     assert kafka.stop() == 0
 
 
-# Kafka's image cannot make the first SCRAM users: so people write an entry point that formats once more.
+# Kafka's image cannot create the first SCRAM users, so its users write an entry point that formats again.
 WITH_USERS = """
 set -e
 . /etc/kafka/docker/bash-config
@@ -197,14 +197,14 @@ exec /opt/kafka/bin/kafka-server-start.sh /opt/kafka/config/server.properties
 """
 
 
-def test_entry_points_that_people_wrote_for_kafkas_image_go_on(docker: Engine) -> None:
+def test_custom_entry_points_written_for_kafkas_image_still_work(docker: Engine) -> None:
     kafka = docker.run("own", {}, ["bash", "-c", WITH_USERS])
-    serves(kafka)
+    wait_until_serving(kafka)
     assert "ann" in kafka.sh("kafka-configs --bootstrap-server localhost:9092 --describe --entity-type users")
     assert kafka.stop() == 0
 
 
-def test_the_compose_file_makes_a_cluster_whose_records_outlive_its_containers(docker: Engine) -> None:
+def test_compose_cluster_keeps_its_records_when_containers_are_replaced(docker: Engine) -> None:
     services = yaml.safe_load((ROOT / "docs" / "compose.yaml").read_text())["services"]
 
     def up() -> dict[str, Container]:
@@ -213,9 +213,9 @@ def test_the_compose_file_makes_a_cluster_whose_records_outlive_its_containers(d
             for name, service in services.items()
         }
         for node in nodes.values():
-            serves(node)
+            wait_until_serving(node)
         for name, service in services.items():
-            for port, target in (map(int, each.split(":")) for each in service["ports"]):
+            for port, target in (map(int, port_mapping.split(":")) for port_mapping in service["ports"]):
                 docker.publish(name, target, port)
         return nodes
 

@@ -8,7 +8,7 @@ from threading import Event
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
 WAIT_S = 60
-# librdkafka's pauses are made for networks, and would be most of the time of each test.
+# librdkafka's default backoffs are meant for real networks, and would take most of the time of each test.
 SHORT_PAUSES = {"retry.backoff.ms": 10, "reconnect.backoff.ms": 10, "log_level": 0}
 READER = SHORT_PAUSES | {"enable.auto.commit": False, "fetch.wait.max.ms": 20, "fetch.error.backoff.ms": 10}
 
@@ -65,7 +65,7 @@ class Worker:
 
 
 def read(cluster, topic):
-    """The committed values in the first partition of a topic. That of a tombstone is None."""
+    """Return the committed values in the first partition of a topic. A tombstone's value is None."""
     settings = {**cluster.client_config(), **READER, "group.id": "unused", "enable.partition.eof": True}
     with closing(Consumer(settings)) as consumer:
         consumer.assign([TopicPartition(topic, 0, OFFSET_BEGINNING)])

@@ -27,7 +27,7 @@ def cluster(shared_cluster):
 # What the producer sends
 
 
-def test_the_producer_waits_for_all_replicas(cluster):
+def test_producer_sends_its_requests_with_acks_all(cluster):
     with cluster.requests("Produce") as requests:
         Shop(cluster).send("payments", "paid")
     assert [(request.client_id, request.fields["acks"]) for request in requests] == [("shop", -1)]
@@ -44,7 +44,7 @@ def test_records_that_are_sent_together_share_a_request(cluster):
 # When writing fails
 
 
-def test_a_refused_record_is_sent_again_and_written_once(cluster):
+def test_record_is_retried_after_not_enough_replicas_and_written_once(cluster):
     with cluster.fault("Produce", topic="payments", error="NOT_ENOUGH_REPLICAS", times=2):
         Shop(cluster).send("payments", "paid")
     assert read(cluster, "payments") == ["paid"]
@@ -57,7 +57,7 @@ def test_the_application_learns_of_a_record_that_cannot_be_written(cluster):
     assert (shop.errors, read(cluster, "payments")) == (["TOPIC_AUTHORIZATION_FAILED"], [])
 
 
-def test_a_lost_acknowledgement_makes_a_duplicate(cluster):
+def test_lost_produce_response_causes_a_duplicate_without_idempotence(cluster):
     with cluster.fault("Produce", lose_response=True, times=1):
         Shop(cluster, enable_idempotence=False).send("payments", "paid")
     assert read(cluster, "payments") == ["paid", "paid"]
@@ -147,14 +147,14 @@ def test_a_record_is_processed_again_if_its_commit_has_failed(cluster):
     assert crashing.processed == restarted.processed == ["paid"]
 
 
-def test_a_worker_outlasts_slow_fetches(cluster):
+def test_consumer_processes_records_despite_delayed_fetches(cluster):
     Shop(cluster).send("payments", "paid")
     with cluster.fault("Fetch", client_id="billing", delay=0.1), Worker(cluster, "payments").running() as worker:
         cluster.wait_until_consumed("billing")
     assert worker.processed == ["paid"]
 
 
-def test_a_wait_says_what_has_not_been_consumed(cluster):
+def test_wait_until_consumed_reports_the_unread_partitions_on_timeout(cluster):
     with Worker(cluster, "orders").running():
         cluster.wait_for_group("billing")
         Shop(cluster).send("payments", "paid")
@@ -177,7 +177,7 @@ def test_a_worker_does_not_see_an_aborted_transaction(cluster):
     assert worker.processed == ["kept"]
 
 
-def test_a_new_instance_fences_the_old_one(cluster):
+def test_new_transactional_producer_fences_the_old_instance(cluster):
     old = Shop(cluster, transactional_id="shop")
     old.producer.init_transactions(WAIT_S)
     old.producer.begin_transaction()
@@ -191,7 +191,7 @@ def test_a_new_instance_fences_the_old_one(cluster):
 # Compaction and retention
 
 
-def test_a_new_reader_finds_only_the_latest_value_of_each_key(cluster):
+def test_consumer_reads_only_the_latest_value_per_key_after_compaction(cluster):
     shop = Shop(cluster)
     shop.send("users", "Ann Old", "Ann New", key="ann")
     shop.send("users", "Bob", key="bob")
@@ -199,7 +199,7 @@ def test_a_new_reader_finds_only_the_latest_value_of_each_key(cluster):
     assert read(cluster, "users") == ["Ann New", "Bob"]
 
 
-def test_a_deleted_user_first_leaves_a_tombstone_and_then_nothing(cluster):
+def test_tombstone_survives_one_compaction_and_is_removed_by_the_next(cluster):
     Shop(cluster).send("users", "Ann", None, key="ann")
     cluster.compact("users")
     assert read(cluster, "users") == [None]
@@ -207,7 +207,7 @@ def test_a_deleted_user_first_leaves_a_tombstone_and_then_nothing(cluster):
     assert read(cluster, "users") == []
 
 
-def test_a_worker_that_was_away_too_long_misses_records(cluster):
+def test_consumer_misses_records_that_retention_deleted_while_it_was_down(cluster):
     shop = Shop(cluster)
     shop.send("events", "seen", timestamp=LONG_AGO_MS)
     with Worker(cluster, "events").running():

@@ -1,1 +1,1 @@
-"""Generated programs, played on kcli's broker and on Apache Kafka, whose results are compared."""
+"""Generated programs that run on kcli's broker and on Apache Kafka, and whose results are compared."""

@@ -1,4 +1,4 @@
-"""Builds the batches of a program, and describes batches without what differs from run to run."""
+"""Builds the record batches of a program, and describes batches without the details that vary between runs."""
 
 from collections.abc import Callable, Mapping
 from typing import Any
@@ -47,7 +47,9 @@ class Timeline:
 
 
 def build_batch(records: str, timestamp: int, codec: str, **producer: Any) -> bytes:
-    """`records` is a list such as `a,b-,c+,_`: keys, with `-` for a tombstone, `+` for a large value, `_` for null."""
+    """Build a batch from a key list such as `a,b-,c+,_`, where `-` marks a tombstone, `+` a large value, and `_` a null
+    key.
+    """
     return build.build(
         [
             Record(
@@ -64,7 +66,7 @@ def build_batch(records: str, timestamp: int, codec: str, **producer: Any) -> by
 
 
 def describe_batches(data: bytes, timeline: Timeline, producer_names: Mapping[int, str]) -> list[str]:
-    """A line for each whole batch, with its header and its records."""
+    """Return one line for each complete batch, describing its header and records."""
     return [
         _describe_batch(data[position : position + head.size], timeline, producer_names)
         for position, head in batch.headers(data)

@@ -1,4 +1,4 @@
-"""Plays programs on both brokers, finds the first step with different results, and shrinks such programs."""
+"""Runs programs on both brokers, finds the first step whose results differ, and shrinks those programs."""
 
 import difflib
 import re
@@ -61,7 +61,7 @@ def _first_difference(program: Program, kafka_results: list[str], kcli_results: 
 
 
 def shrink(differences: Sequence[Difference]) -> list[Difference]:
-    """For each difference, a shorter program whose last step still differs.
+    """Return, for each difference, a shorter program whose last step still differs.
 
     A run of many programs takes hardly longer than a run of one. So a round first tries to remove each step alone, and
     then the first one, two, three and so on of the steps that were not needed.
@@ -80,9 +80,9 @@ def shrink(differences: Sequence[Difference]) -> list[Difference]:
 def _try_removals(
     differences: Sequence[Difference], removals: Sequence[Sequence[tuple[int, ...]]]
 ) -> list[dict[tuple[int, ...], Difference]]:
-    """For each difference, those of its removals of steps that leave a difference in the same last step."""
+    """Return, for each difference, the step removals after which the same last step still differs."""
     trials = [(number, removal) for number in range(len(differences)) for removal in removals[number]]
-    results = compare([_without(differences[number].program, removal) for number, removal in trials])
+    results = compare([_without_steps(differences[number].program, removal) for number, removal in trials])
     remaining: list[dict[tuple[int, ...], Difference]] = [{} for _ in differences]
     for (number, removal), result in zip(trials, results, strict=True):
         if result and result.program[-1] == differences[number].program[-1]:
@@ -90,5 +90,5 @@ def _try_removals(
     return remaining
 
 
-def _without(program: Program, indexes: Collection[int]) -> Program:
+def _without_steps(program: Program, indexes: Collection[int]) -> Program:
     return [step for index, step in enumerate(program) if index not in indexes]

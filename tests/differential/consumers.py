@@ -1,4 +1,4 @@
-"""Reads topics to their ends with librdkafka or Java's consumer, in a process that the client may abort.
+"""Reads topics to the end with librdkafka or the Java consumer, in a separate process because the client may abort.
 
 Both programs take an address, an isolation level and topics, and print `TOPIC WORD` for each record or error.
 `python -m tests.differential.consumers` is the program for librdkafka.
@@ -20,7 +20,7 @@ PATIENCE_S = 20  # without any progress
 
 
 def read_topics(client: str, bootstrap: str, topics: Sequence[str]) -> dict[str, str]:
-    """For each topic, a line for each isolation level."""
+    """Read the topics, and return for each one a line of results per isolation level."""
     if client == "java":
         command = kafka.java(str(Path(__file__).with_name("ReadTopics.java")), *kafka.SHORT_RUN)
     else:
@@ -30,7 +30,7 @@ def read_topics(client: str, bootstrap: str, topics: Sequence[str]) -> dict[str,
 
 
 def _run(command: list[str], topics: Sequence[str]) -> dict[str, list[str]]:
-    """If the process fails, each half of the topics is read again, to find those that cause the failure."""
+    """Run the reader, and return its output by topic. If it fails, bisect the topics to find the ones that cause it."""
     process = subprocess.run([*command, *topics], cwd=kafka.ROOT, capture_output=True, text=True, check=False)
     if process.returncode and len(topics) > 1:
         return _run(command, topics[::2]) | _run(command, topics[1::2])

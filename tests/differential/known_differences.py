@@ -8,7 +8,7 @@ _RECORD = re.compile(r" (?P<offset>\d+):[^ @]+@\S+")
 
 
 def agree(program: Sequence[str], kafka_result: str, kcli_result: str) -> bool:
-    """Whether the results of a program's last step differ in known ways at most."""
+    """Return whether the results of a program's last step are equal apart from known differences."""
     step = program[-1]
     kafka_result = comparable(step, kafka_result)
     kcli_result = comparable(step, kcli_result)
@@ -23,14 +23,16 @@ def agree(program: Sequence[str], kafka_result: str, kcli_result: str) -> bool:
 
 
 def ends_comparison(step: str, kafka_result: str) -> bool:
-    """Whether Apache Kafka has forgotten the log's producers, as it does at a restart if all records are deleted."""
+    """Return whether Apache Kafka has lost the log's producer state, as it does on restart if all records are
+    deleted.
+    """
     log_start = _log_start(kafka_result)
     has_records = any(int(batch["last"]) >= log_start for batch in _BATCH.finditer(kafka_result))
     return step == "restart" and log_start > 0 and not has_records
 
 
 def comparable(step: str, result: str) -> str:
-    """A result without the details that are known to differ."""
+    """Return a result without the details that are known to differ."""
     log_start = _log_start(result)
     lines = [_without_base_timestamp_if_compacted(line) for line in result.splitlines()]
     lines = [_without_deleted_part(line, log_start) for line in lines]
@@ -50,7 +52,9 @@ def _log_start(result: str) -> int:
 
 
 def _without_base_timestamp_if_compacted(line: str) -> str:
-    """Apache Kafka encodes the remaining records of a batch again, relative to the first of them. kcli copies them."""
+    """Drop a compacted batch's base timestamp and size: Apache Kafka re-encodes the remaining records, but kcli copies
+    them.
+    """
     batch = _BATCH.search(line)
     if batch and 0 < len(_RECORD.findall(line)) <= int(batch["last"]) - int(batch["first"]):
         return re.sub(r"(?<==)(?!horizon)[-\w]+/| \d+B\b", "", line)
@@ -58,7 +62,9 @@ def _without_base_timestamp_if_compacted(line: str) -> str:
 
 
 def _without_deleted_part(line: str, log_start: int) -> str:
-    """If the log starts inside a batch, only kcli compacts the batch's deleted records, which may change its header."""
+    """Drop the header and deleted records of a batch that contains the log start offset, because only kcli compacts
+    them.
+    """
     batch = _BATCH.search(line)
     if not batch or not int(batch["first"]) < log_start <= int(batch["last"]):
         return line
@@ -67,17 +73,19 @@ def _without_deleted_part(line: str, log_start: int) -> str:
 
 
 def _without_first_snapshot(result: str) -> str:
-    """At startup, Apache Kafka deletes the producer snapshot of the first segment. kcli keeps it for truncations."""
+    """Drop the first segment's producer snapshot: Apache Kafka deletes it at startup, but kcli keeps it for
+    truncations.
+    """
     return re.sub(r"^((?:\d+\.index )?(\d+)\.log) \2\.snapshot", r"\1", result, flags=re.MULTILINE)
 
 
 def _without_indexes_of_empty_segments(result: str) -> str:
-    """Apache Kafka creates the indexes of a rolled segment at their first use."""
+    """Drop the index files of empty segments: Apache Kafka creates a rolled segment's indexes only on first use."""
     return re.sub(r"\b(\d+)\.(?:time)?index ", lambda name: name[0] * (f"\n{name[1]}.log: " in result), result)
 
 
 def _without_later_aborted_transactions(result: str) -> str:
-    """Apache Kafka may also list aborted transactions that begin after the batches of a response."""
+    """Drop aborted transactions that begin after the response's batches; Apache Kafka may list those too."""
     last_offset = max((int(batch["last"]) for batch in _BATCH.finditer(result)), default=-1)
 
     def filter_list(match: re.Match[str]) -> str:

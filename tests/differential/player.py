@@ -1,4 +1,4 @@
-"""Plays one program on one broker, on a topic of its own, and describes the result of each step as text."""
+"""Runs one program on one broker, on a dedicated topic, and describes the result of each step as text."""
 
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -30,7 +30,7 @@ from kcli_protocol.messages import (
 from kcli_protocol.special_timestamps import EARLIEST, LATEST, MAX_TIMESTAMP
 from kcli_server.log import checkpoint_formats, file_names
 from tests.differential.batches import MINUTE_MS, ODDITIES, Timeline, build_batch, describe_batches
-from tests.support.asking import Asking
+from tests.support.asking import RawClient
 from tests.support.nodes import Node
 from tests.support.waiting import until
 
@@ -83,7 +83,10 @@ class Player:
         self._producer_names: dict[int, str] = {}
 
     def play(self, program: Sequence[str]) -> Generator[str, Any, None]:
-        """Fill `results`. Yields what a step waits for, and is sent the records that a client has read."""
+        """Run the program and fill `results`.
+
+        The generator yields what each step waits for, and receives the records that a client read.
+        """
         try:
             for step in program:
                 verb, *arguments = step.split()
@@ -130,7 +133,9 @@ class Player:
     # -- producers
 
     def produce(self, by: str, records: str, time: str, codec: str = "none", odd: str = "") -> str:
-        """`odd` is one of ODDITIES or SEQUENCE_ODDITIES, or `twice` for two entries of the partition in the request."""
+        """Produce a batch. `odd` is one of ODDITIES or SEQUENCE_ODDITIES, or `twice` to list the partition twice in the
+        request.
+        """
         producer = self._producer(by)
         epoch = producer.epoch + {"new_epoch": by in IDEMPOTENT, "old_epoch": -(producer.epoch > 0)}.get(odd, 0)
         sequence = 0 if epoch > producer.epoch else producer.sequence + 5 * (odd == "gap")
@@ -272,7 +277,7 @@ class Player:
         return (yield from self._files_after({"retention.ms": str(age_ms), "retention.bytes": max_bytes}))
 
     def files(self) -> WaitingStep:
-        """The partition's files, with the batches of each segment and the leader epochs."""
+        """Describe the partition's files, with the batches of each segment and the leader epochs."""
         yield SETTLE
         return "\n".join(self._describe_files())
 
@@ -292,11 +297,11 @@ class Player:
 
     # -- requests
 
-    def _connect(self) -> Asking:
-        return Asking(self._node.bootstrap, wait_s=TIMEOUT_S)
+    def _connect(self) -> RawClient:
+        return RawClient(self._node.bootstrap, wait_s=TIMEOUT_S)
 
     def _send(self, request: Any, *, version: int, select: Callable[[Any], Any] = lambda response: response) -> Any:
-        """The selected part of the first response in which that part has no retriable error."""
+        """Retry a request until the selected part of the response has no retriable error, and return that part."""
 
         def attempt() -> Any:
             result = select(self._client.ask(request, version))
@@ -317,11 +322,11 @@ class Player:
             v3_and_below_topics=[add_partitions_to_txn.AddPartitionsToTxnTopic(self.topic, [0])],
         )
 
-        def is_answered() -> bool:
+        def is_final() -> bool:
             topic = _only(self._client.ask(request, 3).results_by_topic_v3_and_below)
             return _only(topic.results_by_partition).partition_error_code not in RETRIABLE
 
-        until(is_answered, TIMEOUT_S, f"the coordinator of {producer.transactional_id}")
+        until(is_final, TIMEOUT_S, f"the coordinator of {producer.transactional_id}")
 
     def _end_transaction(self, name: str, *, committed: bool) -> str:
         producer = self._producer(name)

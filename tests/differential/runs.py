@@ -1,4 +1,4 @@
-"""Plays many programs at once on a new broker, so that they share the waits for the cleaner and for restarts."""
+"""Runs many programs concurrently on a new broker, so that they share the waits for the cleaner and for restarts."""
 
 import os
 from collections.abc import Generator, Sequence
@@ -36,7 +36,7 @@ PROPERTIES = SMALL_INTERNAL_TOPICS | {
 
 
 def play_all(broker_kind: type[Node], directory: Path, programs: Sequence[Sequence[str]]) -> list[list[str]]:
-    """The results of the steps of each program."""
+    """Run all programs on a new broker, and return each program's step results."""
     timeline = Timeline(wall_clock_ms())
     with broker_kind(directory, PROPERTIES) as node, ThreadPoolExecutor(THREADS) as threads:
         with Asker(node.bootstrap) as asker:
@@ -59,7 +59,10 @@ def _resume(play: Generator[str, Any, None], value: Any) -> str | None:
 
 
 def _serve_next(node: Node, waits: dict[Player, str]) -> dict[Player, Any]:
-    """End one kind of wait, the cheapest first. Returns the players that may continue, with what they get."""
+    """Complete one kind of wait, the cheapest first.
+
+    Return the players that may continue, with the value to send each.
+    """
     if not waits:
         return {}
     event = min(waits.values(), key=lambda event: (event != SETTLE, event != RESTART, event))

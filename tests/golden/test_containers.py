@@ -1,6 +1,7 @@
 """Variables and files of containers, and the server.properties that a node gets; with --kafka from Apache Kafka itself.
 
-A line that begins with a slash is a file and its text. The properties come sorted, after what is said before.
+A line that begins with a slash is a file and its content. The output has the script's messages, then the sorted
+properties.
 """
 
 import os
@@ -23,19 +24,19 @@ def ours(given: dict[str, str], mounted: str | None) -> str:
     return plan.server_properties(given, mounted or "", DEFAULT)
 
 
-def theirs(given: dict[str, str], mounted: str | None, folder: Path) -> str:
+def theirs(env: dict[str, str], mounted: str | None, folder: Path) -> str:
     """The output of Apache Kafka's own wrapper. Without a cluster id it does not format a directory."""
     folders = [folder / name for name in ("default", "mounted", "final")]
-    for each in folders:
-        each.mkdir(exist_ok=True)
-        (each / "server.properties").unlink(missing_ok=True)
+    for directory in folders:
+        directory.mkdir(exist_ok=True)
+        (directory / "server.properties").unlink(missing_ok=True)
     (folders[0] / "server.properties").write_text(DEFAULT)
     (folders[2] / "server.properties").write_text("")
     if mounted is not None:
         (folders[1] / "server.properties").write_text(mounted)
-    options = [word for name, each in zip("DMF", folders, strict=True) for word in (f"-{name}", str(each))]
+    options = [word for name, directory in zip("DMF", folders, strict=True) for word in (f"-{name}", str(directory))]
     words = [*kafka.java("kafka.docker.KafkaDockerWrapper"), "setup", *options]
-    variables = {name: value for name, value in given.items() if name != "CLUSTER_ID"}
+    variables = {name: value for name, value in env.items() if name != "CLUSTER_ID"}
     subprocess.run(words, env=SHELL | variables, capture_output=True, check=False)
     return (folders[2] / "server.properties").read_text()
 
@@ -44,26 +45,28 @@ def theirs(given: dict[str, str], mounted: str | None, folder: Path) -> str:
 def write(request: pytest.FixtureRequest, tmp_path: Path) -> Callable[[dict[str, str], str | None], str]:
     if not request.config.getoption("--kafka"):
         return ours
-    return lambda given, mounted: theirs(given, mounted, tmp_path)
+    return lambda env, mounted: theirs(env, mounted, tmp_path)
 
 
-def test_a_node_gets_the_settings_that_apache_kafkas_image_makes_of_the_same(
+def test_container_variables_yield_the_same_configs_as_in_kafkas_image(
     write: Callable[[dict[str, str], str | None], str], rewrite: bool
 ) -> None:
-    def answer(command: str) -> str:
-        given, files = dict[str, str](), dict[str, str]()
+    def run_case(command: str) -> str:
+        env, files = dict[str, str](), dict[str, str]()
         for line in command.splitlines():
             name, _, text = line.partition(" " if line.startswith("/") else "=")
-            (files if line.startswith("/") else given)[name] = text
+            (files if line.startswith("/") else env)[name] = text
         files = {path: text.replace("\\n", "\n") for path, text in files.items()}
-        # A shell carries out what `configure` prints, and tells what it has then.
-        script = "\n".join([*plan.shell_commands(given, files.get), "printf '\\0'", "env -0"])
-        result = subprocess.run(["bash", "-c", script], env=SHELL | given, capture_output=True, text=True, check=False)
-        said, *variables = result.stdout.split("\0")
+        # A shell runs what `configure` prints, and then prints its environment.
+        script = "\n".join([*plan.shell_commands(env, files.get), "printf '\\0'", "env -0"])
+        result = subprocess.run(["bash", "-c", script], env=SHELL | env, capture_output=True, text=True, check=False)
+        messages, *variables = result.stdout.split("\0")
         if result.returncode:
-            return f"{said}exit {result.returncode}"
+            return f"{messages}exit {result.returncode}"
         environment = dict(variable.split("=", 1) for variable in variables if variable)
-        rows = write({name: value for name, value in environment.items() if name not in SHELL}, files.get(MOUNTED))
-        return said + "\n".join(sorted(filter(None, rows.splitlines())))
+        properties = write(
+            {name: value for name, value in environment.items() if name not in SHELL}, files.get(MOUNTED)
+        )
+        return messages + "\n".join(sorted(filter(None, properties.splitlines())))
 
-    datadriven.run(TEXT, answer, rewrite=rewrite)
+    datadriven.run(TEXT, run_case, rewrite=rewrite)

@@ -1,7 +1,7 @@
 """The responses to group members, compared with those of Apache Kafka 4.4.0.
 
-The texts are Kafka's own words: `pytest tests/golden/test_dialogues.py --kafka --rewrite` asks it again. The settings
-of the broker that a text needs are in its first lines, `# name=value`.
+The golden files are Kafka's own responses: `pytest tests/golden/test_dialogues.py --kafka --rewrite` records them
+again. The broker configs that a file needs are in its first lines, `# name=value`.
 """
 
 import re
@@ -28,7 +28,7 @@ SETTING = re.compile(r"^# ([a-z.]+)=(\S+)$", re.MULTILINE)
 
 
 class Brokers:
-    """Starts one broker for each set of settings in the texts."""
+    """Starts one broker for each set of configs in the texts."""
 
     def __init__(self, folder: Path, kind: type[Node], stack: ExitStack) -> None:
         self._folder, self._kind, self._stack = folder, kind, stack
@@ -51,7 +51,7 @@ def brokers(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node]) -
 
 
 @pytest.mark.parametrize("path", TEXTS, ids=lambda path: path.stem)
-def test_a_member_is_answered_as_kafka_answers(path: Path, brokers: Brokers, rewrite: bool) -> None:
+def test_responses_to_group_members_match_those_of_apache_kafka(path: Path, brokers: Brokers, rewrite: bool) -> None:
     node = brokers.of(path.read_text())
     with closing(Dialogue(node.bootstrap, {"t": TOPICS["t"]}, f"{path.stem}.")) as say:
         datadriven.run(path, say, rewrite=rewrite)

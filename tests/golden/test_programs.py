@@ -23,6 +23,6 @@ def results_by_path(broker_kind, tmp_path_factory):
 
 
 @pytest.mark.parametrize("path", PATHS, ids=lambda path: path.stem)
-def test_a_program_has_the_results_of_apache_kafka(path, results_by_path, rewrite):
+def test_differential_test_program_gets_the_same_results_as_on_kafka(path, results_by_path, rewrite):
     results = iter(results_by_path[path])
     datadriven.run(path, lambda step: comparable(step, next(results)), rewrite=rewrite)

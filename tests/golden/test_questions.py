@@ -1,6 +1,6 @@
-"""Every version of a request is answered as Apache Kafka 4.4.0 answers it (tests/golden/questions).
+"""Every version of a request gets the same response as from Apache Kafka 4.4.0 (tests/golden/questions).
 
-`pytest tests/golden/test_questions.py --kafka --rewrite` asks Apache Kafka anew.
+`pytest tests/golden/test_questions.py --kafka --rewrite` records Apache Kafka's responses again.
 """
 
 from pathlib import Path
@@ -15,7 +15,9 @@ TEXTS = sorted(Path(__file__).with_name("questions").glob("*.txt"))
 
 
 @pytest.mark.parametrize("path", TEXTS, ids=lambda path: path.stem)
-def test_an_answer_is_that_of_kafka(path: Path, tmp_path: Path, broker_kind: type[Node], rewrite: bool) -> None:
+def test_responses_in_every_api_version_match_those_of_apache_kafka(
+    path: Path, tmp_path: Path, broker_kind: type[Node], rewrite: bool
+) -> None:
     with broker_kind(tmp_path) as node, Asker(node.bootstrap) as asker:
         asker.wait_for_coordinators()
         datadriven.run(path, asker.ask, rewrite=rewrite)

@@ -35,14 +35,14 @@ def test_kcli_prints_what_kafka_prints(path: Path, calls: Calls, rewrite: bool) 
 
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("path", FAILURES, ids=lambda path: path.stem)
-def test_scripts_fail_as_those_of_kafka(path: Path, calls: Calls, rewrite: bool) -> None:
+def test_failure_output_under_script_names_matches_kafkas_scripts(path: Path, calls: Calls, rewrite: bool) -> None:
     _play(path, calls, SCRIPT, script_failures.complaints, rewrite=rewrite)
 
 
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("name", RECORDS_FOR_SCRIPTS)
-def test_scripts_report_mistakes_as_those_of_kafka(name: str, calls: Calls) -> None:
-    """The parts of these records that differ on purpose are about kcli's own names."""
+def test_usage_errors_under_script_names_match_kafkas_scripts(name: str, calls: Calls) -> None:
+    """Skips the recorded steps that differ on purpose, which are about kcli's own names."""
 
     def complaints(step: records.Step, got: records.Printed) -> list[str]:
         return [] if step.ours or "no.such." in step.words else script_failures.complaints(step, got)
@@ -51,7 +51,7 @@ def test_scripts_report_mistakes_as_those_of_kafka(name: str, calls: Calls) -> N
 
 
 def _play(path: Path, calls: Calls, command: str, complaints: records.Complaints, *, rewrite: bool) -> None:
-    """Make the calls of a record with kcli. `command` has `{}` for the name of a tool."""
+    """Replay the calls of a recording with kcli, and compare the output. `command` has `{}` for the tool's name."""
     text = path.read_text()
     printed_lines, wrong = [], []
     with place_for(text, Broker) as place:
@@ -72,8 +72,8 @@ def _play(path: Path, calls: Calls, command: str, complaints: records.Complaints
 def _beside(step: records.Step, got: records.Printed) -> str:
     recorded = step.ours or step.kafka
     assert recorded
-    rows = []
+    lines = []
     for name, printed in (("recorded", recorded), ("printed", got)):
-        rows += [f"  {name}: exit {printed.exit}", *(f"    out|{line}" for line in printed.out.splitlines())]
-        rows += [f"    err|{line}" for line in printed.err.splitlines()]
-    return "\n".join(rows) + "\n"
+        lines += [f"  {name}: exit {printed.exit}", *(f"    out|{line}" for line in printed.out.splitlines())]
+        lines += [f"    err|{line}" for line in printed.err.splitlines()]
+    return "\n".join(lines) + "\n"

@@ -1,8 +1,8 @@
-"""The responses to clients without sufficient rights are those of Apache Kafka 4.4.0 (tests/golden/refusals).
+"""The responses to clients without sufficient permissions are those of Apache Kafka 4.4.0 (tests/golden/refusals).
 
-What `--explain` makes of such answers is the same on both (tests/golden/explained).
+The output of `--explain` for such responses is the same on both brokers (tests/golden/explained).
 
-`pytest tests/golden/test_refusals.py --kafka --rewrite` asks Apache Kafka anew.
+`pytest tests/golden/test_refusals.py --kafka --rewrite` records Apache Kafka's responses again.
 """
 
 import shlex
@@ -64,8 +64,8 @@ def node(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node], port
         "transaction.state.log.num.partitions": "1",
     }
     with node as running, super_user(port) as admin:
-        made_topics = admin.create_topics([NewTopic(name, 1, 1) for name in ("hidden", "read", "seen")])
-        assert not [topic for topic in made_topics if isinstance(topic, Refused)]
+        created_topics = admin.create_topics([NewTopic(name, 1, 1) for name in ("hidden", "read", "seen")])
+        assert not [topic for topic in created_topics if isinstance(topic, Refused)]
         with Asker(running.bootstrap) as asker, allowed(admin, "ALL CLUSTER, ALL GROUP x, ALL TRANSACTIONAL_ID x"):
             asker.wait_for_coordinators()
             until(
@@ -78,12 +78,12 @@ def node(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node], port
 
 
 def super_user(port: int) -> Admin:
-    login = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.jaas.config": JAAS}
-    return connect(Connection(((HOST, port),), login))
+    auth_configs = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.jaas.config": JAAS}
+    return connect(Connection(((HOST, port),), auth_configs))
 
 
 def acl(text: str) -> Acl:
-    """The ACL `READ GROUP g` for anonymous clients."""
+    """Parse an ALLOW ACL for anonymous clients from a string such as `READ GROUP g`."""
     operation, kind, *name = text.split()
     return Acl(
         ResourcePattern(kind, name[0] if name else CLUSTER, "LITERAL"), AclEntry(NOBODY, EVERY, operation, "ALLOW")
@@ -98,7 +98,7 @@ def allow(admin: Admin, acls: Sequence[Acl]) -> None:
 
 @contextmanager
 def allowed(admin: Admin, texts: str) -> Iterator[None]:
-    acls = [acl(each) for each in texts.split(",") if each]
+    acls = [acl(text) for text in texts.split(",") if text]
     allow(admin, acls)
     yield
     admin.delete_acls([AclRemoval(rule.pattern, rule.entry) for rule in acls])
@@ -106,32 +106,36 @@ def allowed(admin: Admin, texts: str) -> Iterator[None]:
 
 
 @pytest.mark.parametrize("path", TEXTS, ids=lambda path: path.stem)
-def test_an_answer_is_that_of_kafka(path: Path, node: Node, port: int, rewrite: bool) -> None:
-    """A line `allow READ GROUP g, WRITE TOPIC t` before a question holds for this question alone."""
+def test_responses_to_unauthorized_clients_match_those_of_apache_kafka(
+    path: Path, node: Node, port: int, rewrite: bool
+) -> None:
+    """A line `allow READ GROUP g, WRITE TOPIC t` before a request adds these ACLs for that request only."""
     with Asker(node.bootstrap) as asker, super_user(port) as admin:
 
-        def answer_to(text: str) -> str:
-            given, _, question = text.partition("\n") if text.startswith(ALLOW) else ("", "", text)
-            with allowed(admin, given.removeprefix(ALLOW)):
-                return asker.ask(question)
+        def response_to(text: str) -> str:
+            acl_line, _, request = text.partition("\n") if text.startswith(ALLOW) else ("", "", text)
+            with allowed(admin, acl_line.removeprefix(ALLOW)):
+                return asker.ask(request)
 
-        datadriven.run(path, answer_to, rewrite=rewrite)
+        datadriven.run(path, response_to, rewrite=rewrite)
 
 
-def test_a_refusal_is_explained(node: Node, calls: Calls, tmp_path: Path, rewrite: bool) -> None:
+def test_explain_option_lists_the_acls_missing_for_a_denied_command(
+    node: Node, calls: Calls, tmp_path: Path, rewrite: bool
+) -> None:
     (tmp_path / "records.json").write_bytes(RECORDS)
 
-    def answer_to(command: str) -> str:
+    def output_of(command: str) -> str:
         _, *args = shlex.split(command)
         result = calls.kcli(args, b"a\n", tmp_path, environment={"KCLI_BOOTSTRAP_SERVER": node.bootstrap})
         lines = [*result.stdout.decode().splitlines(), *(f"! {line}" for line in result.stderr.decode().splitlines())]
         text = "\n".join(filter(None, (*lines, result.returncode and f"exit {result.returncode}")))
         return plain(text.replace(node.bootstrap, "BROKERS"))
 
-    datadriven.run(EXPLAINED, answer_to, rewrite=rewrite)
+    datadriven.run(EXPLAINED, output_of, rewrite=rewrite)
 
 
-def test_a_missing_acl_is_not_taken_for_what_a_cluster_does_not_offer(node: Node, port: int) -> None:
+def test_authorization_error_is_not_mistaken_for_an_unsupported_api(node: Node, port: int) -> None:
     with connect(Connection(((HOST, node.port),), {})) as anonymous, super_user(port) as admin:
         assert (anonymous.lacks_cluster_acls(), admin.lacks_cluster_acls()) == (True, False)
         with pytest.raises(Refused) as denied:

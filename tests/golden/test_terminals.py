@@ -32,12 +32,12 @@ TEXTS = [
 ]
 # Two blanks separate the cells of a row.
 ROW = re.compile(r"\S  +\S")
-# Real clusters have longer names than the golden texts.
+# Real clusters have longer names than the golden files.
 LONG_NAME = "payments.authorized.europe-west.orders-of-business-customers"
 
 
 def printed_lines(commands: list[str], home: Path) -> list[str]:
-    """What the lines of a golden text print on the terminal."""
+    """Run the commands of a golden file on a terminal, and return the lines that they print."""
     script, lines = Script(home), []
     for command in commands:
         word, *args = shlex.split(command)
@@ -50,12 +50,12 @@ def printed_lines(commands: list[str], home: Path) -> list[str]:
 
 @pytest.mark.parametrize("path", TEXTS, ids=lambda path: f"{path.parent.name}/{path.stem}")
 @pytest.mark.slow
-def test_tables_fit_even_with_a_long_name(path: Path, tmp_path: Path) -> None:
+def test_tables_fit_80_columns_even_with_a_long_topic_name(path: Path, tmp_path: Path) -> None:
     commands = [command.replace("orders", LONG_NAME) for command in datadriven.commands(path)]
     assert [line for line in printed_lines(commands, tmp_path) if ROW.search(line) and len(line) > COLUMNS] == []
 
 
-def test_settings_have_units_on_a_terminal_but_not_in_json(tmp_path: Path) -> None:
+def test_config_values_have_units_on_a_terminal_but_not_in_json(tmp_path: Path) -> None:
     cluster = ["broker 1", "topic a 1:1:1", "topic b 1:1:1", "set a retention.ms=604800000 segment.bytes=1073741824"]
     assert printed_lines([*cluster, "kcli configs diff -t a -t b"], tmp_path) == [
         "SETTING        topic a    topic b",

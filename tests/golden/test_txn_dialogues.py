@@ -1,6 +1,7 @@
 """The responses to transactional producers, compared with those of Apache Kafka 4.4.0.
 
-The texts are Kafka's own words: `pytest tests/golden/test_txn_dialogues.py --kafka --rewrite` asks it again.
+The golden files are Kafka's own responses: `pytest tests/golden/test_txn_dialogues.py --kafka --rewrite` records them
+again.
 """
 
 from collections.abc import Iterator
@@ -30,7 +31,9 @@ def broker(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node]) ->
 
 
 @pytest.mark.parametrize("path", TEXTS, ids=lambda path: path.stem)
-def test_a_producer_is_answered_as_kafka_answers(path: Path, broker: Node, rewrite: bool) -> None:
+def test_responses_to_transactional_producers_match_those_of_apache_kafka(
+    path: Path, broker: Node, rewrite: bool
+) -> None:
     prefix = f"{path.stem}."
     create_topic(broker.bootstrap, f"{prefix}t", PARTITIONS)
     with closing(TxnDialogue(broker.bootstrap, prefix)) as say:

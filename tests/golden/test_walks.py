@@ -1,6 +1,6 @@
 """kcli on our cluster prints what Apache Kafka's tools printed on theirs, while nodes stop and start.
 
-A walk ends at the first tool that kcli has not got.
+A walk (a recorded session) ends at the first tool that kcli lacks.
 """
 
 from collections.abc import Iterator
@@ -22,7 +22,9 @@ def cluster(tmp_path: Path) -> Iterator[Cluster]:
 
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("path", WALKS, ids=lambda path: path.stem)
-def test_a_walk_prints_what_kafka_printed(path: Path, cluster: Cluster, tmp_path: Path) -> None:
+def test_output_matches_a_recorded_kafka_session_with_broker_restarts(
+    path: Path, cluster: Cluster, tmp_path: Path
+) -> None:
     place = records.Place(tmp_path, cluster.bootstrap)
     played_calls = walks.play(
         records.parse(path.read_text()),

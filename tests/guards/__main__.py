@@ -41,7 +41,7 @@ def run_tests(copy: Path, tests: Iterable[str]) -> subprocess.CompletedProcess[s
 
 
 def write_source(path: Path, text: str) -> None:
-    """Bytecode would count as current after a change within one second that keeps the size."""
+    """Write a source file and delete its bytecode, which a same-size change within one second would not invalidate."""
     path.write_text(text)
     Path(cache_from_source(str(path))).unlink(missing_ok=True)
 

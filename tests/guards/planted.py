@@ -69,7 +69,7 @@ PINNED_CLUSTER = (
         old="self._pins.setdefault(connection.bootstrap, ClusterPin(os.environ.get(PINNED) or None))",
         new="ClusterPin(os.environ.get(PINNED) or None)",
         harm="doctor --fix changes another cluster than it has examined",
-        tests=(f"{PROTECTION_TESTS}::test_the_commands_of_one_command_line_share_the_pin_of_their_cluster",),
+        tests=(f"{PROTECTION_TESTS}::test_connections_of_one_command_line_share_the_cluster_id_pin",),
     ),
 )
 
@@ -89,7 +89,7 @@ PROTECTION = (
         old="key = (connection.context, connection.bootstrap, registry and registry.urls)",
         new="key = registry and registry.urls",
         harm="a command that changes two clusters checks only the first",
-        tests=(f"{PROTECTION_TESTS}::test_each_cluster_of_a_command_has_its_own_mark",),
+        tests=(f"{PROTECTION_TESTS}::test_each_cluster_of_a_command_has_a_separate_protection_level",),
     ),
     GuardBug(
         name="read-only-counts-as-protected",
@@ -97,7 +97,7 @@ PROTECTION = (
         old="        refuse_read_only(mark)\n",
         new="",
         harm="--yes changes a read-only cluster",
-        tests=(f"{PROTECTION_TESTS}::test_the_variable_makes_every_cluster_read_only",),
+        tests=(f"{PROTECTION_TESTS}::test_kcli_read_only_variable_makes_every_cluster_read_only",),
     ),
     GuardBug(
         name="any-answer-opens-a-protected-cluster",
@@ -105,7 +105,7 @@ PROTECTION = (
         old="if not self._answers[mark.context]:",
         new="if False:",
         harm="a y instead of the name changes a protected cluster",
-        tests=(f"{PROTECTION_TESTS}::test_a_protected_cluster_needs_its_name_at_a_terminal",),
+        tests=(f"{PROTECTION_TESTS}::test_protected_context_prompts_for_its_name_on_a_terminal",),
     ),
     GuardBug(
         name="dry-runs-pass-the-guard",
@@ -121,7 +121,7 @@ PROTECTION = (
         old="[Mark(READ_ONLY, None), *marks]",
         new="marks",
         harm="KCLI_READ_ONLY protects nothing",
-        tests=(f"{PROTECTION_TESTS}::test_the_variable_makes_every_cluster_read_only",),
+        tests=(f"{PROTECTION_TESTS}::test_kcli_read_only_variable_makes_every_cluster_read_only",),
     ),
     GuardBug(
         name="marks-go-by-address-only",
@@ -201,7 +201,7 @@ PROTECTION = (
         old="if self._must_not_look_up(kind):",
         new="if False:",
         harm="describing a group changes a read-only cluster",
-        tests=(f"{PROTECTION_TESTS}::test_asking_for_groups_does_not_create_the_coordinators_topics",),
+        tests=(f"{PROTECTION_TESTS}::test_read_only_queries_do_not_create_the_coordinator_topics",),
     ),
     GuardBug(
         name="hosts-skip-the-guard",
@@ -217,7 +217,9 @@ PROTECTION = (
         old='if fields.get(CONTEXT_NAME, "").strip() != mark.context:',
         new="if False:",
         harm="a click changes a protected cluster",
-        tests=("tests/unit/kcli/monitor/test_endpoints.py::test_a_mark_is_shown_and_guards_the_forms",),
+        tests=(
+            "tests/unit/kcli/monitor/test_endpoints.py::test_context_protection_level_is_shown_and_enforced_on_forms",
+        ),
     ),
     GuardBug(
         name="the-monitor-serves-any-host-name",
@@ -285,12 +287,12 @@ KEEPING_DATA = (
         old=" or internal_topics.is_internal(name)",
         new="",
         harm="a prune deletes all schemas",
-        tests=(f"{PRUNE_TESTS}::test_the_topic_of_the_schema_registry_is_neither_exported_nor_pruned_nor_harmed",),
+        tests=(f"{PRUNE_TESTS}::test_schemas_topic_is_never_exported_pruned_or_altered_unsafely",),
     ),
     GuardBug(
         name="expressions-match-internal-topics",
         file="kcli/topics/plan/selection.py",
-        old="is_internal(row.name, flagged=row.internal) for",
+        old="is_internal(topic.name, flagged=topic.internal) for",
         new="False for",
         harm="deleting '.*' deletes the offsets of all groups",
         tests=("tests/unit/kcli/topics/plan/test_selection.py",),
@@ -298,10 +300,10 @@ KEEPING_DATA = (
     GuardBug(
         name="a-doubtful-time-only-warns",
         file="kcli/command_line/options.py",
-        old="        if changes:\n            raise Setup(doubt",
-        new="        if False:\n            raise Setup(doubt",
+        old="        if changes:\n            raise Setup(warning",
+        new="        if False:\n            raise Setup(warning",
         harm="a time in microseconds deletes all records",
-        tests=("tests/unit/kcli/records/test_ranges.py::test_a_time_in_another_unit_decides_no_change",),
+        tests=("tests/unit/kcli/records/test_ranges.py::test_timestamp_not_in_milliseconds_is_rejected_for_changes",),
     ),
     GuardBug(
         name="a-topic-is-copied-onto-itself",
@@ -325,7 +327,7 @@ KEEPING_DATA = (
         old="if self._topic_ids.setdefault(name, topic_id) != topic_id:",
         new="if False:",
         harm="a copy continues in a new topic of the same name",
-        tests=("tests/unit/kcli/records/test_resumable.py::test_nothing_is_written_to_another_topic_of_the_same_name",),
+        tests=("tests/unit/kcli/records/test_resumable.py::test_nothing_is_written_to_a_recreated_topic",),
     ),
     GuardBug(
         name="schemas-outlive-their-topic",
@@ -333,7 +335,7 @@ KEEPING_DATA = (
         old="self.decoder.forget_schemas()",
         new="pass",
         harm="records are printed with the schema of a former registry",
-        tests=("tests/conformance/test_schema_ids.py::test_a_consumer_forgets_the_schemas_of_a_replaced_topic",),
+        tests=("tests/conformance/test_schema_ids.py::test_consumer_drops_cached_schemas_when_its_topic_is_recreated",),
     ),
     GuardBug(
         name="a-replay-sees-only-one-partition",
@@ -411,12 +413,14 @@ PLANNING = (
         old=" | dead_voters,",
         new=",",
         harm="can-stop counts a controller that has just died",
-        tests=("tests/golden/test_commands.py::test_a_command_prints_what_is_written[brokers/can_stop_controllers]",),
+        tests=(
+            "tests/golden/test_commands.py::test_command_output_matches_its_golden_file[brokers/can_stop_controllers]",
+        ),
     ),
     GuardBug(
         name="demote-ignores-the-isr",
         file="kcli/reassignments/plan/demotion.py",
-        old="broker in layout.isr.get(key, replicas) and ",
+        old="broker in layout.isr.get(partition, replicas) and ",
         new="",
         harm="a replica that is out of sync becomes the preferred leader",
         tests=(DEMOTION_TESTS,),
@@ -424,7 +428,7 @@ PLANNING = (
     GuardBug(
         name="demote-reorders-moving-partitions",
         file="kcli/reassignments/plan/demotion.py",
-        old="if key in layout.moving:",
+        old="if partition in layout.moving:",
         new="if False:",
         harm="demote replaces somebody else's reassignment",
         tests=(DEMOTION_TESTS,),
@@ -443,15 +447,15 @@ PLANNING = (
         old=" and self.sizes[partition] <= self.spare_bytes:",
         new=":",
         harm="the plan copies more than allowed",
-        tests=(f"{HARD_RULE_TESTS}::test_a_repair_of_racks_keeps_the_limit_of_bytes",),
+        tests=(f"{HARD_RULE_TESTS}::test_rack_repair_respects_max_bytes",),
     ),
     GuardBug(
         name="a-closed-broker-takes-over",
         file="kcli/reassignments/plan/balancing/leaders.py",
-        old="if other in open_brokers and ",
+        old="if candidate in open_brokers and ",
         new="if ",
         harm="a dead or cordoned broker becomes the second replica",
-        tests=(f"{HARD_RULE_TESTS}::test_a_broker_that_is_left_out_does_not_become_the_second_replica",),
+        tests=(f"{HARD_RULE_TESTS}::test_ineligible_broker_does_not_become_first_or_second_replica",),
     ),
     GuardBug(
         name="a-move-counts-only-racks",
@@ -460,7 +464,7 @@ PLANNING = (
         new="False",
         harm="three of four replicas are in one of two racks",
         tests=(
-            f"{HARD_RULE_TESTS}::test_four_replicas_in_two_racks_are_two_and_two",
+            f"{HARD_RULE_TESTS}::test_four_replicas_in_two_racks_are_split_evenly",
             f"{HARD_RULE_TESTS}::test_a_balance_leaves_racks_of_any_sizes_as_even_as_they_can_be",
         ),
     ),
@@ -470,7 +474,7 @@ PLANNING = (
         old="sorted(broker for broker in allowed & self.open if",
         new="sorted(broker for broker in self.open if",
         harm="a topic leaves the brokers of its rule",
-        tests=(f"{HARD_RULE_TESTS}::test_a_rule_comes_before_even_racks",),
+        tests=(f"{HARD_RULE_TESTS}::test_placement_rule_takes_precedence_over_rack_balance",),
     ),
     GuardBug(
         name="a-balance-ends-a-demotion",
@@ -486,7 +490,7 @@ PLANNING = (
         old="max(room.values(), default=0)",
         new="sum(room.values())",
         harm="a partition is planned for a broker whose disks are each too small",
-        tests=(f"{HARD_RULE_TESTS}::test_a_partition_goes_to_no_broker_whose_directories_are_each_too_small_for_it",),
+        tests=(f"{HARD_RULE_TESTS}::test_partition_skips_a_broker_whose_directories_are_each_too_small",),
     ),
     GuardBug(
         name="a-balance-needs-no-safe-order",
@@ -499,10 +503,10 @@ PLANNING = (
     GuardBug(
         name="a-balance-moves-partitions-with-dead-replicas",
         file="kcli/reassignments/plan/balancing/__init__.py",
-        old=" if alive.issuperset(layout.partitions[key]))",
+        old=" if alive.issuperset(layout.partitions[tp]))",
         new=")",
         harm="the moves never end",
-        tests=(f"{HARD_RULE_TESTS}::test_the_controller_ends_every_move_of_a_plan_beside_a_dead_or_cordoned_broker",),
+        tests=(f"{HARD_RULE_TESTS}::test_controller_can_complete_every_move_despite_a_dead_or_cordoned_broker",),
     ),
     GuardBug(
         name="a-plan-may-keep-a-cordoned-broker",
@@ -510,9 +514,7 @@ PLANNING = (
         old="if broker in controller.cordoned and",
         new="if broker in controller.cordoned and broker not in replicas and",
         harm="the controller rejects half of a drain",
-        tests=(
-            f"{HARD_RULE_TESTS}::test_a_cordoned_replica_is_replaced_only_if_its_partition_changes_and_the_release_demands_it",
-        ),
+        tests=(f"{HARD_RULE_TESTS}::test_cordoned_replica_is_replaced_only_in_changed_partitions_on_4_4",),
     ),
     GuardBug(
         name="every-gain-is-worth-copies",
@@ -520,7 +522,7 @@ PLANNING = (
         old="    if copied_bytes(layout, moves) < worth:",
         new="    if True:",
         harm="every run copies data again",
-        tests=(f"{ECONOMY_TESTS}::test_noise_copies_nothing_where_the_goals_are_out_of_reach",),
+        tests=(f"{ECONOMY_TESTS}::test_noise_causes_almost_no_copying_if_balance_goals_are_unreachable",),
     ),
 )
 
@@ -672,7 +674,7 @@ CHANGES = (
     GuardBug(
         name="a-yes-covers-a-replaced-topic",
         file="kcli/changes/execution.py",
-        old="if replaced and prompts.was_answered():",
+        old="if replaced and prompts.was_confirmed():",
         new="if False:",
         harm="the rest of a plan is carried out although the prompt is out of date",
         tests=(CHANGE_TESTS,),
@@ -680,7 +682,7 @@ CHANGES = (
     GuardBug(
         name="a-yes-covers-other-values",
         file="kcli/changes/execution.py",
-        old="if change.is_derived or prompts.was_answered():",
+        old="if change.is_derived or prompts.was_confirmed():",
         new="if False:",
         harm="undo overwrites a value that its prompt has not shown",
         tests=(CHANGE_TESTS,),
@@ -688,8 +690,8 @@ CHANGES = (
     GuardBug(
         name="a-shift-ignores-later-commits",
         file="kcli/changes/execution.py",
-        old="if change.is_derived or prompts.was_answered():",
-        new="if prompts.was_answered():",
+        old="if change.is_derived or prompts.was_confirmed():",
+        new="if prompts.was_confirmed():",
         harm="a group is set back to an offset that it has left",
         tests=(CHANGE_TESTS,),
     ),

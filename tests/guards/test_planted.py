@@ -8,13 +8,13 @@ from tests.guards.planted import BUGS, GuardBug
 from tests.support.planting import ROOT, mutated
 
 
-def test_names_are_unique() -> None:
+def test_planted_bug_names_are_unique() -> None:
     assert len({bug.name for bug in BUGS}) == len(BUGS)
 
 
 @pytest.mark.parametrize("bug", BUGS, ids=lambda bug: bug.name)
 def test_a_bug_can_be_planted_and_its_tests_exist(bug: GuardBug) -> None:
-    """If you have rewritten a guard, rewrite its row, and run: make guard-mutants MUTANT=NAME."""
+    """If you have rewritten a guard, update its GuardBug, and run: make guard-mutants MUTANT=NAME."""
     compile(mutated(bug), bug.file, "exec")
     assert bug.tests
     for test in bug.tests:

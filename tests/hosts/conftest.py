@@ -11,7 +11,7 @@ from tests.support.hosts import Network, network
 
 @pytest.fixture(scope="module")
 def hosts() -> Iterator[Network]:
-    """The admin machine has a cluster.yaml that describes them."""
+    """Three hosts without a cluster, and an admin machine with a cluster.yaml that describes them."""
     with tempfile.TemporaryDirectory() as folder, network(["h1", "h2", "h3"], Path(folder)) as machines:
         machines.admin.sh("kcli hosts init h1 h2 h3 > cluster.yaml")
         yield machines

@@ -6,7 +6,7 @@ from tests.support.hosts import Network
 from tests.support.waiting import until
 
 
-def test_check_and_dry_run_change_nothing(hosts: Network) -> None:
+def test_hosts_check_and_hosts_up_dry_run_change_nothing(hosts: Network) -> None:
     out = hosts.admin.sh("kcli hosts check")
     assert re.fullmatch(r"(h\d  ok     Python 3\.\d+\.\d+, user root, daemon, [\d.]+ GB free.*\n){3}", out)
     planned = hosts.admin.sh("kcli hosts up --dry-run")
@@ -14,13 +14,13 @@ def test_check_and_dry_run_change_nothing(hosts: Network) -> None:
     assert hosts["h1"].run("ls /var/lib/kafka").returncode != 0
 
 
-def test_without_a_terminal_up_needs_yes(hosts: Network) -> None:
+def test_hosts_up_without_a_terminal_requires_yes(hosts: Network) -> None:
     result = hosts.admin.run("kcli hosts up")
     assert result.returncode == 1
     assert result.stderr.endswith("Nothing was changed. To confirm, add --yes.\n")
 
 
-def test_a_host_name_that_leads_to_another_host_is_a_problem(hosts: Network) -> None:
+def test_hosts_check_reports_a_name_that_resolves_to_another_host(hosts: Network) -> None:
     hosts["h1"].sh(f"cp /etc/hosts /tmp/names; sed -i 's/.* h2$/{hosts['h3'].address} h2/' /etc/hosts")
     try:
         result = hosts.admin.run("kcli hosts check")
@@ -32,7 +32,7 @@ def test_a_host_name_that_leads_to_another_host_is_a_problem(hosts: Network) -> 
         hosts["h1"].sh("cp /tmp/names /etc/hosts")
 
 
-def test_occupied_and_unreachable_ports_are_problems(hosts: Network) -> None:
+def test_hosts_check_reports_occupied_and_unreachable_ports(hosts: Network) -> None:
     listener = hosts["h2"].popen("exec python3 -c 'import socket; s=socket.create_server((\"\", 9092)); s.accept()'")
     until(lambda: "LISTEN" in hosts["h2"].sh("ss -ltn | grep :9092 || true"), 20, "a listener")
     hosts["h3"].sh("ip route add blackhole 10.231.7.11/32")  # responses to h1 are dropped
@@ -46,7 +46,7 @@ def test_occupied_and_unreachable_ports_are_problems(hosts: Network) -> None:
         listener.communicate()
 
 
-def test_unknown_hosts_and_missing_ssh_keys_are_problems(hosts: Network) -> None:
+def test_hosts_check_reports_unknown_hosts_and_missing_ssh_keys(hosts: Network) -> None:
     admin = hosts.admin
     admin.sh("kcli hosts init h1 h2 h9 > other.yaml")
     hosts["h2"].sh("mv /root/.ssh/authorized_keys /root/.ssh/hidden_keys")
@@ -61,7 +61,7 @@ def test_unknown_hosts_and_missing_ssh_keys_are_problems(hosts: Network) -> None
     assert "    - it cannot resolve the name h9\n" in result.stdout
 
 
-def test_full_disks_and_wrong_clocks_are_problems(hosts: Network) -> None:
+def test_hosts_check_reports_full_disks_and_wrong_clocks(hosts: Network) -> None:
     """Only Python on the host sees the wrong time; the clock itself does not change."""
     hosts["h1"].sh("mkdir -p /var/lib/kafka/data; mount -t tmpfs -o size=100m tmpfs /var/lib/kafka/data")
     wrong_time = "import time\nnow = time.time_ns\ntime.time_ns = lambda: now() - 90_000_000_000\n"
@@ -78,7 +78,7 @@ def test_full_disks_and_wrong_clocks_are_problems(hosts: Network) -> None:
         hosts["h2"].sh(f"rm {library}/sitecustomize.py")
 
 
-def test_up_resumes_after_a_full_disk(hosts: Network) -> None:
+def test_hosts_up_resumes_after_a_full_disk(hosts: Network) -> None:
     """The disk gets full while the program is copied."""
     h3 = hosts["h3"]
     h3.sh("mkdir -p /var/lib/kafka/program /big; mount -t tmpfs -o size=5m tmpfs /var/lib/kafka/program")
@@ -94,7 +94,7 @@ def test_up_resumes_after_a_full_disk(hosts: Network) -> None:
     hosts.admin.sh("kcli hosts up --yes")
 
 
-def test_if_a_host_is_down_the_others_are_not_changed(hosts: Network) -> None:
+def test_hosts_up_changes_no_host_while_one_is_unreachable(hosts: Network) -> None:
     hosts["h3"].end()
     result = hosts.admin.run("kcli hosts up --yes")
     assert re.match(r"h3: .*(timed out|No route to host)", result.stderr)

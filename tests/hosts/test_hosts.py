@@ -38,7 +38,7 @@ def pids(admin: Host) -> dict[str, object]:
     return status(admin, "pid")
 
 
-def test_a_second_up_changes_nothing(cluster: Network) -> None:
+def test_second_hosts_up_changes_nothing(cluster: Network) -> None:
     before = pids(cluster.admin)
     assert cluster.admin.sh("kcli hosts up").startswith("Nothing to change.\nThe cluster is up.\n")
     assert pids(cluster.admin) == before
@@ -46,7 +46,7 @@ def test_a_second_up_changes_nothing(cluster: Network) -> None:
     assert [line.split()[1:3] for line in output.splitlines()[1:]] == [[name, "9092"] for name in NAMES]
 
 
-def test_up_applies_a_manifest(cluster: Network) -> None:
+def test_hosts_up_applies_a_manifest(cluster: Network) -> None:
     admin = cluster.admin
     admin.sh("echo 'topics: {filled: {replicas: 3}}' > kafka.yaml")
     assert "\n+ topic filled (replicas 3)\n" in admin.sh("kcli hosts up --yes --manifest kafka.yaml")
@@ -54,7 +54,7 @@ def test_up_applies_a_manifest(cluster: Network) -> None:
     admin.sh(f"kcli manifest undo --yes --bootstrap-server {BROKERS}")
 
 
-def test_up_changes_a_setting_on_all_nodes(cluster: Network) -> None:
+def test_hosts_up_applies_a_changed_config_by_restarting_all_nodes(cluster: Network) -> None:
     admin, before = cluster.admin, pids(cluster.admin)
     admin.sh("sed 's/^settings: {}/settings: {num.partitions: 4}/' cluster.yaml > four.yaml")
     plan = admin.sh("kcli hosts up --file four.yaml --dry-run")
@@ -65,7 +65,7 @@ def test_up_changes_a_setting_on_all_nodes(cluster: Network) -> None:
     admin.sh("kcli hosts up --yes")
 
 
-def test_dry_runs_stop_and_start_no_node(cluster: Network) -> None:
+def test_dry_runs_of_hosts_stop_start_and_restart_touch_no_node(cluster: Network) -> None:
     admin = cluster.admin
     before = pids(admin)
     for line, changes in {
@@ -79,7 +79,7 @@ def test_dry_runs_stop_and_start_no_node(cluster: Network) -> None:
     assert pids(admin) == before
 
 
-def test_only_one_node_can_be_stopped(cluster: Network) -> None:
+def test_hosts_stop_rejects_stopping_a_second_of_three_nodes(cluster: Network) -> None:
     admin = cluster.admin
     assert admin.sh("kcli hosts stop h2") == "h2  stopped\n"
     try:
@@ -111,13 +111,13 @@ def test_a_rolling_restart_loses_no_records(cluster: Network) -> None:
     assert sorted(map(int, read.split())) == list(range(count))
 
 
-def test_run_shows_the_output_and_failures_of_all_hosts(cluster: Network) -> None:
+def test_hosts_run_shows_the_output_and_failures_of_all_hosts(cluster: Network) -> None:
     result = cluster.admin.run("kcli hosts run 'hostname; test $(hostname) != h2 || { echo no >&2; exit 3; }'")
     assert sorted(result.stdout.splitlines()) == ["h1  h1", "h2  h2", "h3  h3"]
     assert (result.stderr, result.returncode) == ("h2  no\nh2: it ended with 3\n", 1)
 
 
-def test_files_and_folders_are_copied_to_all_hosts(cluster: Network) -> None:
+def test_hosts_copy_copies_files_and_directories_to_all_hosts(cluster: Network) -> None:
     admin = cluster.admin
     admin.sh("mkdir -p tree/inner; echo one > tree/a; printf 'exit 5' > tree/inner/b; chmod 750 tree/inner/b")
     assert admin.sh("kcli hosts copy tree /opt") == "h1  copied\nh2  copied\nh3  copied\n"
@@ -128,12 +128,12 @@ def test_files_and_folders_are_copied_to_all_hosts(cluster: Network) -> None:
     assert (refused.stderr, refused.returncode) == ("h2: /etc/hosts is a file, not a directory.\n", 1)
 
 
-def test_logs_shows_the_log_of_a_node(cluster: Network) -> None:
+def test_hosts_logs_shows_the_log_of_a_node(cluster: Network) -> None:
     assert "node 2" in cluster.admin.sh("kcli hosts logs h2")
 
 
-def test_status_shows_a_host_that_does_not_answer(cluster: Network) -> None:
-    """Its ssh server accepts the connection, and then sends nothing."""
+def test_hosts_status_shows_an_unresponsive_host_as_unknown(cluster: Network) -> None:
+    """The host's ssh server accepts the connection, and then sends nothing."""
     cluster["h3"].pause()
     try:
         result = cluster.admin.run("kcli hosts status")
@@ -159,7 +159,7 @@ def test_after_ctrl_c_in_a_rolling_restart_all_nodes_run(cluster: Network) -> No
     until(lambda: set(states(admin).values()) == {"running"}, 60, "all nodes to run")
 
 
-def test_up_resumes_after_ctrl_c_at_any_step(tmp_path: Path) -> None:
+def test_hosts_up_resumes_after_ctrl_c_at_any_step(tmp_path: Path) -> None:
     with network(["h1"], tmp_path) as hosts:
         admin, h1 = hosts.admin, hosts["h1"]
         admin.sh("kcli hosts init h1 > cluster.yaml")
@@ -178,7 +178,7 @@ def test_up_resumes_after_ctrl_c_at_any_step(tmp_path: Path) -> None:
         assert "was formatted, but is now empty: is its disk mounted?" in refused.stderr
 
 
-def test_up_manages_an_imported_cluster_without_formatting(tmp_path: Path) -> None:
+def test_hosts_up_manages_an_imported_cluster_without_formatting(tmp_path: Path) -> None:
     with network(["h1"], tmp_path) as hosts:
         admin = hosts.admin
         admin.sh("kcli hosts init h1 > cluster.yaml; kcli hosts up --yes")
@@ -195,7 +195,7 @@ def test_up_manages_an_imported_cluster_without_formatting(tmp_path: Path) -> No
         assert admin.sh("kcli topics --bootstrap-server h1:9092 --list") == "kept\n"
 
 
-def test_up_adds_a_host_from_the_description_with_systemd(tmp_path: Path) -> None:
+def test_hosts_up_adds_a_new_inventory_host_under_systemd(tmp_path: Path) -> None:
     with network(["h1", "h2"], tmp_path) as hosts:
         admin = hosts.admin
         for host in hosts.values():

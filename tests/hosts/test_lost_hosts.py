@@ -55,7 +55,7 @@ def test_a_lost_controller_is_replaced_by_a_new_host(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("quorum", ["dynamic", "static"])
-def test_a_lost_controller_is_replaced_by_a_machine_with_its_name(tmp_path: Path, quorum: str) -> None:
+def test_lost_controller_is_replaced_by_a_new_machine_with_the_same_name(tmp_path: Path, quorum: str) -> None:
     """Older versions created clusters with a static quorum."""
     with network(["h1", "h2", "h3"], tmp_path) as hosts:
         admin = hosts.admin

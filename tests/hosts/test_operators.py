@@ -19,7 +19,7 @@ def cluster(hosts: Network) -> Network:
     return hosts
 
 
-def test_only_one_operator_can_restart_the_cluster(cluster: Network) -> None:
+def test_concurrent_rolling_restarts_exclude_each_other(cluster: Network) -> None:
     admin = cluster.admin
     first = admin.popen("exec kcli hosts restart --rolling")
     second = admin.popen("exec kcli hosts restart --rolling")
@@ -29,7 +29,7 @@ def test_only_one_operator_can_restart_the_cluster(cluster: Network) -> None:
     assert set(states(admin).values()) == {"running"}
 
 
-def test_the_description_must_name_directories_with_data(cluster: Network) -> None:
+def test_hosts_up_rejects_an_inventory_that_omits_a_directory_with_data(cluster: Network) -> None:
     admin = cluster.admin
     admin.sh("sed 's/h2: {id: 2,/h2: {id: 2, directories: [\\/disk2\\/kafka],/' cluster.yaml > moved.yaml")
     refused = admin.run("kcli hosts up --file moved.yaml --yes")
@@ -45,7 +45,7 @@ def test_the_description_must_name_directories_with_data(cluster: Network) -> No
     admin.sh("mv first.yaml cluster.yaml; kcli hosts up --yes")
 
 
-def test_start_reports_an_occupied_port(cluster: Network) -> None:
+def test_hosts_start_reports_an_occupied_port(cluster: Network) -> None:
     admin, h2 = cluster.admin, cluster["h2"]
     admin.sh("kcli hosts stop h2")
     line = "exec python3 -c 'import socket; s = socket.create_server((\"127.0.0.1\", 9092)); s.listen(); input()'"
@@ -53,7 +53,7 @@ def test_start_reports_an_occupied_port(cluster: Network) -> None:
     until(lambda: "LISTEN" in h2.sh("ss -ltn | grep :9092 || true"), 20, "a listener")
     try:
         checked = admin.run("kcli hosts check").stdout
-        assert [row.split()[:2] for row in checked.splitlines() if row[0] == "h"] == [
+        assert [output_line.split()[:2] for output_line in checked.splitlines() if output_line[0] == "h"] == [
             ["h1", "ok"],
             ["h2", "wrong"],
             ["h3", "ok"],
@@ -66,7 +66,7 @@ def test_start_reports_an_occupied_port(cluster: Network) -> None:
     assert "h2  runs\n" in admin.sh("kcli hosts start")
 
 
-def test_start_reports_a_full_disk(cluster: Network) -> None:
+def test_hosts_start_reports_a_full_disk(cluster: Network) -> None:
     admin, h2 = cluster.admin, cluster["h2"]
     admin.sh("kcli hosts stop h2")
     h2.sh("mkdir /kept; cp -a /var/lib/kafka/. /kept; mount -t tmpfs -o size=600m tmpfs /var/lib/kafka")

@@ -27,7 +27,7 @@ def unpack(platform: str, folder: Path) -> Path:
     return folder / "program"
 
 
-def test_the_program_runs_without_installed_packages(tmp_path: Path) -> None:
+def test_archive_copied_to_hosts_runs_without_installed_packages(tmp_path: Path) -> None:
     folder = unpack(own_platform(), tmp_path)
     python = getattr(sys, "_base_executable", sys.executable)  # outside of the virtual environment, without packages
     line = [python, "-P", "-c", "import kcli.cli, kcli_server.node; print(kcli.__file__)"]
@@ -35,7 +35,7 @@ def test_the_program_runs_without_installed_packages(tmp_path: Path) -> None:
     assert out == f"{folder}/kcli/__init__.py\n"
 
 
-def test_other_platforms_get_their_own_packages(tmp_path: Path) -> None:
+def test_archive_for_another_platform_has_that_platforms_packages(tmp_path: Path) -> None:
     folder = unpack(ARM, tmp_path)
     compiled = [name for _, _, names in os.walk(folder) for name in names if ".cpython-" in name]
     assert compiled

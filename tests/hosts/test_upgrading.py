@@ -1,4 +1,4 @@
-"""kcli hosts upgrade, and going back, while clients write."""
+"""kcli hosts upgrade and its rollback, while clients write."""
 
 import io
 import tarfile
@@ -29,11 +29,11 @@ def cluster(hosts: Network) -> Network:
 
 
 def programs(admin: Host) -> set[str]:
-    """The versions of kcli on the hosts."""
+    """Return the kcli versions that are installed on the hosts."""
     return {line.split()[2] for line in admin.sh("kcli hosts run '/var/lib/kafka/kcli --version'").splitlines()}
 
 
-def test_upgrading_and_going_back_lose_no_records(cluster: Network) -> None:
+def test_rolling_upgrade_and_rollback_lose_no_records(cluster: Network) -> None:
     admin, count = cluster.admin, 60_000
     admin.sh(f"kcli topics --bootstrap-server {BROKERS} --create --topic load --partitions 6 --replication-factor 3")
     admin.sh("printf 'retries=2147483647\nenable.idempotence=true\n' > again.properties")
@@ -57,7 +57,7 @@ def test_upgrading_and_going_back_lose_no_records(cluster: Network) -> None:
     assert "program:" not in admin.sh("cat cluster.yaml")
 
 
-def test_apache_kafka_runs_from_an_archive_and_from_a_folder(tmp_path: Path) -> None:
+def test_apache_kafka_runs_from_an_archive_and_from_a_directory(tmp_path: Path) -> None:
     try:
         libs = kafka.libs()
     except kafka.Unavailable as missing:
@@ -76,10 +76,10 @@ def test_apache_kafka_runs_from_an_archive_and_from_a_folder(tmp_path: Path) -> 
         with open(tmp_path / f"{KAFKA}.tgz", "rb") as file:
             admin.popen(f"cat > {KAFKA}.tgz", stdin=file).communicate(timeout=60)
         admin.sh("kcli hosts init h1 h2 h3 > cluster.yaml")
-        own = (
+        kafka_yaml = (
             f"server: kafka\nprogram: {KAFKA}.tgz\nenvironment: {{KAFKA_HEAP_OPTS: -Xmx256m -XX:TieredStopAtLevel=1}}\n"
         )
-        admin.sh("cat >> cluster.yaml", own)
+        admin.sh("cat >> cluster.yaml", kafka_yaml)
         admin.sh("kcli hosts up --yes")
         assert states(admin) == dict.fromkeys(NAMES, "running")
         admin.sh(f"kcli topics --bootstrap-server {BROKERS} --create --topic kept --replication-factor 3")

@@ -1,1 +1,4 @@
-"""Every command that changes a cluster, disturbed at each of its requests and prompts. See `__main__.py`."""
+"""Tests every command that changes a cluster with a fault injected at each of its requests and prompts.
+
+See `__main__.py`.
+"""

@@ -1,4 +1,4 @@
-"""Play the cases of scenarios, and report those that break a rule."""
+"""Runs the cases of each scenario, and reports those that violate a rule."""
 
 import gc
 import importlib
@@ -43,7 +43,9 @@ class Tally(NamedTuple):
 
 
 def import_commands():
-    """Each command is a fork of this process, and would import its modules again."""
+    """Import all modules up front; otherwise each command, which runs in a fork of this process, would import them
+    again.
+    """
     for package in (kcli, kcli_protocol, kcli_server.handlers):
         for module in pkgutil.walk_packages(package.__path__, f"{package.__name__}."):
             if not NOT_IMPORTED.search(module.name):
@@ -54,7 +56,7 @@ def import_commands():
 
 
 def play_all(scenarios, jobs, sample, seed):
-    """Yield a Tally for each scenario. `sample` is the number of its cases to play; None: all."""
+    """Yield a Tally for each scenario. `sample` is the number of cases to run per scenario, or None for all."""
     import_commands()
     logging.getLogger().addHandler(logging.NullHandler())  # for the nodes
     with multiprocessing.get_context("fork").Pool(jobs, maxtasksperchild=1) as pool:
@@ -78,7 +80,7 @@ def _play(stage, sample, seed):
     assert clean.facts != stage.start, f"the command changes nothing: {clean.result}"
     assert typed.facts == clean.facts, f"typed at a terminal, it has another result: {typed.result}"
     kinds = [kind for kind in AT_REQUESTS if kind not in (REPLACED_TOPIC, OTHER_CHANGE) or stage.colleague(kind)]
-    # A read has no work, so a timeout before it is the same as one after it.
+    # A read changes nothing, so a timeout before it is equivalent to one after it.
     cases = [
         Case(kind, position)
         for position, point in enumerate(clean.points)

@@ -1,4 +1,4 @@
-"""A clock for commands that waits for nothing: a sleep moves it forward, and the simulated cluster follows."""
+"""A clock for commands that never waits: a sleep advances it, and the simulated cluster follows."""
 
 import ctypes
 import mmap
@@ -7,7 +7,7 @@ import time
 from contextlib import contextmanager
 
 real_time_s = time.monotonic
-# An event loop that gets nothing for this long, while the cluster is idle, skips the second time.
+# An event loop that gets no events for PATIENCE_S while the cluster is idle skips ahead by up to IDLE_SKIP_S.
 PATIENCE_S = 0.02
 IDLE_SKIP_S = 0.5
 
@@ -17,13 +17,13 @@ class _Shared(ctypes.Structure):
 
 
 class SkippingClock:
-    """Processes that are forked from this one share the time that was skipped."""
+    """A clock whose skipped time is shared with the processes forked from this one."""
 
     def __init__(self) -> None:
         self.detach()
 
     def install(self) -> None:
-        """Call this before kcli is imported, which takes the functions of `time` as its default ports."""
+        """Patch the `time` module. Call this before importing kcli, which binds those functions as defaults."""
         time.monotonic = lambda: real_time_s() + self.skipped_s
         time.sleep = self.skip
         selectors.DefaultSelector = _SkippingSelector
@@ -45,7 +45,7 @@ class SkippingClock:
 
     @contextmanager
     def serving(self):
-        """Meanwhile a command that waits for a response skips no time."""
+        """Mark the cluster as busy, so that a command that waits for a response skips no time."""
         was_busy = self._shared.is_cluster_busy
         self._shared.is_cluster_busy = True
         try:
@@ -55,7 +55,7 @@ class SkippingClock:
 
 
 class _SkippingSelector(selectors.DefaultSelector):
-    """For producers and consumers, which wait for their timeouts in an event loop."""
+    """A selector that skips idle time, for producers and consumers, which wait for their timeouts in an event loop."""
 
     def select(self, timeout=None):
         if timeout is None or timeout <= PATIENCE_S:

@@ -1,4 +1,4 @@
-"""A simulated cluster whose clients are told addresses of this machine, and the facts that it holds."""
+"""A simulated cluster that advertises real local addresses to its clients, and snapshots of its state ("facts")."""
 
 import asyncio
 import contextlib
@@ -51,7 +51,7 @@ class Layout(NamedTuple):
 
 
 class Cluster(SimNodes):
-    """`ports` has the port of this machine that each broker advertises."""
+    """A simulated cluster; `ports` holds the real local port that each broker advertises."""
 
     node_class = Node
 
@@ -93,7 +93,7 @@ class Cluster(SimNodes):
         return self._folder / f"node{node_id}.properties"
 
     def _format(self, node):
-        """kcli formats a real directory, whose files are copied to the simulated disk."""
+        """Format a real directory with kcli, and copy its files to the node's simulated disk."""
         self._folder.mkdir(exist_ok=True)
         self.properties_file(node.id).write_text(self.config(node))
         quorum = "--standalone" if node.id == 0 else "--no-initial-controllers"
@@ -104,7 +104,7 @@ class Cluster(SimNodes):
             node.disk.replace(str(path), path.read_bytes())
 
     async def call(self, request):
-        """The response of node 0, past the port of clients."""
+        """Send a request directly to node 0, bypassing the client port, and return the response."""
         key = KEYS[type(request).__module__.rpartition(".")[2]]
         client = self.client(0)
         client.use_newest(key)
@@ -114,7 +114,7 @@ class Cluster(SimNodes):
             client.disconnect()
 
     async def facts(self):
-        """All that commands can change, each under a tuple that begins with its kind."""
+        """Return all cluster state that commands can change, keyed by tuples that begin with the kind of state."""
         await asyncio.sleep(0.05)  # until all nodes have the same metadata
         facts = dict(self._metadata_facts())
         if "__consumer_offsets" in self[0].broker.image.topics:
@@ -159,22 +159,22 @@ class Cluster(SimNodes):
         for group in (await self.call(list_groups.ListGroupsRequest())).groups:
             facts["group", group.group_id] = True
             if group.group_type.lower() == "share":
-                row = describe_share_group_offsets.DescribeShareGroupOffsetsRequestGroup(group.group_id, None)
-                response = await self.call(describe_share_group_offsets.DescribeShareGroupOffsetsRequest([row]))
+                query = describe_share_group_offsets.DescribeShareGroupOffsetsRequestGroup(group.group_id, None)
+                response = await self.call(describe_share_group_offsets.DescribeShareGroupOffsetsRequest([query]))
                 topics = response.groups[0].topics
                 offsets = [
-                    (topic.topic_name, row.partition_index, row.start_offset)
+                    (topic.topic_name, partition.partition_index, partition.start_offset)
                     for topic in topics
-                    for row in topic.partitions
+                    for partition in topic.partitions
                 ]
             else:
-                row = offset_fetch.OffsetFetchRequestGroup(group.group_id, topics=None)
-                topics = (await self.call(offset_fetch.OffsetFetchRequest(groups=[row]))).groups[0].topics
+                query = offset_fetch.OffsetFetchRequestGroup(group.group_id, topics=None)
+                topics = (await self.call(offset_fetch.OffsetFetchRequest(groups=[query]))).groups[0].topics
                 names = self[0].broker.image.topic_names
                 offsets = [
-                    (topic.name or names[topic.topic_id], row.partition_index, row.committed_offset)
+                    (topic.name or names[topic.topic_id], partition.partition_index, partition.committed_offset)
                     for topic in topics
-                    for row in topic.partitions
+                    for partition in topic.partitions
                 ]
             facts |= {
                 ("offset", topic, index, group.group_id): offset for topic, index, offset in offsets if offset >= 0

@@ -1,4 +1,4 @@
-"""What must hold after every run, checked against the cluster itself."""
+"""Invariants that must hold after every run, checked against the cluster's actual state."""
 
 import re
 
@@ -7,8 +7,8 @@ from tests.interference.site import CRASHED
 
 # A command that overwrites a change which it has seen must say so.
 REPORTED = "Somebody else"
-# What a command could not read, it may leave out of its plan or of the journal. It must say that, too.
-# A drain also works for a user who may not cordon the broker.
+# A command may omit what it could not read from its plan or the journal, but must say so. A drain also works for a user
+# who may not cordon the broker.
 LEFT_OUT = re.compile("Stays: |cannot be undone|is not cordoned")
 # A planner avoids a broker whose log directories it could not read, so it makes another plan.
 OTHER_PLAN = "does not report its disk space"
@@ -16,7 +16,9 @@ IDENTIFYING = ("Metadata", "DescribeCluster", "GET /v1/metadata/id")
 
 
 class Judge:
-    """`clean` is the undisturbed run. `colleague_first` has a run after each kind of colleague's change."""
+    """Checks a run against `clean`, the undisturbed run, and `colleague_first`, the runs that start after each kind of
+    concurrent change.
+    """
 
     def __init__(self, stage, clean, colleague_first):
         self._stage = stage
@@ -49,7 +51,10 @@ class Judge:
             yield from self._check_recovery(observed)
 
     def _check_takeover(self, case, observed):
-        """Before a command has been told a cluster id, it cannot know which cluster was meant."""
+        """Check a run in which another cluster took over the address.
+
+        A command cannot detect this before it has seen a cluster ID.
+        """
         if any(point.name in IDENTIFYING for point in observed.points[: case.position]):
             if observed.other:
                 yield f"the other cluster was changed: {sorted(observed.other, key=str)}"
@@ -116,12 +121,13 @@ class Judge:
             yield f"undo has changed the colleague's topic: {sorted(touched, key=str)}"
 
     def _visibility(self, case, observed):
-        """Whether the command had read the resource before the colleague's change, and could see that change in time.
+        """Return whether the command had read the resource before the concurrent change, and whether it could see that
+        change in time.
 
         It could if it was at a prompt, if it reads the resource again before it sends a change, or if it sends none.
         """
         if case.position == BEFORE_START:
-            return True, True  # the user's earlier change has seen the former topic
+            return True, True  # the user's earlier change has seen the previous topic
         seen_by = self._stage.colleague(case.interference).seen_by
         earlier, later = observed.points[: case.position], observed.points[case.position :]
         seen_before = any(point.name.startswith(seen_by) for point in earlier)

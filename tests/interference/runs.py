@@ -38,7 +38,10 @@ class Point(NamedTuple):
 
 
 class Case(NamedTuple):
-    """`is_typed`: a person types the command in a protected context, so it has prompts."""
+    """One interference at one position.
+
+    With `is_typed`, a user types the command in a protected context, so it prompts.
+    """
 
     interference: str | None = None
     position: int | None = None
@@ -46,7 +49,7 @@ class Case(NamedTuple):
 
 
 class Observed(NamedTuple):
-    """What a run has done. The values of facts are those of `Cluster.facts`.
+    """The observed effects of one run. All facts have the format of `Cluster.facts`.
 
     trace      the facts at each point; only in the undisturbed run
     before     the facts when the colleague began, and `after` when the colleague had finished
@@ -108,10 +111,13 @@ class Stage:
         return line
 
     def _fill(self, cluster):
-        """A group's type is that of its first member, so requests come before the lines that commit offsets."""
-        given = [*map(self._expand, self.scenario.given)]
-        commits = [line for line in given if "--reset-offsets" in line]
-        self.site.require([line for line in given if line not in commits], self._colleague_home)
+        """Set up the scenario's initial state.
+
+        A group gets its type from its first member, so offset commits come last.
+        """
+        setup_lines = [*map(self._expand, self.scenario.given)]
+        commits = [line for line in setup_lines if "--reset-offsets" in line]
+        self.site.require([line for line in setup_lines if line not in commits], self._colleague_home)
         if self.scenario.prepare is not None:
             self.site.wait(self.scenario.prepare(cluster))
         self.site.require(commits, self._colleague_home)
@@ -124,7 +130,9 @@ class Stage:
         return line.replace("{cluster}", str(folder))
 
     def facts(self):
-        """Topic ids differ between runs, so the facts say who has created a topic."""
+        """Return the cluster's facts, with each topic ID replaced by who created the topic, since IDs differ between
+        runs.
+        """
         facts = self.site.wait(self.site.clusters[0].facts())
         labels = {key: self._topic_ids.get(value, "new") for key, value in facts.items() if key[0] == "topic"}
         return {key: value for key, value in (facts | labels).items() if key[0] not in self.scenario.ignored}
@@ -146,7 +154,7 @@ class Stage:
         return json.loads(result.output)["changes"]
 
     def interfere_as(self, colleague):
-        """Returns the facts before and after."""
+        """Apply a colleague's concurrent change, and return the cluster's facts before and after it."""
         before = self.facts()
         self._label_topics(self.site.facts(), "new")
         if colleague.line is None:
@@ -200,7 +208,7 @@ class Stage:
 
 
 def in_fork(home, work):
-    """The result of `work`, which gets a copy of the user's files."""
+    """Run `work` in a forked process with a copy of the user's home directory, and return its result."""
     reader, writer = os.pipe()
     copy = home.with_name(f"{home.name}-copy")
     shutil.copytree(home, copy)
@@ -227,13 +235,16 @@ def _journal_files(home):
 
 
 def _typed(line):
-    """The line of a person who wants to be asked. For the planners of reassignments, --yes has included --execute."""
+    """Return the command line without --yes and --force, so that it prompts.
+
+    Reassignment planners get --execute, which --yes implied.
+    """
     is_planner = re.match(r"reassign-partitions (demote|drain|place|set-rf) ", line)
     return re.sub(r" --(yes|force)\b", " --execute" if is_planner else "", line)
 
 
 class _Interferer(Observer):
-    """Counts the points of a command, and disturbs it at one of them."""
+    """Records a command's requests and prompts, and injects the case's interference at one of them."""
 
     def __init__(self, stage, case):
         self._stage = stage
@@ -254,7 +265,7 @@ class _Interferer(Observer):
 
     def on_request(self, request, forward):
         name = request.name
-        if name == scenarios.REPLACEMENT.seen_by and not request.asks_about(self._stage.scenario.topic):
+        if name == scenarios.REPLACEMENT.seen_by and not request.includes_topic(self._stage.scenario.topic):
             name = "DescribeOtherTopics"
         if not self._is_due(Point(name, request.is_change)):
             return forward()

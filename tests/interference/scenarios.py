@@ -1,4 +1,6 @@
-"""What each changing command is asked to do, in which cluster, and what a colleague does to the same resource."""
+"""A scenario for each command that changes a cluster: its command line, its cluster, and a colleague's concurrent
+change.
+"""
 
 import asyncio
 import json
@@ -26,7 +28,10 @@ from tests.interference.cluster import Layout
 
 
 class Colleague(NamedTuple):
-    """What somebody else does: this line, or else replace the topic. Requests that begin with `seen_by` show it."""
+    """A concurrent change by another user: the command `line`, or without a line, a replacement of the topic.
+
+    The change is visible to requests whose name begins with `seen_by`.
+    """
 
     seen_by: str
     line: str | None = None
@@ -35,12 +40,12 @@ class Colleague(NamedTuple):
 class Scenario(NamedTuple):
     """One call of a command.
 
-    command        its name in the table of conventions
-    given          the lines that fill the cluster
-    prepare        what only requests of other clients can set up
+    command        the command's name in the table of conventions
+    given          the command lines that set up the cluster
+    prepare        further setup that needs raw requests of other clients
     before         the user's own earlier changes, which an undo reverts
-    topic          the one that is replaced; None: the command is not about a topic
-    is_repeatable  whether a second call asks for the same state, rather than for more of the same
+    topic          the topic that a colleague replaces; None if the command is not about a topic
+    is_repeatable  whether a second call requests the same state, rather than a further change
     ignored        kinds of facts that a repeated request may change
     """
 
@@ -57,7 +62,7 @@ class Scenario(NamedTuple):
 
 
 async def replace_topic(cluster, name):
-    """The new topic has two partitions, too, and other records."""
+    """Delete a topic and recreate it, again with two partitions, but with different records."""
     replicas = [[0], [0]] if cluster.layout.brokers == 1 else [[0, 1], [1, 0]]
     assignments = [CreatableReplicaAssignment(index, brokers) for index, brokers in enumerate(replicas)]
     topic = CreatableTopic(name, -1, -1, assignments, [CreatableTopicConfig("retention.ms", "777600000")])
@@ -82,13 +87,15 @@ def _records(count):
 
 
 def _plan(*replicas):
-    rows = [{"topic": "orders", "partition": index, "replicas": row} for index, row in enumerate(replicas)]
-    return json.dumps({"version": 1, "partitions": rows})
+    partitions = [
+        {"topic": "orders", "partition": index, "replicas": assignment} for index, assignment in enumerate(replicas)
+    ]
+    return json.dumps({"version": 1, "partitions": partitions})
 
 
 def _schema(*fields):
-    rows = [{"name": name, "type": "int", "default": 0} for name in fields]
-    return json.dumps({"type": "record", "name": "Order", "fields": rows})
+    field_definitions = [{"name": name, "type": "int", "default": 0} for name in fields]
+    return json.dumps({"type": "record", "name": "Order", "fields": field_definitions})
 
 
 FILES = {
@@ -113,7 +120,7 @@ FILES = {
 
 
 async def start_streams_group(cluster):
-    """The group `app` consumes orders, has an internal topic, and has no members any more."""
+    """Create the streams group `app`, which consumes `orders`, has an internal topic, and has no members left."""
     topology = Topology(0, [Subtopology("0", ["orders"], state_changelog_topics=[TopicInfo("app-totals-changelog")])])
     tasks = {"active_tasks": [], "standby_tasks": [], "warmup_tasks": []}
     join = StreamsGroupHeartbeatRequest("app", "me", 0, rebalance_timeout_ms=60_000, topology=topology, **tasks)
@@ -128,7 +135,7 @@ async def start_streams_group(cluster):
 
 
 async def _open_transaction(cluster):
-    """The transaction of `shop` begins at offset 5 of orders-0."""
+    """Open a transaction with transactional ID `shop`, at offset 5 of orders-0."""
     await cluster.call(FindCoordinatorRequest(key_type=1, coordinator_keys=["shop"]))
     await asyncio.sleep(1)
     producer = await cluster.call(init_producer_id.InitProducerIdRequest("shop", 900_000))
@@ -166,27 +173,27 @@ def reset(tool, group, offset):
 
 
 def _group_scenarios(tool, group, seen_by):
-    given = (*ORDERS, reset(tool, group, 1))
+    setup = (*ORDERS, reset(tool, group, 1))
     other = Colleague(seen_by, reset(tool, group, 3))
     change = reset(tool, group, "--to-latest")
     return [
-        Scenario(tool, change, other, given),
-        Scenario(tool, f"{tool} --delete-offsets --group {group} --topic orders", other, given),
-        Scenario(tool, f"{tool} --delete --all-groups", other, given, topic=None),
-        Scenario(f"{tool} undo", f"{tool} undo", other, given, before=(change,)),
+        Scenario(tool, change, other, setup),
+        Scenario(tool, f"{tool} --delete-offsets --group {group} --topic orders", other, setup),
+        Scenario(tool, f"{tool} --delete --all-groups", other, setup, topic=None),
+        Scenario(f"{tool} undo", f"{tool} undo", other, setup, before=(change,)),
     ]
 
 
 def _of_any_group(subcommand, arguments):
-    given = (*ORDERS, reset("consumer-groups", "billing", 1))
+    setup = (*ORDERS, reset("consumer-groups", "billing", 1))
     other = Colleague("OffsetFetch", reset("consumer-groups", "billing", 3))
-    return Scenario(f"groups {subcommand}", f"groups {subcommand} {arguments}", other, given)
+    return Scenario(f"groups {subcommand}", f"groups {subcommand} {arguments}", other, setup)
 
 
 def _streams_scenario(command, line):
-    given = (*ORDERS, reset("consumer-groups", "app", 1))
+    setup = (*ORDERS, reset("consumer-groups", "app", 1))
     other = Colleague("OffsetFetch", reset("consumer-groups", "app", 3))
-    return Scenario(command, line, other, given, start_streams_group)
+    return Scenario(command, line, other, setup, start_streams_group)
 
 
 def _reassignment(subcommand, arguments, other=OTHER_MOVE, given=SPREAD, before=()):
@@ -195,8 +202,8 @@ def _reassignment(subcommand, arguments, other=OTHER_MOVE, given=SPREAD, before=
 
 
 def _of_registry(subcommand, line, other):
-    given = ("schemas register orders-value a.avsc",)
-    return Scenario(f"schemas {subcommand}", line, other, given, topic=None, layout=Layout(has_registry=True))
+    setup = ("schemas register orders-value a.avsc",)
+    return Scenario(f"schemas {subcommand}", line, other, setup, topic=None, layout=Layout(has_registry=True))
 
 
 def _of_quorum(command, line, given=(), prepare=None):

@@ -1,7 +1,7 @@
-"""Addresses of this machine behind which a simulated cluster answers, and commands that run against them.
+"""Local addresses that are served by a simulated cluster, and commands that run against these addresses.
 
-A command is a process of its own, so it can be killed and can have a terminal. This process passes on its requests one
-at a time, and the simulation runs only then.
+Each command is a separate process, so it can be killed and can have a terminal. This process forwards the command's
+requests one at a time, and the simulation runs only then.
 """
 
 import asyncio
@@ -30,30 +30,33 @@ CONTEXT = "prod"
 PROMPT = re.compile(rb"\[y/N\]: $|\(y/n\)\r\n$|(name of the context: )$")
 CRASHED = 99
 COMMAND_TIMEOUT_S = 120
-# The cluster follows a sleep of the command only so far: an idle simulation costs time, too.
+# The most that the cluster's clock advances for a sleep of the command: an idle simulation costs time, too.
 MAX_CATCH_UP_S = 2.0
 
 
 class Result(NamedTuple):
-    """The exit code is negative if the command was killed."""
+    """A command's exit code and output. The exit code is negative if the command was killed."""
 
     code: int
     output: str
 
 
 class Observer:
-    """Lets everything pass, and says yes."""
+    """Hooks for a command's requests and prompts. By default, all requests are forwarded and all prompts confirmed."""
 
     def on_request(self, request, forward):
-        """Returns the response; None closes the connection."""
+        """Return the response to a request, or None to close the connection."""
         return forward()
 
     def on_prompt(self):
-        """The command waits for an answer."""
+        """Called when the command waits at a confirmation prompt."""
 
 
 class Site:
-    """`cluster` is the one of the `clusters` that has the addresses now."""
+    """Local ports in front of simulated clusters.
+
+    `cluster` is the one of `clusters` that currently serves the ports.
+    """
 
     def __init__(self, layout, folder, cluster_class=Cluster, cluster_ids=CLUSTER_IDS):
         self.folder = folder
@@ -81,7 +84,7 @@ class Site:
         return self.wait(self.cluster.facts())
 
     def switch_to(self, cluster):
-        """Let this cluster take the addresses. That breaks all connections."""
+        """Route the local addresses to `cluster`, which breaks all connections."""
         self.cluster = cluster
         for command in self._running:
             command.disconnect()
@@ -147,7 +150,7 @@ class _Command:
         return Result(os.waitstatus_to_exitcode(status), output.decode(errors="replace"))
 
     def _serve(self, terminal):
-        """Pass on requests and answer prompts until the command ends. Returns what it has printed."""
+        """Forward requests and confirm prompts until the command ends. Return the command's output."""
         output, deadline = b"", real_time_s() + COMMAND_TIMEOUT_S
         while True:
             assert real_time_s() < deadline, f"the command does not end: {output[-2000:]!r}"
@@ -223,7 +226,7 @@ async def _abort(upstream):
 
 
 def _read(descriptor):
-    """Empty at the end, which a terminal and a reset connection report as errors."""
+    """Read from a descriptor. Return b"" at the end, which a terminal and a reset connection report as errors."""
     try:
         return os.read(descriptor, 1 << 16)
     except OSError:
@@ -231,7 +234,7 @@ def _read(descriptor):
 
 
 def _become_command(site, line, home, output):
-    """In a forked process. On a terminal it leads the foreground process group, as a typed command does."""
+    """Run a kcli command in this forked process, and exit. On a terminal, it leads the foreground process group."""
     try:
         os.chdir(site.folder)
         words, _, input_file = line.partition(" < ")

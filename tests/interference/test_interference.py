@@ -1,4 +1,4 @@
-"""`make test` plays a sample of the interference test that depends on the commit; `make thorough` plays all of it."""
+"""`make test` runs a sample of the interference test that depends on the commit; `make thorough` runs all of it."""
 
 import subprocess
 import sys
@@ -16,8 +16,8 @@ def test_every_command_that_changes_a_cluster_has_a_scenario():
 
 
 @pytest.mark.timeout(7200 if IS_THOROUGH else 600)
-def test_commands_keep_their_rules_whatever_happens_at_a_request():
-    """It runs in a process of its own, which replaces the clock and forks for every run."""
+def test_commands_stay_correct_under_interference_at_any_request():
+    """The campaign runs in a separate process, which replaces the clock and forks for every run."""
     sample = [] if IS_THOROUGH else ["--scenarios", "10", "--sample", "10", "--seed", str(TEST_SEED), "--jobs", "1"]
     command = [sys.executable, "-m", "tests.interference", *sample]
     result = subprocess.run(command, cwd=Path(__file__).parents[2], capture_output=True, text=True, check=False)

@@ -17,7 +17,7 @@ RESPONSE_TIMEOUT_S = 120
 
 
 class KafkaRequest:
-    """`is_handshake`: it only opens a connection."""
+    """A decoded Kafka request from a command. `is_handshake` is true if it only sets up a connection."""
 
     def __init__(self, data, *, is_first):
         self.data = data
@@ -30,17 +30,19 @@ class KafkaRequest:
 
     @staticmethod
     def length(data):
-        """That of the first request or response in these bytes; None if it is not complete."""
+        """Return the length of the first frame in `data`, or None if the frame is incomplete."""
         length = frames.SIZE_BYTES + frames.frame_size(data) if len(data) >= frames.SIZE_BYTES else None
         return length if length and length <= len(data) else None
 
-    def asks_about(self, topic):
-        """For a request that lists topics, or else means all. None stands for any topic."""
-        names = [row.name for row in self.message.topics]
+    def includes_topic(self, topic):
+        """Return whether the request covers `topic` (None: any topic). An empty topic list covers all topics."""
+        names = [entry.name for entry in self.message.topics]
         return topic is None or not names or topic in names
 
     def error(self, *, is_timeout):
-        """None if the response has no place for an error; the connection is closed instead."""
+        """Build an error response; None if the response has no error field, so that the connection is closed
+        instead.
+        """
         if self.name == "DescribeTopicPartitions" and not self.message.topics:
             return None
         key, version = self._header.api_key, self._header.version
@@ -91,7 +93,7 @@ class Upstream(asyncio.Protocol):
         self._changed.set()
 
     async def exchange(self, request):
-        """The response; None if the node closes the connection."""
+        """Send a request, and return the response, or None if the node closes the connection."""
         self.transport.write(request.data)
         async with asyncio.timeout(RESPONSE_TIMEOUT_S):
             while (length := request.length(self._received)) is None and not self._is_lost:

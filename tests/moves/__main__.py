@@ -14,7 +14,9 @@ from tests.moves.maintenance import Maintenance
 
 
 def size_of(seed):
-    """Of 100 seeds, one has 100 brokers and 20,000 partitions, and nine have up to 30 brokers."""
+    """Return a seed's cluster size: of 100 seeds, one has 100 brokers and 20,000 partitions, and nine up to 30
+    brokers.
+    """
     return "large" if seed % 100 == 99 else "medium" if seed % 10 == 9 else "small"
 
 
@@ -37,7 +39,7 @@ def main():
 
 
 def play(name, make_campaign, seeds, *, explains):
-    """Returns the number of seeds that have failed."""
+    """Run a campaign for each seed, print a summary, and return the number of failed seeds."""
     counts = Counter()
     for seed in seeds:
         with tempfile.TemporaryDirectory() as home:

@@ -1,4 +1,4 @@
-"""The Admin port on the model of a cluster."""
+"""An implementation of the `Admin` interface on the cluster model."""
 
 import contextlib
 import functools
@@ -19,7 +19,7 @@ LEVEL_OF_4_2 = 29
 
 
 def request(method):
-    """Let the admin's `interfere` act before and after the work of a request."""
+    """Decorate an admin method so that the admin's `interfere` hook runs before and after the request."""
 
     @functools.wraps(method)
     def send(self, *arguments, **keywords):
@@ -32,7 +32,7 @@ def request(method):
 
 
 class ModelAdmin:
-    """`rows_read` counts the partitions and replicas in its responses."""
+    """An admin client for `ModelCluster`. `rows_read` counts the partitions and replicas in its responses."""
 
     def __init__(self, cluster, interfere=lambda name, arguments, is_done: None):
         self.cluster = cluster
@@ -56,7 +56,8 @@ class ModelAdmin:
         if self.cluster.has_cordons:
             return features
         older = [
-            row._replace(level=LEVEL_OF_4_2) if row.name == "metadata.version" else row for row in features.features
+            feature._replace(level=LEVEL_OF_4_2) if feature.name == "metadata.version" else feature
+            for feature in features.features
         ]
         return features._replace(features=tuple(older))
 
@@ -71,7 +72,7 @@ class ModelAdmin:
         return tuple(TopicListing(name, self.cluster.topic_ids[name], False) for name in sorted(self.cluster.topics))
 
     def describe_topics(self, names=None):
-        """A client keeps asking the broker that it is connected to."""
+        """Describe topics at the lowest live broker, as a client keeps querying the broker that it is connected to."""
         return self.describe_topics_at(min(self.cluster.alive), names)
 
     @request
@@ -90,18 +91,24 @@ class ModelAdmin:
         self.rows_read += sum(len(topic.partitions) for topic in topics)
         return topics
 
-    def _described(self, row):
-        offline = () if self.cluster.alive.issuperset(row.replicas) else tuple({*row.replicas} - self.cluster.alive)
-        return Partition(row.key[1], row.leader, row.replicas, row.isr, offline=offline)
+    def _described(self, partition):
+        offline = (
+            ()
+            if self.cluster.alive.issuperset(partition.replicas)
+            else tuple({*partition.replicas} - self.cluster.alive)
+        )
+        return Partition(partition.key[1], partition.leader, partition.replicas, partition.isr, offline=offline)
 
     @request
     def list_partition_reassignments(self):
         moving = sorted(self.cluster.moving.items())
-        return tuple(Reassignment(*key, row.replicas, row.adding, row.removing) for key, row in moving)
+        return tuple(
+            Reassignment(*tp, partition.replicas, partition.adding, partition.removing) for tp, partition in moving
+        )
 
     @request
     def alter_partition_reassignments(self, targets):
-        return {key: self._reassign(self.cluster.partition(key), target) for key, target in targets.items()}
+        return {tp: self._reassign(self.cluster.partition(tp), target) for tp, target in targets.items()}
 
     def _reassign(self, partition, target):
         if partition is None:
@@ -117,7 +124,7 @@ class ModelAdmin:
 
     @request
     def elect_leaders(self, kind, partitions):
-        return {key: self._elect(self.cluster.partition(key)) for key in partitions}
+        return {tp: self._elect(self.cluster.partition(tp)) for tp in partitions}
 
     def _elect(self, partition):
         if partition is None:
@@ -132,13 +139,13 @@ class ModelAdmin:
     def describe_log_dirs(self, broker, *, partitions=None):
         self._check_alive(broker)
         stored = {disk: [] for disk in self.cluster.disks[broker]}
-        rows = filter(
+        hosted = filter(
             None, map(self.cluster.partition, self.cluster.hosted[broker] if partitions is None else partitions)
         )
-        for row in rows:
-            for logs, is_future in ((row.logs, False), (row.futures, True)):
+        for partition in hosted:
+            for logs, is_future in ((partition.logs, False), (partition.futures, True)):
                 if broker in logs:
-                    stored[logs[broker].disk].append(StoredReplica(*row.key, logs[broker].size, 0, is_future))
+                    stored[logs[broker].disk].append(StoredReplica(*partition.key, logs[broker].size, 0, is_future))
                     self.rows_read += 1
         open_disks = self.cluster.open_disks(broker)
         return tuple(
@@ -154,19 +161,19 @@ class ModelAdmin:
         self._check_alive(broker)
         disks = {disk.path: disk for disk in self.cluster.open_disks(broker)}
         responses = {}
-        for key, path in moves.items():
+        for partition, path in moves.items():
             if path not in disks:
-                responses[key] = Refused(ErrorCode.INVALID_REPLICA_ASSIGNMENT)
-            elif not self.cluster.move_to_disk(self.cluster.partition(key), disks[path]):
-                responses[key] = Refused(ErrorCode.REPLICA_NOT_AVAILABLE)
+                responses[partition] = Refused(ErrorCode.INVALID_REPLICA_ASSIGNMENT)
+            elif not self.cluster.move_to_disk(self.cluster.partition(partition), disks[path]):
+                responses[partition] = Refused(ErrorCode.REPLICA_NOT_AVAILABLE)
         return dict.fromkeys(moves) | responses
 
     @request
     def list_offsets(self, times):
-        """A record is a byte, and all records are older than any window."""
-        partitions = {key: self.cluster.partition(key) for key in times}
-        ends = {key: partition.size for key, partition in partitions.items() if partition}
-        return {key: LogPosition({EARLIEST: 0, LATEST: end}.get(times[key], -1)) for key, end in ends.items()}
+        """Model ListOffsets, with one record per byte and all records older than any requested timestamp."""
+        partitions = {tp: self.cluster.partition(tp) for tp in times}
+        ends = {tp: partition.size for tp, partition in partitions.items() if partition}
+        return {tp: LogPosition({EARLIEST: 0, LATEST: end}.get(times[tp], -1)) for tp, end in ends.items()}
 
     def _check_alive(self, broker):
         if broker not in self.cluster.alive:

@@ -1,7 +1,7 @@
 """One seed: operators apply plans and roll them back, while requests fail and the cluster is disturbed.
 
-In the end the troubles stop, and each operator repeats its command. Then the cluster has to be where they wanted it,
-apart from moves for which there is no room, and have the throttles that it had at the start.
+In the end the faults stop, and each operator repeats their command. Then the cluster must match the plans, apart from
+moves for which there is no disk space, and must have the throttles that it had at the start.
 """
 
 from collections import Counter
@@ -22,16 +22,16 @@ from tests.moves.rules import Rules
 from tests.support.operator import Operator
 
 ROUND_S = 5
-MAX_ROUNDS = 600  # of a run without troubles
+MAX_ROUNDS = 600  # of a run without faults
 MAX_REPETITIONS = 3
-# The chance of each trouble in a round.
+# The chance of each fault in a round.
 TROUBLES = {"topic": 0.03, "request": 0.1, "kill": 0.04, "interrupt": 0.04, "stop": 0.01}
 ROOM_CHANGES = ("dead brokers", "deleted topics", "bursts", "hidden directories")
 NO_ROOM = ("Not enough disk space", "The reassignment was cancelled:", "The plan has no safe order")
 
 
 class Killed(BaseException):
-    """kill -9, at a request."""
+    """Simulates kill -9 of kcli at a request."""
 
 
 class Actor(Operator):
@@ -42,7 +42,7 @@ class Actor(Operator):
         rng, cluster = campaign.rng, campaign.cluster
         self._campaign = campaign
         self.targets = {target.key: target.replicas for target in plan.targets}
-        self.original = {key: cluster.partition(key).replicas for key in self.targets}
+        self.original = {partition: cluster.partition(partition).replicas for partition in self.targets}
         self.topic_ids = {topic: cluster.topic_ids[topic] for topic, _ in self.targets}
         self.plan = plan._replace(topic_ids=self.topic_ids)
         batch_size = rng.choice([2, 10, 50] if len(self.targets) < 100 else [50, 200])
@@ -54,7 +54,7 @@ class Actor(Operator):
         self.may_change_throttles = throttle is not None
         self.is_rolling_back = False
         self.rejection = None
-        self.trouble = None  # the requests until it, and the exception
+        self.trouble = None  # the number of requests until a fault, and the exception to raise
 
     @property
     def cancels_by_itself(self):
@@ -79,7 +79,7 @@ class Actor(Operator):
 
     def type_command(self):
         cluster = self._campaign.cluster
-        rates = {key: row.write_rate for key in self.targets if (row := cluster.partition(key))}
+        rates = {tp: partition.write_rate for tp in self.targets if (partition := cluster.partition(tp))}
         self.rejection = None
         try:
             if self.is_rolling_back:
@@ -90,17 +90,17 @@ class Actor(Operator):
             self.output.append(failure.message)
             self.rejection = failure.message
 
-    def existing_keys(self):
+    def existing_partitions(self):
         cluster = self._campaign.cluster
         return [
-            key
-            for key in self.targets
-            if key[0] in cluster.topics and cluster.topic_ids[key[0]] == self.topic_ids[key[0]]
+            partition
+            for partition in self.targets
+            if partition[0] in cluster.topics and cluster.topic_ids[partition[0]] == self.topic_ids[partition[0]]
         ]
 
 
 class Campaign:
-    """`counts` says what has happened. `play` raises AssertionError."""
+    """One seeded campaign of reassignments under faults. `counts` tallies the events; `play` raises AssertionError."""
 
     def __init__(self, seed, size, home):
         self.rng = rng = Random(seed)
@@ -156,7 +156,7 @@ class Campaign:
             actor.kill()
             self.counts["kills"] += 1
 
-    # -- troubles
+    # -- fault injection
 
     def _make_trouble(self):
         rng = self.rng
@@ -204,7 +204,7 @@ class Campaign:
     # -- the end
 
     def _finish(self):
-        """Let the runs end without troubles, and repeat those that have not reached their goal."""
+        """Let the runs finish without faults, and repeat the runs that have not reached their goal."""
         for actor in self.actors:
             actor.trouble = None
         self._run_to_end()
@@ -227,41 +227,40 @@ class Campaign:
         self.rules.check_disks(self.cluster.tick(DELETE_DELAY_S))
 
     def _check_cost(self, actor, rows, rounds):
-        """A round reads the plan's topics, the replicas that anybody moves, and a share of the other partitions."""
+        """Check that a round reads only the plan's topics, the moving replicas, and a share of the other partitions."""
         topics = sum(len(self.cluster.topics.get(topic, ())) for topic in actor.topic_ids)
-        replicas = 4 * sum(len(other.targets) for other in self.actors)
+        replicas = 4 * sum(len(operator.targets) for operator in self.actors)
         survey = 2 * max(SURVEYED_PARTITIONS_PER_ROUND, len(actor.targets))
         once = 6 * self.counts["partitions"]
         survey += once // ROUNDS_PER_FULL_LISTING
         assert rows <= once + rounds * (topics + replicas + survey), f"{rounds} rounds have read {rows} rows"
 
     def _judge(self, actor):
-        keys = actor.existing_keys()
-        if actor.rejection and keys:
+        partitions = actor.existing_partitions()
+        if actor.rejection and partitions:
             assert actor.rejection.startswith(NO_ROOM), actor.rejection
             self.counts["rejected plans"] += 1
         if actor.rejection:
             return
         goal = actor.original if actor.is_rolling_back else actor.targets
         reasons = {
-            TopicPartition(row["topic"], row["partition"]): row["message"] for row in actor.report.data["failed"]
+            TopicPartition(failure["topic"], failure["partition"]): failure["message"]
+            for failure in actor.report.data["failed"]
         }
         assert all(reason.startswith(NO_ROOM) for reason in reasons.values()), reasons
         assert not reasons or self._may_lack_room(actor), f"a safe order was accepted, and not completed: {reasons}"
-        for key in keys:
-            partition = self.cluster.partition(key)
-            assert key in reasons or partition.replicas == goal[key], (
-                f"{key} is at {partition.replicas}, not {goal[key]}"
-            )
+        for tp in partitions:
+            partition = self.cluster.partition(tp)
+            assert tp in reasons or partition.replicas == goal[tp], f"{tp} is at {partition.replicas}, not {goal[tp]}"
         if not actor.is_rolling_back:
-            for (*key, broker), path in actor.plan.directories.items():
-                if tuple(key) in {*keys} - reasons.keys():
-                    assert self.cluster.partition(key).logs[broker].disk.path == path, f"{key} is not in {path}"
+            for (*tp, broker), path in actor.plan.directories.items():
+                if tuple(tp) in {*partitions} - reasons.keys():
+                    assert self.cluster.partition(tp).logs[broker].disk.path == path, f"{tp} is not in {path}"
         self.counts["moves without room"] += len(reasons)
-        self.counts["rolled back" if actor.is_rolling_back else "moved"] += len(keys) - len(reasons)
+        self.counts["rolled back" if actor.is_rolling_back else "moved"] += len(partitions) - len(reasons)
 
     def _may_lack_room(self, actor):
-        """Whether anything but the plan's own moves, in their order, has taken room."""
+        """Return whether anything but the plan's own moves, in their order, may have used up disk space."""
         is_disturbed = any(self.counts[kind] for kind in ROOM_CHANGES)
         return self.has_writes or len(self.actors) > 1 or is_disturbed or actor.is_rolling_back
 
@@ -274,7 +273,7 @@ class Campaign:
             if actor.plan.cordons and not (actor.is_rolling_back and not actor.rejection):
                 configs = {key: value for key, value in configs.items() if key[2] != CORDONS}
         if self.counts["uses of Kafka's tool"]:
-            # The tool deletes standing throttles, and a run takes the tool's throttle for a standing one.
+            # Kafka's tool deletes preexisting throttles, and a run mistakes the tool's throttle for a preexisting one.
             tool_values = {*map(str, TOOL_RATES), "999:0", "999:1"}
             configs = {key: value for key, value in configs.items() if value not in tool_values}
             self.standing = {key: value for key, value in self.standing.items() if key in configs or key[2] == MIN_ISR}
@@ -286,7 +285,10 @@ class Campaign:
         )
 
     def _may_have_left_rates(self, configs):
-        """Between two moves of a run, another machine cannot tell that run's rate from a standing one."""
+        """Return whether the only changed configs are throttle rates left behind by two concurrent operators.
+
+        Between two moves of a run, another machine cannot distinguish that run's rate from a preexisting throttle.
+        """
         rates = [str(actor.options.throttle) for actor in self.actors if actor.options.throttle]
         changed = {key for key, _ in configs.items() ^ self.standing.items()}
         return len(rates) == 2 and bool(changed) and all(configs.get(key) in rates for key in changed)

@@ -18,7 +18,7 @@ DELETE_DELAY_S = 60  # file.delete.delay.ms
 
 @dataclass(eq=False)
 class Disk:
-    """`written` counts what producers have added, and `logs` the replicas, by which a broker chooses."""
+    """A log directory. `written` counts the bytes that producers have added; `logs` counts replicas, for placement."""
 
     broker: int
     path: str
@@ -75,18 +75,18 @@ class ModelCluster:
         self.moving = {}
         self.relocating = {}
         self.growing = []
-        self.refilling = set()  # the replicas that are catching up after a loss, each a partition and a broker
+        self.refilling = set()  # the replicas that are catching up after a loss, as (partition, broker)
         self.stale_metadata = {}  # for each broker that lags, the topics as it knows them
         self._preferred = {}
         self._deletions = []
         self._topics_created = 0
 
-    def partition(self, key):
-        rows = self.topics.get(key[0], ())
-        return rows[key[1]] if key[1] < len(rows) else None
+    def partition(self, tp):
+        partitions = self.topics.get(tp[0], ())
+        return partitions[tp[1]] if tp[1] < len(partitions) else None
 
     def partitions(self):
-        return (partition for rows in self.topics.values() for partition in rows)
+        return (partition for partitions in self.topics.values() for partition in partitions)
 
     def create_topic(self, name, partitions):
         self._topics_created += 1
@@ -117,11 +117,11 @@ class ModelCluster:
     def lacking(self, disk):
         """The bytes that the replicas on a disk have yet to copy."""
         partitions = filter(None, map(self.partition, self.hosted[disk.broker]))
-        logs = ((row, copies.get(disk.broker)) for row in partitions for copies in (row.logs, row.futures))
+        logs = ((hosted, copies.get(disk.broker)) for hosted in partitions for copies in (hosted.logs, hosted.futures))
         return sum(partition.size - log.size for partition, log in logs if log and log.disk is disk)
 
     def _create_log(self, partition, broker):
-        """Like Kafka, it takes the directory with the fewest logs, however full that is."""
+        """Create a replica's log. Like Kafka, choose the directory with the fewest logs, however full it is."""
         self.hosted[broker][partition.key] = None
         fewest = min(self.open_disks(broker) or self.disks[broker], key=lambda disk: disk.logs)
         partition.logs[broker] = self._new_log(self._preferred.pop((*partition.key, broker), fewest))
@@ -167,16 +167,16 @@ class ModelCluster:
             self._complete(partition)
 
     def cancel(self, partition):
-        """Returns False if that would need an unclean election."""
+        """Cancel a partition's reassignment. Return False if cancelling would need an unclean election."""
         if not {*partition.isr} - {*partition.adding}:
             return False
         self._drop(partition, partition.adding)
         return True
 
     def _complete(self, partition):
-        kept = {*partition.replicas} - {*partition.removing}
-        awaited = kept if len(partition.adding) < len(partition.removing) else {*partition.adding}
-        if awaited <= kept.intersection(partition.isr) and kept.intersection(partition.isr):
+        staying = {*partition.replicas} - {*partition.removing}
+        awaited = staying if len(partition.adding) < len(partition.removing) else {*partition.adding}
+        if awaited <= staying.intersection(partition.isr) and staying.intersection(partition.isr):
             self._drop(partition, partition.removing)
 
     def _drop(self, partition, brokers):
@@ -204,7 +204,7 @@ class ModelCluster:
                 self._find_leader(partition)
 
     def start_broker(self, broker, *, has_lost_logs=False):
-        """Its replicas catch up at once, unless it has lost them; new ones continue to be copied."""
+        """Restart a broker. Its replicas catch up at once, unless it lost its logs; reassignment copies continue."""
         self.alive.add(broker)
         for partition in self.partitions():
             if broker in partition.replicas:
@@ -224,7 +224,7 @@ class ModelCluster:
         }
 
     def clear_throttles(self, topics):
-        """What --verify and --cancel of Kafka's tool do for a plan with these topics."""
+        """Clear throttles as --verify and --cancel of Kafka's tool do for a plan with these topics."""
         for (kind, name), configs in self.configs.items():
             if name in topics if kind == "topic" else int(name) in self.alive:
                 for config in (LEADER_RATE, FOLLOWER_RATE, DIRECTORY_RATE, LEADERS, FOLLOWERS):
@@ -239,7 +239,7 @@ class ModelCluster:
     # -- time
 
     def throttle(self, partition, broker, side):
-        """The rate that limits a replica as a leader or as a follower; None if there is none."""
+        """Return the throttle rate that applies to a replica as leader or follower, or None if it is unthrottled."""
         rate, replicas = {"leader": (LEADER_RATE, LEADERS), "follower": (FOLLOWER_RATE, FOLLOWERS)}[side]
         listed = _items(self.configs["topic", partition.key[0]].get(replicas, ""))
         value = self.configs["broker", str(broker)].get(rate)
@@ -265,10 +265,10 @@ class ModelCluster:
             log.disk.written += size
 
     def _refill(self, seconds):
-        for key, broker in sorted(self.refilling):
-            partition = self.partition(key)
+        for tp, broker in sorted(self.refilling):
+            partition = self.partition(tp)
             if partition is None or broker not in partition.replicas or broker in partition.isr:
-                self.refilling.remove((key, broker))
+                self.refilling.remove((tp, broker))
             elif broker in self.alive and partition.leader is not None:
                 log = partition.logs[broker]
                 self._resize(log, min(partition.size, log.size + seconds * REFILL_RATE))
@@ -297,7 +297,12 @@ class ModelCluster:
         return grown
 
     def _copy_between_disks(self, seconds):
-        copies = [(row, broker) for row in self.relocating.values() for broker in row.futures if broker in self.alive]
+        copies = [
+            (partition, broker)
+            for partition in self.relocating.values()
+            for broker in partition.futures
+            if broker in self.alive
+        ]
         shares = Counter(broker for _, broker in copies)
         grown = []
         for partition, broker in copies:
@@ -308,5 +313,5 @@ class ModelCluster:
             if log.size == partition.size:
                 self._delete(partition.logs[broker])
                 partition.logs[broker] = partition.futures.pop(broker)
-        self.relocating = {key: partition for key, partition in self.relocating.items() if partition.futures}
+        self.relocating = {tp: partition for tp, partition in self.relocating.items() if partition.futures}
         return grown

@@ -1,4 +1,4 @@
-"""What happens beside a reassignment: brokers fail, logs shrink and grow, and others use Kafka's tool."""
+"""What happens during a reassignment: brokers fail, logs shrink and grow, and other operators use Kafka's tool."""
 
 from tests.moves.cluster import FOLLOWER_RATE, FOLLOWERS, LEADER_RATE, LEADERS
 from tests.moves.layouts import MB
@@ -11,7 +11,7 @@ TOOL_RATES = (3 * MB, 90 * MB)
 
 
 class Disturbances:
-    """Each seed has its own selection of them, so that one kind does not hide the faults of another."""
+    """Random disturbances. Each seed enables a subset, so that one kind does not hide the bugs that another exposes."""
 
     def __init__(self, rng, cluster, rules, counts):
         self._rng = rng
@@ -19,7 +19,7 @@ class Disturbances:
         self._rules = rules
         self._counts = counts
         self._kinds = [kind for kind in CHANCES if rng.random() < 0.6]
-        self._recoveries = []  # each a time, and a function
+        self._recoveries = []  # (time, function) pairs
         self._tool_topic = None
 
     def strike(self):
@@ -39,7 +39,7 @@ class Disturbances:
         self._recoveries.append((self._cluster.now_s + seconds, recovery))
 
     def _broker(self):
-        """A restart, a longer outage, or a new disk that has to be refilled."""
+        """Take a broker down, for a restart, a longer outage, or a new disk that has to be refilled."""
         cluster = self._cluster
         if len(cluster.alive) < len(cluster.disks):
             return
@@ -78,7 +78,9 @@ class Disturbances:
         self._counts["bursts"] += 1
 
     def _tool(self):
-        """--execute --throttle for an empty partition, which moves at once, and --verify a little later."""
+        """Imitate Kafka's tool: --execute --throttle for an empty partition, which moves at once, and later
+        --verify.
+        """
         cluster = self._cluster
         if self._tool_topic is not None:
             return

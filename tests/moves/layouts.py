@@ -1,4 +1,4 @@
-"""Clusters with unequal, nearly full disks, and plans that do not care about the way, like those of Kafka's tool."""
+"""Clusters with unequal, nearly full disks, and plans that ignore intermediate disk use, like those of Kafka's tool."""
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ANY, ReassignmentPlan, TargetReplicas
@@ -53,7 +53,7 @@ def _add_standing_throttles(rng, cluster):
 
 
 def build_plan(rng, cluster, partitions, max_disk, drained=None):
-    """Move some of these partitions. Each disk that gets replicas ends within its limit, if the brokers choose well."""
+    """Build a plan that moves some of these partitions, and that fits the disks if brokers choose them well."""
     room = {disk: max_disk * disk.capacity - disk.used for disks in cluster.disks.values() for disk in disks}
     candidates = [partition for partition in partitions if drained is None or drained in partition.replicas]
     # Up to one plan in ten has a move that may not fit at all.
@@ -67,19 +67,19 @@ def build_plan(rng, cluster, partitions, max_disk, drained=None):
         if all(room[disk] >= partition.size for disk in arrivals) or rng.random() < chance_of_excess:
             for disk, size in (*changes, *((disk, -partition.size) for disk in arrivals)):
                 room[disk] += size
-            is_named = rng.random() < 0.5
+            specifies_dirs = rng.random() < 0.5
             paths = [
-                disk.path if disk in arrivals and (is_named or broker in partition.logs) else ANY
+                disk.path if disk in arrivals and (specifies_dirs or broker in partition.logs) else ANY
                 for broker, disk in places.items()
             ]
             targets.append(TargetReplicas(*partition.key, tuple(places), tuple(paths)))
-    # The order in which the moves were made up is safe; that of the plan need not be.
+    # The order in which the moves were generated is safe; the plan's order need not be.
     rng.shuffle(targets)
     return ReassignmentPlan(tuple(targets), cordons={} if drained is None else {drained: ("*",)})
 
 
 def _new_places(rng, cluster, partition, drained):
-    """The disk of each replica after a move: another broker, one more or less, another order, or another disk."""
+    """Return each replica's disk after a random move: replace, add, remove or reorder replicas, or change a disk."""
     places = {broker: partition.logs[broker].disk for broker in partition.replicas}
     others = sorted(cluster.disks.keys() - places.keys())
     kind = "replace" if drained is not None else rng.choice(["replace"] * 5 + ["add", "remove", "reorder", "relocate"])

@@ -1,6 +1,7 @@
 """One seed: an operator types a sequence of commands on a disturbed cluster, and cron runs `balance` between them.
 
-The commands run as typed. Whenever they sleep, the model's time passes, and other commands may run beside them.
+The commands go through the real CLI. Whenever one sleeps, the model's time passes, and other commands may run
+concurrently.
 """
 
 import json
@@ -26,7 +27,7 @@ CHANCES = {"stop": 0.04, "demote": 0.04, "topic": 0.03}
 
 
 class Maintenance:
-    """`counts` says what has happened. `play` raises AssertionError."""
+    """One seeded sequence of maintenance commands. `counts` tallies the events; `play` raises AssertionError."""
 
     def __init__(self, seed, home):
         self.rng = rng = Random(seed)
@@ -40,7 +41,7 @@ class Maintenance:
         self.transcript = []
         self._home = home
         self._admin = ModelAdmin(self.cluster, self._check_request)
-        self._running = []  # the command that the operator waits for, and one that runs beside it
+        self._running = []  # the command that the operator waits for, and one that runs concurrently
         self._unhealthy = set()  # the brokers that the running command has never seen healthy
         self._was_undisturbed = True  # during the running command
         self._last_errors = []
@@ -59,7 +60,7 @@ class Maintenance:
                     self.rng.choice([self._drain, self._demote, self._end, self._end, self._balance_leaders])()
                     for _ in range(self.rng.choice([0, 2, 20])):
                         self._pass_round()
-                    self._type("balance", "--throttle", THROTTLE)
+                    self._run_command("balance", "--throttle", THROTTLE)
             except AssertionError as error:
                 error.add_note("\n".join(self.transcript[-40:]))
                 raise
@@ -68,7 +69,7 @@ class Maintenance:
 
     def _drain(self):
         broker = self.rng.choice(sorted(self.cluster.disks))
-        data = self._type("drain", broker, "--throttle", THROTTLE)
+        data = self._run_command("drain", broker, "--throttle", THROTTLE)
         if data is None:
             self._roll_back()
             return
@@ -77,13 +78,13 @@ class Maintenance:
         self.drained.add(broker)
 
     def _roll_back(self):
-        """The line that a failed run prints has no options, and still has to be throttled."""
+        """Run the rollback command that a failed run suggests. It has no options, but must still be throttled."""
         if words := [line.split() for line in self._last_errors if line.startswith("Roll back with:")]:
-            self._type(*words[0][words[0].index("reassign") + 1 :])
+            self._run_command(*words[0][words[0].index("reassign") + 1 :])
 
     def _demote(self):
         broker = self.rng.choice(sorted(self.cluster.disks))
-        if self._type("demote", broker) is not None:
+        if self._run_command("demote", broker) is not None:
             led = [partition.key for partition in self.cluster.partitions() if partition.leader == broker]
             assert not led or self.cluster.stale_metadata, f"demote has succeeded, and broker {broker} leads {led}"
             self.demoted.add(broker)
@@ -96,24 +97,28 @@ class Maintenance:
         (self.drained if command == "drain" else self.demoted).remove(broker)
         before = {partition.key: {*partition.replicas} for partition in self.cluster.partitions()}
         was_moving = bool(self.cluster.moving)
-        if self._type(command, broker, "--end") is not None and command == "demote":
+        if self._run_command(command, broker, "--end") is not None and command == "demote":
             self._check_leaders({broker})
         if not was_moving:
-            moved = [key for key, brokers in before.items() if {*self.cluster.partition(key).replicas} != brokers]
+            moved = [tp for tp, brokers in before.items() if {*self.cluster.partition(tp).replicas} != brokers]
             assert not moved, f"{command} --end has moved {moved}"
 
     def _balance_leaders(self):
-        if self._type("balance", "--leaders-only") is not None:
+        if self._run_command("balance", "--leaders-only") is not None:
             self._check_leaders(self.cluster.disks.keys() - self.demoted)
 
     def _check_leaders(self, brokers):
-        """A disturbance during the command may have moved a leader that the command had elected."""
+        """Check that preferred replicas on `brokers` lead, unless a disturbance may have moved a leader meanwhile."""
         if self._was_undisturbed:
-            partitions = [row for row in self.cluster.partitions() if row.replicas[0] in brokers and not row.is_moving]
+            partitions = [
+                partition
+                for partition in self.cluster.partitions()
+                if partition.replicas[0] in brokers and not partition.is_moving
+            ]
             wrong = [partition.key for partition in partitions if partition.leader != partition.replicas[0]]
             assert not wrong, f"the command has succeeded, and the preferred replica does not lead {wrong}"
 
-    def _type(self, *words):
+    def _run_command(self, *words):
         """Run a command, and return its data if it has succeeded."""
         line = ["reassign", *map(str, words), "--yes", "--output", "json"]
         line += [] if words[0] == "stop" else ["--interval", str(1000 * ROUND_S)]
@@ -136,7 +141,7 @@ class Maintenance:
     def _unhealthy_brokers(self):
         cluster = self.cluster
         hiding = {disk.broker for disks in cluster.disks.values() for disk in disks if disk.is_hidden and disk.used}
-        refilling = {broker for key, broker in cluster.refilling if broker not in cluster.partition(key).isr}
+        refilling = {broker for tp, broker in cluster.refilling if broker not in cluster.partition(tp).isr}
         return (cluster.disks.keys() - cluster.alive) | hiding | refilling
 
     def _check_request(self, name, arguments, is_done):
@@ -144,11 +149,11 @@ class Maintenance:
         # Kafka has no conditional reassignment: an order planned from stale replicas may bring one of them back.
         may_copy_unawares = command[0] == "demote" and self.cluster.stale_metadata
         if is_done and name == "alter_partition_reassignments" and command[0] != "stop" and not may_copy_unawares:
-            for key in arguments[0].keys() & self.cluster.moving.keys():
-                self._check_throttle(self.cluster.moving[key])
+            for tp in arguments[0].keys() & self.cluster.moving.keys():
+                self._check_throttle(self.cluster.moving[tp])
         elif not is_done and name == "alter_partition_reassignments":
-            for key, target in arguments[0].items():
-                self._check_reassignment(command, self.cluster.partition(key), target)
+            for tp, target in arguments[0].items():
+                self._check_reassignment(command, self.cluster.partition(tp), target)
         elif not is_done and name == "elect_leaders" and command[0] == "balance":
             for partition in map(self.cluster.partition, arguments[1]):
                 is_needless = not self.demoted.issuperset(partition.isr) and partition.leader != partition.replicas[0]
@@ -198,10 +203,10 @@ class Maintenance:
         if self.rng.random() < CHANCES["topic"]:
             self._create_topic()
         if len(self._running) == 1 and self.cluster.moving:
-            self._type_beside_the_run()
+            self._run_concurrent_command()
 
     def _create_topic(self):
-        """Kafka places a new topic on any broker without a cordon."""
+        """Create a random topic, which Kafka places on any brokers without a cordon."""
         name = f"topic{len(self.cluster.topics)}"
         [partition] = new_partitions(self.rng, self.cluster, name, 1, has_writes=False)
         partition.size = 0
@@ -209,8 +214,8 @@ class Maintenance:
             self.cluster.create_topic(name, [partition])
             self.counts["new topics"] += 1
 
-    def _type_beside_the_run(self):
+    def _run_concurrent_command(self):
         if self.rng.random() < CHANCES["stop"]:
-            self._is_stopped = self._type("stop") is not None
+            self._is_stopped = self._run_command("stop") is not None
         elif self.rng.random() < CHANCES["demote"] and not self._is_stopped:
             self._demote()

@@ -11,29 +11,29 @@ class Rules:
         self._max_disk = max_disk
         # For each copy that an operator has begun with a throttle: the rate, and the brokers that were alive then.
         self._throttled = {}
-        self._lifted = set()  # the copies whose throttle somebody else has changed since their run's last round
+        self._lifted = set()  # the copies whose throttle another client has changed since their run's last round
 
     def note_lifted_throttles(self):
         self._lifted.update(self._throttled)
 
     def after_round(self, partitions):
-        """A throttled run has looked at these moves of its own, and all its requests have had responses."""
+        """Note that a throttled run has rechecked its moves of `partitions`, and all its requests got responses."""
         self._lifted.difference_update(partitions)
 
     def before_request(self, actor, name, arguments):
         if name == "alter_partition_reassignments":
-            for key, target in arguments[0].items():
+            for tp, target in arguments[0].items():
                 if target is not None:
-                    self._check_move(actor, key, target)
-                elif actor.cancels_by_itself and key in self._cluster.moving:
-                    self.check_cancellation(self._cluster.moving[key], is_aborting=actor.aborts)
+                    self._check_move(actor, tp, target)
+                elif actor.cancels_by_itself and tp in self._cluster.moving:
+                    self.check_cancellation(self._cluster.moving[tp], is_aborting=actor.aborts)
         elif name == "alter_replica_log_dirs" and actor.options.throttle:
             broker, paths = arguments
-            for key, path in paths.items():
-                log = self._cluster.partition(key).logs.get(broker)
+            for tp, path in paths.items():
+                log = self._cluster.partition(tp).logs.get(broker)
                 if log and log.disk.path != path:
                     rate = self._cluster.configs["broker", str(broker)].get(DIRECTORY_RATE)
-                    assert rate, f"{key} moves between the disks of broker {broker} without a throttle"
+                    assert rate, f"{tp} moves between the disks of broker {broker} without a throttle"
         elif name == "elect_leaders":
             assert len(arguments[1]) <= actor.options.pace.batch_size, "too many leaders change at once"
             assert not self._cluster.moving.keys() & {*arguments[1]}, "a leader changes while its partition moves"
@@ -41,19 +41,19 @@ class Rules:
             names = {change.name for changes in arguments[0].values() for change in changes}
             assert names <= {CORDONS}, f"a run without a throttle changes {names}"
 
-    def _check_move(self, actor, key, target):
-        partition = self._cluster.partition(key)
-        assert self._cluster.topic_ids[key[0]] == actor.topic_ids[key[0]], f"{key} of a replaced topic is moved"
-        assert not partition.is_moving, f"{key} gets a new target without a cancellation"
+    def _check_move(self, actor, tp, target):
+        partition = self._cluster.partition(tp)
+        assert self._cluster.topic_ids[tp[0]] == actor.topic_ids[tp[0]], f"{tp} of a replaced topic is moved"
+        assert not partition.is_moving, f"{tp} gets a new target without a cancellation"
         # So the racks of a partition are at all times those before the plan, those after it, or both.
-        assert {*target} in ({*actor.targets[key]}, {*actor.original[key]}), f"{key} takes a detour to {target}"
-        self._throttled.pop(key, None)
-        self._lifted.discard(key)
+        assert {*target} in ({*actor.targets[tp]}, {*actor.original[tp]}), f"{tp} takes a detour to {target}"
+        self._throttled.pop(tp, None)
+        self._lifted.discard(tp)
         if actor.options.throttle:
-            self._throttled[key] = (actor.options.throttle, {*self._cluster.alive})
+            self._throttled[tp] = (actor.options.throttle, {*self._cluster.alive})
 
     def check_cancellation(self, partition, *, is_aborting=False):
-        """A run needs a reason to cancel a move, and must leave min.insync.replicas."""
+        """Check that a run has a reason to cancel a move, and that it leaves min.insync.replicas in sync."""
         cluster = self._cluster
         if cluster.stale_metadata:  # the run cannot know the ISR
             return
@@ -68,11 +68,11 @@ class Rules:
         assert is_aborting or is_filling_disk or has_dead_broker, f"{partition.key} is cancelled without a reason"
 
     def check_throttles(self):
-        """No copy is faster than its operator has allowed, whatever has become of that operator's process."""
-        for key, partition in self._cluster.moving.items():
-            if key in self._lifted or key not in self._throttled:
+        """Check that no copy is faster than its operator allowed, even if that operator's process has ended."""
+        for tp, partition in self._cluster.moving.items():
+            if tp in self._lifted or tp not in self._throttled:
                 continue
-            limit, brokers = self._throttled[key]
+            limit, brokers = self._throttled[tp]
             copying = {*partition.adding} - {*partition.isr}
             sides = [(broker, "follower") for broker in copying]
             if copying and partition.leader not in partition.adding:
@@ -81,11 +81,11 @@ class Rules:
                 if broker in brokers and broker in self._cluster.alive:
                     rate = self._cluster.throttle(partition, broker, side)
                     assert (rate or math.inf) <= limit, (
-                        f"{key} has a throttle of {rate}, not {limit}, on {side} {broker}"
+                        f"{tp} has a throttle of {rate}, not {limit}, on {side} {broker}"
                     )
 
     def check_disks(self, grown_logs):
-        """A disk with a growing copy passes its limit only by what producers have written since that copy began.
+        """Check that a disk with a growing copy exceeds its limit only by what producers wrote since the copy began.
 
         A run cannot watch a disk that its broker hides.
         """

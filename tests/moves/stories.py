@@ -1,4 +1,4 @@
-"""Small clusters for tests that tell one story."""
+"""Small model clusters for tests of a single reassignment scenario."""
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ANY, ReassignmentPlan, TargetReplicas
@@ -27,11 +27,11 @@ class Story:
             self.requests.append((name, *arguments))
 
     def topic(self, name, *replicas, megabytes=100, write_rate=0):
-        rows = [
-            ModelPartition(TopicPartition(name, index), row, megabytes * MB, write_rate)
-            for index, row in enumerate(replicas)
+        partitions = [
+            ModelPartition(TopicPartition(name, index), assignment, megabytes * MB, write_rate)
+            for index, assignment in enumerate(replicas)
         ]
-        self.cluster.create_topic(name, rows)
+        self.cluster.create_topic(name, partitions)
 
     def replicas(self, topic):
         return [partition.replicas for partition in self.cluster.topics[topic]]
@@ -50,18 +50,23 @@ class Story:
             self.cluster.tick(1)
 
     def finish(self, operator, *others, step_s=1):
-        """Play until this operator's run has ended, and return its report."""
+        """Step until this operator's run has ended, and return its report."""
         while not operator.step(1000 * self.cluster.now_s):
-            for other in others:
-                other.step(1000 * self.cluster.now_s)
+            for bystander in others:
+                bystander.step(1000 * self.cluster.now_s)
             self.cluster.tick(step_s)
             assert self.cluster.now_s < MAX_SECONDS, "\n".join(operator.output)
         return operator.report
 
 
 def plan(**topics):
-    """The replicas of each topic's partitions, as in a plan of Kafka's tool. None leaves a partition out."""
-    targets = [(topic, index, row) for topic, rows in topics.items() for index, row in enumerate(rows) if row]
+    """Build a plan from each topic's list of replica assignments, by partition. None skips a partition."""
+    targets = [
+        (topic, index, replicas)
+        for topic, assignments in topics.items()
+        for index, replicas in enumerate(assignments)
+        if replicas
+    ]
     return ReassignmentPlan(tuple(TargetReplicas(*target, (ANY,) * len(target[2])) for target in targets))
 
 

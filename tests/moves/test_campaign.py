@@ -1,4 +1,4 @@
-"""A sample of the campaigns. `make moves` plays a thousand seeds, with clusters of up to 100 brokers."""
+"""A sample of the campaigns. `make moves` runs a thousand seeds, with clusters of up to 100 brokers."""
 
 import pytest
 
@@ -8,15 +8,15 @@ from tests.support.thorough import seeds
 
 
 @pytest.mark.parametrize("seed", seeds(25, thorough=200))
-def test_the_rules_hold_after_every_step_on_a_small_cluster(seed, tmp_path):
+def test_reassignment_invariants_hold_under_faults_on_a_small_cluster(seed, tmp_path):
     Campaign(seed, "small", tmp_path).play()
 
 
 @pytest.mark.parametrize("seed", seeds(1, thorough=10))
-def test_the_rules_hold_after_every_step_on_up_to_thirty_brokers(seed, tmp_path):
+def test_reassignment_invariants_hold_under_faults_on_up_to_30_brokers(seed, tmp_path):
     Campaign(seed, "medium", tmp_path).play()
 
 
 @pytest.mark.parametrize("seed", seeds(4, thorough=40))
-def test_a_sequence_of_commands_keeps_the_rules_beside_a_scheduled_balance(seed, tmp_path):
+def test_maintenance_commands_keep_invariants_alongside_a_scheduled_balance(seed, tmp_path):
     Maintenance(seed, tmp_path).play()

@@ -1,4 +1,4 @@
-"""No log directory passes its limit because of a move."""
+"""A reassignment never fills a log directory beyond its limit."""
 
 import pytest
 
@@ -21,14 +21,14 @@ def test_a_copy_begins_only_when_the_replica_that_makes_room_is_deleted(story):
     assert story.replicas("coming") == [(0,)]
 
 
-def test_a_plan_without_a_safe_order_changes_nothing(story):
+def test_plan_that_overfills_a_disk_in_any_order_changes_nothing(story):
     story.topic("t", (0,), (1,), megabytes=600)
     with pytest.raises(Failure, match=r"/data on broker 1 would be 250\.0 MB above 95% of 1\.0 GB"):
         story.ann.apply(plan(t=[(1,), (0,)]), options(10))
     assert (story.sent("alter_partition_reassignments"), story.configs(), story.ann.entries()) == ([], {}, [])
 
 
-def test_the_copies_of_another_operator_count_with_their_full_size(story):
+def test_disk_check_counts_another_operators_copies_at_full_size(story):
     story.topic("anns", (0,), megabytes=600)
     story.topic("bobs", (1,), megabytes=600)
     story.ann.apply(plan(anns=[(2,)]), options(1))
@@ -41,7 +41,7 @@ def test_the_copies_of_another_operator_count_with_their_full_size(story):
 
 
 @pytest.mark.parametrize("abort_on", [None, "none"])
-def test_a_replica_that_is_refilling_counts_with_its_full_size(story, abort_on):
+def test_disk_check_counts_a_recovering_replica_at_full_size(story, abort_on):
     story.topic("own", (0, 1), megabytes=600)
     story.topic("t", (2,), megabytes=400)
     story.cluster.kill_broker(1)
@@ -50,7 +50,7 @@ def test_a_replica_that_is_refilling_counts_with_its_full_size(story, abort_on):
         story.ann.apply(plan(t=[(1,)]), options(abort_on=abort_on))
 
 
-def test_a_plan_may_replace_a_refilling_replica_with_another_one(story):
+def test_plan_may_replace_a_recovering_replica_to_free_its_disk_space(story):
     story.topic("own", (0, 1), megabytes=600)
     story.topic("t", (2,), megabytes=400)
     story.cluster.kill_broker(1)
@@ -67,7 +67,7 @@ def test_records_produced_during_a_throttled_move_need_disk_space(story):
     assert story.sent("alter_partition_reassignments") == []
 
 
-def test_a_copy_is_cancelled_when_producers_take_its_room(story):
+def test_reassignment_is_canceled_when_producers_fill_the_target_disk(story):
     story.topic("busy", (1,), megabytes=400, write_rate=MB)
     story.topic("t", (0,), (0,), megabytes=250)
     story.ann.apply(plan(t=[(1,), (2,)]), options(1))
@@ -86,7 +86,7 @@ def test_a_new_replica_is_created_in_a_directory_with_room(story):
     assert story.cluster.partition(TopicPartition("t", 0)).logs[1].disk.path == "/b"
 
 
-def test_a_resumed_run_keeps_the_limit_of_its_first_attempt(story):
+def test_resumed_reassignment_keeps_the_disk_limit_of_its_first_attempt(story):
     story.topic("t", (0,), (0,), megabytes=200)
     story.ann.apply(plan(t=[(1,), (1,)]), options(10, batch_size=1)._replace(disk_limit=0.5))
     story.play(1, story.ann)
@@ -96,7 +96,7 @@ def test_a_resumed_run_keeps_the_limit_of_its_first_attempt(story):
     assert "above 50% of" in story.finish(story.ann, step_s=10).failures[0]
 
 
-def test_a_cluster_that_does_not_describe_its_directories_is_warned_of(story):
+def test_unsupported_describe_log_dirs_skips_the_disk_check_with_a_warning(story):
     def reject(name, arguments, is_done):
         if name == "describe_log_dirs":
             raise Refused(ErrorCode.UNSUPPORTED_VERSION)

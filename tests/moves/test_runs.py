@@ -1,11 +1,11 @@
-"""Runs on a cluster that changes meanwhile: what they wait for, what they skip, and how they are rolled back."""
+"""Reassignment runs on a cluster that changes meanwhile: what they wait for and skip, and how they are rolled back."""
 
 import json
 
 import pytest
 
 from kcli.client.model import TopicPartition
-from kcli.errors import ClusterChanged, LoginUnavailable, Refused, Unreachable
+from kcli.errors import AuthenticationUnavailable, ClusterChanged, Refused, Unreachable
 from kcli_protocol.errors import ErrorCode
 from tests.moves.cluster import CORDONS, Disk
 from tests.moves.stories import options, plan
@@ -29,7 +29,7 @@ def test_deleted_and_replaced_topics_are_skipped_by_a_run_and_by_its_rollback(st
     ]
 
 
-def test_the_rollback_of_an_entry_without_topic_ids_says_what_it_cannot_check(story):
+def test_rollback_of_a_journal_entry_without_topic_ids_warns(story):
     story.topic("t", (0,))
     story.ann.apply(plan(t=[(1,)]))
     story.finish(story.ann)
@@ -42,7 +42,7 @@ def test_the_rollback_of_an_entry_without_topic_ids_says_what_it_cannot_check(st
 
 
 @pytest.mark.parametrize("has_begun", [False, True])
-def test_a_partition_that_somebody_else_moves_is_left_alone(has_begun, story):
+def test_partition_reassigned_by_another_client_is_left_alone(has_begun, story):
     story.topic("t", (0,), (0,))
     story.ann.apply(plan(t=[(1,), (1,)]), options(10, batch_size=2 if has_begun else 1))
     story.play(1, story.ann)
@@ -55,14 +55,14 @@ def test_a_partition_that_somebody_else_moves_is_left_alone(has_begun, story):
     assert story.replicas("t") == [(1,), (3,)]
 
 
-def test_a_partition_that_somebody_else_has_reordered_is_left_alone(story):
+def test_partition_reordered_by_another_client_is_left_alone(story):
     story.topic("t", (0, 1))
     story.ann.apply(plan(t=[(0, 2)]))
     story.cluster.reassign(story.cluster.partition(("t", 0)), (1, 0))
     assert (story.finish(story.ann).failed, story.replicas("t")) == (True, [(1, 0)])
 
 
-def test_a_move_that_somebody_has_cancelled_is_not_started_again(story):
+def test_reassignment_canceled_by_another_client_is_not_restarted(story):
     story.topic("t", (0,))
     story.ann.apply(plan(t=[(1,)]), options(1))
     story.play(2, story.ann)
@@ -70,7 +70,7 @@ def test_a_move_that_somebody_has_cancelled_is_not_started_again(story):
     assert story.finish(story.ann).failures == ("t-0: The reassignment was cancelled before it completed.",)
 
 
-def test_a_cancelled_move_is_not_done_because_a_broker_still_lists_its_new_replica(story):
+def test_canceled_reassignment_fails_despite_stale_replica_metadata(story):
     story.topic("t", (0,))
     story.ann.apply(plan(t=[(0, 1)]), options(1))
     story.play(2, story.ann)
@@ -90,7 +90,7 @@ def test_a_dead_broker_holds_up_only_the_moves_that_need_it(story):
     assert story.replicas("t") == [(1, 3), (0,), (3, 0)]
 
 
-def test_a_resumed_run_gives_up_a_move_that_waits_for_a_replica_that_it_keeps(story):
+def test_resumed_reassignment_stops_if_a_retained_replica_stays_offline(story):
     story.topic("t", (0, 1, 2))
     story.ann.apply(plan(t=[(3, 2)]), options(10))
     story.play(1, story.ann)
@@ -102,7 +102,7 @@ def test_a_resumed_run_gives_up_a_move_that_waits_for_a_replica_that_it_keeps(st
     assert "Waiting for broker 2, which is not alive: t-0. The timeout is 30 s." in story.ann.output
 
 
-def test_a_move_is_not_cancelled_if_its_new_replica_keeps_min_insync_replicas(story):
+def test_reassignment_is_not_canceled_if_that_could_break_min_isr(story):
     story.topic("t", (0, 1))
     story.cluster.configs["topic", "t"]["min.insync.replicas"] = "2"
     story.ann.apply(plan(t=[(2, 3)]), options(10, broker_timeout_ms=30_000))
@@ -135,7 +135,7 @@ def test_a_run_pauses_while_other_partitions_are_under_replicated(story):
     assert (story.finish(story.ann).failed, story.replicas("t")) == (False, [(1,), (1,)])
 
 
-def test_a_paused_run_ends_at_its_timeout(story):
+def test_reassignment_paused_for_under_replication_fails_at_its_timeout(story):
     story.topic("t", (0,), (0,), megabytes=10)
     story.topic("other", (0, 3))
     story.ann.apply(plan(t=[(1,), (1,)]), options(1, batch_size=1, broker_timeout_ms=60_000))
@@ -145,7 +145,7 @@ def test_a_paused_run_ends_at_its_timeout(story):
     assert failures == ("t-1: Gave up waiting for the under-replicated partitions outside the plan.",)
 
 
-def test_abort_on_cancels_for_other_partitions_unless_they_lagged_before(story):
+def test_abort_on_ignores_partitions_that_were_already_under_replicated(story):
     story.topic("t", (0,))
     story.topic("old", (0, 2))
     story.topic("new", (0, 3))
@@ -199,7 +199,7 @@ def test_a_run_whose_moves_were_all_cancelled_elsewhere_starts_no_more(story):
     assert (story.finish(story.ann).data["outcome"], story.replicas("t")) == ("stopped", [(0,), (0,)])
 
 
-def test_a_resumed_run_and_a_rollback_keep_the_limits_of_the_first_attempt(story):
+def test_resume_and_rollback_keep_the_original_throttle_and_batch_size(story):
     story.topic("t", (0,), (0,), (0,), megabytes=10)
     story.ann.apply(plan(t=[(1,)] * 3), options(1, batch_size=1))
     story.play(1, story.ann)
@@ -212,7 +212,7 @@ def test_a_resumed_run_and_a_rollback_keep_the_limits_of_the_first_attempt(story
     assert story.cluster.now_s >= 60
 
 
-def test_a_run_follows_a_demotion_on_its_machine(story):
+def test_running_reassignment_honors_a_broker_demotion_from_its_machine(story):
     story.topic("t", (1, 2), (1, 2), megabytes=10)
     story.ann.apply(plan(t=[(0, 1), (0, 1)]), options(1, batch_size=1))
     story.play(1, story.ann)
@@ -220,7 +220,7 @@ def test_a_run_follows_a_demotion_on_its_machine(story):
     other_terminal.apply(plan()._replace(demoted=(0,)))
     story.finish(other_terminal)
     assert not story.finish(story.ann).failed
-    assert [(row.replicas, row.leader) for row in story.cluster.topics["t"]] == [((1, 0), 1)] * 2
+    assert [(partition.replicas, partition.leader) for partition in story.cluster.topics["t"]] == [((1, 0), 1)] * 2
 
 
 def test_a_drain_fails_if_a_new_topic_has_a_replica_on_its_broker(story):
@@ -230,7 +230,7 @@ def test_a_drain_fails_if_a_new_topic_has_a_replica_on_its_broker(story):
     assert story.finish(story.ann).failures == ("Broker 2 is not empty: it still has new-0.",)
 
 
-def test_a_rollback_waits_until_its_leader_is_in_sync(story):
+def test_rollback_waits_until_the_original_leader_is_in_sync(story):
     story.topic("t", (0, 1))
     story.ann.apply(plan(t=[(1, 0)]))
     story.finish(story.ann)
@@ -249,9 +249,9 @@ def test_partitions_at_min_insync_replicas_move_first(story):
     assert story.sent("alter_partition_reassignments") == [({("t", 1): (0, 1, 3)},)]
 
 
-@pytest.mark.parametrize("failure", [Unreachable("Down."), LoginUnavailable("Down."), Refused(7, "Down.")])
+@pytest.mark.parametrize("failure", [Unreachable("Down."), AuthenticationUnavailable("Down."), Refused(7, "Down.")])
 @pytest.mark.parametrize(("seconds", "outcome"), [(50, "done"), (70, "interrupted")])
-def test_a_failure_that_may_pass_is_retried_for_a_minute(failure, seconds, outcome, story):
+def test_transient_cluster_failure_is_retried_for_a_minute(failure, seconds, outcome, story):
     def fail(name, arguments, is_done):
         if 2 <= story.cluster.now_s < 2 + seconds:
             raise failure
@@ -264,7 +264,7 @@ def test_a_failure_that_may_pass_is_retried_for_a_minute(failure, seconds, outco
     assert bool(story.configs()) == (outcome != "done"), "the throttle stays while the move goes on"
 
 
-def test_no_request_follows_when_another_cluster_answers(story):
+def test_reassignment_sends_no_more_requests_after_the_cluster_id_changes(story):
     requests = []
 
     def fail(name, arguments, is_done):
@@ -278,7 +278,7 @@ def test_no_request_follows_when_another_cluster_answers(story):
     assert (story.finish(story.ann).failed, len(requests)) == (True, 1)
 
 
-def test_a_round_reads_the_plan_and_a_share_of_the_other_partitions(story):
+def test_each_progress_poll_reads_only_a_share_of_unrelated_partitions(story):
     story.topic("others", *[(0, 1)] * 20_000, megabytes=0)
     story.topic("t", (0,))
     story.ann.apply(plan(t=[(1,)]), options(1))
@@ -287,17 +287,17 @@ def test_a_round_reads_the_plan_and_a_share_of_the_other_partitions(story):
     assert story.ann.admin.rows_read < 20 * 2_100
 
 
-def test_leaders_change_in_groups_while_other_partitions_still_move(story):
+def test_leaders_are_elected_in_batches_while_other_partitions_move(story):
     story.topic("slow", (0,))
     story.topic("t", *[(0, 1)] * 5)
     story.ann.apply(plan(slow=[(2,)], t=[(1, 0)] * 5), options(1, batch_size=3))
     story.play(5, story.ann)
-    assert [len(keys) for _, keys in story.sent("elect_leaders")] == [2, 2, 1]
+    assert [len(partitions) for _, partitions in story.sent("elect_leaders")] == [2, 2, 1]
     assert ("slow", 0) in story.cluster.moving
 
 
 @pytest.mark.parametrize(("target", "has_failed"), [((1, 0), True), ((2, 0), False)])
-def test_a_rejected_election_fails_only_a_plan_whose_purpose_is_the_leaders(target, has_failed, story):
+def test_rejected_leader_election_fails_only_a_leader_only_plan(target, has_failed, story):
     def reject(name, arguments, is_done):
         if name == "elect_leaders":
             raise Refused(ErrorCode.UNSUPPORTED_VERSION, "Not here.")
@@ -310,7 +310,7 @@ def test_a_rejected_election_fails_only_a_plan_whose_purpose_is_the_leaders(targ
     assert [*story.ann.output, *report.failures][-1].endswith(" not changed: Not here.")
 
 
-def test_a_rollback_cancels_a_move_to_a_dead_broker_and_restores_the_first_order(story):
+def test_rollback_cancels_a_move_to_a_dead_broker_and_restores_the_order(story):
     story.topic("t", (2, 0))
     story.ann.apply(plan(t=[(0, 3)]), options(1, broker_timeout_ms=1))
     story.play(1, story.ann)
@@ -328,7 +328,7 @@ def test_a_rollback_cancels_a_move_to_a_dead_broker_and_restores_the_first_order
     assert (story.replicas("t"), story.cluster.moving) == ([(2, 0)], {})
 
 
-def test_a_drain_that_is_typed_again_is_rolled_back_as_a_whole(story):
+def test_interrupted_and_repeated_drain_is_rolled_back_as_a_whole(story):
     story.topic("t", (2,), (2,), megabytes=10)
     drain = plan(t=[(0,), (1,)])._replace(cordons={2: ("*",)})
     story.ann.apply(drain, options(10, batch_size=1))
@@ -342,7 +342,7 @@ def test_a_drain_that_is_typed_again_is_rolled_back_as_a_whole(story):
 
 
 @pytest.mark.parametrize("is_own", [True, False])
-def test_a_rollback_lifts_a_cordon_in_its_way_only_if_kcli_has_set_it(is_own, story):
+def test_rollback_lifts_a_blocking_cordon_only_if_kcli_set_it(is_own, story):
     story.topic("t", (2,), megabytes=10)
     if is_own:
         story.ann.apply(plan()._replace(cordons={2: ("*",)}))
@@ -355,7 +355,7 @@ def test_a_rollback_lifts_a_cordon_in_its_way_only_if_kcli_has_set_it(is_own, st
     assert story.configs() == ({} if is_own else {"2": {CORDONS: "*"}})
 
 
-def test_a_rollback_leaves_out_what_somebody_else_has_moved_since(story):
+def test_rollback_skips_partitions_that_another_operator_moved_since(story):
     story.topic("t", (0,), (0,))
     story.ann.apply(plan(t=[(1,), (1,)]))
     story.finish(story.ann)

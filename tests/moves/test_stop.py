@@ -1,4 +1,4 @@
-"""A stop that only has to restore the order of replicas, which an earlier cancellation has left changed."""
+"""`kcli reassign stop` when it only has to restore the replica order that an earlier cancellation changed."""
 
 import pytest
 
@@ -8,7 +8,7 @@ from tests.moves.stories import options, plan
 
 @pytest.fixture
 def half_stopped(story):
-    """What the prompt of a stop lists after t-0 was moving from (0, 1) to (1, 2), and was cancelled to (1, 0)."""
+    """Return the partitions that a stop would list after a move of t-0 from (0, 1) to (1, 2) was canceled to (1, 0)."""
     story.topic("t", (0, 1))
     story.ann.apply(plan(t=[(1, 2)]), options(1))
     story.play(1, story.ann)
@@ -26,13 +26,13 @@ def begin_stop(story, half_stopped):
     return story.ann.job
 
 
-def test_the_order_is_restored(story, half_stopped):
+def test_stop_restores_the_replica_order_after_a_cancellation(story, half_stopped):
     stop = begin_stop(story, half_stopped)
     story.finish(story.ann)
     assert (stop.reordered, story.replicas("t")) == ({("t", 0)}, [(0, 1)])
 
 
-def test_a_reassignment_that_somebody_else_starts_during_the_prompt_is_not_cancelled(story, half_stopped):
+def test_stop_keeps_a_reassignment_started_elsewhere_during_its_prompt(story, half_stopped):
     story.cluster.reassign(story.cluster.partition(("t", 0)), (1, 3))
     story.requests.clear()
     stop = begin_stop(story, half_stopped)

@@ -1,4 +1,4 @@
-"""Throttles have an owner, and an interruption never adds load."""
+"""Each reassignment run owns the throttles that it sets, and an interruption never adds load."""
 
 import pytest
 
@@ -11,13 +11,13 @@ from tests.moves.stories import options, plan
 
 
 def rate(story, topic, broker, index=0):
-    """The throttle of a new replica, in MB/s."""
+    """Return the follower throttle of a new replica, in MB/s."""
     bytes_per_s = story.cluster.throttle(story.cluster.partition((topic, index)), broker, "follower")
     return bytes_per_s and bytes_per_s // MB
 
 
 @pytest.mark.parametrize("standing_list", ["*", "0:0,0:1", "7:1"])
-def test_standing_throttles_are_restored_also_by_a_later_process(standing_list, story):
+def test_preexisting_throttles_are_restored_even_by_a_resumed_run(standing_list, story):
     story.topic("t", (0,))
     story.cluster.configs["broker", "1"][FOLLOWER_RATE] = str(70 * MB)
     story.cluster.configs["topic", "t"][FOLLOWERS] = standing_list
@@ -33,7 +33,7 @@ def test_standing_throttles_are_restored_also_by_a_later_process(standing_list, 
 
 
 @pytest.mark.parametrize(("bobs_rate", "joint_rate"), [(1, 1), (2, 2), (50, 2), (None, 2)])
-def test_a_short_run_leaves_the_throttle_of_a_long_one(bobs_rate, joint_rate, story):
+def test_short_reassignment_does_not_clear_the_throttle_of_a_long_one(bobs_rate, joint_rate, story):
     story.topic("t", (0,), (0,))
     story.cluster.topics["t"][1].size = 5 * MB
     story.ann.apply(plan(t=[(1,)]), options(2))
@@ -47,7 +47,7 @@ def test_a_short_run_leaves_the_throttle_of_a_long_one(bobs_rate, joint_rate, st
     assert story.configs() == {}
 
 
-def test_a_lower_rate_stays_for_another_run_and_its_owner_restores_the_standing_rate(story):
+def test_lower_throttle_stays_for_another_run_until_its_owner_clears_it(story):
     story.topic("short", (0,), megabytes=10)
     story.topic("long", (0,))
     story.cluster.configs["broker", "1"][FOLLOWER_RATE] = str(70 * MB)
@@ -91,7 +91,7 @@ def test_a_throttle_that_kafkas_tool_has_cleared_is_set_again(standing_list, sto
 
 
 @pytest.mark.parametrize(("others_rate", "resulting_rate"), [(50, 2), (1, 1)])
-def test_the_rate_of_a_run_is_an_upper_limit(others_rate, resulting_rate, story):
+def test_reassignment_lowers_a_raised_throttle_but_keeps_a_lower_one(others_rate, resulting_rate, story):
     story.topic("t", (0,))
     story.ann.apply(plan(t=[(1,)]), options(2))
     story.play(2, story.ann)
@@ -125,7 +125,7 @@ def test_a_run_takes_over_the_throttle_that_kafkas_tool_has_set_for_its_moves(st
     assert story.configs() == {}
 
 
-def test_a_list_that_would_be_too_long_covers_all_replicas_for_the_time_of_the_run(story):
+def test_overlong_throttled_replica_list_becomes_a_wildcard_during_the_run(story):
     story.topic("t", *[(0, 1, 2)] * 2000, megabytes=0)
     story.ann.apply(plan(t=[(1, 2, 3)] * 2000), options(1, batch_size=2000))
     story.play(1, story.ann)
@@ -134,7 +134,7 @@ def test_a_list_that_would_be_too_long_covers_all_replicas_for_the_time_of_the_r
     assert story.configs() == {}
 
 
-def test_nothing_moves_on_a_cluster_that_takes_no_throttle(story):
+def test_reassignment_does_not_start_if_the_cluster_rejects_throttles(story):
     def reject(name, arguments, is_done):
         if name == "incremental_alter_configs":
             raise Refused(ErrorCode.POLICY_VIOLATION, "Not here.")

@@ -17,9 +17,9 @@ KEY_COUNT = 100_000
 class Load(NamedTuple):
     """What an application does with its topic.
 
-    records  how many the producer sends with each flush
-    keys     how many different keys they have; 0: they have none
-    members  the size of the group that consumes them
+    records  how many records the producer sends with each flush
+    keys     how many distinct keys the records have; 0 means no keys
+    members  the size of the consumer group that reads the records
     """
 
     partitions: int
@@ -31,7 +31,7 @@ class Load(NamedTuple):
 
 @cache
 def json_values() -> list[str]:
-    """Payments of about 200 bytes, which compress as such records usually do."""
+    """Return JSON payments of about 200 bytes, which compress like typical application records."""
     rng = Random(0)
     payments = (
         {
@@ -49,7 +49,7 @@ def json_values() -> list[str]:
 
 
 class Applications:
-    """The JVM in which the clients run. It ends with the part of the benchmarks."""
+    """The JVM in which the clients run. It ends when the current benchmark part ends."""
 
     def __init__(self, bench: Bench) -> None:
         values = bench.folder / "values.json"
@@ -58,7 +58,7 @@ class Applications:
 
     @contextmanager
     def running(self, bootstrap: str, topic: str, load: Load, flushes: int) -> Iterator[Callable[[], object]]:
-        """Start the clients of a topic. The result is a function that produces the records of so many flushes."""
+        """Start the clients of a topic, and yield a function that produces `flushes` flushes of records."""
         self._java.command("start", topic, bootstrap, load.members)
         yield partial(self._java.command, "produce", topic, flushes, load.records, load.keys)
         self._java.command("stop", topic)

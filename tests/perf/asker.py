@@ -1,6 +1,6 @@
 """A client that sends small requests and measures the longest response time while others cause heavy work.
 
-It is a process of its own, as a thread would also measure how long the benchmark holds the interpreter lock.
+It is a separate process, because a thread would also measure how long the benchmark holds the GIL.
 """
 
 import os
@@ -13,17 +13,18 @@ from typing import NamedTuple, Self
 
 from tests.support.nodes import HOST, Node
 
-ASK = bytes.fromhex("0000000a 0012 0000 00000001 ffff")  # ApiVersions v0: it needs nothing but the loop
+# ApiVersions v0, which needs only the broker's event loop.
+PROBE_REQUEST = bytes.fromhex("0000000a 0012 0000 00000001 ffff")
 PAUSE_S = 0.002
 
 
-class Asked(NamedTuple):
-    seconds: float  # that the work took
-    longest_ms: float  # that somebody else waited for an answer meanwhile
+class ProbedWork(NamedTuple):
+    seconds: float  # how long the work took
+    longest_ms: float  # the longest response time that the probe saw meanwhile
 
 
-class Asker:
-    """Connects when it is created, and sends one request after the other inside its `with` block."""
+class LatencyProbe:
+    """Connects when it is created, and sends one request after another inside its `with` block."""
 
     def __init__(self, node: Node) -> None:
         command = [sys.executable, "-m", __name__, str(node.port)]
@@ -32,7 +33,7 @@ class Asker:
 
     @property
     def longest_s(self) -> float:
-        """So far, including the request that is waiting now."""
+        """The longest response time so far, including the request that is in flight."""
         self._process.stdin.write(b"?")
         return self._read_seconds()
 
@@ -49,7 +50,7 @@ class Asker:
         self._process.communicate()
 
 
-def _ask_until_input_ends(port: int) -> None:
+def _probe_until_input_ends(port: int) -> None:
     """Start at the first byte of standard input; print the longest time at the start and for each further byte."""
     commands, longest_s = sys.stdin.buffer.raw, 0.0
     with socket.create_connection((HOST, port)) as connection:
@@ -67,11 +68,11 @@ def _ask_until_input_ends(port: int) -> None:
 
 def _response_seconds(connection: socket.socket) -> float:
     sent_at = perf_counter()
-    connection.sendall(ASK)
+    connection.sendall(PROBE_REQUEST)
     size = int.from_bytes(connection.recv(4, socket.MSG_WAITALL), "big")
     assert 0 < size == len(connection.recv(size, socket.MSG_WAITALL)), "the connection was closed"
     return perf_counter() - sent_at
 
 
 if __name__ == "__main__":
-    _ask_until_input_ends(int(sys.argv[1]))
+    _probe_until_input_ends(int(sys.argv[1]))

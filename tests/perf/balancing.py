@@ -1,6 +1,6 @@
-"""python -m tests.perf --only balance: the time and the quality of plans for made-up clusters.
+"""python -m tests.perf --only balance: the planning time and plan quality for synthetic clusters.
 
-Kafka has no such planner, so the rows have no peer.
+Kafka has no such planner, so the rows have no comparison.
 """
 
 from collections.abc import Iterator, Mapping
@@ -18,7 +18,7 @@ CLUSTERS = {
     "Expansion from 54 to 60 brokers": {"partitions": 50_000, "brokers": 60, "empty_brokers": 6},
 }
 
-# Four times the largest of those, to show how the time grows.
+# Four times the largest of CLUSTERS, to show how the time grows.
 HUGE_CLUSTERS = {"Expansion from 54 to 60 brokers": {"partitions": 200_000, "brokers": 60, "empty_brokers": 6}}
 
 # Larger clusters are planned once: that takes long, and varies little.

@@ -1,7 +1,7 @@
 """Measures both systems in turn, round by round, so that a change of the machine's speed affects both.
 
-A row of the table is two series of figures, one a round. Its ratio is that of the medians; the spread beside it is that
-of the rounds' own ratios, which says how far the ratio is to be trusted.
+A table row has two series of measurements, one value per round. Its ratio is the ratio of the medians. The spread of
+the per-round ratios shows how reliable that ratio is.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -18,8 +18,8 @@ from tests.support.nodes import Node
 
 K = TypeVar("K")
 T = TypeVar("T")
-AT_ONCE = {"log.segment.delete.delay.ms": "1000"}  # what a round wrote is gone before the next one
-Figures = tuple[Sequence[float], Sequence[float]]  # ours and Kafka's, one a round
+AT_ONCE = {"log.segment.delete.delay.ms": "1000"}  # the data of one round is deleted before the next round
+Figures = tuple[Sequence[float], Sequence[float]]  # ours and Kafka's, one value per round
 
 
 class Table(StrEnum):
@@ -56,9 +56,9 @@ class Row(NamedTuple):
 
     what: str
     unit: str
-    figures: Figures  # of Kafka's there are none where it has nothing like it
+    figures: Figures  # Kafka's series is empty if Kafka has no equivalent
     more_is_better: bool = False
-    memory: Figures | None = None  # MB, where it says something
+    memory: Figures | None = None  # in MB, where it is meaningful
     note: str = ""
     table: Table | None = None
     headline: str = ""
@@ -101,9 +101,9 @@ class Row(NamedTuple):
 def in_turn(
     rounds: int, ours: Callable[[], T], theirs: Callable[[], T], *, written: int = 0
 ) -> tuple[list[T], list[T]]:
-    """Call both sides in turn, `rounds` times: what each call returned.
+    """Call both sides alternately, `rounds` times, and return the results of each side.
 
-    written  bytes that a call puts on the disk, where they are many: both then find the same state of the machine
+    written  bytes that a call writes, if that is a lot; the machine is then reset to the same state for each call
     """
     runs = in_turns(rounds, {"ours": ours, "theirs": theirs}, written=written)
     return runs["ours"], runs["theirs"]
@@ -121,31 +121,31 @@ def in_turns(rounds: int, sides: Mapping[K, Callable[[], T]], *, written: int = 
 
 
 def each(runs: tuple[Sequence[T], Sequence[T]], pick: Callable[[T], float]) -> Figures:
-    """One figure of each run."""
+    """Return one figure from each run of both sides."""
     ours, theirs = runs
     return [pick(run) for run in ours], [pick(run) for run in theirs]
 
 
 def processes(what: str, runs: tuple[Sequence[Ran], Sequence[Ran]]) -> Row:
-    """Rows for the duration and the memory of whole processes."""
+    """Return a row with the duration and the peak memory of whole processes."""
     return Row(what, "s", each(runs, lambda run: run.seconds), False, each(runs, lambda run: run.peak_mb))
 
 
 def rates(what: str, size_mb: float, runs: tuple[Sequence[Ran], Sequence[Ran]]) -> Row:
-    """Rows for the throughput of `size_mb`, and the memory."""
+    """Return a row with the throughput for `size_mb`, and the peak memory."""
     speeds, memory = each(runs, lambda run: size_mb / run.seconds), each(runs, lambda run: run.peak_mb)
     return Row(what, "MB/s", speeds, True, memory)
 
 
 class Bench:
-    """What a section works with: its folder, its scale, and a node of each system that is started when it is needed."""
+    """The context of a benchmark section: its directory, its scale, and a lazily started node of each system."""
 
     def __init__(self, stack: ExitStack, folder: Path, rounds: int, scale: float) -> None:
         self.rounds, self.scale, self.folder, self.stack = rounds, scale, folder, stack
         self._nodes: dict[type[Node], Node] = {}
 
     def records(self, count: int) -> int:
-        """The number of records at this scale."""
+        """Return `count` scaled by the benchmark's scale, but at least 1000."""
         return max(1000, int(count * self.scale))
 
     @property
@@ -157,7 +157,7 @@ class Bench:
         return self._node(StockKafka)
 
     def both(self, do: Callable[[Node], T], *, written: int = 0) -> tuple[list[T], list[T]]:
-        """Do the same with either node, in turn (see `in_turn`)."""
+        """Call `do` with our node and with Kafka's, alternately (see `in_turn`)."""
         ours, theirs = self.ours, self.theirs
         return in_turn(self.rounds, lambda: do(ours), lambda: do(theirs), written=written)
 

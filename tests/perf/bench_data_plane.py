@@ -2,9 +2,10 @@
 
     python -m tests.perf.bench_data_plane [--seconds 3] [--address host:port --topic t]
 
-Without an address it starts the data plane alone, in a folder that is removed afterwards. The client is as cheap as
-Python allows: it sends one prepared request over and over, so many in flight, and reads only the answers' sizes. CPU
-time is the broker process's own, from /proc; CRC-32C on 1 MB is the calibration, since these machines drift.
+Without an address it starts the data plane alone, in a directory that is removed afterwards. The client is as cheap as
+Python allows: it repeats one prepared request, with a fixed number in flight, and reads only the sizes of the
+responses. CPU time is that of the broker process, from /proc. CRC-32C of 1 MB is the calibration, since the speed of
+these machines drifts.
 """
 
 import contextlib
@@ -34,11 +35,11 @@ from kcli_protocol.records.build import build
 SIZE = Struct(">i")
 RECORD_BYTES = 1000
 RECEIVE_BYTES = 1 << 20
-PRODUCE_VERSION, FETCH_VERSION = 9, 12  # the last that name topics by name
+PRODUCE_VERSION, FETCH_VERSION = 9, 12  # the last versions that identify topics by name
 
 
 class Cpu(NamedTuple):
-    """The processor time of a process in seconds."""
+    """The CPU time of a process in seconds."""
 
     user: float
     system: float
@@ -70,21 +71,21 @@ class Client:
         self._socket.close()
 
     def drive(self, request: bytes, in_flight: int, seconds: float) -> Result:
-        """Send `request` repeatedly for this time. The bytes are those of the responses."""
+        """Send `request` repeatedly for `seconds`. The result counts the bytes of the responses."""
         cpu, started = self._cpu(), time.perf_counter()
         for _ in range(in_flight):
             self._socket.sendall(request)
-        answers = total = 0
+        responses = total = 0
         size, have = -1, 0
         deadline = started + seconds
         view = memoryview(self._buffer)
-        while answers < in_flight or time.perf_counter() < deadline:
+        while responses < in_flight or time.perf_counter() < deadline:
             got = self._socket.recv_into(view[have:] if size < 0 else view)
             assert got, "the broker hung up"
             total += got
             have += got
             requests = 0
-            while True:  # `have` bytes belong to the answer that has begun, and to those behind it
+            while True:  # `have` bytes belong to the current response and to those after it
                 if size < 0:
                     if have < SIZE.size:
                         break
@@ -94,11 +95,11 @@ class Client:
                 have -= size
                 size = -1
                 requests += 1
-            answers += requests
+            responses += requests
             if time.perf_counter() < deadline:
                 self._socket.sendall(request * requests)
         wall, now = time.perf_counter() - started, self._cpu()
-        return Result(answers, wall, Cpu(now.user - cpu.user, now.system - cpu.system), total)
+        return Result(responses, wall, Cpu(now.user - cpu.user, now.system - cpu.system), total)
 
     def _cpu(self) -> Cpu:
         if self._pid is None:
@@ -109,8 +110,8 @@ class Client:
 
 
 def produce_request(topic: str, batch: bytes, acks: int) -> bytes:
-    rows = [TopicProduceData(topic, partition_data=[PartitionProduceData(0, batch)])]
-    return framed(ApiKey.PRODUCE, PRODUCE_VERSION, ProduceRequest(None, acks, 30_000, rows))
+    topics = [TopicProduceData(topic, partition_data=[PartitionProduceData(0, batch)])]
+    return framed(ApiKey.PRODUCE, PRODUCE_VERSION, ProduceRequest(None, acks, 30_000, topics))
 
 
 def fetch_request(topic: str, offset: int, size: int) -> bytes:

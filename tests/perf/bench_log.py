@@ -1,4 +1,4 @@
-"""python -m tests.perf.bench_log [folder]: the log alone, without network or loop.
+"""python -m tests.perf.bench_log [directory]: the log alone, without network or loop.
 
 Prints microseconds per append (stage, and stage beside the CRC), per vectored write, per read, and MB/s; then how long
 it takes to open logs. The first line calibrates the machine. Nothing is asserted.
@@ -41,7 +41,7 @@ def opened(folder: str, *, clean: bool = False, leo: int = 0) -> PartitionLog:
 
 
 def best(do: Callable[[], object], times: int) -> float:
-    """Microseconds per call, of the best of a few rounds."""
+    """Return the microseconds per call in the best of a few rounds."""
     timings = []
     for _ in range(ROUNDS):
         begin = time.perf_counter()

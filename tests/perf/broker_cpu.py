@@ -1,4 +1,4 @@
-"""The CPU time of warm brokers under the loads of applications. All get the same requests from Kafka's Java clients."""
+"""The CPU time of warm brokers under application loads. All brokers get the same requests from Kafka's Java clients."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack
@@ -81,7 +81,7 @@ def _nodes(brokers: Node | Trio) -> Sequence[Node]:
 
 
 def _create_topic(brokers: Node | Trio, load: Load) -> str:
-    """A topic with a replica on each broker. It is not deleted, as that would add work to the next row."""
+    """Create a topic with a replica on each broker. It is not deleted, as that would add work to the next row."""
     replicas = len(_nodes(brokers))
     topic = create_topic(
         brokers.bootstrap, partitions=load.partitions, replicas=replicas, cleanup_policy=load.cleanup_policy

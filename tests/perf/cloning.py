@@ -1,7 +1,7 @@
-"""`kcli cluster pull` beside `kcli consumer-perf-test`, which reads the same records from the same broker.
+"""Compares `kcli cluster pull` with `kcli consumer-perf-test`, which reads the same records from the same broker.
 
-The column of Kafka has the consumer. The time of a pull is that of its whole process, with the sync of its files; the
-consumer's is that of its process, too.
+The Kafka column shows the consumer. Both times are those of the whole process; for a pull that includes syncing its
+files.
 """
 
 import shutil

@@ -1,5 +1,5 @@
-"""Three nodes of ours beside three of Apache Kafka's: how fast they are up, how long writes stall when a leader dies or
-stops, what replication leaves of the throughput, and what 10,000 partitions cost.
+"""Three of our nodes compared with three of Apache Kafka's: startup time, how long writes stall when a leader dies or
+stops, throughput with replication, and the cost of 10,000 partitions.
 """
 
 import sys
@@ -31,7 +31,7 @@ KINDS: tuple[type[Node], type[Node]] = (Broker, StockKafka)
 TOPICS, PARTITIONS = 1_000, 10
 KILLS = 5
 STEP_S = 0.002  # between two records of the writer that watches for gaps
-BEFORE_S, AFTER_S = 1.0, 2.0  # how long it writes before a node goes, and after the writes went on
+BEFORE_S, AFTER_S = 1.0, 2.0  # how long the writer runs before a node ends, and after writes have resumed
 LIBRDKAFKA_RECORDS = 150_000
 
 
@@ -43,7 +43,7 @@ def trios(bench: Bench, stack: ExitStack) -> tuple[Trio, Trio]:
 
 @contextmanager
 def alone(bench: Bench, kind: type[Node], topic: str, partitions: int) -> Iterator[Trio]:
-    """A new cluster with this topic; no other cluster runs, because an idle one takes processor time, too."""
+    """Run a new cluster with this topic, and no other cluster, because even an idle one takes CPU time."""
     with TemporaryDirectory(dir=bench.folder) as folder, Trio(kind, Path(folder)) as trio:
         trio.create([topic], partitions)
         trio.wait_in_sync(partitions, [topic])
@@ -51,7 +51,7 @@ def alone(bench: Bench, kind: type[Node], topic: str, partitions: int) -> Iterat
 
 
 def starting(bench: Bench) -> Iterator[Row]:
-    """From the start of formatted nodes until each of them knows all three."""
+    """Measure the time from starting formatted nodes until each of them knows all three."""
     trios_of_both = [Trio(kind, bench.folder / f"start-{kind.__name__}") for kind in KINDS]
     for trio in trios_of_both:
         trio.format()
@@ -89,10 +89,10 @@ class Writer:
         self._thread.join()
 
     def longest_gap(self, since: float) -> float:
-        times = [each for each in self.acknowledged if each >= since]
+        times = [time_s for time_s in self.acknowledged if time_s >= since]
         return max(after - before for before, after in pairwise(times))
 
-    def _told(self, error: object, _: object) -> None:
+    def _on_delivery(self, error: object, _: object) -> None:
         if error:
             self.failed += 1
         else:
@@ -101,15 +101,15 @@ class Writer:
     def _run(self) -> None:
         while not self._ending.wait(STEP_S):
             if len(self._producer) < 10_000:
-                self._producer.produce(self._topic, b"x" * 100, on_delivery=self._told)
+                self._producer.produce(self._topic, b"x" * 100, on_delivery=self._on_delivery)
             self._producer.poll(0)
         self._producer.flush(WAIT_S)
 
 
 def gap(trio: Trio, topic: str, end: Callable[[Node], object], number: int) -> float:
-    """The longest pause between acknowledgements around `end` of the topic's leader, which is brought back after.
+    """Apply `end` to the topic's leader, restart it, and return the longest pause between acknowledgements.
 
-    Each `number` ends it at another moment of librdkafka's second: it looks for leaders that are away once in each.
+    `number` shifts the moment within a second, because librdkafka checks for missing leaders once a second.
     """
     leader = trio.leader(topic)
     writer = Writer(trio.bootstrap, topic)
@@ -152,7 +152,7 @@ def gaps(bench: Bench) -> Iterator[Row]:
 
 
 def librdkafka(bench: Bench) -> Iterator[Row]:
-    """An independent client, one topic with a partition led by each node."""
+    """Measure librdkafka's produce throughput to one topic with a partition led by each node."""
     records = bench.records(LIBRDKAFKA_RECORDS)
     config = {"acks": "all", "batch.size": 16_384, "linger.ms": 5}
 
@@ -162,8 +162,8 @@ def librdkafka(bench: Bench) -> Iterator[Row]:
         return records * RECORD_BYTES / MB / seconds
 
     written = records * RECORD_BYTES * NODES
-    rows = in_turn(bench.rounds, *(partial(once, kind) for kind in KINDS), written=written)
-    yield Row("librdkafka, rf 3, acks all, 16 KB batches", "MB/s", rows, True)
+    figures = in_turn(bench.rounds, *(partial(once, kind) for kind in KINDS), written=written)
+    yield Row("librdkafka, rf 3, acks all, 16 KB batches", "MB/s", figures, True)
 
 
 # Many partitions
@@ -181,7 +181,7 @@ WORDS = {
 
 @dataclass
 class Many:
-    """What 10,000 partitions cost one side; seconds and MB."""
+    """What 10,000 partitions cost one system, in seconds and MB."""
 
     created: float = 0
     in_sync: float = 0
@@ -192,7 +192,7 @@ class Many:
 
 
 def many_of(kind: type[Node], folder: Path, describe: Callable[[Trio], list[str]], topics: int, rounds: int) -> Many:
-    """A cluster of this kind with this many topics of ten partitions."""
+    """Measure a cluster of this kind with `topics` topics of ten partitions each."""
     results = Many()
     with Trio(kind, folder) as trio:
         started = perf_counter()
@@ -208,7 +208,7 @@ def many_of(kind: type[Node], folder: Path, describe: Callable[[Trio], list[str]
         last.stop()
         results.stopped = perf_counter() - started
         started = perf_counter()
-        last.launch()  # Kafka needs minutes to come back with so many, and says so only at the end
+        last.launch()  # Kafka needs minutes to restart with so many partitions, and reports readiness only at the end
         trio.wait_in_sync(topics * PARTITIONS)
         results.returned = perf_counter() - started
     return results

@@ -1,10 +1,10 @@
-"""How long compaction takes, and how much of a processor: few keys and millions, small records and large, each codec.
+"""The duration and CPU time of compaction: few keys and millions, small and large records, each codec.
 
-Most loads write their keys in turn, in large batches that go or stay as a whole; a changelog has small ones, as Java's
-producer sends them by default, each of which loses some records and has tombstones.
+Most loads write their keys round-robin, in large batches that are removed or retained as a whole. A changelog has small
+batches, like the default of Java's producer; each loses some records and has tombstones.
 
-The clock tells what a user waits for, CPU seconds what the work costs: on a machine that does other things, too, they
-say more. A topic is filled while nothing is compacted, then its policy changes; what is in the last segment stays.
+Wall-clock time shows how long a user waits; CPU time shows the cost, and is more reliable on a busy machine. A topic is
+filled without compaction, then its cleanup.policy changes; the last segment is not compacted.
 """
 
 from collections.abc import Iterator
@@ -24,7 +24,7 @@ from tests.support.clients import create_topic
 from tests.support.nodes import Node
 
 SETTINGS = AT_ONCE | {"log.cleaner.backoff.ms": "200"}
-SEGMENTS = 12  # what a topic is cut into, roughly
+SEGMENTS = 12  # the approximate number of segments of a topic
 SMALL = b'{"id":%d,"name":"user %d","state":"active"}'
 
 
@@ -32,7 +32,7 @@ class Load(NamedTuple):
     what: str
     records: int
     keys: int
-    bytes_each: int = 0  # of a value, at least
+    bytes_each: int = 0  # the minimum size of a value
     codec: str = "none"
     is_changelog: bool = False  # keys at random, a twentieth of the records are tombstones
 
@@ -72,7 +72,7 @@ def _compact(load: Load, node: Node) -> Compacted:
     batch_bytes = 16 << 10 if load.is_changelog else 1_000_000
     write(node, topic, _records(load), **{"compression.type": load.codec, "batch.size": batch_bytes})
     begun = sizes(node, topic)
-    more = 0.2 if load.is_changelog and load.codec != "none" else 0.02  # what stays of a batch compresses less well
+    more = 0.2 if load.is_changelog and load.codec != "none" else 0.02  # the remainder of a batch compresses less well
     expected = begun[max(begun)] + sum(begun.values()) * (load.keys / load.records + more)
     cpu, started = _family_cpu_s(node.pid), perf_counter()
     alter(node, topic, cleanup_policy="compact", min_cleanable_dirty_ratio="0.01")
@@ -89,6 +89,6 @@ def _records(load: Load) -> Iterator[tuple[bytes, bytes | None]]:
 
 
 def _family_cpu_s(pid: int) -> float:
-    """The processor time of a process and its running children."""
+    """Return the CPU time of a process and its running children."""
     children = " ".join(path.read_text() for path in Path(f"/proc/{pid}/task").glob("*/children")).split()
     return cpu_s(pid) + sum(_family_cpu_s(int(child)) for child in children)

@@ -1,4 +1,4 @@
-"""kcli copy within one broker, beside the rate at which kcli's consumer-perf-test reads the same topic."""
+"""kcli copy within one broker, compared with the rate at which kcli's consumer-perf-test reads the same topic."""
 
 import json
 import os
@@ -15,7 +15,7 @@ RECORDS, PARTITIONS = 1_000_000, 4
 
 
 def copy(bench: Bench) -> Iterator[Row]:
-    """In thousands of records a second, without the start of either process."""
+    """Measure the copy rate in thousands of records per second, without the startup of either process."""
     file, count, node = bench.folder / "lines.txt", bench.records(RECORDS), bench.ours
     file.write_text("\n".join(lines()))
     bench.stack.enter_context(patch.dict(os.environ, XDG_STATE_HOME=str(bench.folder)))

@@ -1,7 +1,8 @@
-"""One, two and four brokers of ours on the same cores, beside one of Apache Kafka: 10 producers, then 10 consumers.
+"""One, two and four of our brokers compared with one of Apache Kafka on the same cores: 10 producers, 10 consumers.
 
-A broker of ours uses one core. The clients run at once, and share the cores with the brokers; what counts is the sum of
-their rates. They are kcli's on either system, except in the last row, where each system has its own consumers.
+Each of our brokers uses one core. The clients run concurrently and share the cores with the brokers; the result is the
+sum of their rates. The clients are kcli's for both systems, except in the last row, where each system uses its own
+consumers.
 """
 
 from collections.abc import Callable, Iterator
@@ -41,7 +42,7 @@ def cores(bench: Bench) -> Iterator[Row]:
 
 
 def _read_by(tool: Command, node: Node, count: int) -> Measurement:
-    """Each client creates all records."""
+    """Measure concurrent consumers of `tool`, each of which reads and decodes all records."""
     with topic(node, PARTITIONS) as name:
         tools.produce(tools.ours, node.bootstrap, name, count * CLIENTS, LARGE)
         return _at_once(node, lambda: tools.consume(tool, node.bootstrap, name, count * CLIENTS, PATIENT))
@@ -57,11 +58,11 @@ def _shared(node: Node | Cluster, count: int) -> tuple[Measurement, Measurement]
 
 
 def _at_once(system: Node | Cluster, run: Callable[[], Measurement]) -> Measurement:
-    """The sum of all clients, and the processor time of the brokers meanwhile."""
+    """Run all clients concurrently, and return their summed measurement with the brokers' CPU time."""
     pids = [node.pid for node in system.nodes] if isinstance(system, Cluster) else [system.pid]
     start_s = sum(map(cpu_s, pids))
     with ThreadPoolExecutor(CLIENTS) as clients:
-        results = [each.result() for each in [clients.submit(run) for _ in range(CLIENTS)]]
+        results = [future.result() for future in [clients.submit(run) for _ in range(CLIENTS)]]
     return Measurement(
         sum(result.mb_per_s for result in results),
         sum(result.records_per_s for result in results),

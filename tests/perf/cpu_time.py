@@ -1,6 +1,7 @@
 """Measures the CPU time that Apache Kafka and both builds of kcli need for the same work.
 
-The time of Java's JIT compiler is left out, as it ends in a long-running process. It shows whether a JVM is warm.
+The time of Java's JIT compiler is left out, because compilation stops in a long-running process. That time shows
+whether a JVM is warm.
 """
 
 import ctypes
@@ -65,7 +66,7 @@ def _warm_up(run: Callable[[], CpuTime], max_s: float) -> bool:
 
 @contextmanager
 def measuring(*pids: int) -> Iterator[CpuTime]:
-    """At the end of the block, the result has the time that these processes and their children took meanwhile."""
+    """Yield a CpuTime that, after the block, has the time that these processes and their children used in it."""
     result = CpuTime()
     total_before_s, compiler_before_s = _total_s(pids), _compiler_s(pids)
     yield result
@@ -93,7 +94,7 @@ def _compiler_s(pids: Iterable[int]) -> float:
 
 
 def _thread_files(pid: int, *names: str) -> Iterator[list[str]]:
-    """The contents of these files for each thread of a process."""
+    """Yield the contents of these /proc files for each thread of a process."""
     for thread in Path(f"/proc/{pid}/task").iterdir():
         with suppress(FileNotFoundError, ProcessLookupError):  # the thread has ended
             yield [(thread / name).read_text() for name in names]

@@ -10,7 +10,7 @@ from kcli_protocol.messages.alter_user_scram_credentials import (
 )
 from tests.perf.bench import Bench, Row
 from tests.perf.measures import WAIT_S
-from tests.support.asking import Asking
+from tests.support.asking import RawClient
 from tests.support.nodes import Node
 
 USERS, USERS_PER_REQUEST = 30_000, 500
@@ -31,7 +31,7 @@ def write_credentials(node: Node, count: int) -> float:
         ScramCredentialUpsertion(f"user-{number}", SCRAM_SHA_256, ITERATIONS, os.urandom(20), os.urandom(32))
         for number in range(count)
     ]
-    with Asking(node.bootstrap, wait_s=WAIT_S) as client:
+    with RawClient(node.bootstrap, wait_s=WAIT_S) as client:
         started = perf_counter()
         for start in range(0, count, USERS_PER_REQUEST):
             request = AlterUserScramCredentialsRequest(upsertions=upsertions[start : start + USERS_PER_REQUEST])

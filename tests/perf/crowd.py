@@ -1,7 +1,7 @@
 """The cost of a thousand clients: consumers that wait for records, and producers that send ten records per second.
 
-All connections are this process's, and send the same bytes to either system, again and again: a Fetch that waits for
-500 ms, as an idle consumer's, or a Produce of one record of 100 bytes, acks 1.
+All connections belong to this process, and repeatedly send the same bytes to either system: a Fetch that waits for 500
+ms, like an idle consumer's, or a Produce of one record of 100 bytes with acks=1.
 """
 
 import asyncio
@@ -31,8 +31,8 @@ class Cost(NamedTuple):
     answers_per_s: float
 
 
-class Asker(asyncio.Protocol):
-    """Sends `request` every `every_s` seconds, but not before the last response."""
+class RepeatingClient(asyncio.Protocol):
+    """Sends `request` every `every_s` seconds, but not before the previous response has arrived."""
 
     def __init__(self, request: bytes, every_s: float) -> None:
         self._request, self._every_s = request, every_s
@@ -43,9 +43,9 @@ class Asker(asyncio.Protocol):
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast(asyncio.Transport, transport)
         self._due = self._loop.time()
-        self._ask()
+        self._send_request()
 
-    def _ask(self) -> None:
+    def _send_request(self) -> None:
         if not self._transport.is_closing():
             self._pending = bytearray()
             self._due += self._every_s
@@ -55,7 +55,7 @@ class Asker(asyncio.Protocol):
         self._pending += data
         if len(self._pending) >= SIZE.size and len(self._pending) == SIZE.size + SIZE.unpack_from(self._pending)[0]:
             self.answers += 1
-            self._loop.call_at(self._due, self._ask)
+            self._loop.call_at(self._due, self._send_request)
 
 
 def crowded(node: Node, request: bytes, every_s: float) -> Cost:
@@ -65,16 +65,16 @@ def crowded(node: Node, request: bytes, every_s: float) -> Cost:
 
 async def _crowded(node: Node, request: bytes, every_s: float) -> Cost:
     loop = asyncio.get_running_loop()
-    askers = []
+    clients = []
     for _ in range(CLIENTS):
-        transport, asker = await loop.create_connection(partial(Asker, request, every_s), HOST, node.port)
-        askers.append((transport, asker))
+        transport, client = await loop.create_connection(partial(RepeatingClient, request, every_s), HOST, node.port)
+        clients.append((transport, client))
     await asyncio.sleep(SETTLE_S)
-    before, answers = cpu_s(node.pid), sum(asker.answers for _, asker in askers)
+    before, responses = cpu_s(node.pid), sum(client.answers for _, client in clients)
     await asyncio.sleep(MEASURED_S)
-    spent, answers = cpu_s(node.pid) - before, sum(asker.answers for _, asker in askers) - answers
-    cost = Cost(spent, resident_mb(node.pid), answers / MEASURED_S)
-    for transport, _ in askers:
+    spent, responses = cpu_s(node.pid) - before, sum(client.answers for _, client in clients) - responses
+    cost = Cost(spent, resident_mb(node.pid), responses / MEASURED_S)
+    for transport, _ in clients:
         transport.abort()
     return cost
 
@@ -99,7 +99,7 @@ def _costs(bench: Bench, clients: str, request_for: Callable[[str], bytes], ever
     what = f"{CLIENTS:,} {clients}"
     note = " and ".join(f"{side[-1].answers_per_s:,.0f}" for side in runs) + " responses/s"
 
-    # Per response, since a busy machine may keep one side from answering all requests.
+    # Per response, since a busy machine may keep one side from responding to all requests.
     spent_us = each(runs, lambda cost: cost.cpu_s / (cost.answers_per_s * MEASURED_S) * 1e6)
     yield Row(f"{what}: CPU time per response", "µs", spent_us, note=note)
     yield Row(f"{what}: memory", "MB", each(runs, lambda cost: cost.resident_mb))

@@ -27,7 +27,7 @@ WRITTEN, READ, REPLICATED = 400_000, 400_000, 200_000  # records
 SETTLED_S = 3
 TO_READ = "to-read"
 AS_IT_IS = ""
-Figures = dict[str, float]  # by what was measured
+Figures = dict[str, float]  # keyed by the name of the measurement
 
 
 class Cluster(NamedTuple):
@@ -36,7 +36,9 @@ class Cluster(NamedTuple):
 
     @property
     def cpu_s(self) -> float:
-        """The processor time in nanoseconds; `measures.cpu_s` has only hundredths of a second."""
+        """The nodes' total CPU seconds, at nanosecond resolution; `measures.cpu_s` resolves only hundredths of a
+        second.
+        """
         threads = [thread for node in self.nodes for thread in Path(f"/proc/{node.pid}/task").iterdir()]
         return sum(int((thread / "schedstat").read_text().split()[0]) for thread in threads) / 1e9
 
@@ -46,7 +48,7 @@ class Cluster(NamedTuple):
 
 
 class Work(NamedTuple):
-    """A load for some fast paths. nodes: the size of the cluster; prepare: creates its data."""
+    """A workload that exercises some fast paths on a cluster of `nodes` nodes; `prepare` creates its data."""
 
     paths: Sequence[str]
     nodes: int
@@ -55,15 +57,15 @@ class Work(NamedTuple):
 
 
 def write(cluster: Cluster, scale: float) -> Figures:
-    """Write a topic, with acks all where it is replicated."""
+    """Produce to a new topic, with acks=all if it is replicated, and return the brokers' CPU cost."""
     replicas = len(cluster.nodes)
     count, acks = int((WRITTEN if replicas == 1 else REPLICATED) * scale), 1 if replicas == 1 else "all"
     figures = Figures()
-    for what, settings in BATCHES.items():
+    for label, settings in BATCHES.items():
         with topic(cluster.nodes[0], replicas=replicas) as name:
             start = cluster.cpu_s
             tools.produce(tools.ours, cluster.bootstrap, name, count, {**settings, "acks": acks})
-            figures[f"produce, {what}, {replicas} replicas: CPU s/GB"] = (cluster.cpu_s - start) / _gb(count)
+            figures[f"produce, {label}, {replicas} replicas: CPU s/GB"] = (cluster.cpu_s - start) / _gb(count)
     return figures
 
 
@@ -75,11 +77,11 @@ def fill(cluster: Cluster, scale: float) -> None:
 def read(cluster: Cluster, scale: float) -> Figures:
     """Read a topic, with our consumer and with librdkafka's."""
     count, figures = int(READ * scale), Figures()
-    for who, consume in {"our consumer": _ours, "librdkafka": _librdkafka}.items():
+    for client, consume in {"our consumer": _ours, "librdkafka": _librdkafka}.items():
         start = cluster.cpu_s
         seconds = consume(cluster, count)
-        figures[f"consume, {who}: CPU s/GB"] = (cluster.cpu_s - start) / _gb(count)
-        figures[f"consume, {who}: s/GB"] = seconds / _gb(count)
+        figures[f"consume, {client}: CPU s/GB"] = (cluster.cpu_s - start) / _gb(count)
+        figures[f"consume, {client}: s/GB"] = seconds / _gb(count)
     return figures
 
 
@@ -103,7 +105,7 @@ WORKS = {
 
 
 def measured(work: Work, rounds: int, scale: float, folder: Path) -> Iterator[dict[str, Figures]]:
-    """The figures of each round, by the fast path that was off."""
+    """Yield each round's figures, keyed by the fast path that was disabled."""
     with ExitStack() as stack:
         clusters: dict[str, Cluster] = {}
         for off in (AS_IT_IS, *work.paths):
@@ -118,19 +120,19 @@ def measured(work: Work, rounds: int, scale: float, folder: Path) -> Iterator[di
         sleep(SETTLED_S)
         for number in range(rounds + 1):
             costs = {off: work.do(cluster, scale) for off, cluster in clusters.items()}
-            if number:  # the first warms up
+            if number:  # the first round is a warm-up
                 yield costs
 
 
 def table(rounds: Sequence[dict[str, Figures]]) -> Iterator[str]:
-    """Of each figure the median and the best round; without a path also how many times as much it is."""
-    for what in rounds[0][AS_IT_IS]:
-        with_all = [found[AS_IT_IS][what] for found in rounds]
-        yield f"{what:48} {median(with_all):8.2f} {min(with_all):8.2f}"
+    """Yield report lines: each figure's median and best round, and the ratio with each fast path disabled."""
+    for label in rounds[0][AS_IT_IS]:
+        with_all = [figures[AS_IT_IS][label] for figures in rounds]
+        yield f"{label:48} {median(with_all):8.2f} {min(with_all):8.2f}"
         for off in rounds[0]:
             if off != AS_IT_IS:
-                without = [found[off][what] for found in rounds]
-                ratios = [other / fast for other, fast in zip(without, with_all, strict=True)]
+                without = [figures[off][label] for figures in rounds]
+                ratios = [slow / fast for slow, fast in zip(without, with_all, strict=True)]
                 low, _, high = quantiles(ratios, n=4) if len(ratios) > 1 else ratios * 3
                 line = f"    without {off:36} {median(without):8.2f} {min(without):8.2f}"
                 yield f"{line} {median(ratios):6.2f}x ({low:.2f}..{high:.2f}) {min(without) / min(with_all):6.2f}x"
@@ -141,14 +143,14 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=7)
     parser.add_argument("--scale", type=float, default=1.0)
     parser.add_argument("--only", choices=WORKS, action="append")
-    given = parser.parse_args()
+    options = parser.parse_args()
     say("Median and best round; how many times as much without a path: median (half of the rounds), best")
-    for name in given.only or WORKS:
+    for name in options.only or WORKS:
         rounds: list[dict[str, Figures]] = []
         with tempfile.TemporaryDirectory(prefix="kcli-fast-paths-") as folder:
-            for found in measured(WORKS[name], given.rounds, given.scale, Path(folder)):
-                rounds.append(found)
-                say(f"{name}, round {len(rounds)} of {given.rounds}")
+            for figures in measured(WORKS[name], options.rounds, options.scale, Path(folder)):
+                rounds.append(figures)
+                say(f"{name}, round {len(rounds)} of {options.rounds}")
         for line in table(rounds):
             say(line)
 

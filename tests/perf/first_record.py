@@ -1,4 +1,6 @@
-"""What a test with a cluster of its own waits for: from an empty folder to the first record that a group reads."""
+"""What a test with a dedicated cluster waits for: the time from an empty directory to the first record that a group
+reads.
+"""
 
 import tempfile
 from collections.abc import Iterator
@@ -15,7 +17,10 @@ from tests.support.clients import WAIT_S, produce
 
 
 def first_record(bench: Bench) -> Iterator[Row]:
-    """Apache Kafka gets group.initial.rebalance.delay.ms=0, too: otherwise it would take 3 s more."""
+    """Measure the time to the first record.
+
+    Apache Kafka also gets group.initial.rebalance.delay.ms=0, or it would take 3 s more.
+    """
 
     def ours() -> float:
         began = monotonic()
@@ -32,8 +37,8 @@ def first_record(bench: Bench) -> Iterator[Row]:
             return seconds
 
     figures = in_turn(bench.rounds, ours, theirs)
-    what = "Time from an empty directory to the first consumed record"
-    yield Row(what, "s", figures, table=Table.BROKER, headline=what)
+    label = "Time from an empty directory to the first consumed record"
+    yield Row(label, "s", figures, table=Table.BROKER, headline=label)
 
 
 def _write_and_read(bootstrap: str) -> None:

@@ -1,11 +1,11 @@
-"""python -m tests.perf --only groups: consumer groups on our broker beside Apache Kafka's, in turn.
+"""python -m tests.perf --only groups: consumer groups on kcli's broker and on Apache Kafka's, alternately.
 
-How long ten consumers need to share a hundred partitions, and to take over from one that was killed; offsets committed
-in a second; 300 groups listed and described by each side's own tool on its own broker. The consumers are librdkafka;
-commits are sent as bytes that are made beforehand, so that the broker is what is measured.
+Measures how long ten consumers take to share 100 partitions and to take over from a killed one; offset commits per
+second; and listing and describing 300 groups with each side's tool on its own broker. The consumers are librdkafka.
+Commits are sent as pre-encoded bytes, so that only the broker is measured.
 
-A takeover cannot be quicker than the session time-out that the consumers ask for, less the time since the killed one's
-last heartbeat, whatever the broker does: rebalances of members that never wait tell the broker's own part.
+On any broker, a takeover takes at least the session timeout minus the time since the killed consumer's last heartbeat.
+Rebalances with members that never wait show the broker's own share.
 """
 
 import json
@@ -46,9 +46,10 @@ CONNECTIONS, AT_ONCE, COMMITS = 8, 25, 10_000
 BY_NAME = 9
 REBALANCES = 20
 WAIT_S = 120.0
-LOADING = (ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, ErrorCode.NOT_COORDINATOR)  # while a new broker gets its partitions
+# While a new broker loads its coordinator partitions.
+LOADING = (ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, ErrorCode.NOT_COORDINATOR)
 SESSION_MS = 2000
-# What Kafka waits by default would be most of what is measured, on both sides alike.
+# Kafka's default delays would dominate the measurement on both sides.
 PROPERTIES = {
     "group.initial.rebalance.delay.ms": "0",
     "group.consumer.assignment.interval.ms": "0",
@@ -67,7 +68,7 @@ PROTOCOLS: dict[str, dict[str, Any]] = {
     },
     "consumer": {"group.protocol": "consumer"},
 }
-# A consumer that can be killed: it says that it is there, and subscribes when its input ends.
+# A consumer to be killed: it prints a line when ready, and subscribes when its stdin is closed.
 VICTIM = """
 import json, sys, confluent_kafka
 consumer = confluent_kafka.Consumer(json.loads(sys.argv[1]))
@@ -80,19 +81,19 @@ while True:
 
 
 def nodes(bench: Bench) -> tuple[Node, Node]:
-    """One of ours and one of Kafka's, with the topic, and coordinators that have their own."""
-    latencies = []
+    """Start a kcli broker and an Apache Kafka broker, each with the test topic and a ready group coordinator."""
+    started = []
     for kind in (Broker, StockKafka):
         node = bench.stack.enter_context(kind(bench.folder / kind.__name__, PROPERTIES))
         create_topic(node.bootstrap, "shared", partitions=PARTITIONS)
         with librdkafka_consumer(node.bootstrap, {"group.id": "first"}) as consumer:
             until(partial(_coordinated, consumer), WAIT_S, f"{node.bootstrap} to coordinate")
-        latencies.append(node)
-    return latencies[0], latencies[1]
+        started.append(node)
+    return started[0], started[1]
 
 
 def _coordinated(consumer: Any) -> bool:
-    """Whether this consumer's group has a coordinator; to ask for one makes __consumer_offsets."""
+    """Return whether the consumer's group has a coordinator. The lookup creates __consumer_offsets."""
     try:
         consumer.committed([TopicPartition("shared", 0)], 10)
     except confluent_kafka.KafkaException:
@@ -124,13 +125,13 @@ def commits(bench: Bench) -> Iterator[Row]:
 
 
 def tools(bench: Bench) -> Iterator[Row]:
-    """Each side's own tool on its own broker."""
+    """Benchmark each side's consumer-groups tool against its own broker."""
     ours, theirs = nodes(bench)
     group_count = max(int(GROUPS * bench.scale), 1)
     for node in (ours, theirs):
         with _connected(node) as connection:
             for number in range(group_count):
-                _answered(connection, _frame(f"many-{number:04}", 3))
+                _commit_when_loaded(connection, _frame(f"many-{number:04}", 3))
     for action in (("--list",), ("--describe", "--all-groups"), ("--list", "--state")):
         mine = [KCLI, "consumer-groups", "--bootstrap-server", ours.bootstrap, *action]
         other = tool_command("consumer-groups", "--bootstrap-server", theirs.bootstrap, *action)
@@ -139,7 +140,9 @@ def tools(bench: Bench) -> Iterator[Row]:
 
 
 def share(node: Node, config: dict[str, Any]) -> tuple[float, float]:
-    """Seconds until all partitions are assigned, and until they are assigned again after one consumer was killed."""
+    """Return the seconds until all partitions are assigned, and until they are reassigned after one consumer is
+    killed.
+    """
     group = f"group-{uuid4().hex[:8]}"
     settings = {"bootstrap.servers": node.bootstrap, "group.id": group, "log_level": 0, **config}
     command = [sys.executable, "-c", VICTIM, json.dumps(settings)]
@@ -167,7 +170,9 @@ def share(node: Node, config: dict[str, Any]) -> tuple[float, float]:
 
 
 def _shared(consumers: Sequence[Any], elsewhere: int) -> bool:
-    """Whether these consumers have all partitions in equal shares, except those of a consumer elsewhere."""
+    """Return whether the consumers share all partitions evenly, except for `elsewhere` partitions held by another
+    consumer.
+    """
     counts = []
     for consumer in consumers:
         consumer.poll(0)
@@ -176,13 +181,16 @@ def _shared(consumers: Sequence[Any], elsewhere: int) -> bool:
 
 
 def commit(node: Node, count: int) -> float:
-    """Commit offsets in as many groups as there are connections; some are always under way in each. Seconds."""
+    """Commit offsets for one group per connection, with several requests in flight on each.
+
+    Return the seconds taken.
+    """
     per_connection = count // CONNECTIONS
 
     def run_member(number: int) -> None:
         frame = _frame(f"commits-{number}", 1)
         with _connected(node) as connection:
-            size = _answered(connection, frame)
+            size = _commit_when_loaded(connection, frame)
             for _ in range(per_connection // AT_ONCE):
                 connection.sendall(frame * AT_ONCE)
                 remaining = size * AT_ONCE
@@ -201,13 +209,13 @@ def _connected(node: Node) -> socket.socket:
 
 
 def _frame(group: str, partitions: int) -> bytes:
-    rows = [OffsetCommitRequestPartition(index, 5) for index in range(partitions)]
-    request = OffsetCommitRequest(group, topics=[OffsetCommitRequestTopic("shared", partitions=rows)])
+    entries = [OffsetCommitRequestPartition(index, 5) for index in range(partitions)]
+    request = OffsetCommitRequest(group, topics=[OffsetCommitRequestTopic("shared", partitions=entries)])
     header = frames.RequestHeader(ApiKey.OFFSET_COMMIT, BY_NAME, 1, "bench")
     return frames.request_frame(header, api.encode_request(ApiKey.OFFSET_COMMIT, BY_NAME, request))
 
 
-def _answered(connection: socket.socket, frame: bytes) -> int:
+def _commit_when_loaded(connection: socket.socket, frame: bytes) -> int:
     """Commit once, as soon as the coordinator has loaded; return the size of the response."""
     deadline = perf_counter() + WAIT_S
     while True:
@@ -220,13 +228,13 @@ def _answered(connection: socket.socket, frame: bytes) -> int:
 
 
 def _committed(connection: socket.socket, frame: bytes) -> tuple[int, int]:
-    """The size of the answer, and the error code of its first partition."""
+    """Send an OffsetCommit request. Return the response size and the error code of its first partition."""
     connection.sendall(frame)
     data = connection.recv(frames.SIZE_BYTES, socket.MSG_WAITALL)
     data += connection.recv(frames.frame_size(data), socket.MSG_WAITALL)
     _, at = frames.decode_response_header(data[frames.SIZE_BYTES :], 1)
-    answer = api.decode_response(ApiKey.OFFSET_COMMIT, BY_NAME, data[frames.SIZE_BYTES :], at)
-    return len(data), answer.topics[0].partitions[0].error_code
+    response = api.decode_response(ApiKey.OFFSET_COMMIT, BY_NAME, data[frames.SIZE_BYTES :], at)
+    return len(data), response.topics[0].partitions[0].error_code
 
 
 def _hung_up() -> int:

@@ -1,7 +1,7 @@
-"""Our client beside librdkafka's own performance tool, both on our broker: how much does the interpreter cost?
+"""kcli's client compared with librdkafka's performance tool, both on kcli's broker, to show the interpreter's cost.
 
-`rdkafka_performance` is an example in librdkafka's source, and must be on the PATH. The first third of the records
-counts for neither tool, and so neither do its start and its connection.
+`rdkafka_performance` is an example in librdkafka's source, and must be on the PATH. For both tools the first third of
+the records is excluded, and with it startup and connection time.
 """
 
 import re
@@ -20,7 +20,7 @@ from tests.support.broker import Broker
 
 PROGRAM = "rdkafka_performance"
 WRITTEN_RECORDS, READ_RECORDS = 400_000, 800_000
-# A producer needs some intervals of its report, even at a small scale.
+# Even at a small scale, a producer must run for several reporting intervals.
 MIN_WRITTEN_RECORDS = 100_000
 IN_FLIGHT = "max.in.flight.requests.per.connection"
 Settings = Mapping[str, object]
@@ -60,15 +60,17 @@ def librdkafka(bench: Bench) -> Iterator[Row]:
     version()
     system = System(bench.stack.enter_context(Broker(bench.folder / "broker", QUICK_DELETION)), tools.ours)
 
-    # The topics that are read warm the broker up for the writers.
-    for what, settings in READ.items():
-        yield speeds(f"Consumer throughput, {what}", _read(bench, system, settings))._replace(table=Table.LIBRDKAFKA)
-    for what, settings in WRITTEN.items():
-        yield speeds(f"Producer throughput, {what}", _written(bench, system, settings))._replace(table=Table.LIBRDKAFKA)
+    # Reading first warms up the broker for the producers.
+    for label, settings in READ.items():
+        yield speeds(f"Consumer throughput, {label}", _read(bench, system, settings))._replace(table=Table.LIBRDKAFKA)
+    for label, settings in WRITTEN.items():
+        yield speeds(f"Producer throughput, {label}", _written(bench, system, settings))._replace(
+            table=Table.LIBRDKAFKA
+        )
 
 
 def _read(bench: Bench, system: System, settings: Settings) -> tuple[list[Measurement], list[Measurement]]:
-    """Both tools read the same topic, which is written with these settings."""
+    """Measure both tools reading the same topic, which is written with these configs."""
     records = max(MIN_READ_RECORDS, bench.records(READ_RECORDS))
     with system.topic(ONE_PARTITION) as topic:
         tools.produce(tools.ours, system.bootstrap, topic, records, settings)

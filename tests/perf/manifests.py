@@ -14,7 +14,7 @@ TOPICS, TOPICS_OF_USER = 5_000, 10
 
 
 def manifest_text(topics: int) -> str:
-    """Each topic has two settings, and four ACLs in sentences of their own."""
+    """Return a manifest in which each topic has two configs and four single-line ACLs."""
     lines = ['manages: {topics: ["*"], users: ["*"]}', "defaults: {partitions: 1, replicas: 1}", "topics:"]
     lines += [f"  t{number}: {{retention.ms: {1 + number % 30}d, segment.bytes: 100MB}}" for number in range(topics)]
     lines.append("acls:")
@@ -25,7 +25,7 @@ def manifest_text(topics: int) -> str:
 
 
 def manifests(bench: Bench) -> Iterator[Row]:
-    """Whole processes. The first apply, which creates everything, runs once."""
+    """Time each manifest command as a whole process. The apply, which creates everything, runs once."""
     topics, file = max(TOPICS_OF_USER, int(TOPICS * bench.scale)), bench.folder / "kafka.yaml"
     file.write_text(manifest_text(topics))
     broker = bench.stack.enter_context(Broker(bench.folder / "broker", OPEN_WITH_ACLS))

@@ -24,7 +24,7 @@ from tests.support.nodes import Node
 MB = 1_000_000
 WAIT_S = 120
 MOST_OF_FREE = 0.5
-PROCESSES = 1_000 * MB  # what the processes of a turn take themselves
+PROCESSES = 1_000 * MB  # memory used by the benchmark's own processes
 RESET_PEAK_MEMORY = "5"
 
 
@@ -34,7 +34,7 @@ class Ran(NamedTuple):
 
 
 def machine() -> str:
-    """The cores that this process may use, their model, and the memory."""
+    """Describe the machine: the cores available to this process, their model, and the memory."""
     models = re.findall(r"^model name\s*: (.+)", Path("/proc/cpuinfo").read_text(), re.MULTILINE)
     memory_gb = os.sysconf("SC_PHYS_PAGES") * PAGESIZE / 2**30
     cores = len(os.sched_getaffinity(0))
@@ -56,8 +56,8 @@ def calibration() -> float:
 def level(size: int) -> None:
     """Prepare the machine so that the next writer of `size` bytes finds an idle disk and free memory.
 
-    A virtual machine gives memory that is not in use back to its host. To get it again costs more than to write a log
-    into it, so that a system would be measured by what its turn happens to find.
+    A virtual machine returns unused memory to its host. Getting it back costs more than writing a log into it, so
+    results would depend on what the previous run left behind.
     """
     os.sync()
     free = os.sysconf("SC_AVPHYS_PAGES") * PAGESIZE
@@ -69,28 +69,28 @@ def level(size: int) -> None:
         for at in range(0, len(memory), PAGESIZE):
             memory[at] = 1
 
-    # Child processes would report this peak of memory as their own.
+    # Reset the peak RSS, which child processes would otherwise report as their own.
     Path("/proc/self/clear_refs").write_text(RESET_PEAK_MEMORY)
 
 
 def process(command: Sequence[str], stdin: bytes = b"") -> Ran:
-    """Run a process to its end: wall time, and its own peak memory. Raises RuntimeError: it failed."""
+    """Run a process to completion, and return its wall time and peak memory. Raises RuntimeError if it fails."""
     started = perf_counter()
     _, usage = _finished(command, stdin)
     return Ran(perf_counter() - started, usage.ru_maxrss / 1000)
 
 
 def output(command: Sequence[str]) -> tuple[str, float]:
-    """What a process printed, and the CPU seconds that it took. Raises RuntimeError: it failed."""
+    """Run a process, and return its output and CPU seconds. Raises RuntimeError if it fails."""
     text, usage = _finished(command)
     return text, usage.ru_utime + usage.ru_stime
 
 
 def _finished(command: Sequence[str], stdin: bytes = b"") -> tuple[str, struct_rusage]:
-    with tempfile.TemporaryFile() as given, tempfile.TemporaryFile() as printed:
-        given.write(stdin)
-        given.seek(0)
-        child = subprocess.Popen(command, stdin=given, stdout=printed, stderr=subprocess.STDOUT)
+    with tempfile.TemporaryFile() as stdin_file, tempfile.TemporaryFile() as printed:
+        stdin_file.write(stdin)
+        stdin_file.seek(0)
+        child = subprocess.Popen(command, stdin=stdin_file, stdout=printed, stderr=subprocess.STDOUT)
         _, status, usage = os.wait4(child.pid, 0)
         child.returncode = os.waitstatus_to_exitcode(status)
         printed.seek(0)
@@ -101,7 +101,7 @@ def _finished(command: Sequence[str], stdin: bytes = b"") -> tuple[str, struct_r
 
 
 def start_up(node: Node) -> Ran:
-    """From the start of the process until it answers; `node` is formatted and is stopped again."""
+    """Start a formatted node, return the time until it responds and its idle memory, and stop it again."""
     started = perf_counter()
     node.launch()
     node.wait_ready()
@@ -136,7 +136,7 @@ def produce(
 ) -> float:
     """Send with librdkafka until all records are acknowledged; return the seconds.
 
-    partitions  each record goes to the next of so many, unless there are keys, which decide then
+    partitions  the number of partitions to cycle through; ignored if there are keys
     """
     producer = confluent_kafka.Producer(
         {
@@ -149,10 +149,10 @@ def produce(
     payload = os.urandom(size)
     producer.list_topics(topic, timeout=WAIT_S)
     started = perf_counter()
-    given: Iterable[dict[str, Any]] = cycle(
-        [{"key": key} for key in keys] or [{"partition": each} for each in range(partitions)]
+    destinations: Iterable[dict[str, Any]] = cycle(
+        [{"key": key} for key in keys] or [{"partition": partition} for partition in range(partitions)]
     )
-    for where in islice(given, records):
+    for where in islice(destinations, records):
         while True:
             try:
                 producer.produce(topic, payload, **where)

@@ -28,21 +28,21 @@ MONITOR = "a monitor"
 
 
 def page(port: int) -> bytes:
-    with urlopen(f"http://localhost:{port}/metrics") as answer:
-        body: bytes = answer.read()
+    with urlopen(f"http://localhost:{port}/metrics") as response:
+        body: bytes = response.read()
     return body
 
 
 @contextmanager
 def monitor(port: int) -> Iterator[None]:
-    """Read the page every EVERY_S meanwhile."""
+    """Scrape the metrics page every EVERY_S seconds while the context is active."""
     stopped = threading.Event()
 
-    def look() -> None:
+    def scrape() -> None:
         while not stopped.wait(EVERY_S):
             page(port)
 
-    thread = threading.Thread(target=look)
+    thread = threading.Thread(target=scrape)
     thread.start()
     try:
         yield
@@ -52,7 +52,7 @@ def monitor(port: int) -> Iterator[None]:
 
 
 def measured(rounds: int, scale: float, folder: Path) -> Iterator[dict[str, Figures]]:
-    """Each round's figures: as it is with a monitor, and without."""
+    """Yield each round's figures, with and without a metrics scraper."""
     with ExitStack() as stack:
         port = free_port()
         clusters: dict[str, Cluster] = {}
@@ -63,14 +63,15 @@ def measured(rounds: int, scale: float, folder: Path) -> Iterator[dict[str, Figu
         stack.enter_context(monitor(port))
         sleep(SETTLED_S)
         for number in range(rounds + 1):
-            turn = [*clusters.items()][:: -1 if number % 2 else 1]  # who comes first finds a colder machine
-            rates = {kind: write(each, scale) | read(each, scale) for kind, each in turn}
-            if number:  # the first warms up
+            # Alternate the order, because the first one runs on a colder machine.
+            turn = [*clusters.items()][:: -1 if number % 2 else 1]
+            rates = {kind: write(cluster, scale) | read(cluster, scale) for kind, cluster in turn}
+            if number:  # the first round is a warm-up
                 yield {kind: rates[kind] for kind in clusters}
 
 
 def many(folder: Path) -> str:
-    """The cost of the metrics page with PARTITIONS partitions."""
+    """Measure and describe the CPU cost of the metrics page with PARTITIONS partitions."""
     port = free_port()
     with Broker(folder, {"metrics.listener": f"localhost:{port}"}) as node:
         create_topic(node.bootstrap, "many", PARTITIONS, 1)
@@ -80,18 +81,18 @@ def many(folder: Path) -> str:
             start = cluster.cpu_s
             text = page(port)
             spent.append(cluster.cpu_s - start)
-    rows = text.count(b"\n")
-    return f"{PARTITIONS} partitions: a page of {rows} lines takes {median(spent) * 1000:.0f} ms of CPU time"
+    line_count = text.count(b"\n")
+    return f"{PARTITIONS} partitions: a page of {line_count} lines takes {median(spent) * 1000:.0f} ms of CPU time"
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m tests.perf.monitored", description=__doc__)
     parser.add_argument("--rounds", type=int, default=7)
     parser.add_argument("--scale", type=float, default=1.0)
-    given = parser.parse_args()
+    options = parser.parse_args()
     say("With a monitor: median and best round; how many times as much without: median (half of the rounds), best")
     with tempfile.TemporaryDirectory(prefix="kcli-monitored-") as folder:
-        rounds = list(measured(given.rounds, given.scale, Path(folder)))
+        rounds = list(measured(options.rounds, options.scale, Path(folder)))
         for line in (*table(rounds), many(Path(folder) / "many")):
             say(line)
 

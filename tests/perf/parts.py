@@ -1,4 +1,4 @@
-"""The parts of the benchmarks by their names, and how one is run."""
+"""The benchmark parts by name, and the function that runs a part."""
 
 import argparse
 import sys

@@ -1,7 +1,7 @@
-"""A power cut of a whole cluster: how long until every partition is served again, by all its replicas.
+"""A cluster-wide crash: the time until every partition has all its replicas in sync again.
 
-All nodes are killed at once, with 20,000 partitions that hold records; what is not synced stays in the page cache.
-Nobody is waited for longer than MOST_S: the table says so then, and it took more time and CPU than is written there.
+All nodes are killed at once, with 20,000 partitions that hold records; unsynced data stays in the page cache. The wait
+is capped at MOST_S; the table then notes that the real time and CPU cost are higher.
 """
 
 from collections.abc import Iterator
@@ -23,7 +23,7 @@ MOST_S = 180
 
 
 class Back(NamedTuple):
-    """whole: it was in sync by then"""
+    """The time and CPU that recovery took. `whole` is whether all replicas were in sync before the timeout."""
 
     seconds: float
     cpu_s: float
@@ -34,10 +34,10 @@ def power(bench: Bench) -> Iterator[Row]:
     """Measure each system once, because creating these partitions takes minutes."""
     topics = [f"cut-{number:03}" for number in range(max(1, int(TOPICS * bench.scale)))]
     results = in_turn(1, *(partial(_cut, bench, kind, topics) for kind in (Broker, StockKafka)))
-    what = f"{len(topics) * PARTITIONS:,} written partitions, all nodes killed"
+    label = f"{len(topics) * PARTITIONS:,} written partitions, all nodes killed"
     late = [who for who, (back,) in zip(("ours", "Kafka's"), results, strict=True) if not back.whole]
     note = f"{' and '.join(late)}: not in sync by then" if late else ""
-    yield Row(f"{what}: in sync", "s", each(results, lambda back: back.seconds), note=note)
+    yield Row(f"{label}: in sync", "s", each(results, lambda back: back.seconds), note=note)
     yield Row("  CPU of the three", "s", each(results, lambda back: back.cpu_s), note=note)
 
 
@@ -56,7 +56,7 @@ def _cut(bench: Bench, kind: type[Node], topics: list[str]) -> Back:
 
 
 def _is_whole(trio: Trio, topics: int) -> bool:
-    """Whether all replicas are in sync, which is waited for."""
+    """Wait until all replicas are in sync; return False on timeout."""
     try:
         trio.wait_in_sync(topics * PARTITIONS, seconds=MOST_S)
     except TimeoutError:
@@ -65,7 +65,7 @@ def _is_whole(trio: Trio, topics: int) -> bool:
 
 
 def _write(bootstrap: str, topics: list[str]) -> None:
-    """A record to each partition."""
+    """Produce one record to each partition."""
     failed: list[object] = []
     producer = confluent_kafka.Producer({"bootstrap.servers": bootstrap, "acks": "all", "linger.ms": 100})
     for topic in topics:

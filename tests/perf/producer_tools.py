@@ -1,7 +1,7 @@
-"""`kcli producer-perf-test` beside Kafka's tool and librdkafka's, in the cases that give different answers.
+"""`kcli producer-perf-test` compared with Kafka's and librdkafka's tools, in the cases whose results differ.
 
-Kafka's tool is slower in a new JVM, which is how users start it, than in one that has compiled it. librdkafka keeps
-only one request of a partition in flight if it is idempotent, whatever its configs allow.
+Kafka's tool is slower in a new JVM, which is how users start it, than in a warmed-up JVM. With idempotence, librdkafka
+keeps only one request per partition in flight, whatever its configs allow.
 
 All cases take turns in each round. A row's rounds are therefore spread over the whole run, and its spread shows how
 much the machine changes in that time.

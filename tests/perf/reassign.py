@@ -1,8 +1,8 @@
-"""python -m tests.perf --only reassign: plans of 10,000 partitions, and kcli reassign beside Kafka's tool.
+"""python -m tests.perf --only reassign: plans of 10,000 partitions, and kcli reassign compared with Kafka's tool.
 
-Planning is measured in this process, without a cluster: Kafka has nothing like it. The tools are whole processes on
-the same three nodes of ours, in turn, with the same plan; nothing has to be copied for it, so that it is the tools that
-are measured, and what they ask the cluster for.
+Planning is measured in this process, without a cluster; Kafka has no equivalent. The tools run alternately as whole
+processes on the same three kcli nodes, with the same plan. The plan copies no data, so only the tools and their
+requests are measured.
 """
 
 import json
@@ -37,12 +37,12 @@ TOOL = "reassign-partitions"
 
 
 def layout(seed: int = 1, brokers: int = BROKERS) -> ReplicaLayout:
-    """10,000 partitions on some of 30 brokers, put there by chance."""
+    """Return a layout of 10,000 partitions placed at random on the first `brokers` of 30 brokers."""
     rng = Random(seed)
-    known = {each: Known(each, "host", 9092, f"rack-{each % RACKS}") for each in range(BROKERS)}
+    known = {broker_id: Known(broker_id, "host", 9092, f"rack-{broker_id % RACKS}") for broker_id in range(BROKERS)}
     keys = [(f"topic-{number:04}", index) for number in range(TOPICS) for index in range(PARTITIONS)]
-    replicas = {key: tuple(rng.sample(range(brokers), FACTOR)) for key in keys}
-    return ReplicaLayout(known, replicas, {key: rng.randrange(1_000_000_000) for key in keys}, replicas)
+    replicas = {tp: tuple(rng.sample(range(brokers), FACTOR)) for tp in keys}
+    return ReplicaLayout(known, replicas, {tp: rng.randrange(1_000_000_000) for tp in keys}, replicas)
 
 
 def planning(bench: Bench) -> Iterator[Row]:
@@ -61,8 +61,8 @@ def planning(bench: Bench) -> Iterator[Row]:
         seconds = [_timed(lambda full=full: preview(full, balance(full))) for _ in range(bench.rounds)]  # type: ignore[misc]
         yield Row(f"plan 10,000 partitions, balance, {name}", "s", (seconds, ()))
     moves = balance(before)
-    targets = tuple(TargetReplicas(*key, row) for key, row in sorted(moves.items()))
-    partitions = {key: Partition(key[1], row[0], row, row) for key, row in before.partitions.items()}
+    targets = tuple(TargetReplicas(*tp, assigned) for tp, assigned in sorted(moves.items()))
+    partitions = {tp: Partition(tp[1], assigned[0], assigned, assigned) for tp, assigned in before.partitions.items()}
     cluster = Observation(Controller(Release.KRAFT_4_4, before.brokers), partitions, {}, {}, {}, {})
     goal, state = Goal(before.partitions), RunState(targets, sizes=before.sizes)
     seconds = [_timed(lambda: decide(goal, state, cluster, 0)) for _ in range(bench.rounds)]
@@ -95,8 +95,8 @@ def _both(bench: Bench, trio: Trio, names: Sequence[str]) -> Iterator[Row]:
     generate = ("--generate", "--topics-to-move-json-file", str(chosen), "--broker-list", _ids())
     output = subprocess.run(_ours(folder, trio, *generate), capture_output=True, check=True).stdout.decode()
     plan.write_text(output.splitlines()[-1])
-    given = ("--reassignment-json-file", str(plan))
-    for action in (generate, ("--execute", *given, "--additional"), ("--verify", *given)):
+    plan_option = ("--reassignment-json-file", str(plan))
+    for action in (generate, ("--execute", *plan_option, "--additional"), ("--verify", *plan_option)):
         ours = _ours(folder, trio, *action)
         theirs = kafka.tool_command(TOOL, "--bootstrap-server", trio.bootstrap, *action)
         runs = in_turn(bench.rounds, partial(process, ours), partial(process, theirs))

@@ -1,7 +1,8 @@
 """The broker's own part of a rebalance, measured with members that never wait.
 
-Real consumers hear of a rebalance by their next heartbeat, and a dead one is missed when its session is over; those
-waits are the clients', the same on every broker, and most of what a user sees. Here every member asks again at once.
+Real consumers learn of a rebalance with their next heartbeat, and a dead member is detected when its session expires.
+These client-side waits are the same on every broker, and dominate what a user sees. Here every member sends its next
+request immediately.
 """
 
 from collections.abc import Mapping, Sequence
@@ -16,7 +17,7 @@ from kcli_protocol.messages.consumer_group_heartbeat import ConsumerGroupHeartbe
 from kcli_protocol.messages.heartbeat import HeartbeatRequest
 from kcli_protocol.messages.join_group import JoinGroupRequest, JoinGroupRequestProtocol
 from kcli_protocol.messages.sync_group import SyncGroupRequest, SyncGroupRequestAssignment
-from tests.support.asking import Asking
+from tests.support.asking import RawClient
 
 MEMBERS = 10
 SESSION_MS, REBALANCE_MS = 30_000, 60_000
@@ -24,7 +25,9 @@ LEFT = -1
 
 
 def classic(bootstrap: str, topic: str, partitions: int, times: int) -> float:
-    """Milliseconds of a rebalance of the classic protocol: from the first JoinGroup until all have their partitions."""
+    """Return the milliseconds per classic-protocol rebalance, from the first JoinGroup until all members have
+    partitions.
+    """
     group = f"group-{uuid4().hex[:8]}"
     subscription = embedded.encode(embedded.Subscription([topic]), 1)
     shares = [
@@ -32,9 +35,9 @@ def classic(bootstrap: str, topic: str, partitions: int, times: int) -> float:
         for at in range(MEMBERS)
     ]
     with ExitStack() as stack:
-        clients = [stack.enter_context(Asking(bootstrap)) for _ in range(MEMBERS)]
+        clients = [stack.enter_context(RawClient(bootstrap)) for _ in range(MEMBERS)]
 
-        def join(client: Asking, member_id: str) -> None:
+        def join(client: RawClient, member_id: str) -> None:
             protocols = [JoinGroupRequestProtocol("range", subscription)]
             client.send(JoinGroupRequest(group, SESSION_MS, REBALANCE_MS, member_id, None, "consumer", protocols))
 
@@ -42,34 +45,35 @@ def classic(bootstrap: str, topic: str, partitions: int, times: int) -> float:
         for client in clients:
             join(client, "")
             ids.append(client.hear().member_id)
-        join(clients[0], ids[0])  # alone: all others are waited for from the second rebalance on
+        join(clients[0], ids[0])  # join alone first; the coordinator waits for the others from the second rebalance on
         leader, generation, seconds = 0, clients[0].hear().generation_id, 0.0
         clients[0].ask(SyncGroupRequest(group, generation, ids[0], None, "consumer", "range"))
         for turn in range(times + 1):
             started = perf_counter()
             join(clients[leader], ids[leader])
-            other = (leader + 1) % MEMBERS
-            while turn and not clients[other].ask(HeartbeatRequest(group, generation, ids[other])).error_code:
-                pass  # the leader's JoinGroup is not there yet
+            follower = (leader + 1) % MEMBERS
+            while turn and not clients[follower].ask(HeartbeatRequest(group, generation, ids[follower])).error_code:
+                pass  # the leader's JoinGroup has not arrived yet
             for at, client in enumerate(clients):
                 if at != leader:
                     join(client, ids[at])
-            answers = [client.hear() for client in clients]
-            assert not any(answer.error_code for answer in answers), answers
-            generation, leader = answers[0].generation_id, ids.index(answers[0].leader)
-            dealt = [SyncGroupRequestAssignment(*row) for row in zip(ids, shares, strict=True)]
+            responses = [client.hear() for client in clients]
+            assert not any(response.error_code for response in responses), responses
+            generation, leader = responses[0].generation_id, ids.index(responses[0].leader)
+            dealt = [SyncGroupRequestAssignment(*pair) for pair in zip(ids, shares, strict=True)]
             for at, client in enumerate(clients):
-                rows = dealt if at == leader else ()
-                client.send(SyncGroupRequest(group, generation, ids[at], None, "consumer", "range", rows))
+                assignments = dealt if at == leader else ()
+                client.send(SyncGroupRequest(group, generation, ids[at], None, "consumer", "range", assignments))
             assert [client.hear().assignment for client in clients] == shares
-            seconds += (perf_counter() - started) if turn else 0  # the first one has the group made
+            # The first rebalance creates the group, and is not counted.
+            seconds += (perf_counter() - started) if turn else 0
     return 1000 * seconds / times
 
 
 class Member:
     """A member of the consumer protocol that adds and revokes partitions at once."""
 
-    def __init__(self, client: Asking, group: str, topic: str) -> None:
+    def __init__(self, client: RawClient, group: str, topic: str) -> None:
         self.owned: Mapping[UUID, Sequence[int]] = {}
         self._client, self._group, self._topic = client, group, topic
         self._id, self._epoch = str(uuid4()), 0
@@ -79,18 +83,18 @@ class Member:
         return sum(map(len, self.owned.values()))
 
     def beat(self) -> None:
-        owned = [TopicPartitions(*row) for row in self.owned.items()]
+        owned = [TopicPartitions(*entry) for entry in self.owned.items()]
         request = ConsumerGroupHeartbeatRequest(self._group, self._id, self._epoch, topic_partitions=owned)
         if not self._epoch:
             request.rebalance_timeout_ms, request.subscribed_topic_names = REBALANCE_MS, [self._topic]
         self._client.send(request)
 
     def hear(self) -> None:
-        answer = self._client.hear()
-        assert answer.error_code == ErrorCode.NONE, answer
-        self._epoch = answer.member_epoch
-        if answer.assignment is not None:
-            self.owned = {row.topic_id: row.partitions for row in answer.assignment.topic_partitions}
+        response = self._client.hear()
+        assert response.error_code == ErrorCode.NONE, response
+        self._epoch = response.member_epoch
+        if response.assignment is not None:
+            self.owned = {topic.topic_id: topic.partitions for topic in response.assignment.topic_partitions}
 
     def leave(self) -> None:
         self._client.ask(ConsumerGroupHeartbeatRequest(self._group, self._id, LEFT))
@@ -98,10 +102,12 @@ class Member:
 
 
 def modern(bootstrap: str, topic: str, partitions: int, times: int) -> float:
-    """Milliseconds of a rebalance of the new protocol: a member leaves and the others take over, or it comes back."""
+    """Return the milliseconds per KIP-848 rebalance, in which a member leaves and the others take over, or it
+    rejoins.
+    """
     group = f"group-{uuid4().hex[:8]}"
     with ExitStack() as stack:
-        members = [Member(stack.enter_context(Asking(bootstrap)), group, topic) for _ in range(MEMBERS)]
+        members = [Member(stack.enter_context(RawClient(bootstrap)), group, topic) for _ in range(MEMBERS)]
 
         def settle(here: Sequence[Member]) -> None:
             for turn in count():

@@ -57,7 +57,9 @@ def score(layout: ReplicaLayout, seed: int) -> Score:
 
 def summary(layouts: Sequence[ReplicaLayout]) -> Score:
     scores = [score(layout, seed) for seed, layout in enumerate(layouts)]
-    return {name: (max if name == "AGAIN" else fmean)([row[name] for row in scores]) for name in scores[0]}
+    return {
+        name: (max if name == "AGAIN" else fmean)([seed_score[name] for seed_score in scores]) for name in scores[0]
+    }
 
 
 def cell(value: float, former: float | None) -> str:

@@ -1,4 +1,4 @@
-"""console-consumer --grep, beside printing the same records, and beside the searches of kcat and kcl."""
+"""console-consumer --grep, compared with printing the same records and with searching in kcat and kcl."""
 
 import random
 import shlex
@@ -12,11 +12,11 @@ from tests.perf.measures import process
 from tests.perf.throughput import topic
 
 RECORDS, RECORD_BYTES, PARTITIONS = 2_000_000, 100, 4
-ONE_IN, TEXT = 10_000, "order-4711"  # of the records has the text
+ONE_IN, TEXT = 10_000, "order-4711"  # one record in ONE_IN contains TEXT
 
 
 def search(bench: Bench) -> Iterator[Row]:
-    """In thousands of records a second, with the start of each process."""
+    """Measure search speed in thousands of records per second, including process startup."""
     node, count = bench.ours, bench.records(RECORDS)
     with topic(node, PARTITIONS) as name:
         connection = ("--bootstrap-server", node.bootstrap, "--topic", name)
@@ -31,10 +31,10 @@ def search(bench: Bench) -> Iterator[Row]:
         def rate(command: str) -> float:
             return count / process(["sh", "-c", f"{command} > /dev/null"]).seconds / 1000
 
-        for other, command in others.items():
+        for label, command in others.items():
             if command is printing or shutil.which(command.split()[0]):
                 figures = in_turn(bench.rounds, partial(rate, f"{printing} --grep {TEXT}"), partial(rate, command))
-                yield Row(f"--grep, {count:,} records of 100 bytes", "k/s", figures, True, note=f"beside {other}")
+                yield Row(f"--grep, {count:,} records of 100 bytes", "k/s", figures, True, note=f"beside {label}")
 
 
 def _lines(count: int) -> bytes:

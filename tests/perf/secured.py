@@ -1,4 +1,6 @@
-"""The tools of each system on its own broker, over TLS, and over TLS with a log-in by SCRAM; three brokers with TLS."""
+"""Each system's tools on its own broker, over TLS and over TLS with SCRAM authentication; and three brokers with
+TLS.
+"""
 
 from collections.abc import Iterator
 from functools import partial
@@ -18,7 +20,7 @@ from tests.support.secured import ACCOUNTS, Secured
 from tests.support.waiting import free_port
 
 RECORDS, MECHANISM = 2_000_000, "SCRAM-SHA-512"
-PATIENCE_MS = 60_000  # of a consumer without records: Java takes long to shake hands while it is cold
+PATIENCE_MS = 60_000  # consumer timeout without records: a cold JVM is slow at the TLS handshake
 
 
 def secured(bench: Bench) -> Iterator[Row]:
@@ -28,13 +30,13 @@ def secured(bench: Bench) -> Iterator[Row]:
     def once(listener: str, tool: Command, node: Node, stores: Secured) -> tuple[Measurement, Measurement]:
         certificate = {"ssl.keystore.type": "PEM", "ssl.keystore.location": stores.client} if listener == "SSL" else {}
         settings = stores.kcli(listener, mechanism=MECHANISM) | certificate
-        login = ["--command-config", stores.written("client.properties", settings)]
-        payload, bootstrap = ["--record-size", str(RECORD_BYTES), *login], stores.bootstrap(listener)
+        config_options = ["--command-config", stores.written("client.properties", settings)]
+        payload, bootstrap = ["--record-size", str(RECORD_BYTES), *config_options], stores.bootstrap(listener)
         with topic(node) as name:
             start = cpu_s(node.pid)
             written = tools.produce(tool, bootstrap, name, count, SMALL, payload=payload)
             middle = cpu_s(node.pid)
-            read = tools.consume(tool, bootstrap, name, count, [*login, "--timeout", str(PATIENCE_MS)])
+            read = tools.consume(tool, bootstrap, name, count, [*config_options, "--timeout", str(PATIENCE_MS)])
             return written._replace(broker_s=middle - start), read._replace(broker_s=cpu_s(node.pid) - middle)
 
     for listener in ("SSL", "SASL_SSL"):
@@ -48,7 +50,7 @@ def secured(bench: Bench) -> Iterator[Row]:
 
 
 def replicated(bench: Bench) -> Iterator[Row]:
-    """Three brokers that speak TLS with their clients and with one another."""
+    """Benchmark three brokers that use TLS for both client and inter-broker traffic."""
     count, name = bench.records(RECORDS // 2), "written"
 
     def once(tool: Command, kind: type[Node]) -> Measurement:
@@ -77,7 +79,7 @@ def replicated(bench: Bench) -> Iterator[Row]:
 
 
 def _node(bench: Bench, kind: type[Node]) -> tuple[Node, Secured]:
-    """A node with secured listeners beside its own, and a user."""
+    """Start a node with additional secured listeners, and create a SCRAM user."""
     folder = bench.folder / f"secured-{kind.__name__}"
     folder.mkdir()
     stores, started_node = Secured(folder), kind(folder / "node")

@@ -1,7 +1,7 @@
 """python -m tests.perf --only shares: members of a share group that read one partition, on both systems.
 
-Every member accepts what it was given with its next fetch, as the Java consumer does in implicit mode; all connections
-are this process's, and cost it the same with either system. A round ends when every record is accepted.
+Every member accepts its records with its next fetch, as the Java consumer does in implicit mode. All connections are in
+this process, and cost it the same with either system. A round ends when every record is accepted.
 """
 
 import asyncio
@@ -30,7 +30,7 @@ from kcli_protocol.messages.share_group_heartbeat import ShareGroupHeartbeatRequ
 from kcli_protocol.records.batch import Record
 from kcli_protocol.records.build import build
 from tests.perf.bench import Bench, Row, each
-from tests.support.asking import Asking
+from tests.support.asking import RawClient
 from tests.support.clients import create_topic
 from tests.support.nodes import HOST, Node
 
@@ -46,7 +46,7 @@ SIZE = Struct(">i")
 class Member(asyncio.Protocol):
     """Fetches and accepts records until all members together have accepted `wanted` records."""
 
-    accepted = 0  # by all
+    accepted = 0  # total over all members
 
     def __init__(self, group_id: str, topic_id: UUID, wanted: int, done: "asyncio.Future[None]") -> None:
         self._group_id, self._topic_id, self._wanted, self._done = group_id, topic_id, wanted, done
@@ -77,14 +77,18 @@ class Member(asyncio.Protocol):
             return
         frame, self._pending = bytes(self._pending[SIZE.size :]), bytearray()
         _, at = frames.decode_response_header(frame, api.header_versions(ApiKey.SHARE_FETCH, VERSION)[1])
-        answer = api.decode_response(ApiKey.SHARE_FETCH, VERSION, frame, at)
-        rows = [row for topic in answer.responses for row in topic.partitions]
-        refused = [row for row in rows if row.acknowledge_error_code or row.error_code]
-        if (answer.error_code or refused) and not self._done.done():
-            self._done.set_exception(RuntimeError(f"{answer.error_code} {refused}"))
+        response = api.decode_response(ApiKey.SHARE_FETCH, VERSION, frame, at)
+        partitions = [partition for topic in response.responses for partition in topic.partitions]
+        refused = [partition for partition in partitions if partition.acknowledge_error_code or partition.error_code]
+        if (response.error_code or refused) and not self._done.done():
+            self._done.set_exception(RuntimeError(f"{response.error_code} {refused}"))
             return
         Member.accepted += sum(last - first + 1 for first, last in self._held)
-        self._held = [(record.first_offset, record.last_offset) for row in rows for record in row.acquired_records]
+        self._held = [
+            (record.first_offset, record.last_offset)
+            for partition in partitions
+            for record in partition.acquired_records
+        ]
         if Member.accepted < self._wanted:
             self._fetch()
         elif not self._done.done():
@@ -92,18 +96,18 @@ class Member(asyncio.Protocol):
 
 
 def read(node: Node, name: str, records: int, members: int) -> float:
-    """Records a second."""
+    """Consume the topic with a new share group of `members` members, and return the records per second."""
     group_id = f"g-{uuid4().hex[:8]}"
-    with Asking(node.bootstrap) as client:
+    with RawClient(node.bootstrap) as client:
         earliest = AlterableConfig("share.auto.offset.reset", 0, "earliest")
         client.ask(IncrementalAlterConfigsRequest([AlterConfigsResource(GROUP_RESOURCE, group_id, [earliest])]))
         topic_id = client.ask(MetadataRequest([MetadataRequestTopic(name=name)])).topics[0].topic_id
         epoch, assigned, member_id = 0, False, uuid4().hex
-        while not assigned:  # the states of the group's partitions are made when somebody joins
+        while not assigned:  # the group's share-partition state is initialized when a member joins
             client.ask(FindCoordinatorRequest(coordinator_keys=[group_id]))
-            answer = client.ask(ShareGroupHeartbeatRequest(group_id, member_id, epoch, None, [name]))
-            epoch = answer.member_epoch if not answer.error_code else epoch
-            assigned = answer.assignment is not None and bool(answer.assignment.topic_partitions)
+            response = client.ask(ShareGroupHeartbeatRequest(group_id, member_id, epoch, None, [name]))
+            epoch = response.member_epoch if not response.error_code else epoch
+            assigned = response.assignment is not None and bool(response.assignment.topic_partitions)
             sleep(0 if assigned else 0.05)
     with asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner:
         return runner.run(_read(node, group_id, topic_id, records, members))
@@ -129,12 +133,12 @@ def filled(node: Node, name: str, records: int) -> int:
     create_topic(node.bootstrap, name)
     now = time_ns() // 1_000_000
     data = build([Record(at, now, None, urandom(RECORD_BYTES)) for at in range(A_BATCH)])
-    with Asking(node.bootstrap) as client:
+    with RawClient(node.bootstrap) as client:
         topic_id = client.ask(MetadataRequest([MetadataRequestTopic(name=name)])).topics[0].topic_id
         for _ in range(-(-records // A_BATCH)):
-            rows = [TopicProduceData(name, topic_id, [PartitionProduceData(0, data)])]
-            answer = client.ask(ProduceRequest(None, 1, 30_000, rows))
-            assert not answer.responses[0].partition_responses[0].error_code, answer
+            topic_data = [TopicProduceData(name, topic_id, [PartitionProduceData(0, data)])]
+            response = client.ask(ProduceRequest(None, 1, 30_000, topic_data))
+            assert not response.responses[0].partition_responses[0].error_code, response
     return -(-records // A_BATCH) * A_BATCH
 
 

@@ -53,14 +53,14 @@ def _create_many(node: Node, count: int) -> None:
         future.result(120)
 
 
-def _tools(bench: Bench, what: str, name: str, args: tuple[str, ...], stdin: bytes = b"") -> Row:
-    """Both systems' tool of this name, on our broker."""
+def _tools(bench: Bench, label: str, name: str, args: tuple[str, ...], stdin: bytes = b"") -> Row:
+    """Time kcli's and Kafka's tool of this name against kcli's broker."""
     ours, theirs = [KCLI, name, *args], tool_command(name, *args)
-    return processes(what, in_turn(bench.rounds, lambda: process(ours, stdin), lambda: process(theirs, stdin)))
+    return processes(label, in_turn(bench.rounds, lambda: process(ours, stdin), lambda: process(theirs, stdin)))
 
 
 def clients(bench: Bench) -> Iterator[Row]:
-    """librdkafka with the same settings on both brokers."""
+    """librdkafka with the same configs on both brokers."""
     records = bench.records(300_000)
     size_mb = records * RECORD_BYTES / MB
     for name, config in BATCHES.items():

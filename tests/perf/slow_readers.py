@@ -1,6 +1,6 @@
-"""The memory that a broker needs for consumers that have asked for much and do not read.
+"""The memory that a broker needs for consumers that request large fetches but do not read the responses.
 
-In the end they read on, and each response is compared with the segment's file.
+At the end the consumers read their responses, and each is compared with the segment file.
 """
 
 import socket

@@ -27,12 +27,12 @@ RUN_S, WARM_UPS = 3, 2
 # A shorter run would hardly outlast the 32 MB that a producer buffers.
 MIN_RUN_BYTES = 100 * MB
 
-# What a run may write to all replicas together. With more, the disk would be measured.
+# The most that a run may write to all replicas together. With more, the disk would be the bottleneck.
 MAX_RUN_BYTES = 3_000 * MB
 READ_BYTES = 2_000 * MB
 PACE, PACED_S = 3_000, 5
 
-# A reader needs some intervals of its report, even at a small scale.
+# A consumer run must span several reporting intervals, even at a small scale.
 MIN_READ_RECORDS = 200_000
 DEFAULTS: Mapping[str, object] = {"acks": "all"}
 QUICK_DELETION = {"log.segment.delete.delay.ms": "100", "log.initial.task.delay.ms": "100"}
@@ -57,12 +57,14 @@ class System:
 
     @contextmanager
     def topic(self, load: Load) -> Iterator[str]:
-        """A topic whose files are gone after its use, so that the next run need not wait for the disk."""
+        """Create a topic, and wait for its files to be deleted after use, so that the next run need not wait for the
+        disk.
+        """
         with topic(self._cluster, load.partitions, len(self.nodes)) as name:
             if isinstance(self._cluster, Trio):
                 self._cluster.wait_in_sync(load.partitions, [name])
 
-            # Kafka's leaders and followers need up to a second for a new topic, and a warm tool would be there sooner.
+            # Kafka's leaders and followers need up to a second for a new topic, and a warm tool would start sooner.
             for partition in range(load.partitions):
                 assert not produce(self.bootstrap, name, [b"ready"], partition=partition).errors
             yield name
@@ -101,7 +103,7 @@ class Writer:
 
 
 class Pairing(NamedTuple):
-    """Which system's tool works with which system's brokers."""
+    """A combination of one system's tool with one system's brokers."""
 
     tool_kind: type[Node]
     kind: type[Node]
@@ -135,8 +137,8 @@ def cluster(bench: Bench) -> Iterator[Row]:
 
 
 def _start(bench: Bench, new_cluster: Callable[[type[Node]], Node | Trio]) -> Systems:
-    own_tools = {Broker: tools.ours, StockKafka: bench.stack.enter_context(closing(WarmTools()))}
-    return {kind: System(bench.stack.enter_context(new_cluster(kind)), tool) for kind, tool in own_tools.items()}
+    tools_by_kind = {Broker: tools.ours, StockKafka: bench.stack.enter_context(closing(WarmTools()))}
+    return {kind: System(bench.stack.enter_context(new_cluster(kind)), tool) for kind, tool in tools_by_kind.items()}
 
 
 def _written(bench: Bench, size: str, systems: Systems, loads: Sequence[Load]) -> Iterator[Row]:

@@ -1,7 +1,7 @@
 """Apache Kafka as its own scripts start it: what kafka-run-class.sh, kafka-server-start.sh and the tools' scripts set.
 
-The tests elsewhere start it with less memory and a lazier compiler, for quicker starts; nobody should be compared with
-that.
+Other tests start Kafka with less memory and a limited JIT compiler, for quicker starts, which would be an unfair
+baseline for benchmarks.
 """
 
 import os
@@ -31,7 +31,7 @@ class StockKafka(kafka.KafkaBroker):
 
 
 def tool_command(name: str, *args: str) -> list[str]:
-    """One of the performance tools."""
+    """Return the command line that runs one of Kafka's performance tools with the stock JVM options."""
     return [*_tool_java(kafka.TOOLS[name]), *args]
 
 
@@ -71,7 +71,7 @@ class WarmTools(JavaProgram):
         super().__init__("RepeatTools.java")
 
     def run(self, name: str, *args: str, stdin: Path | None = None, stdout: Path | None = None) -> tuple[str, float]:
-        """What a tool printed, and the CPU seconds that it took. Raises RuntimeError if it fails."""
+        """Run a Kafka tool, and return its output and its CPU seconds. Raises RuntimeError if it fails."""
         start_s = cpu_s(self.pid)
         text = self.command(stdin or os.devnull, stdout or "-", kafka.TOOLS[name], *args)
         return text, cpu_s(self.pid) - start_s

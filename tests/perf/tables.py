@@ -10,7 +10,7 @@ from typing import Self
 
 from tests.perf.bench import Row, Table
 
-# A generated block begins with a comment that names it. The README has only one, which is named "begin".
+# A generated block begins with a comment that gives its name. The README has only one block, named "begin".
 BLOCK = re.compile(r"(<!-- bench-page: (?!end )(\w+) -->\n).*?(<!-- bench-page: end -->)", re.DOTALL)
 HEADLINES = "begin"
 CPU_TABLES = (Table.BROKER_CPU, Table.TOOL_CPU)
@@ -18,7 +18,7 @@ CPU_TABLES = (Table.BROKER_CPU, Table.TOOL_CPU)
 
 @dataclass
 class Run:
-    """`rows` has the results of each part, or None if it has not been measured."""
+    """One run of the benchmarks. `rows` has each part's results, or None for a part that was not measured."""
 
     date: str
     machine: str
@@ -45,7 +45,7 @@ class Run:
 
 
 def fill(page: str, texts: Mapping[str, str]) -> str:
-    """Replace the generated blocks of a page by the texts of their names."""
+    """Replace each generated block of a page with the entry of `texts` that has the block's name."""
     filled, count = BLOCK.subn(lambda block: f"{block[1]}\n{texts[block[2]]}\n\n{block[3]}", page)
     assert count, "the page has no <!-- bench-page: NAME --> with its <!-- bench-page: end -->"
     return filled
@@ -89,7 +89,7 @@ def _cpu_cells(row: Row) -> Sequence[str]:
 
 
 def _headlines(run: Run) -> str:
-    """The rows that have a headline, and a load in which kcli is behind: the broker's worst, or else the tools'."""
+    """Render the headline rows, plus the worst load in which kcli is behind: the broker's, or else the tools'."""
     rows = [row for table in Table for row in run.rows_of(table) if row.headline]
     for table in CPU_TABLES:
         worst = min(filter(_is_behind, run.rows_of(table)), key=attrgetter("ratio"), default=None)
@@ -120,7 +120,7 @@ def _ratio_and_spread(row: Row) -> str:
 
 
 def _number(value: float) -> str:
-    """Two significant digits, or all that stand before the point."""
+    """Format a number with two significant digits, or with all digits before the decimal point."""
     return f"{value:,.0f}" if round(value, 1) >= 10 else f"{value:#.2g}"
 
 

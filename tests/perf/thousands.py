@@ -1,6 +1,6 @@
 """Requests about thousands of topics, partitions and groups, and how long other clients wait meanwhile.
 
-Answers are not read as messages: that would hold up the one who asks, who is in this process, too.
+Responses are not decoded: that would delay the latency probe, which runs in this process, too.
 """
 
 import socket
@@ -27,8 +27,8 @@ from kcli_protocol.messages.offset_commit import (
     OffsetCommitRequestPartition,
     OffsetCommitRequestTopic,
 )
-from tests.perf.asker import Asked, Asker
-from tests.support.asking import KEYS, Asking
+from tests.perf.asker import LatencyProbe, ProbedWork
+from tests.support.asking import KEYS, RawClient
 from tests.support.clients import create_topic, librdkafka_admin, rdkafka
 from tests.support.nodes import HOST, Node
 from tests.support.waiting import until
@@ -36,70 +36,73 @@ from tests.support.waiting import until
 TOPIC, GROUP = 2, 0
 WAIT_S = 240
 TOPICS_A_REQUEST = 500
-# Both systems speak these; they name topics, and a group's members need no id before they join.
+# Both systems support these versions: they use topic names, and group members need no ID before they join.
 VERSIONS = {MetadataRequest: 12, OffsetCommitRequest: 8, JoinGroupRequest: 3}
 
 
-def metadata(topics: int, clients: int, node: Node) -> Asked:
-    """Each client asks for all topics, as it does after each change of what it subscribes to."""
+def metadata(topics: int, clients: int, node: Node) -> ProbedWork:
+    """Measure concurrent Metadata requests for all topics, as clients send after a subscription change."""
     with _topics(node, topics):
-        return _asked_at_once(node, [MetadataRequest(None)] * clients)
+        return _send_concurrently(node, [MetadataRequest(None)] * clients)
 
 
-def settings(topics: int, node: Node) -> Asked:
+def settings(topics: int, node: Node) -> ProbedWork:
     with _topics(node, topics) as names:
         request = DescribeConfigsRequest([DescribeConfigsResource(TOPIC, name, None) for name in names])
         set_ = [AlterConfigsResource(TOPIC, name, [AlterableConfig("retention.ms", 0, "1000000")]) for name in names]
-        return _asked_at_once(node, [request, IncrementalAlterConfigsRequest(set_)])
+        return _send_concurrently(node, [request, IncrementalAlterConfigsRequest(set_)])
 
 
-def validation(topics: int, node: Node) -> Asked:
-    rows = [CreatableTopic(f"validated-{number}", 1, 1) for number in range(topics)]
-    return _asked_at_once(node, [CreateTopicsRequest(rows, WAIT_S * 1000, validate_only=True)])
+def validation(topics: int, node: Node) -> ProbedWork:
+    new_topics = [CreatableTopic(f"validated-{number}", 1, 1) for number in range(topics)]
+    return _send_concurrently(node, [CreateTopicsRequest(new_topics, WAIT_S * 1000, validate_only=True)])
 
 
-def coordinators(count: int, node: Node) -> Asked:
+def coordinators(count: int, node: Node) -> ProbedWork:
     names = [f"group-{number}" for number in range(count)]
-    with Asking(node.bootstrap, wait_s=WAIT_S) as client:
-        _have_coordinator(client, names[0])
-    return _asked_at_once(node, [FindCoordinatorRequest(key_type=GROUP, coordinator_keys=names)])
+    with RawClient(node.bootstrap, wait_s=WAIT_S) as client:
+        _wait_for_coordinator(client, names[0])
+    return _send_concurrently(node, [FindCoordinatorRequest(key_type=GROUP, coordinator_keys=names)])
 
 
-def members(count: int, node: Node, *, connected: bool = False) -> Asked:
-    """A classic group whose members all join at the same moment. connected: as for `_asked_at_once`"""
+def members(count: int, node: Node, *, connected: bool = False) -> ProbedWork:
+    """Measure a classic group whose members all join at once.
+
+    If `connected` is set, the members' connections are opened before the measurement starts.
+    """
     protocol = JoinGroupRequestProtocol("range", bytes(20))
     group = f"group-{uuid4()}"
-    with Asking(node.bootstrap, wait_s=WAIT_S) as client:
-        _have_coordinator(client, group)
+    with RawClient(node.bootstrap, wait_s=WAIT_S) as client:
+        _wait_for_coordinator(client, group)
     joining = JoinGroupRequest(group, 45_000, 60_000, "", None, "consumer", [protocol])
-    return _asked_at_once(node, [joining] * count, connected=connected)
+    return _send_concurrently(node, [joining] * count, connected=connected)
 
 
-def groups(count: int, node: Node) -> Asked:
-    """They are deleted by one request."""
+def groups(count: int, node: Node) -> ProbedWork:
+    """Measure one DeleteGroups request for `count` groups."""
     topic = create_topic(node.bootstrap)
     names = [f"{topic}-{number}" for number in range(count)]
-    rows = [OffsetCommitRequestTopic(topic, partitions=[OffsetCommitRequestPartition(0, 1)])]
-    with Asking(node.bootstrap, wait_s=WAIT_S) as client:
-        _have_coordinator(client, names[0])
+    topics = [OffsetCommitRequestTopic(topic, partitions=[OffsetCommitRequestPartition(0, 1)])]
+    with RawClient(node.bootstrap, wait_s=WAIT_S) as client:
+        _wait_for_coordinator(client, names[0])
 
         def committed(name: str) -> bool:
-            answer = client.ask(OffsetCommitRequest(name, topics=rows), VERSIONS[OffsetCommitRequest])
-            return not answer.topics[0].partitions[0].error_code
+            response = client.ask(OffsetCommitRequest(name, topics=topics), VERSIONS[OffsetCommitRequest])
+            return not response.topics[0].partitions[0].error_code
 
         for name in names:
             until(lambda name=name: committed(name), WAIT_S, "a coordinator")  # type: ignore[misc]
-    return _asked_at_once(node, [DeleteGroupsRequest(names)])
+    return _send_concurrently(node, [DeleteGroupsRequest(names)])
 
 
-def _have_coordinator(client: Asking, group: str) -> None:
-    """Its topic is made when somebody asks."""
+def _wait_for_coordinator(client: RawClient, group: str) -> None:
+    """Wait until the group has a coordinator; the first FindCoordinator request creates __consumer_offsets."""
 
-    def there() -> bool:
-        answer = client.ask(FindCoordinatorRequest(key_type=GROUP, coordinator_keys=[group]))
-        return not answer.coordinators[0].error_code
+    def has_coordinator() -> bool:
+        response = client.ask(FindCoordinatorRequest(key_type=GROUP, coordinator_keys=[group]))
+        return not response.coordinators[0].error_code
 
-    until(there, WAIT_S, "a coordinator")
+    until(has_coordinator, WAIT_S, "a coordinator")
 
 
 @contextmanager
@@ -119,10 +122,10 @@ def _done(futures: dict[str, Any]) -> None:
         future.result(WAIT_S)
 
 
-def _asked_at_once(node: Node, requests: Iterable[Any], *, connected: bool = False) -> Asked:
-    """Each on a connection of its own; done when all are answered.
+def _send_concurrently(node: Node, requests: Iterable[Any], *, connected: bool = False) -> ProbedWork:
+    """Send each request on a separate connection; measure the total time, and another client's longest wait.
 
-    connected: the node has accepted these connections before. The asker's own is always older.
+    With `connected`, the node has accepted the connections beforehand. The latency probe always connects first.
     """
     sent = [_frame(request) for request in requests]
     with ExitStack() as stack:
@@ -133,9 +136,9 @@ def _asked_at_once(node: Node, requests: Iterable[Any], *, connected: bool = Fal
 
         if connected:
             connect()
-        asker = Asker(node)
-        stack.enter_context(Asking(node.bootstrap, wait_s=WAIT_S)).ask(MetadataRequest([]))  # after all are accepted
-        stack.enter_context(asker)
+        probe = LatencyProbe(node)
+        stack.enter_context(RawClient(node.bootstrap, wait_s=WAIT_S)).ask(MetadataRequest([]))  # after all are accepted
+        stack.enter_context(probe)
         started = perf_counter()
         if not connected:
             connect()
@@ -146,7 +149,7 @@ def _asked_at_once(node: Node, requests: Iterable[Any], *, connected: bool = Fal
             assert remaining, "the connection was closed"
             while remaining:
                 remaining -= len(client.recv(min(remaining, 1 << 20)))
-        return Asked(perf_counter() - started, asker.longest_s * 1000)
+        return ProbedWork(perf_counter() - started, probe.longest_s * 1000)
 
 
 def _frame(request: Any) -> bytes:

@@ -1,6 +1,6 @@
 """One node of either system, each measured by its own performance tools; and our tools against Kafka's broker.
 
-Every round writes a topic of its own, which is read in that round, and deleted, since 5,000,000 records take 5 GB.
+Every round writes, reads and then deletes a separate topic, since 5,000,000 records take 5 GB.
 """
 
 import random
@@ -35,13 +35,14 @@ def topic(node: Node | Cluster | Trio, partitions: int = 1, replicas: int = 1) -
     try:
         yield name
     finally:
-        admin = librdkafka_admin(node.bootstrap)  # kept: without it the client is gone before its answer is there
+        # Keep a reference, or the client is destroyed before its response arrives.
+        admin = librdkafka_admin(node.bootstrap)
         for future in admin.delete_topics([name]).values():
             future.result(60)
 
 
 def speeds(what: str, runs: tuple[Sequence[Measurement], Sequence[Measurement]]) -> Row:
-    """A row of the rates that the tools told, and the CPU time behind them, which other work beside does not spoil."""
+    """Build a table row of the rates that the tools reported, with CPU times, which other load does not distort."""
     ours, theirs = map(median, each(runs, lambda run: run.cpu_s))
     note = f"CPU s of the tools {ours:.1f} and {theirs:.1f}"
     ours, theirs = map(median, each(runs, lambda run: run.broker_s))
@@ -77,7 +78,7 @@ def both_ways(
 
 
 def produce(bench: Bench) -> Iterator[Row]:
-    """The tools of each system on its own broker."""
+    """Measure each system's tools against that system's broker."""
     for name, settings in BATCHES.items():
         yield from both_ways(bench, name, _own(bench), settings)
     memory = [resident_mb(bench.ours.pid)], [resident_mb(bench.theirs.pid)]
@@ -85,14 +86,14 @@ def produce(bench: Bench) -> Iterator[Row]:
 
 
 def against_kafka(bench: Bench) -> Iterator[Row]:
-    """Our tools beside Kafka's, both against Kafka's broker: is it the tool that limits?"""
+    """Compare our tools with Kafka's, both against Kafka's broker, to see whether the tool is the bottleneck."""
     sides = (tools.ours, bench.theirs), (tools.theirs, bench.theirs)
     for name, settings in BATCHES.items():
         yield from both_ways(bench, f"{name}, on Kafka's broker", sides, settings)
 
 
 def compression(bench: Bench) -> Iterator[Row]:
-    """Lines made of 2,000 words, the same file for both tools; rates are of the uncompressed bytes."""
+    """Measure each codec on the same file of lines made of 2,000 words. Rates count uncompressed bytes."""
     file, sides = bench.folder / "lines.txt", _own(bench)
     file.write_text("\n".join(lines()))
     for codec in ("gzip", "snappy", "lz4", "zstd"):
@@ -113,7 +114,7 @@ def lines(seed: int = 0) -> list[str]:
 
 
 def partitions(bench: Bench) -> Iterator[Row]:
-    """100 partitions, 100-byte records. Kafka's tool has no keys: those are librdkafka's, the same for both brokers."""
+    """Measure 100 partitions with 100-byte records. Keyed records come from librdkafka, as Kafka's tool has no keys."""
     count = bench.records(RECORDS)
 
     def measure(tool: Command, node: Node) -> Measurement:

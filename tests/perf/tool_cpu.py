@@ -23,7 +23,7 @@ from tests.perf.stock import WarmTools
 from tests.support.clients import create_topic
 
 RECORDS, FEW_RECORDS = 200_000, 100
-# With fewer records, the variation of the start would outweigh them.
+# With fewer records, the variation in startup time would dominate.
 MIN_RECORDS = 30_000
 FULL_BATCHES = Load(partitions=12, records=600)
 SMALL_BATCHES = Load(partitions=100, records=100)
@@ -32,7 +32,7 @@ NO_FILE = Path(os.devnull)
 
 
 class Call(NamedTuple):
-    """A call of a tool, by the name that it has in both systems."""
+    """An invocation of a tool. `tool` is the name that it has in both systems."""
 
     tool: str
     args: Sequence[str]
@@ -40,7 +40,7 @@ class Call(NamedTuple):
     expected_message: str = ""
 
 
-# It returns the call for a side and a number of records.
+# Returns the call for a side and a number of records.
 Calls = Callable[[Side, int], Call]
 
 
@@ -94,7 +94,7 @@ def _check(call: Call, messages: str) -> None:
 
 
 def _new_topic(bench: Bench, partitions: int) -> tuple[str, ...]:
-    """The options for a new topic."""
+    """Create a topic, and return the command-line options that select it."""
     bootstrap = bench.ours.bootstrap
     return "--bootstrap-server", bootstrap, "--topic", create_topic(bootstrap, partitions=partitions)
 

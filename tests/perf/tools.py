@@ -1,7 +1,7 @@
-"""producer-perf-test and consumer-perf-test of either system: the same options, and the same lines to be read.
+"""Runs producer-perf-test and consumer-perf-test of either system, with the same options, and parses their output.
 
 Java starts slow and gets fast, so the first third of the records is a warm-up on both sides, and does not count. Only
-`consume` counts all records, from the moment when the partitions are known. MB are those of the tools, 2^20 bytes.
+`consume` counts all records, from the moment when the partitions are known. As in the tools, an MB is 2^20 bytes.
 """
 
 import re
@@ -14,8 +14,8 @@ from typing import NamedTuple
 from tests.perf.measures import output
 from tests.perf.stock import WarmTools, tool_command
 
-WARMUP_SHARE = 3  # one in so many
-COUNT_ONLY = ("--count-only",)  # of ours: the broker is measured, not the consumer
+WARMUP_SHARE = 3  # the warm-up is 1/WARMUP_SHARE of the records
+COUNT_ONLY = ("--count-only",)  # kcli only: measures the broker, not the consumer
 Command = Callable[..., list[str]]
 Tool = Command | WarmTools
 _PRODUCED = re.compile(
@@ -30,7 +30,7 @@ _DETAILED = ("--show-detailed-stats", "--reporting-interval", "10")
 
 
 class Measurement(NamedTuple):
-    """The summary of a tool, with the processor time of its process and of the broker."""
+    """A tool's summary, with the CPU time of its process and of the broker."""
 
     mb_per_s: float
     records_per_s: float
@@ -74,10 +74,10 @@ def produce(
 
 
 def with_backlog(result: Measurement, records: int) -> Measurement:
-    """The rates of a producer that has sent `records` as fast as it could, with all that the broker took meanwhile.
+    """Correct an unthrottled producer's rates for the warm-up backlog that the broker accepted during the measurement.
 
-    The tool's clock starts when it queues the first record after the warm-up. For the time of one latency, the broker
-    then still takes records of the warm-up, which the tool does not count: the slower a broker, the more it loses.
+    The tool's clock starts when it queues the first record after the warm-up. For one latency, the broker then still
+    accepts warm-up records, which the tool does not count: the slower the broker, the larger the error.
     """
     seconds = (records - records // WARMUP_SHARE) / result.records_per_s
 
@@ -109,7 +109,7 @@ def consume_steadily(tool: Tool, bootstrap: str, topic: str, records: int) -> Me
 def _consumed(
     tool: Tool, bootstrap: str, topic: str, records: int, options: Sequence[str]
 ) -> tuple[list[list[str]], float]:
-    """The rows that a consumer-perf-test has printed, and its processor time."""
+    """Run a consumer-perf-test, and return its output rows and its CPU time."""
     source = ("--bootstrap-server", bootstrap, "--topic", topic, "--num-records", str(records))
     text, cpu_s = _run(tool, "consumer-perf-test", *source, "--hide-header", *options)
     rows = [line.split(", ") for line in _CONSUMED.findall(text)]

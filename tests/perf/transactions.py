@@ -1,8 +1,8 @@
-"""python -m tests.perf --only transactions: transactions a second, on one node and on three of either kind, in turn.
+"""python -m tests.perf --only transactions: transactions per second, on one and on three nodes of either system.
 
-Each transaction writes a few records to several partitions, and is committed. Clients are librdkafka; one at a time
-shows how long a transaction takes, several together what the coordinators bear. Rounds are so many seconds long, not so
-many transactions, and a longer one that does not count comes first: a JVM gets several times faster in it.
+Each transaction writes a few records to several partitions, and is committed. The clients are librdkafka: one shows how
+long a transaction takes, several together show the coordinators' capacity. Rounds have a fixed duration, not a fixed
+count, and a longer warm-up round comes first, in which a JVM gets several times faster.
 """
 
 from collections.abc import Iterator
@@ -35,10 +35,10 @@ class Writers:
         ]
         for producer in self._producers:
             producer.init_transactions(WAIT_S)
-            _commit(producer)  # the first one looks for leaders
+            _commit(producer)  # the first transaction looks up the leaders
 
     def rate(self, clients: int, seconds: float) -> float:
-        """Transactions a second of so many clients together, for a while."""
+        """Run `clients` producers for `seconds`, and return their total transactions per second."""
         started = perf_counter()
         with ThreadPoolExecutor(clients) as pool:
             counts = list(pool.map(partial(_commit_until, started + seconds), self._producers[:clients]))

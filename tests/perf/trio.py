@@ -1,6 +1,6 @@
-"""Three combined nodes of either kind, as processes on this machine, and what a bench asks them.
+"""Three combined nodes of either system, as processes on this machine, and the requests that benchmarks send to them.
 
-Questions go over plain sockets, in the versions that both systems speak, so that asking costs either side the same.
+Requests go over plain sockets, in versions that both systems support, so that they cost both sides the same.
 """
 
 from collections.abc import Iterable, Mapping
@@ -13,7 +13,7 @@ from typing import Any, Self
 from kcli_protocol.messages.list_offsets import ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
 from kcli_protocol.special_timestamps import LATEST
-from tests.support.asking import Asking
+from tests.support.asking import RawClient
 from tests.support.clients import librdkafka_admin, rdkafka
 from tests.support.nodes import HOST, Node
 from tests.support.waiting import until
@@ -22,7 +22,7 @@ NODES = 3
 METADATA_VERSION, LIST_OFFSETS_VERSION = 12, 7
 TOPICS_A_REQUEST = 100
 WAIT_S = 240.0
-ASK_S = 60.0
+REQUEST_TIMEOUT_S = 60.0
 IN_SYNC_EVERYWHERE = {
     "offsets.topic.replication.factor": "3",
     "transaction.state.log.replication.factor": "3",
@@ -31,7 +31,7 @@ IN_SYNC_EVERYWHERE = {
 
 
 class Trio:
-    """Use as a context manager: formats all three and starts them; stops or kills what runs on exit."""
+    """A three-node cluster. As a context manager, it formats and starts the nodes, and kills them on exit."""
 
     def __init__(self, kind: type[Node], folder: Path, properties: Mapping[str, str] | None = None) -> None:
         self.nodes = [kind(folder / str(number), properties, node_id=number) for number in range(NODES)]
@@ -74,7 +74,9 @@ class Trio:
     # -- topics
 
     def create(self, names: Iterable[str], partitions: int, **config: str) -> None:
-        """Returns when all are made. In several requests: Kafka's controller takes 10,000 records at once, no more."""
+        """Create topics and wait for them, in several requests: Kafka's controller accepts at most 10,000 records at
+        once.
+        """
         settings = {key.replace("_", "."): value for key, value in config.items()}
         topics = [
             rdkafka.NewTopic(name, num_partitions=partitions, replication_factor=3, config=settings) for name in names
@@ -86,15 +88,19 @@ class Trio:
                 future.result(WAIT_S)
 
     def leader(self, topic: str, partition: int = 0) -> Node:
-        """Who leads it, once all replicas are in sync."""
+        """Return the node that leads a partition, once all its replicas are in sync."""
         self.wait_in_sync(1, [topic])
-        rows = [row for found in self.metadata(self.running[0], [topic]).topics for row in found.partitions]
-        return self.nodes[next(row.leader_id for row in rows if row.partition_index == partition)]
+        partitions = [
+            entry
+            for topic_metadata in self.metadata(self.running[0], [topic]).topics
+            for entry in topic_metadata.partitions
+        ]
+        return self.nodes[next(entry.leader_id for entry in partitions if entry.partition_index == partition)]
 
     def wait_in_sync(self, partitions: int, topics: Iterable[str] | None = None, seconds: float = WAIT_S) -> None:
-        """Wait until every running node tells of at least so many partitions, all with a leader and all replicas.
+        """Wait until every running node reports at least `partitions` partitions, all with a leader and a full ISR.
 
-        Raises TimeoutError: one of them does not in so many seconds.
+        Raises TimeoutError if a node does not do so within `seconds`.
         """
         topic_names, deadline = None if topics is None else list(topics), monotonic() + seconds
         for node in self.running:
@@ -103,20 +109,25 @@ class Trio:
 
     def _in_sync(self, node: Node, topics: list[str] | None, partitions: int) -> bool:
         try:
-            answer = self.metadata(node, topics)
+            response = self.metadata(node, topics)
         except OSError:
             return False
-        rows = [row for topic in answer.topics for row in topic.partitions]
-        in_sync = all(row.leader_id >= 0 and len(row.isr_nodes) == len(row.replica_nodes) for row in rows)
-        return in_sync and len(rows) >= partitions
+        entries = [partition for topic in response.topics for partition in topic.partitions]
+        in_sync = all(
+            partition.leader_id >= 0 and len(partition.isr_nodes) == len(partition.replica_nodes)
+            for partition in entries
+        )
+        return in_sync and len(entries) >= partitions
 
     def wait_led(self) -> None:
         """Wait until the leader of each partition says that it is the leader."""
-        rows: dict[int, dict[str, list[int]]] = {}
+        by_leader: dict[int, dict[str, list[int]]] = {}
         for topic in self.metadata(self.running[0], None).topics:
-            for row in topic.partitions:
-                rows.setdefault(row.leader_id, {}).setdefault(topic.name or "", []).append(row.partition_index)
-        for leader, topics in rows.items():
+            for partition in topic.partitions:
+                by_leader.setdefault(partition.leader_id, {}).setdefault(topic.name or "", []).append(
+                    partition.partition_index
+                )
+        for leader, topics in by_leader.items():
             request = ListOffsetsRequest(
                 -1,
                 topics=[
@@ -127,16 +138,16 @@ class Trio:
             until(partial(self._led, self.nodes[leader], request), WAIT_S, "all leaders")
 
     def _led(self, node: Node, request: ListOffsetsRequest) -> bool:
-        answer = _ask(node, request, LIST_OFFSETS_VERSION)
-        return not any(row.error_code for topic in answer.topics for row in topic.partitions)
+        response = _send_request(node, request, LIST_OFFSETS_VERSION)
+        return not any(partition.error_code for topic in response.topics for partition in topic.partitions)
 
-    # -- questions
+    # -- requests
 
     def metadata(self, node: Node, topics: list[str] | None) -> MetadataResponse:
-        rows = None if topics is None else [MetadataRequestTopic(name=name) for name in topics]
-        request = MetadataRequest(rows, allow_auto_topic_creation=False)
-        answer: MetadataResponse = _ask(node, request, METADATA_VERSION)
-        return answer
+        requested = None if topics is None else [MetadataRequestTopic(name=name) for name in topics]
+        request = MetadataRequest(requested, allow_auto_topic_creation=False)
+        response: MetadataResponse = _send_request(node, request, METADATA_VERSION)
+        return response
 
     def _knows_all(self, node: Node) -> bool:
         try:
@@ -145,7 +156,7 @@ class Trio:
             return False
 
 
-def _ask(node: Node, request: Any, version: int) -> Any:
-    """One request on a connection of its own. Raises OSError: nobody answers."""
-    with Asking(node.bootstrap, "bench", ASK_S) as client:
+def _send_request(node: Node, request: Any, version: int) -> Any:
+    """Send one request on a new connection, and return the response. Raises OSError if the node does not respond."""
+    with RawClient(node.bootstrap, "bench", REQUEST_TIMEOUT_S) as client:
         return client.ask(request, version)

@@ -39,24 +39,24 @@ from tests.support.monitor_page import response_text, running_monitor
 from tests.support.waiting import until
 
 TOPICS, PARTITIONS = 1_000, 10
-LOOKS, IDLE_S, INTERVAL_S = 10, 20, 10
+POLLS, IDLE_S, INTERVAL_S = 10, 20, 10
 MINUTE_MS, MINUTES = 60_000, 24 * 60
 FIRST_VIEW = "() => document.querySelector('main tbody th a') && performance.now()"  # ms since the page was requested
 
 
 def fill(bootstrap: str) -> None:
-    """Make the topics, and for each a group with offsets."""
+    """Create the topics, and for each a group with committed offsets."""
     for number in range(TOPICS):
         create_topic(bootstrap, f"topic-{number}", PARTITIONS, 3)
     with connect(Connection(properties.parse_addresses(bootstrap), {})) as admin:
         for number in range(TOPICS):
             offsets = {TopicPartition(f"topic-{number}", index): CommittedOffset(0) for index in range(PARTITIONS)}
-            refused = [no for no in admin.alter_group_offsets(f"group-{number}", offsets).values() if no]
+            refused = [error for error in admin.alter_group_offsets(f"group-{number}", offsets).values() if error]
             assert not refused, refused
 
 
 def costs(cluster: Cluster, what: Callable[[], object]) -> str:
-    """Time by the clock, and of processors: other work on the machine spoils that least."""
+    """Measure the elapsed time of `what`, and its CPU time, which other load on the machine distorts least."""
 
     def brokers_s() -> float:
         return sum(cpu_s(node.pid) for node in cluster.nodes)
@@ -64,19 +64,19 @@ def costs(cluster: Cluster, what: Callable[[], object]) -> str:
     start = brokers_s()
     time.sleep(IDLE_S)
     idle = (brokers_s() - start) / IDLE_S
-    what()  # connects, and asks for what changes seldom
+    what()  # connects, and fetches rarely changing data
     took, start, ours = list[float](), brokers_s(), time.process_time()
-    for _ in range(LOOKS):
+    for _ in range(POLLS):
         began = time.monotonic()
         what()
         took.append(time.monotonic() - began)
-    ours = (time.process_time() - ours) / LOOKS
-    theirs = (brokers_s() - start - idle * sum(took)) / LOOKS
+    ours = (time.process_time() - ours) / POLLS
+    theirs = (brokers_s() - start - idle * sum(took)) / POLLS
     return f"takes {median(took):.1f} s; of processors {ours:.2f} s here, {theirs:.2f} s in the brokers"
 
 
-def looks(cluster: Cluster) -> Iterator[str]:
-    """What the monitor does every ten seconds, and what it does every minute."""
+def poll_costs(cluster: Cluster) -> Iterator[str]:
+    """Measure what the monitor does every ten seconds (a poll) and every minute (the doctor's checks)."""
     connection = Connection(properties.parse_addresses(cluster.bootstrap), {})
     with connect(connection) as admin:
         poller = Poller(admin)
@@ -86,7 +86,7 @@ def looks(cluster: Cluster) -> Iterator[str]:
 
 
 def memory(bootstrap: str, folder: str, seconds: float) -> str:
-    """Have the monitor run for so long, with somebody before its page."""
+    """Run the monitor for `seconds` while requesting its views like a user, and report its peak memory."""
     line = ["monitor", "--port", "0", "--interval", str(INTERVAL_S), "--bootstrap-server", bootstrap]
     env = {**os.environ, "PYTHONPATH": str(ROOT), "XDG_STATE_HOME": folder, "PYTHONUNBUFFERED": "1"}
     with subprocess.Popen([sys.executable, "-m", "kcli", *line], stdout=subprocess.PIPE, text=True, env=env) as process:
@@ -96,21 +96,21 @@ def memory(bootstrap: str, folder: str, seconds: float) -> str:
             while time.monotonic() < end:
                 time.sleep(INTERVAL_S)
                 for view in ("overview", "topics?sort=bytes", "groups?sort=lag"):
-                    with suppress(HTTPError):  # the first look has not ended
+                    with suppress(HTTPError):  # the first poll has not finished
                         urlopen(f"{url}api/{view}").read()
-            most = _memory_mb(process.pid, "VmHWM")
+            peak = _memory_mb(process.pid, "VmHWM")
         finally:
             process.terminate()
-    return f"the monitor needs up to {most} MB of memory"
+    return f"the monitor needs up to {peak} MB of memory"
 
 
 def page(bootstrap: str, folder: Path, refreshes: int) -> Iterator[str]:
-    """The refreshes follow one another at once; every hundredth goes to another view."""
+    """Measure the page's first view, and its memory after back-to-back refreshes, changing view every hundredth."""
     views = ("", "topics", "topic?name=topic-0", "groups", "group?name=group-0", "brokers")
     with running_monitor(folder, "--bootstrap-server", bootstrap) as url, launch() as browser:
         until(lambda: response_text(url, "overview"), 120, "the first poll")
         first_views_ms = []
-        for _ in range(LOOKS):
+        for _ in range(POLLS):
             with open_tab(browser, url) as tab:
                 first_views_ms.append(tab.wait_for_function(FIRST_VIEW).json_value())
         yield f"the page's first view takes {median(first_views_ms):.0f} ms"
@@ -121,7 +121,7 @@ def page(bootstrap: str, folder: Path, refreshes: int) -> Iterator[str]:
                 with tab.expect_request_finished(lambda request: "/api/overview" in request.url):
                     tab.evaluate("document.dispatchEvent(new Event('visibilitychange'))")
             processes = browser.new_browser_cdp_session().send("SystemInfo.getProcessInfo")["processInfo"]
-            most = max(_memory_mb(row["id"], "RssAnon") for row in processes if row["type"] == "renderer")
+            most = max(_memory_mb(process["id"], "RssAnon") for process in processes if process["type"] == "renderer")
             yield f"after {refreshes} refreshes the page's process has {most} MB of memory of its own"
 
 
@@ -131,13 +131,13 @@ def _memory_mb(pid: int, field: str) -> int:
 
 
 def day(bootstrap: str, folder: Path) -> str:
-    """What a day of minutes takes, of numbers that change with each."""
+    """Measure the size of one day of history, with values that change in every sample."""
     with connect(Connection(properties.parse_addresses(bootstrap), {})) as admin:
         first = samples.take_sample(poll_once(admin, 0.1))
     path, chance = folder / "day.sqlite", random.Random(1)
     history = History(str(path))
     hours = range(0, MINUTES * MINUTE_MS, MINUTE_MS)
-    for at_ms in [*hours[:-60], *range(hours[-60], hours[-1], 1000 * INTERVAL_S)]:  # of the last hour each look is kept
+    for at_ms in [*hours[:-60], *range(hours[-60], hours[-1], 1000 * INTERVAL_S)]:  # the last hour keeps every poll
         history.add(at_ms, {partition: value + chance.randrange(100_000) for partition, value in first.items()})
     history.close()
     return f"a day of {len(first)} series takes {path.stat().st_size / 1e6:.0f} MB"
@@ -149,7 +149,7 @@ def main() -> None:
     parser.add_argument(
         "--refreshes", type=int, default=MINUTES * 60 // INTERVAL_S, help="of the page; default: a day's"
     )
-    given = parser.parse_args()
+    args = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="kcli-watching-") as name:
         folder = Path(name)
         lasting = {"offsets.topic.replication.factor": "3"}
@@ -157,10 +157,10 @@ def main() -> None:
             fill(cluster.bootstrap)
             until(lambda: not cluster.view().lagging, 120, "every replica to be in sync")
             say(f"{TOPICS * PARTITIONS} partitions, {TOPICS} groups")
-            for line in looks(cluster):
+            for line in poll_costs(cluster):
                 say(line)
-            say(memory(cluster.bootstrap, name, given.seconds))
-            for line in page(cluster.bootstrap, folder, given.refreshes):
+            say(memory(cluster.bootstrap, name, args.seconds))
+            for line in page(cluster.bootstrap, folder, args.refreshes):
                 say(line)
             say(day(cluster.bootstrap, folder))
 

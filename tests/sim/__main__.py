@@ -22,11 +22,11 @@ from tests.sim.tally import Tally
 from tests.sim.worlds import KINDS, kind_of, play
 
 CHUNK = 5  # seeds that a process takes at a time
-STORIES = 5  # that are told in full
+STORIES = 5  # failures that are reported in full
 
 
 class Played(NamedTuple):
-    """The result of one seed: its counts, or the story of its failure."""
+    """The result of one seed: its counts, or its failure report."""
 
     seed: int
     kind: str
@@ -34,28 +34,28 @@ class Played(NamedTuple):
     failure: str = ""
 
 
-def played(seed: int, kind: str | None) -> Played:
+def run_seed(seed: int, kind: str | None) -> Played:
     chosen = kind or kind_of(seed)
-    logging.disable(logging.WARNING)  # errors are for the worlds to judge
+    logging.disable(logging.WARNING)  # the simulations check logged errors themselves
     try:
         return Played(seed, chosen, play(seed, chosen))
     except Exception as error:
         lines: list[str] = []
-        again: Exception = error
+        replay_error: Exception = error
         try:
             play(seed, chosen, lines.append)
             lines.append("played again, it did not fail: something outlives its world")
         except Exception as e:
-            again = e
-        return Played(seed, chosen, Tally(), story.tell(seed, chosen, again, lines))
+            replay_error = e
+        return Played(seed, chosen, Tally(), story.summarize(seed, chosen, replay_error, lines))
 
 
-def every(seeds: range, kind: str | None, jobs: int) -> Iterator[Played]:
+def run_seeds(seeds: range, kind: str | None, jobs: int) -> Iterator[Played]:
     if jobs == 1 or len(seeds) == 1:
-        yield from (played(seed, kind) for seed in seeds)
+        yield from (run_seed(seed, kind) for seed in seeds)
         return
-    with ProcessPoolExecutor(jobs, initializer=gc.freeze) as pool:  # modules are no garbage: never look at them
-        yield from pool.map(partial(played, kind=kind), seeds, chunksize=CHUNK)
+    with ProcessPoolExecutor(jobs, initializer=gc.freeze) as pool:  # keep the GC from scanning imported modules
+        yield from pool.map(partial(run_seed, kind=kind), seeds, chunksize=CHUNK)
 
 
 def main() -> int:
@@ -66,12 +66,12 @@ def main() -> int:
     parser.add_argument("--world", choices=KINDS, help="one kind of world only; default what each seed says")
     parser.add_argument("--trace", action="store_true", help="print what happens, line by line")
     parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1, help="processes")
-    given = parser.parse_args()
-    if given.trace and given.seed is not None:
-        return traced(given.seed, given.world)
-    seeds = range(given.first, given.first + given.seeds) if given.seed is None else range(given.seed, given.seed + 1)
+    args = parser.parse_args()
+    if args.trace and args.seed is not None:
+        return traced(args.seed, args.world)
+    seeds = range(args.first, args.first + args.seeds) if args.seed is None else range(args.seed, args.seed + 1)
     started, total, kinds, failed = perf_counter(), Tally(0), dict.fromkeys(KINDS, 0), list[Played]()
-    for outcome in every(seeds, given.world, given.jobs):
+    for outcome in run_seeds(seeds, args.world, args.jobs):
         total += outcome.tally
         kinds[outcome.kind] += 1
         if outcome.failure:
@@ -80,7 +80,7 @@ def main() -> int:
     seconds = perf_counter() - started
     say(f"{total}")
     say(f"{', '.join(f'{count} {kind}' for kind, count in kinds.items() if count)}")
-    say(f"{seconds:.1f} s, {len(seeds) / seconds:.1f} seeds/s with {given.jobs} processes")
+    say(f"{seconds:.1f} s, {len(seeds) / seconds:.1f} seeds/s with {args.jobs} processes")
     say(f"failed seeds: {', '.join(f'{outcome.seed} ({outcome.kind})' for outcome in failed) or 'none'}")
     return 1 if failed else 0
 

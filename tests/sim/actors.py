@@ -20,13 +20,13 @@ from tests.support.history import Event
 RETRY_S = (0.01, 0.5)
 THINK_S = (0, 0.6)
 ALL = -1
-# The broker may have lost what it knew of a producer, and only with its unsynced files.
-FORGOTTEN = {
+# Errors that mean the broker has lost a producer's state, which may happen only when unsynced files are lost.
+PRODUCER_STATE_LOST = {
     ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
     ErrorCode.UNKNOWN_PRODUCER_ID,
     ErrorCode.INVALID_PRODUCER_EPOCH,
 }
-LATER = {
+RETRIABLE = {
     ErrorCode.NOT_LEADER_OR_FOLLOWER,
     ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
     ErrorCode.UNKNOWN_TOPIC_ID,
@@ -37,7 +37,7 @@ LATER = {
     ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
     ErrorCode.OFFSET_NOT_AVAILABLE,
 }
-OTHER_EPOCH = {ErrorCode.FENCED_LEADER_EPOCH, ErrorCode.UNKNOWN_LEADER_EPOCH}
+LEADER_EPOCH_MISMATCH = {ErrorCode.FENCED_LEADER_EPOCH, ErrorCode.UNKNOWN_LEADER_EPOCH}
 SESSION_LOST = {ErrorCode.FETCH_SESSION_ID_NOT_FOUND, ErrorCode.INVALID_FETCH_SESSION_EPOCH}
 
 
@@ -79,7 +79,7 @@ class Batch(NamedTuple):
 
 
 class Producer:
-    """Sends windows of batches, and sends a window again until each batch has an answer."""
+    """Sends windows of batches, and sends a window again until each batch has a response."""
 
     def __init__(self, scene: Scene, name: str, place: Place) -> None:
         self._scene, self._name, self._place = scene, name, place
@@ -107,12 +107,12 @@ class Producer:
         request = init_producer_id.InitProducerIdRequest(transactional_id=None, transaction_timeout_ms=1000)
         while True:
             try:
-                answer = await self._client.call(ApiKey.INIT_PRODUCER_ID, request)
+                response = await self._client.call(ApiKey.INIT_PRODUCER_ID, request)
             except Broken:
                 await self._scene.pause()
                 continue
-            if answer.error_code == ErrorCode.NONE:
-                self._producer_id, self._epoch, self._sequence = answer.producer_id, answer.producer_epoch, 0
+            if response.error_code == ErrorCode.NONE:
+                self._producer_id, self._epoch, self._sequence = response.producer_id, response.producer_epoch, 0
                 return
             await self._scene.pause()
 
@@ -126,69 +126,81 @@ class Producer:
         while waiting:
             settled: set[int] = set()
             await self._client.calls(
-                ApiKey.PRODUCE, [(self._request(row.data), self._hears(row, waiting, settled)) for row in waiting]
+                ApiKey.PRODUCE,
+                [
+                    (self._request(pending.data), self._response_handler(pending, waiting, settled))
+                    for pending in waiting
+                ],
             )
-            waiting = [row for row in waiting if id(row) not in settled]
-            # A second copy without a producer id is a second record, and a broker that forgot us cannot tell it either.
+            waiting = [pending for pending in waiting if id(pending) not in settled]
+            # Without a producer ID a retry would duplicate records, and a broker that lost our state cannot
+            # deduplicate.
             if waiting and self._producer_id < 0:
-                for row in waiting:
-                    self._answered("info", row.values)
+                for pending in waiting:
+                    self._record_outcome("info", pending.values)
                 return
             if waiting:
                 await self._scene.pause()
 
-    def _hears(self, row: "Batch", window: "list[Batch]", settled: set[int]) -> Callable[[Any], None]:
-        def heard(answer: produce.ProduceResponse) -> None:
-            first = all(id(each) in settled for each in window[: window.index(row)])
-            if self._settled(row.values, answer, first=first):
-                settled.add(id(row))
+    def _response_handler(self, pending: "Batch", window: "list[Batch]", settled: set[int]) -> Callable[[Any], None]:
+        def on_response(response: produce.ProduceResponse) -> None:
+            first = all(id(earlier) in settled for earlier in window[: window.index(pending)])
+            if self._settled(pending.values, response, first=first):
+                settled.add(id(pending))
 
-        return heard
+        return on_response
 
-    def _settled(self, values: list[str], answer: produce.ProduceResponse, *, first: bool) -> bool:
-        """first: all earlier batches have a response, so OUT_OF_ORDER_SEQUENCE_NUMBER cannot mean that this one came
-        too early."""
-        (topic,) = answer.responses
-        (row,) = topic.partition_responses
-        code = ErrorCode(row.error_code)
+    def _settled(self, values: list[str], response: produce.ProduceResponse, *, first: bool) -> bool:
+        """Process the Produce response for a batch, and return whether the batch needs no retry.
+
+        `first` is true if all earlier batches are settled, so OUT_OF_ORDER_SEQUENCE_NUMBER cannot mean that this batch
+        came too early.
+        """
+        (topic,) = response.responses
+        (partition,) = topic.partition_responses
+        code = ErrorCode(partition.error_code)
         if code == ErrorCode.NONE:
-            self._answered("ok", values, row.base_offset)
+            self._record_outcome("ok", values, partition.base_offset)
             return True
         if code == ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER and not first:
             return False
-        if code in FORGOTTEN:
+        if code in PRODUCER_STATE_LOST:
             assert self._scene.power_cuts, f"{self._name} was told {code.name}, and no power was cut"
             self._producer_id = -1
             return False
         if code == ErrorCode.DUPLICATE_SEQUENCE_NUMBER:
-            self._answered("info", values)
+            self._record_outcome("info", values)
             return True
-        assert code in LATER, f"{self._name} was told {code.name}: {row.error_message}"
+        assert code in RETRIABLE, f"{self._name} was told {code.name}: {partition.error_message}"
         return False
 
-    def _answered(self, kind: Literal["ok", "info"], values: list[str], offset: int = -1) -> None:
+    def _record_outcome(self, kind: Literal["ok", "info"], values: list[str], offset: int = -1) -> None:
         for number, value in enumerate(values):
             where = offset + number if offset >= 0 else -1
             self._scene.note(kind, "send", self._name, str(self._place), value=value, offset=where)
 
     def _batch(self, values: list[str]) -> bytes:
         now_ms = BIRTH_MS + int(asyncio.get_running_loop().time() * 1000)
-        rows = [batch.Record(0, now_ms, None, value.encode()) for value in values]
+        records = [batch.Record(0, now_ms, None, value.encode()) for value in values]
         codec = self._scene.rng.choice([0, 0, 1, 2, 3, 4])
         if not self._idempotent:
-            return build.build(rows, codec=codec)
+            return build.build(records, codec=codec)
         return build.build(
-            rows, codec=codec, producer_id=self._producer_id, producer_epoch=self._epoch, base_sequence=self._sequence
+            records,
+            codec=codec,
+            producer_id=self._producer_id,
+            producer_epoch=self._epoch,
+            base_sequence=self._sequence,
         )
 
     def _request(self, data: bytes) -> produce.ProduceRequest:
-        rows = [produce.PartitionProduceData(self._place.index, data)]
-        topic = produce.TopicProduceData(self._place.topic, self._scene.topic_id(self._place.topic), rows)
+        partitions = [produce.PartitionProduceData(self._place.index, data)]
+        topic = produce.TopicProduceData(self._place.topic, self._scene.topic_id(self._place.topic), partitions)
         return produce.ProduceRequest(acks=ALL, timeout_ms=5000, topic_data=[topic])
 
 
 class Consumer:
-    """Reads one partition from its start to its end and on, with a fetch session or without."""
+    """Consumes one partition continuously from its start, with or without a fetch session."""
 
     def __init__(self, scene: Scene, name: str, place: Place) -> None:
         self._scene, self._name, self._place = scene, name, place
@@ -196,7 +208,7 @@ class Consumer:
         self._sessions = scene.rng.random() < 0.5
         self._session, self._session_epoch = 0, 0
         self.position = 0
-        self._seek = True  # the next rows need not follow the last ones
+        self._seek = True  # after a seek, the next records need not follow the previous records
         self._lost = self._outside = False
 
     async def run(self) -> None:
@@ -205,7 +217,7 @@ class Consumer:
             if self._scene.rng.random() < 0.02:
                 self._client.disconnect()
             if self._scene.rng.random() < 0.2:
-                await self._ask_end()
+                await self._query_end_offset()
 
     async def poll(self, max_wait_ms: int = 500) -> None:
         """Fetch from the leader, with its epoch: any other broker may lack committed records."""
@@ -214,7 +226,7 @@ class Consumer:
             return
         self._lost = False
         try:
-            await self._client.call(ApiKey.FETCH, self._request(max_wait_ms), self._heard)
+            await self._client.call(ApiKey.FETCH, self._request(max_wait_ms), self._on_fetch_response)
         except Broken:
             self._lost = True
         if self._lost:
@@ -229,53 +241,57 @@ class Consumer:
         while self.position < end:
             await self.poll()
 
-    def _heard(self, answer: fetch.FetchResponse) -> None:
-        if ErrorCode(answer.error_code) in SESSION_LOST:
+    def _on_fetch_response(self, response: fetch.FetchResponse) -> None:
+        if ErrorCode(response.error_code) in SESSION_LOST:
             self._lost = True
             return
-        assert answer.error_code == ErrorCode.NONE, ErrorCode(answer.error_code).name
+        assert response.error_code == ErrorCode.NONE, ErrorCode(response.error_code).name
         if self._sessions:
-            self._session = answer.session_id
-            self._session_epoch = self._session_epoch + 1 if answer.session_id else 0
-        for topic in answer.responses:
-            for row in topic.partitions:
-                self._take(row)
+            self._session = response.session_id
+            self._session_epoch = self._session_epoch + 1 if response.session_id else 0
+        for topic in response.responses:
+            for partition in topic.partitions:
+                self._take(partition)
 
-    def _take(self, row: fetch.PartitionData) -> None:
-        code = ErrorCode(row.error_code)
+    def _take(self, partition: fetch.PartitionData) -> None:
+        code = ErrorCode(partition.error_code)
         if code == ErrorCode.OFFSET_OUT_OF_RANGE:
             assert self._scene.power_cuts, f"{self._name} at {self.position} is out of range, and no power was cut"
             self._outside = True
             return
         if code != ErrorCode.NONE:
-            assert code in LATER | OTHER_EPOCH, f"{self._name} was told {code.name}"
+            assert code in RETRIABLE | LEADER_EPOCH_MISMATCH, f"{self._name} was told {code.name}"
             self._lost = True
             return
-        data = row.records if isinstance(row.records, bytes | bytearray | memoryview) else b"".join(row.records or ())
-        rows: list[tuple[int, str]] = []
+        data = (
+            partition.records
+            if isinstance(partition.records, bytes | bytearray | memoryview)
+            else b"".join(partition.records or ())
+        )
+        polled: list[tuple[int, str]] = []
         for at, head in batch.headers(data):
             records = () if head.is_control else body.of_batch(data, at)
-            rows += [(r.offset, bytes(r.value or b"").decode()) for r in records if r.offset >= self.position]
+            polled += [(r.offset, bytes(r.value or b"").decode()) for r in records if r.offset >= self.position]
             self.position = max(self.position, head.next_offset)
-        if rows:
-            start = rows[0][0] if self._seek else -1
-            self._scene.note("ok", "poll", self._name, str(self._place), rows=tuple(rows), start=start)
+        if polled:
+            start = polled[0][0] if self._seek else -1
+            self._scene.note("ok", "poll", self._name, str(self._place), rows=tuple(polled), start=start)
             self._seek = False
 
-    async def _ask_end(self) -> None:
+    async def _query_end_offset(self) -> None:
         where = str(self._place)
 
-        def heard(offset: int) -> None:
+        def on_offset(offset: int) -> None:
             self._scene.note("ok", "end", self._name, where, offset=offset)
 
         self._scene.note("invoke", "end", self._name, where)
         with contextlib.suppress(Broken):
-            await asked(self._client, self._place, LATEST, heard)
+            await list_offset(self._client, self._place, LATEST, on_offset)
 
     def _request(self, max_wait_ms: int) -> fetch.FetchRequest:
-        """The request has the consumer's leader epoch, so that a lagging broker refuses it."""
+        """The request has the consumer's leader epoch, so that a lagging broker rejects it."""
         max_bytes = self._scene.rng.choice([1, 1000, 100_000])
-        rows = [
+        partitions = [
             fetch.FetchPartition(
                 self._place.index,
                 current_leader_epoch=self._client.metadata_epoch,
@@ -283,7 +299,7 @@ class Consumer:
                 partition_max_bytes=max_bytes,
             )
         ]
-        topic = fetch.FetchTopic(self._place.topic, self._scene.topic_id(self._place.topic), rows)
+        topic = fetch.FetchTopic(self._place.topic, self._scene.topic_id(self._place.topic), partitions)
         return fetch.FetchRequest(
             max_wait_ms=max_wait_ms,
             min_bytes=1,
@@ -294,37 +310,38 @@ class Consumer:
         )
 
 
-async def asked(client: Client, place: Place, timestamp: int, heard: Callable[[int], None]) -> None:
-    """Request an offset once; `heard` gets it if the broker knows it. Raises Broken.
+async def list_offset(client: Client, place: Place, timestamp: int, heard: Callable[[int], None]) -> None:
+    """Send one ListOffsets request, and call `on_offset` with the offset if it succeeds. Raises Broken.
 
-    The request has the leader epoch that the client knows, so that a deposed leader does not answer it.
+    The request has the leader epoch that the client knows, so that a deposed leader rejects it.
     """
-    key = place.topic, place.index
-    leader_epoch = client.leader_epochs.get(key, -1)
-    rows = [list_offsets.ListOffsetsPartition(place.index, leader_epoch, timestamp)]
-    topic = list_offsets.ListOffsetsTopic(place.topic, rows)
+    tp = place.topic, place.index
+    leader_epoch = client.leader_epochs.get(tp, -1)
+    partitions = [list_offsets.ListOffsetsPartition(place.index, leader_epoch, timestamp)]
+    topic = list_offsets.ListOffsetsTopic(place.topic, partitions)
 
-    def answered(answer: list_offsets.ListOffsetsResponse) -> None:
-        row = answer.topics[0].partitions[0]
-        code = ErrorCode(row.error_code)
+    def on_response(response: list_offsets.ListOffsetsResponse) -> None:
+        partition = response.topics[0].partitions[0]
+        code = ErrorCode(partition.error_code)
         if code == ErrorCode.FENCED_LEADER_EPOCH:
-            client.leader_epochs[key] = leader_epoch + 1  # there is a later one; the metadata would say which
+            # A later epoch exists; a real client would get it from the metadata.
+            client.leader_epochs[tp] = leader_epoch + 1
             return
-        assert code in (ErrorCode.NONE, ErrorCode.UNKNOWN_LEADER_EPOCH) or code in LATER, code.name
+        assert code in (ErrorCode.NONE, ErrorCode.UNKNOWN_LEADER_EPOCH) or code in RETRIABLE, code.name
         if code == ErrorCode.NONE:
-            client.leader_epochs[key] = max(leader_epoch, row.leader_epoch)
-            heard(row.offset)
+            client.leader_epochs[tp] = max(leader_epoch, partition.leader_epoch)
+            heard(partition.offset)
 
     request = list_offsets.ListOffsetsRequest(replica_id=-1, topics=[topic], timeout_ms=5000)
-    await client.call(ApiKey.LIST_OFFSETS, request, answered)
+    await client.call(ApiKey.LIST_OFFSETS, request, on_response)
 
 
 async def end_of(scene: Scene, client: Client, place: Place, timestamp: int) -> int:
-    """Repeat the request until the broker answers."""
+    """Return the partition's offset for `timestamp`, repeating ListOffsets until it succeeds."""
     offsets: list[int] = []
     while not offsets:
         with contextlib.suppress(Broken):
-            await asked(client, place, timestamp, offsets.append)
+            await list_offset(client, place, timestamp, offsets.append)
         if not offsets:
             await scene.pause()
     return offsets[0]

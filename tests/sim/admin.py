@@ -7,17 +7,20 @@ from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import ZERO_UUID, TopicId
 from kcli_protocol.messages import create_topics, delete_topics, metadata
-from tests.sim.actors import LATER, Scene
+from tests.sim.actors import RETRIABLE, Scene
 from tests.sim.client import Broken, Client
 
-RETRIED = LATER | {ErrorCode.NOT_CONTROLLER}
+RETRIED = RETRIABLE | {ErrorCode.NOT_CONTROLLER}
 EXISTS, GONE = ErrorCode.TOPIC_ALREADY_EXISTS, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 
 
 @dataclass
 class Admin:
-    """`there` and `gone`: topics whose last acknowledged operation was a creation or a deletion. Unanswered operations
-    are in neither."""
+    """A simulated admin client that creates and deletes topics.
+
+    `there` and `gone` hold the topics whose last acknowledged operation was a creation or a deletion. A topic with an
+    unacknowledged operation is in neither.
+    """
 
     scene: Scene
     there: dict[str, int] = field(default_factory=dict)
@@ -27,7 +30,7 @@ class Admin:
 
     def __post_init__(self) -> None:
         self._client: Client = self.scene.new_client()
-        self._client.use_newest(ApiKey.METADATA)  # which tells topic ids
+        self._client.use_newest(ApiKey.METADATA)  # only newer versions return topic IDs
 
     async def run(self) -> None:
         rng = self.scene.rng
@@ -41,21 +44,23 @@ class Admin:
                 await self.create(f"extra{self._number}", rng.randint(1, 3), {})
 
     async def create(self, name: str, partitions: int, config: dict[str, str]) -> None:
-        """Repeat the request until it is answered. If the topic exists at a later attempt, an earlier one
-        created it.
+        """Create a topic, retrying until it succeeds. TOPIC_ALREADY_EXISTS on a retry means that an earlier attempt
+        did.
         """
-        rows = [create_topics.CreatableTopicConfig(key, value) for key, value in config.items()]
-        topic = create_topics.CreatableTopic(name, partitions, 1, configs=rows)
-        await self._insist(ApiKey.CREATE_TOPICS, create_topics.CreateTopicsRequest([topic], timeout_ms=5000), EXISTS)
+        configs = [create_topics.CreatableTopicConfig(key, value) for key, value in config.items()]
+        topic = create_topics.CreatableTopic(name, partitions, 1, configs=configs)
+        await self._send_until_done(
+            ApiKey.CREATE_TOPICS, create_topics.CreateTopicsRequest([topic], timeout_ms=5000), EXISTS
+        )
         self.there[name] = partitions
 
     async def delete(self, name: str) -> None:
         del self.there[name]
         request = delete_topics.DeleteTopicsRequest([delete_topics.DeleteTopicState(name)], [name], 5000)
-        await self._insist(ApiKey.DELETE_TOPICS, request, GONE)
+        await self._send_until_done(ApiKey.DELETE_TOPICS, request, GONE)
         self.gone.add(name)
 
-    async def _insist(
+    async def _send_until_done(
         self,
         api_key: int,
         request: create_topics.CreateTopicsRequest | delete_topics.DeleteTopicsRequest,
@@ -65,32 +70,34 @@ class Admin:
         while True:
             tries += 1
             try:
-                answer = await self._client.call(api_key, request)
+                response = await self._client.call(api_key, request)
             except Broken:
                 await self.scene.pause()
                 continue
-            rows = answer.topics if isinstance(request, create_topics.CreateTopicsRequest) else answer.responses
-            code = ErrorCode(rows[0].error_code)
+            results = response.topics if isinstance(request, create_topics.CreateTopicsRequest) else response.responses
+            code = ErrorCode(results[0].error_code)
             if code == ErrorCode.NONE or (code == done_before and tries > 1):
                 return
             assert code in RETRIED, f"{request} was told {code.name}"
             await self.scene.pause()
 
     async def look(self) -> dict[str, int]:
-        """All topics with the number of their partitions that have a leader. Remembers the topic ids."""
+        """Return, for each topic, the number of its partitions that have a leader. Also records the topic IDs."""
         while True:
             try:
-                answer = await self._client.call(ApiKey.METADATA, metadata.MetadataRequest(topics=None))
+                response = await self._client.call(ApiKey.METADATA, metadata.MetadataRequest(topics=None))
             except Broken:
                 await self.scene.pause()
                 continue
-            for topic in answer.topics:
+            for topic in response.topics:
                 if topic.topic_id != ZERO_UUID:
                     self.topic_ids[topic.name] = TopicId(topic.topic_id)
-            return {topic.name: sum(row.leader_id >= 0 for row in topic.partitions) for topic in answer.topics}
+            return {
+                topic.name: sum(partition.leader_id >= 0 for partition in topic.partitions) for topic in response.topics
+            }
 
     async def verify(self) -> list[str]:
-        """The topics that differ from what was acknowledged."""
+        """Describe each topic whose state differs from the acknowledged creations and deletions."""
         topics = await self.look()
         wrong = [
             f"{name} has {topics.get(name, 0)} of {n} partitions"

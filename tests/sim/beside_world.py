@@ -1,10 +1,10 @@
 """Every batch is first checked in a worker process; meanwhile the state of the broker changes.
 
-A replicated cluster whose topics ask for a compression of their own, where next to nothing may be done on the loop. So
-leaders change, logs grow and workers die between the moment when a batch comes and the one when it is staged. Every log
-is synced before it takes the next one, a follower's too, as if it were compacted and about to roll. After a crash a
-worker reads each segment, and may die, with its node or alone. And metadata is applied a record or two at a time, so
-that every node lives for a while between two images, and a broker that goes is taken out of one ISR after the other.
+A replicated cluster whose topics set compression.type, and where almost no recompression may run on the event loop. So
+leaders change, logs grow and workers die between a batch's arrival and its staging. Every log, a follower's too, is
+synced before it accepts the next batch, as if it were compacted and about to roll. After a crash a worker process reads
+each segment, and may die, with its node or alone. Metadata is applied a record or two at a time, so that every node
+runs for a while between two images, and a departing broker is removed from one ISR after another.
 """
 
 from collections.abc import Callable
@@ -17,10 +17,10 @@ from kcli_server.metadata import loader
 from kcli_server.metadata.controller import brokers
 from kcli_server.quorum import metadata_quorum
 from tests.sim import quorum_world, replicated_world
-from tests.sim.story import unheard
+from tests.sim.story import no_trace
 
-MOST = 100  # bytes that are given another compression on the loop
-FEW = 2  # records of the metadata that are applied in one turn
+MAX_RECODED_BYTES = 100  # the most bytes that are recompressed on the event loop
+METADATA_RECORDS_PER_STEP = 2  # metadata records that are applied in one event loop iteration
 
 
 class World(replicated_world.World):
@@ -32,13 +32,13 @@ class World(replicated_world.World):
         }
 
 
-def run(seed: int, seconds: float = 8, trace: Callable[[str], None] = unheard) -> replicated_world.Report:
-    """Run one simulation. Raises AssertionError, which names the seed."""
+def run(seed: int, seconds: float = 8, trace: Callable[[str], None] = no_trace) -> replicated_world.Report:
+    """Run one simulation. Raises AssertionError, with the seed in its message."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(batch_validator, "MAX_RECODED_BYTES", MOST)
+        patch.setattr(batch_validator, "MAX_RECODED_BYTES", MAX_RECODED_BYTES)
         patch.setattr(log_loader, "READ_IN_PROCESS_BYTES", 1)
-        patch.setattr(loader, "TURN_RECORDS", FEW)
-        patch.setattr(metadata_quorum, "TURN_RECORDS", FEW)
+        patch.setattr(loader, "TURN_RECORDS", METADATA_RECORDS_PER_STEP)
+        patch.setattr(metadata_quorum, "TURN_RECORDS", METADATA_RECORDS_PER_STEP)
         patch.setattr(brokers, "PIECE", 1)
         patch.setattr(PartitionLog, "roll_needs_sync", lambda log, size: log.size > 0)
         report = quorum_world.run(seed, seconds, trace, World)

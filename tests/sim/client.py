@@ -21,7 +21,7 @@ ZSTD_SINCE = {
 
 
 class Broken(Exception):
-    """The request was refused, cut off or too late. The broker may or may not have processed it."""
+    """The request was rejected, lost its connection or timed out. The broker may or may not have processed it."""
 
 
 class _Waiting(NamedTuple):
@@ -51,7 +51,7 @@ class Connection(asyncio.Protocol):
                 return
             frame = bytes(self._received[frames.SIZE_BYTES : size])
             del self._received[:size]
-            self._answered(frame)
+            self._handle_response(frame)
 
     def connection_lost(self, exc: Exception | None) -> None:
         self.lost = True
@@ -61,32 +61,35 @@ class Connection(asyncio.Protocol):
         self._waiting.clear()
 
     def send(
-        self, api_key: int, version: int, request: Any, heard: Callable[[Any], None] = lambda answer: None
+        self, api_key: int, version: int, request: Any, on_response: Callable[[Any], None] = lambda response: None
     ) -> "asyncio.Future[Any]":
-        """heard: called with the response as soon as it arrives, before anything else can happen."""
+        """Send a request, and return a future.
+
+        `on_response` gets the response on arrival, before anything else runs.
+        """
         self._next_id += 1
         header = frames.RequestHeader(api_key, version, self._next_id, "sim")
         future: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
-        self._waiting[self._next_id] = _Waiting(future, api_key, version, heard)
+        self._waiting[self._next_id] = _Waiting(future, api_key, version, on_response)
         self._transport.write(frames.request_frame(header, api.encode_request(api_key, version, request)))
         return future
 
     def close(self) -> None:
         self._transport.abort()
 
-    def _answered(self, frame: bytes) -> None:
+    def _handle_response(self, frame: bytes) -> None:
         correlation_id = int.from_bytes(frame[:4], "big", signed=True)
         assert correlation_id == min(self._waiting), "answers have to come in the order of the requests"
         request = self._waiting.pop(correlation_id)
         _, body_at = frames.decode_response_header(frame, api.header_versions(request.api_key, request.version)[1])
-        answer = api.decode_response(request.api_key, request.version, frame, body_at)
+        response = api.decode_response(request.api_key, request.version, frame, body_at)
         if not request.future.done():
-            request.heard(answer)
-            request.future.set_result(answer)
+            request.heard(response)
+            request.future.set_result(response)
 
 
 class Client:
-    """Connects when needed. Chooses a random version of each API among those that both sides support.
+    """A simulated Kafka client. It connects on demand, and uses a random mutually supported version of each API.
 
     patience_s  how long it waits for a response; after some faults there is none
     """
@@ -97,7 +100,7 @@ class Client:
         self._network, self._rng, self._host, self._port = network, rng, host, port
         self._connection: Connection | None = None
         self._versions: dict[int, int] = {}
-        self.leader_epochs: dict[tuple[str, int], int] = {}  # the latest that it heard of (KIP-320)
+        self.leader_epochs: dict[tuple[str, int], int] = {}  # the latest leader epochs seen (KIP-320)
 
     @property
     def metadata_epoch(self) -> int:
@@ -108,29 +111,29 @@ class Client:
         """Refresh the metadata. Returns whether the newest metadata has a leader."""
         return True
 
-    async def call(self, api_key: int, request: Any, heard: Callable[[Any], None] = lambda answer: None) -> Any:
-        """Send a request and return the response; `heard` gets it as soon as it arrives. Raises Broken."""
-        (answer,) = await self.calls(api_key, [(request, heard)])
-        if isinstance(answer, Broken):
-            raise answer
-        return answer
+    async def call(self, api_key: int, request: Any, on_response: Callable[[Any], None] = lambda response: None) -> Any:
+        """Send a request and return the response; `on_response` gets it as soon as it arrives. Raises Broken."""
+        (response,) = await self.calls(api_key, [(request, on_response)])
+        if isinstance(response, Broken):
+            raise response
+        return response
 
-    async def calls(self, api_key: int, asked: Sequence[tuple[Any, Callable[[Any], None]]]) -> list[Any]:
+    async def calls(self, api_key: int, requests: Sequence[tuple[Any, Callable[[Any], None]]]) -> list[Any]:
         """Send all requests at once on one connection; return their responses, or Broken for those without one."""
         futures: list[asyncio.Future[Any]] = []
         try:
             async with asyncio.timeout(self.patience_s):
                 connection = await self._connected()
                 version = self._version(api_key)
-                futures = [connection.send(api_key, version, request, heard) for request, heard in asked]
+                futures = [connection.send(api_key, version, request, on_response) for request, on_response in requests]
                 await asyncio.wait(futures)
         except (TimeoutError, OSError, Broken) as e:
             self.disconnect()
             broken = Broken(f"{type(e).__name__}: {e}")
             for future in futures:
                 if not future.cancel() and not future.cancelled():
-                    future.exception()  # looked at, so that asyncio does not report it
-            return [broken] * len(asked)
+                    future.exception()  # mark it as retrieved, so that asyncio does not log it
+            return [broken] * len(requests)
         return [future.exception() or future.result() for future in futures]
 
     def use_newest(self, api_key: int) -> None:
@@ -152,7 +155,7 @@ class Client:
             newest = api.served_versions(ApiKey.API_VERSIONS)[1]
             versions = await connection.send(ApiKey.API_VERSIONS, newest, ApiVersionsRequest("sim", "1"))
             assert versions.error_code == ErrorCode.NONE
-            self._spoken = {row.api_key: (row.min_version, row.max_version) for row in versions.api_keys}
+            self._spoken = {entry.api_key: (entry.min_version, entry.max_version) for entry in versions.api_keys}
         return self._connection
 
     def _version(self, api_key: int) -> int:

@@ -1,10 +1,10 @@
 """Crashes during compaction: every key keeps its latest value.
 
-As in crash_states.py, a seed is a log's life; here it writes few keys, many times, with tombstones, and compacts. The
-worker goes on a few steps at a time, or dies; what it gave comes late, syncs end late, and the log is written to and
-cut meanwhile, retention and deletions take its oldest records, and offsets are looked up by time. A recovered log must
-hold records that were written, at their offsets, and say the same of every key as all records that were written between
-its start and its end.
+As in crash_states.py, a seed is one sequence of operations on a log; here a few keys are written many times, with
+tombstones, and compacted. The worker advances a few steps at a time, or dies; its results and syncs arrive late.
+Meanwhile the log is appended to and truncated, retention and deletions remove its oldest records, and offsets are
+looked up by time. A recovered log must hold only records that were written, at their offsets, and must have the same
+latest value for every key as the records that were written between its start and end offsets.
 """
 
 from collections.abc import Callable, Iterator
@@ -30,7 +30,7 @@ from tests.support.logs import NOW, CountingRng, FixedClock
 DATA = "/data"
 
 
-class ByHand:
+class ManualWorkers:
     """Workers that run their jobs only when the test says so."""
 
     def __init__(self, disk: MemoryDisk) -> None:
@@ -54,7 +54,7 @@ class ByHand:
     def _stop(self) -> None:
         self._steps = None
 
-    def go_on(self, rng: Random) -> None:
+    def advance(self, rng: Random) -> None:
         if self._jobs and rng.random() < 0.4:
             job = self._jobs.pop(0)
             job.run()
@@ -86,14 +86,14 @@ class KeyedLife:
             file_delete_delay_ms=50,
         )
         self.written: list[Record] = []
-        self.present = set[int]()  # offsets of what was there at the last truncation, or came later
+        self.present = set[int]()  # offsets that were present at the last truncation, or appended later
         self._cutting = False
         self.synced = self.started = 0
         self.disk = MemoryDisk(self.clock.timestamp_ms)
         self.disk.make_dirs(DATA)
         meta = MetaProperties("c", 1, DirectoryId(UUID(int=1 << 70)))
         self.disk.replace(f"{DATA}/meta.properties", format(meta, NOW).encode())
-        self._workers, self._rounds = ByHand(self.disk), list[CompactionRound]()
+        self._workers, self._rounds = ManualWorkers(self.disk), list[CompactionRound]()
         self.rounds = 0
         self.cleaned_to = 0
         self._sequence = 0
@@ -112,9 +112,9 @@ class KeyedLife:
 
     @property
     def log(self) -> PartitionLog:
-        found = self._dirs.get("t", 0)
-        assert found is not None
-        return found
+        log = self._dirs.get("t", 0)
+        assert log is not None
+        return log
 
     def step(self) -> None:
         self.clock.ms += self.rng.randrange(60)
@@ -166,30 +166,32 @@ class KeyedLife:
         self.started = log.log_start_offset
 
     def _look_up(self) -> None:
-        """A search by time finds the first record since then, even if its neighbours were deleted."""
+        """Check that a timestamp lookup finds the first record since that time, even if its neighbors were deleted."""
         log, since = self.log, self.clock.timestamp_ms() - self.rng.randrange(2_000)
-        start, found = log.log_start_offset, None
-        while found is None and (at := log.batch_by_timestamp(since, start)) is not None:
+        start, result = log.log_start_offset, None
+        while result is None and (at := log.batch_by_timestamp(since, start)) is not None:
             head, data = at
-            found, start = first_since(head, data, since, start), head.next_offset
+            result, start = first_since(head, data, since, start), head.next_offset
         expected = next((record.offset for record in _records(log) if record.timestamp >= since), None)
-        assert (found and found.offset) == expected, f"seed {self.seed}: {found} since {since}, not {expected}"
+        assert (result and result.offset) == expected, f"seed {self.seed}: {result} since {since}, not {expected}"
 
     def _truncate(self) -> None:
-        """An unclean election truncates committed records. If a key loses its latest record, compaction may have
-        removed the older ones before."""
+        """Truncate committed records, as after an unclean election.
+
+        If a key loses its latest record, compaction may already have removed its older records.
+        """
         log = self.log
         self.synced, self._cutting = min(self.synced, log.log_start_offset), True
         log.truncate_to(self.rng.randrange(log.log_start_offset, log.leo + 1))
         self._cut_off()
         self.present = {record.offset for record in _records(log)}
         self._cutting = False
-        self._append()  # what stood right before may have been compacted away: then the log ends where its files do
+        self._append()  # the preceding records may have been compacted away: then the log ends where its files do
         log.flush()
 
     def _compact(self) -> None:
         if self._rounds or self.log.swap is not None:
-            self._workers.go_on(self.rng)
+            self._workers.advance(self.rng)
             return
         share = RoundLimits(self.rng.choice([0, 1 << 20]), 0)
         cleaning = CompactionRound(self.log, self.cleaned_to, self.clock.timestamp_ms(), share, f"r{self.rounds}")
@@ -204,7 +206,7 @@ class KeyedLife:
     def _restart(self) -> None:
         for cleaning in self._rounds:
             cleaning.stop()
-        self._workers, self._rounds = ByHand(self.disk), []
+        self._workers, self._rounds = ManualWorkers(self.disk), []
         if self.rng.random() < 0.5:
             self._dirs.close()
         else:
@@ -219,7 +221,7 @@ class KeyedLife:
     def _cut_off(self) -> None:
         self.cleaned_to = min(self.cleaned_to, self.log.leo)
         del self.written[self.log.leo :]
-        self._sequence = max((row.last_sequence + 1 for row in self.log.producers.snapshot_entries()), default=0)
+        self._sequence = max((entry.last_sequence + 1 for entry in self.log.producers.snapshot_entries()), default=0)
 
     def _maybe_crash(self, operation: str, path: str) -> None:
         if self._judging or self.rng.random() >= self._images:
@@ -232,7 +234,7 @@ class KeyedLife:
             dirs = self._start(image)
             log = dirs.get("t", 0)
             if log is None:
-                assert not self.synced, self.seed  # it has no folder before its first record
+                assert not self.synced, self.seed  # it has no directory before its first record
             else:
                 self._judge_log(log, temper.name)
         self._judging = False
@@ -255,22 +257,22 @@ class KeyedLife:
 
 
 def _records(log: PartitionLog) -> list[Record]:
-    found, offset = list[Record](), log.log_start_offset
+    records, offset = list[Record](), log.log_start_offset
     while offset < log.leo:
         part = log.read(offset, 400, log.leo)
         if part.next_offset == offset:
             break
         for at, _ in batch.headers(part.data):
             batch.verify(part.data, at)
-            found += list(body.of_batch(part.data, at))
+            records += list(body.of_batch(part.data, at))
         offset = part.next_offset
-    return [record for record in found if record.offset >= log.log_start_offset]
+    return [record for record in records if record.offset >= log.log_start_offset]
 
 
 def _values(records: list[Record], start: int) -> dict[bytes | None, bytes]:
-    """The latest value of each key, unless it is below the log start."""
+    """Return the latest value of each key, omitting tombstones and records below the log start offset."""
     last = {record.key: record for record in records}
-    return {key: each.value for key, each in last.items() if each.value is not None and each.offset >= start}
+    return {key: record.value for key, record in last.items() if record.value is not None and record.offset >= start}
 
 
 def _nothing(operation: str, path: str) -> None:
@@ -278,7 +280,7 @@ def _nothing(operation: str, path: str) -> None:
 
 
 def live(seed: int, steps: int = 80, images: float = 0.1) -> int:
-    """Run one sequence; return how many disk states were checked."""
+    """Run one seed's sequence of log operations; return how many crashed disk states were checked."""
     life = KeyedLife(seed, images)
     for _ in range(steps):
         life.step()

@@ -11,20 +11,20 @@ from kcli_server.model.log_settings import LogSettings
 from tests.sim.inodes import Temper
 from tests.support.logs import at_time
 
-END = 1 << 40  # behind every offset
+END = 1 << 40  # beyond every offset
 
 
 @dataclass
 class Truth:
-    """What a recovered log may look like: a run of `batches` that begins and ends within these bounds."""
+    """The expected state of a recovered log: a contiguous run of `batches` that begins and ends within these bounds."""
 
-    batches: list[bytearray] = field(default_factory=list)  # all of the log's life, the deleted ones too
+    batches: list[bytearray] = field(default_factory=list)  # every batch ever appended, including deleted batches
     first: int = 0  # where an empty log begins
     exists: bool = False  # durably
-    start: tuple[int, int] = (0, 0)  # the log start offset is within, both inclusive
-    synced: int = 0  # what is below survives a power cut
-    written: int = 0  # what is below survives a kill
-    started_anew: bool = False  # in the midst of it, so that nothing at all is also right
+    start: tuple[int, int] = (0, 0)  # inclusive bounds of the log start offset
+    synced: int = 0  # offsets below this survive a power cut
+    written: int = 0  # offsets below this survive a kill
+    started_anew: bool = False  # a full truncation or deletion is in progress, so an empty log is valid too
 
 
 class Judge:
@@ -55,28 +55,28 @@ class Judge:
         self._producers(written, [data for data in written if batch.header(data).base_offset >= log.segments[0].base])
 
     def _batches(self, expected: list[bytearray]) -> None:
-        log, found, offset = self.log, bytearray(), self.log.log_start_offset
+        log, actual, offset = self.log, bytearray(), self.log.log_start_offset
         while offset < log.leo:
             part = log.read(offset, 500, log.leo)
             assert part.next_offset > offset, f"{self.words}: nothing at {offset}"
-            found += part.data
+            actual += part.data
             offset = part.next_offset
-        assert bytes(found) == b"".join(expected), f"{self.words}: other bytes"
-        for at, _ in batch.headers(found):
-            batch.verify(found, at)
+        assert bytes(actual) == b"".join(expected), f"{self.words}: other bytes"
+        for at, _ in batch.headers(actual):
+            batch.verify(actual, at)
 
     def _indexes(self, heads: list[Header]) -> None:
         places = {}
         for segment in self.log.segments:
             data = self.log.files.disk.read(segment.log_path)
             assert len(data) == segment.size, self.words
-            mine = list(batch.headers(data))
-            assert sum(head.size for _, head in mine) == segment.size, self.words
-            places.update({head.last_offset: position for position, head in mine})
+            batches = list(batch.headers(data))
+            assert sum(head.size for _, head in batches) == segment.size, self.words
+            places.update({head.last_offset: position for position, head in batches})
             for offset, position in zip(segment.offsets.offsets, segment.offsets.positions, strict=True):
                 assert places.get(segment.base + offset) == position, f"{self.words}: index"
             largest, first = -1, segment.base
-            for _, head in mine:
+            for _, head in batches:
                 if head.max_timestamp > largest:
                     largest, first = head.max_timestamp, head.last_offset
             assert segment.max_timestamp == (largest, first), f"{self.words}: largest timestamp"
@@ -92,9 +92,9 @@ class Judge:
         records = [record for data in here for record in body.of_batch(data) if record.offset >= log.log_start_offset]
         for timestamp in {record.timestamp for record in records[:3] + records[-3:]}:
             first = next(record for record in records if record.timestamp >= timestamp)
-            found = at_time(log, timestamp)
-            assert found is not None, self.words
-            assert (found.timestamp, found.offset) == (first.timestamp, first.offset), f"{self.words}: by time"
+            result = at_time(log, timestamp)
+            assert result is not None, self.words
+            assert (result.timestamp, result.offset) == (first.timestamp, first.offset), f"{self.words}: by time"
 
     def _epochs(self, heads: list[Header]) -> None:
         for head in heads:
@@ -104,17 +104,19 @@ class Judge:
         for epoch, start in self.log.epochs.entries:
             assert start < self.log.leo or start == self.log.log_start_offset, f"{self.words}: epoch {epoch}"
 
-    def _producers(self, kept: list[bytearray], here: list[bytearray]) -> None:
-        """The producer state contains at least what the remaining batches say, and possibly what deleted ones said."""
-        expected, _ = _replayed(kept)
-        rest, aborted = _replayed(here)
-        for row in self.log.producers.snapshot_entries():
-            assert row in expected.snapshot_entries() or row in rest.snapshot_entries(), f"{self.words}: {row}"
-        producer_ids = {row.producer_id for row in self.log.producers.snapshot_entries()}
-        assert producer_ids >= {row.producer_id for row in rest.snapshot_entries()}, (
+    def _producers(self, written: list[bytearray], remaining: list[bytearray]) -> None:
+        """Check that the producer state has all that the remaining batches imply; it may also reflect deleted
+        batches.
+        """
+        expected, _ = _replayed(written)
+        rest, aborted = _replayed(remaining)
+        for entry in self.log.producers.snapshot_entries():
+            assert entry in expected.snapshot_entries() or entry in rest.snapshot_entries(), f"{self.words}: {entry}"
+        producer_ids = {entry.producer_id for entry in self.log.producers.snapshot_entries()}
+        assert producer_ids >= {entry.producer_id for entry in rest.snapshot_entries()}, (
             f"{self.words}: a producer is forgotten"
         )
-        if len(kept) == len(here):
+        if len(written) == len(remaining):
             assert sorted(self.log.producers.snapshot_entries()) == sorted(expected.snapshot_entries()), (
                 f"{self.words}: producers"
             )
@@ -132,4 +134,6 @@ def _replayed(batches: list[bytearray]) -> tuple[ProducerStateManager, list[Abor
 
 
 def _first_open(states: ProducerStateManager) -> int:
-    return min((row.txn_first_offset for row in states.snapshot_entries() if row.txn_first_offset >= 0), default=END)
+    return min(
+        (entry.txn_first_offset for entry in states.snapshot_entries() if entry.txn_first_offset >= 0), default=END
+    )

@@ -1,10 +1,10 @@
 """Recovers a log from the disk states that a crash can leave, and checks the result. A seed is one sequence of
 operations.
 
-A life is a random sequence of appends, rolls, syncs, truncations, retention, restarts, deletions. Ahead of each change
-to the disk, states are drawn that a crash right there might leave (unsynced writes lost, torn, kept out of order;
-unsynced names lost), opened by the production code, and compared with what was appended. Some lives go on from such a
-state, so that crashes in the midst of a recovery are met too.
+A `Life` is a random sequence of appends, rolls, syncs, truncations, retention, restarts and deletions. Before a change
+to the disk, states are sampled that a crash at that point might leave (unsynced writes lost, torn or reordered;
+unsynced directory entries lost). The production code opens each state, and the result is compared with what was
+appended. Some sequences continue from such a state, which also covers crashes during recovery.
 
     python -m tests.sim.crash_states 10000 [first seed]      # until that many states were judged
 """
@@ -112,7 +112,7 @@ class Life:
         )
         dirs.compaction = CleanerLimits(threads=0)
         dirs.claim(1)
-        for _ in dirs.load_in_steps(lambda topic: self.settings):  # it waits for what it has done beside it
+        for _ in dirs.load_in_steps(lambda topic: self.settings):  # loading waits for its background jobs
             while self.jobs:
                 job = self.jobs.pop(0)
                 job.run()
@@ -130,11 +130,11 @@ class Life:
 
     @property
     def log(self) -> PartitionLog:
-        found = self.dirs.get(TOPIC, 0)
-        assert found is not None
-        return found
+        log = self.dirs.get(TOPIC, 0)
+        assert log is not None
+        return log
 
-    # -- living
+    # -- operations
 
     def step(self) -> None:
         self.clock.ms += self.rng.randrange(100)
@@ -150,7 +150,7 @@ class Life:
             (0.03, self._restart),
             (0.02, self._start_elsewhere),
             (0.02, self._delete),
-            (1.0, self._go_on_after_crash),
+            (1.0, self._continue_after_crash),
         ):
             if draw < weight:
                 act()
@@ -159,16 +159,16 @@ class Life:
         self._settle()
 
     def _settle(self) -> None:
-        """Believe what the log reports as durable; the checks of the recovered states prove it."""
+        """Trust what the log reports as durable; the checks of the recovered states verify it."""
         log, truth = self.log, self.truth
         truth.written, truth.synced = log.leo, log.recovery_point
         truth.exists = truth.exists or log.recovery_point > truth.first
-        # Retention that is under way may take out any segment but the active one, which is told when it is durable.
+        # Retention in progress may remove any segment but the active one, and is reported only once it is durable.
         latest = log.log_start_offset if log.deletion is None else log.segments.active.base
         truth.start = (max(truth.start[0], log.segments[0].base), max(latest, log.log_start_offset))
         truth.started_anew = False
         if self.rng.random() < 0.2:
-            Judge(self.seed, truth, self.settings, log, Temper.KEEP).judge()  # the living are judged too
+            Judge(self.seed, truth, self.settings, log, Temper.KEEP).judge()  # check the running log too
 
     def _append(self) -> None:
         for _ in range(self.rng.randrange(1, 4)):
@@ -264,21 +264,21 @@ class Life:
             return
         offset = self.rng.randrange(log.log_start_offset, log.leo + 1)
         heads = [batch.header(data) for data in truth.batches]
-        kept = [at for at, head in enumerate(heads) if head.last_offset < offset]
-        cut = offset if len(kept) == len(heads) else min(offset, heads[len(kept)].base_offset)
-        anew = cut < log.log_start_offset or offset == log.log_start_offset
-        if anew:
+        retained = [at for at, head in enumerate(heads) if head.last_offset < offset]
+        cut = offset if len(retained) == len(heads) else min(offset, heads[len(retained)].base_offset)
+        is_full_truncation = cut < log.log_start_offset or offset == log.log_start_offset
+        if is_full_truncation:
             cut = log.log_start_offset
         truth.synced, truth.written = min(truth.synced, cut), min(truth.written, cut)
-        truth.started_anew = anew
+        truth.started_anew = is_full_truncation
         truth.start = (min(truth.start[0], cut), max(truth.start[1], cut))
         for segment in log.segments if offset % 2 else ():
-            segment.sent_up_to = segment.written  # readers are being sent all of it
+            segment.sent_up_to = segment.written  # as if sockets were still sending the whole segment
         self._cut(partial(log.truncate_to, offset))
         assert log.leo == cut, self.seed
-        if anew:
+        if is_full_truncation:
             self._now_empty(cut)
-        del truth.batches[len(kept) :]
+        del truth.batches[len(retained) :]
         self._forget_open()
 
     def _cut(self, cut: Callable[..., None]) -> None:
@@ -313,8 +313,8 @@ class Life:
         self.truth.first, self.truth.start = offset, (offset, offset)
 
     def _forget_open(self) -> None:
-        """Sequence numbers went back, so the producers begin new epochs."""
-        unended = {row.producer_id for row in self.log.producers.snapshot_entries() if row.txn_first_offset >= 0}
+        """Begin new producer epochs and a new leader epoch, since truncation has rewound the sequence numbers."""
+        unended = {entry.producer_id for entry in self.log.producers.snapshot_entries() if entry.txn_first_offset >= 0}
         for producer in self.producers:
             producer.epoch, producer.sequence = producer.epoch + 1, 0
             producer.open = producer.producer_id in unended
@@ -324,7 +324,7 @@ class Life:
         self.jobs.clear()
         self.dirs.close()
         self.truth.synced = self.log.leo
-        self.truth.exists = self.log.has_folder  # with its first record, that is
+        self.truth.exists = self.log.has_folder  # the directory is created with the first record
         before = (
             self.log.leo,
             self.log.log_start_offset,
@@ -351,7 +351,7 @@ class Life:
         self.dirs.sync_names()
         self._create()
 
-    def _go_on_after_crash(self) -> None:
+    def _continue_after_crash(self) -> None:
         """Crash the disk and continue with what is left."""
         temper = self.rng.choice(list(Temper))
         self.disk.before = _nothing
@@ -372,7 +372,7 @@ class Life:
             self._now_empty(self.log.leo)
         self._forget_open()
 
-    # -- dying
+    # -- crash checks
 
     def _maybe_crash(self, operation: str, path: str) -> None:
         if self._judging or self.rng.random() >= self._images:
@@ -407,7 +407,7 @@ def _never(directory: LogDir) -> None:
 
 
 def live(seed: int, steps: int = 60, images: float = 0.1) -> int:
-    """Run one sequence; return how many disk states were checked. Every failure names the seed."""
+    """Run one seed's log operations; return how many crashed disk states were checked. Failures include the seed."""
     life = Life(seed, images)
     try:
         for _ in range(steps):
@@ -419,9 +419,9 @@ def live(seed: int, steps: int = 60, images: float = 0.1) -> int:
 
 def main() -> None:
     logging.disable()
-    wanted, seed = int(sys.argv[1]), int(sys.argv[2]) if len(sys.argv) > 2 else 0
+    target_states, seed = int(sys.argv[1]), int(sys.argv[2]) if len(sys.argv) > 2 else 0
     judged = 0
-    while judged < wanted:
+    while judged < target_states:
         judged += live(seed)
         seed += 1
     sys.stdout.write(f"{judged} disk states of {seed} lives recovered and judged, 0 bad\n")

@@ -10,9 +10,9 @@
     disk.volume("/data2", 1 << 20)           # a volume of its own, of that many bytes: ENOSPC beyond
     disk.before = hook                       # called as hook(operation, path) ahead of each change; may raise
 
-A name is durable after `sync_dir` of its folder, a file's bytes after `sync` of the file: fsync(2) promises no more.
-The names of a folder's own ancestors go with it, as every journaling filesystem does. After a crash, Files and locks
-taken before it raise EBADF, and so does a `session` begun before it: code of a dead process cannot touch the disk.
+A name is durable after `sync_dir` of its directory, a file's bytes after `sync` of the file: fsync(2) promises no more.
+The names of a directory's ancestors become durable with it, as on every journaling filesystem. After a crash, earlier
+files and locks raise EBADF, and so does an earlier `session`: code of a dead process cannot touch the disk.
 """
 
 import errno
@@ -148,7 +148,7 @@ class MemoryDisk:
         self.open_files = 0
         self.locks: set[str] = set()
         self.uncached: set[str] = set()  # files that are not in the page cache, until they are read
-        self.waited_for: list[str] = []  # those of them that were read, in order
+        self.waited_for: list[str] = []  # the uncached files that were read, in order
         self._timestamp_ms = timestamp_ms
         self._rng = rng or Random(0)  # only for how much of a failing write lands
         self._names, self._durable = Names(), Names()
@@ -156,7 +156,7 @@ class MemoryDisk:
         self._faults: list[Fault] = []
         self._volumes = {"/": ENDLESS}
 
-    # -- the port
+    # -- the `Disk` interface
 
     def open(self, path: str, *, create: bool = False) -> MemoryFile:
         self.faults_for("open", path)
@@ -250,12 +250,12 @@ class MemoryDisk:
 
     def sync_volume(self, path: str) -> None:
         volume = self._volume_of(path)
-        mine = [name for name in sorted(self._names.nodes) if self._volume_of(name) == volume]
-        for name in mine:
+        paths = [name for name in sorted(self._names.nodes) if self._volume_of(name) == volume]
+        for name in paths:
             inode = self._names.nodes[name]
             if inode is not None:
                 self.sync(inode, name)
-        for name in mine:
+        for name in paths:
             if self.is_dir(name):
                 self.sync_dir(name)
 
@@ -271,7 +271,7 @@ class MemoryDisk:
         self.locks.add(path)
         return MemoryLock(self, path)
 
-    # -- what a test does to it
+    # -- fault injection and inspection
 
     def crash(self, rng: Random, temper: Temper | None = None) -> None:
         """Lose what a power cut may lose (`Temper.KEEP`: only what a killed process loses). Faults and volumes stay."""
@@ -294,15 +294,15 @@ class MemoryDisk:
         self.uncached = set(self._names.nodes)
 
     def crashed(self, rng: Random, temper: Temper | None = None) -> "MemoryDisk":
-        """A copy of this disk after a crash; this disk does not change."""
-        other = MemoryDisk(self._timestamp_ms, rng)
-        other._names, other._durable, other._unsynced = self._names, self._durable, self._unsynced
-        other._volumes = dict(self._volumes)
-        other.crash(rng, temper)
-        return other
+        """Return a copy of this disk as it is after a crash; this disk does not change."""
+        crashed_disk = MemoryDisk(self._timestamp_ms, rng)
+        crashed_disk._names, crashed_disk._durable, crashed_disk._unsynced = self._names, self._durable, self._unsynced
+        crashed_disk._volumes = dict(self._volumes)
+        crashed_disk.crash(rng, temper)
+        return crashed_disk
 
     def session(self) -> Disk:
-        """This disk for one process: it stops working at the next crash."""
+        """Return a view of this disk for one process, which stops working at the next crash."""
         return cast(Disk, _Session(self))
 
     def fail(self, code: int, operation: str = "*", pattern: str = "*", times: int = ENDLESS) -> Fault:
@@ -325,7 +325,7 @@ class MemoryDisk:
         """The bytes of this file that are certainly durable."""
         return self._file(path).synced
 
-    # -- what its files use
+    # -- used by MemoryFile
 
     def load(self, path: str) -> None:
         if path in self.uncached:
@@ -343,7 +343,7 @@ class MemoryDisk:
                 raise _error(fault.code, path)
 
     def write(self, inode: Inode, path: str, data: bytes, offset: int) -> None:
-        """All of `data`, or a part of it and then an OSError."""
+        """Write all of `data`; on an injected fault or a full volume, write a part and raise OSError."""
         self.before("write", path)
         try:
             self.faults_for("write", path)
@@ -371,7 +371,7 @@ class MemoryDisk:
         try:
             self.faults_for("sync", path)
         except OSError:
-            inode.forsake()
+            inode.fail_sync()
             raise
         inode.sync()
 

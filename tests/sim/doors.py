@@ -1,4 +1,6 @@
-"""Clock, Rng and Workers of the simulator: the ports of the server in virtual time, with seeded random numbers."""
+"""Clock, Rng and Workers of the simulator: the server's system interfaces in virtual time, with seeded random
+numbers.
+"""
 
 import asyncio
 import pickle
@@ -10,8 +12,8 @@ from kcli_protocol.errors import Rejected
 from kcli_protocol.ids import RESERVED_UUIDS, uuid_text
 from kcli_server.ports import SYNCS, Disk, ProcessJob, ThreadJob, WorkerDied
 
-STEP_S = 0.05  # what a worker takes at most for each thing that it yields
-DEADLY = 0.01  # of those, behind which it dies
+STEP_S = 0.05  # the longest time that a worker takes for one step of a job
+DEATH_PROBABILITY = 0.01  # that a worker process dies after a step
 BIRTH_MS = 1_767_225_600_000  # 2026-01-01T00:00Z
 
 
@@ -28,14 +30,14 @@ class SimClock:
         self._loop: asyncio.AbstractEventLoop | None = None
 
     def now_ms(self) -> int:
-        return self._uptime_ms + self._gone_ms()
+        return self._uptime_ms + self._elapsed_ms()
 
     def timestamp_ms(self) -> int:
-        return BIRTH_MS + self.skew_ms + self._gone_ms()
+        return BIRTH_MS + self.skew_ms + self._elapsed_ms()
 
-    def _gone_ms(self) -> int:
+    def _elapsed_ms(self) -> int:
         loop = self._loop
-        if loop is None or loop.is_closed():  # asked for once: it is told the time a hundred thousand times
+        if loop is None or loop.is_closed():  # cached: the time is read a hundred thousand times
             loop = self._loop = asyncio.get_running_loop()
         return int(loop.time() * 1000 * (1 + self.drift))
 
@@ -71,7 +73,7 @@ class SimWorkers:
         on_result: Callable[[object], None],
         on_end: Callable[[Exception | None], None],
     ) -> Callable[[], None]:
-        job = pickle.loads(pickle.dumps(job))  # a process has its own
+        job = pickle.loads(pickle.dumps(job))  # a worker process gets a copy of the job
         steps, loop, stopped = job.steps(self._disk), asyncio.get_running_loop(), False
 
         def step() -> None:
@@ -84,7 +86,7 @@ class SimWorkers:
                 result, error = None, failed
             if result is None:
                 on_end(error)
-            elif self._rng.random() < DEADLY:
+            elif self._rng.random() < DEATH_PROBABILITY:
                 on_end(WorkerDied())
             else:
                 if not isinstance(result, int):

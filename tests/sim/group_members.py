@@ -1,8 +1,8 @@
 """Members of a consumer group in a simulated cluster: they join, read, commit, leave, pause and die.
 
-A member follows the classic protocol as Kafka's clients do: a coordinator that goes away is looked for again, and the
-generation is kept until somebody says that it is over. What each owned, delivered and committed goes into one Ledger,
-which knows what may not be.
+A member follows the classic protocol as Kafka's clients do: it looks up a lost coordinator again, and keeps its
+generation until a response says that the generation has ended. What each member owned, delivered and committed is
+recorded in one Ledger, which checks the invariants.
 """
 
 import asyncio
@@ -29,7 +29,7 @@ from tests.sim.actors import Place
 from tests.sim.client import Broken, Client
 
 SESSION_MS, REBALANCE_MS, HEARTBEAT_S = 3_000, 4_000, 0.3
-NEWEST_BY_NAME = 9  # of OffsetCommit and OffsetFetch: later versions name topics by id
+NEWEST_BY_NAME = 9  # the last version of OffsetCommit and OffsetFetch with topic names; later versions use ids
 LOST = (ErrorCode.NOT_COORDINATOR, ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
 
 
@@ -41,14 +41,14 @@ class Refused(Exception):
 
 @dataclass
 class Ledger:
-    """What all members of one group did, by generation.
+    """The history of all members of one group, by generation, with checks of its invariants.
 
-    They begin anew when nobody was left and the next one speaks the other protocol. So a partition has two owners in a
-    generation only if the former one is still told that it is in it.
+    Generations restart when the group was empty and the next member uses the other protocol. So a partition has two
+    owners in a generation only if the coordinator still confirms that generation to the previous owner.
 
-    members   all that there ever were
-    ousted    when another one was given what a member had in a generation
-    sent      how far anybody ever asked to commit
+    members   all members that have ever existed
+    ousted    when a member's partition was assigned to another member in the same generation
+    sent      the highest offset that any member has tried to commit, by partition
     acked     (generation, offset) of each acknowledged commit
     heard     called at the moment at which a commit is acknowledged
     """
@@ -58,50 +58,57 @@ class Ledger:
     members: list["Member"] = field(default_factory=list)
     owners: dict[tuple[int, Place], str] = field(default_factory=dict)
     ousted: dict[tuple[str, int, Place], int] = field(default_factory=dict)
-    time: int = 0  # counts what was told to members
+    time: int = 0  # a logical clock that counts the assignments sent to members
     sent: dict[Place, int] = field(default_factory=dict)
     acked: dict[Place, list[tuple[int, int]]] = field(default_factory=dict)
     commits: int = 0
     generations: set[int] = field(default_factory=set)
 
-    def owns(self, member: str, generation: int, places: Sequence[Place]) -> None:
+    def owns(self, member: str, generation: int, partitions: Sequence[Place]) -> None:
         self.generations.add(generation)
         self.time += 1
-        for place in places:
-            owner = self.owners.get((generation, place), member)
-            self.owners[generation, place] = member
+        for partition in partitions:
+            owner = self.owners.get((generation, partition), member)
+            self.owners[generation, partition] = member
             if owner != member:
-                self.ousted.setdefault((owner, generation, place), self.time)
+                self.ousted.setdefault((owner, generation, partition), self.time)
 
-    def reads(self, reader: "Member", places: Iterable[Place]) -> None:
-        """A member got partitions. No other member whose session may still be valid may read them."""
+    def reads(self, reader: "Member", partitions: Iterable[Place]) -> None:
+        """Record that `reader` got partitions, and assert that no other member with a possibly live session has
+        them.
+        """
         now = asyncio.get_running_loop().time()
-        for other in self.members:
-            shared = set() if other is reader else other.owned.intersection(places)
-            lasts = other.in_session_s + SESSION_MS / 1000 > now
-            assert not (shared and lasts), f"{sorted(shared)} are read by {other.name} and by {reader.name}"
+        for member in self.members:
+            shared = set() if member is reader else member.owned.intersection(partitions)
+            has_session = member.in_session_s + SESSION_MS / 1000 > now
+            assert not (shared and has_session), f"{sorted(shared)} are read by {member.name} and by {reader.name}"
 
-    def is_in(self, member: str, generation: int, places: Iterable[Place], asked: int) -> None:
-        """A member learnt its generation and partitions. asked: when it sent the request."""
-        for place in places:
-            since = self.ousted.get((member, generation, place), asked)
-            assert since >= asked, f"{place} has two owners in generation {generation}: {member}, and one more"
+    def assert_sole_owner(self, member: str, generation: int, partitions: Iterable[Place], sent_at: int) -> None:
+        """Assert that a member whose generation was confirmed had not lost its partitions before its request at
+        `sent_at`.
+        """
+        for partition in partitions:
+            since = self.ousted.get((member, generation, partition), sent_at)
+            assert since >= sent_at, f"{partition} has two owners in generation {generation}: {member}, and one more"
 
-    def least(self, place: Place, generation: int) -> int:
+    def least(self, partition: Place, generation: int) -> int:
         """The lowest committed offset that the owner of a partition in this generation may find."""
-        return max((offset for of, offset in self.acked.get(place, ()) if of <= generation), default=-1)
+        return max((offset for of, offset in self.acked.get(partition, ()) if of <= generation), default=-1)
 
-    def found(self, place: Place, offset: int, least: int) -> None:
-        assert offset >= least, f"{place}: {offset} is committed, and {least} was acknowledged before"
-        assert offset <= self.sent.get(place, -1), f"{place}: {offset} is committed, and nobody asked for that"
+    def found(self, partition: Place, offset: int, min_offset: int) -> None:
+        assert offset >= min_offset, f"{partition}: {offset} is committed, and {min_offset} was acknowledged before"
+        assert offset <= self.sent.get(partition, -1), f"{partition}: {offset} is committed, and nobody asked for that"
 
-    def committed(self, place: Place, generation: int, offset: int) -> None:
-        self.acked.setdefault(place, []).append((generation, offset))
+    def committed(self, partition: Place, generation: int, offset: int) -> None:
+        self.acked.setdefault(partition, []).append((generation, offset))
         self.commits += 1
 
 
 class Member:
-    """find: returns a client for any broker, or for the broker with this id."""
+    """A simulated classic group member.
+
+    `find` returns a client for the broker with a given id, or for any broker (-1).
+    """
 
     def __init__(
         self, name: str, group: str, places: Sequence[Place], ledger: Ledger, rng: Random, find: Callable[[int], Client]
@@ -131,11 +138,11 @@ class Member:
             except Broken:
                 self._lose_coordinator()
             except Refused as refused:
-                self._heed(refused.code)
+                self._handle_error(refused.code)
             await asyncio.sleep(self.rng.uniform(0.02, 0.2))
         self._lose_coordinator()
 
-    def _heed(self, code: ErrorCode) -> None:
+    def _handle_error(self, code: ErrorCode) -> None:
         if code in LOST:
             self._lose_coordinator()
         elif code is ErrorCode.UNKNOWN_MEMBER_ID:
@@ -155,69 +162,80 @@ class Member:
         if self._client is None:
             await self._find_coordinator()
         assert self._client is not None
-        answer = await self._client.call(key, request)
-        code = getattr(answer, "error_code", 0)
+        response = await self._client.call(key, request)
+        code = getattr(response, "error_code", 0)
         if code and code != ErrorCode.MEMBER_ID_REQUIRED:
             raise Refused(code)
-        return answer
+        return response
 
     async def _find_coordinator(self) -> None:
-        anybody = self._find(-1)
+        bootstrap_client = self._find(-1)
         try:
-            anybody.use_newest(ApiKey.FIND_COORDINATOR)
-            answer = await anybody.call(ApiKey.FIND_COORDINATOR, FindCoordinatorRequest(coordinator_keys=[self.group]))
+            bootstrap_client.use_newest(ApiKey.FIND_COORDINATOR)
+            response = await bootstrap_client.call(
+                ApiKey.FIND_COORDINATOR, FindCoordinatorRequest(coordinator_keys=[self.group])
+            )
         finally:
-            anybody.disconnect()
-        row = answer.coordinators[0]
-        if row.error_code:
-            raise Refused(row.error_code)
-        self._client = client = self._find(row.node_id)
+            bootstrap_client.disconnect()
+        coordinator = response.coordinators[0]
+        if coordinator.error_code:
+            raise Refused(coordinator.error_code)
+        self._client = client = self._find(coordinator.node_id)
         heartbeats = (ApiKey.HEARTBEAT, ApiKey.CONSUMER_GROUP_HEARTBEAT, ApiKey.STREAMS_GROUP_HEARTBEAT)
         for key in (ApiKey.JOIN_GROUP, ApiKey.SYNC_GROUP, ApiKey.LEAVE_GROUP, *heartbeats):
             client.use_newest(key)
         client.use(ApiKey.OFFSET_COMMIT, NEWEST_BY_NAME)
         client.use(ApiKey.OFFSET_FETCH, NEWEST_BY_NAME)
 
-    # one life in one generation
+    # membership in one generation
 
     async def _join(self) -> None:
         if self.generation >= 0:
             return  # only the coordinator was lost
-        topics = sorted({place.topic for place in self.places})
+        topics = sorted({partition.topic for partition in self.places})
         protocols = [JoinGroupRequestProtocol("range", embedded.encode(embedded.Subscription(topics), 1))]
         while True:
             request = JoinGroupRequest(
                 self.group, SESSION_MS, REBALANCE_MS, self.member_id, None, "consumer", protocols
             )
-            answer: JoinGroupResponse = await self._call(ApiKey.JOIN_GROUP, request)
-            self.member_id = answer.member_id
-            if answer.error_code != ErrorCode.MEMBER_ID_REQUIRED:
+            response: JoinGroupResponse = await self._call(ApiKey.JOIN_GROUP, request)
+            self.member_id = response.member_id
+            if response.error_code != ErrorCode.MEMBER_ID_REQUIRED:
                 break
-        given = []
-        if answer.leader == self.member_id:
-            ids = sorted(row.member_id for row in answer.members)
-            given = [SyncGroupRequestAssignment(id_, _dealt(self.places[at :: len(ids)])) for at, id_ in enumerate(ids)]
-        sync = SyncGroupRequest(self.group, answer.generation_id, self.member_id, None, "consumer", "range", given)
+        assignments = []
+        if response.leader == self.member_id:
+            ids = sorted(member.member_id for member in response.members)
+            assignments = [
+                SyncGroupRequestAssignment(id_, _encode_assignment(self.places[at :: len(ids)]))
+                for at, id_ in enumerate(ids)
+            ]
+        sync = SyncGroupRequest(
+            self.group, response.generation_id, self.member_id, None, "consumer", "range", assignments
+        )
         mine = embedded.read_assignment((await self._call(ApiKey.SYNC_GROUP, sync)).assignment).assigned_partitions
-        assigned = {(row.topic, index) for row in mine for index in row.partitions}
-        places = [place for place in self.places if (place.topic, place.index) in assigned]
-        self.ledger.owns(self.member_id, answer.generation_id, places)
-        self.ledger.reads(self, places)
-        await self._read_positions(answer.generation_id, places)
-        self.generation = answer.generation_id
+        assigned = {(topic.topic, index) for topic in mine for index in topic.partitions}
+        partitions = [partition for partition in self.places if (partition.topic, partition.index) in assigned]
+        self.ledger.owns(self.member_id, response.generation_id, partitions)
+        self.ledger.reads(self, partitions)
+        await self._read_positions(response.generation_id, partitions)
+        self.generation = response.generation_id
 
-    async def _read_positions(self, generation: int, places: Sequence[Place]) -> None:
-        least = {place: self.ledger.least(place, generation) for place in places}
-        topics = [OffsetFetchRequestTopics(place.topic, partition_indexes=[place.index]) for place in places]
+    async def _read_positions(self, generation: int, partitions: Sequence[Place]) -> None:
+        min_offsets = {partition: self.ledger.least(partition, generation) for partition in partitions}
+        topics = [
+            OffsetFetchRequestTopics(partition.topic, partition_indexes=[partition.index]) for partition in partitions
+        ]
         group_request = OffsetFetchRequestGroup(self.group, None, -1, topics)
-        answer = await self._call(ApiKey.OFFSET_FETCH, OffsetFetchRequest(groups=[group_request], require_stable=True))
-        if answer.groups[0].error_code:
-            raise Refused(answer.groups[0].error_code)
+        response = await self._call(
+            ApiKey.OFFSET_FETCH, OffsetFetchRequest(groups=[group_request], require_stable=True)
+        )
+        if response.groups[0].error_code:
+            raise Refused(response.groups[0].error_code)
         positions = {}
-        for place, topic in zip(places, answer.groups[0].topics, strict=True):
+        for partition, topic in zip(partitions, response.groups[0].topics, strict=True):
             offset = topic.partitions[0].committed_offset
-            self.ledger.found(place, offset, least[place])
-            positions[place] = max(offset, 0)
+            self.ledger.found(partition, offset, min_offsets[partition])
+            positions[partition] = max(offset, 0)
         self.positions = positions
 
     async def _work(self) -> None:
@@ -232,26 +250,30 @@ class Member:
             sent_s = asyncio.get_running_loop().time()
             await self._call(ApiKey.HEARTBEAT, beat)
             self.in_session_s = sent_s
-            self.ledger.is_in(self.member_id, self.generation, self.positions, sent_at)
+            self.ledger.assert_sole_owner(self.member_id, self.generation, self.positions, sent_at)
 
     async def _commit(self) -> None:
-        for place in self.positions:
-            self.positions[place] += self.rng.randint(0, 9)
-            self.ledger.sent[place] = max(self.ledger.sent.get(place, -1), self.positions[place])
+        for partition in self.positions:
+            self.positions[partition] += self.rng.randint(0, 9)
+            self.ledger.sent[partition] = max(self.ledger.sent.get(partition, -1), self.positions[partition])
         committed, generation = dict(self.positions), self.generation
         topics = [
-            OffsetCommitRequestTopic(place.topic, partitions=[OffsetCommitRequestPartition(place.index, offset)])
-            for place, offset in committed.items()
+            OffsetCommitRequestTopic(
+                partition.topic, partitions=[OffsetCommitRequestPartition(partition.index, offset)]
+            )
+            for partition, offset in committed.items()
         ]
         request = OffsetCommitRequest(self.group, generation, self.member_id, topics=topics)
-        answer = await self._call(ApiKey.OFFSET_COMMIT, request)
+        response = await self._call(ApiKey.OFFSET_COMMIT, request)
         codes = {
-            (topic.name, row.partition_index): row.error_code for topic in answer.topics for row in topic.partitions
+            (topic.name, result.partition_index): result.error_code
+            for topic in response.topics
+            for result in topic.partitions
         }
-        for place, offset in committed.items():
-            if codes[place.topic, place.index]:
-                raise Refused(codes[place.topic, place.index])
-            self.ledger.committed(place, generation, offset)
+        for partition, offset in committed.items():
+            if codes[partition.topic, partition.index]:
+                raise Refused(codes[partition.topic, partition.index])
+            self.ledger.committed(partition, generation, offset)
         self.ledger.heard()
 
     async def _leave(self) -> None:
@@ -267,12 +289,12 @@ class Member:
         try:
             if what == "leave":
                 await self._leave()
-        finally:  # whoever leaves is gone, whether the coordinator has heard of it or not
+        finally:  # a member that leaves is gone, whether or not the coordinator has received its request
             self._lose_coordinator()
             self.member_id, self.generation, self.positions = "", -1, {}
         await asyncio.sleep(self.rng.uniform(0.1, 3))
 
 
-def _dealt(places: Sequence[Place]) -> bytes:
-    rows = [embedded.TopicPartition(place.topic, [place.index]) for place in places]
-    return embedded.encode(embedded.Assignment(rows), 1)
+def _encode_assignment(partitions: Sequence[Place]) -> bytes:
+    topic_partitions = [embedded.TopicPartition(partition.topic, [partition.index]) for partition in partitions]
+    return embedded.encode(embedded.Assignment(topic_partitions), 1)

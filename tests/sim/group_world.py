@@ -1,11 +1,12 @@
-"""Groups in a seed: whole nodes, consumers that join, leave, die and pause, while brokers crash and links are cut.
-Each life of a consumer speaks one of the two protocols, so that groups are upgraded and go back all the time. One group
-is of Kafka Streams: its members run tasks instead (`streams_members`).
+"""A seeded simulation of groups: whole nodes, and consumers that join, leave, die and pause, while brokers crash and
+links are cut. Each time a consumer joins as a new member it picks one of the two protocols, so groups are upgraded and
+downgraded all the time. One group is a Kafka Streams group, whose members run tasks instead (`streams_members`).
 
-    report = run(seed)      # raises AssertionError that names what went wrong; one seed, one trace
+    report = run(seed)      # raises AssertionError that says what went wrong; one seed, one trace
 
-Told by the ledgers (`group_members`): a partition has one owner in a generation, nothing is committed that nobody asked
-for, no commit that was acknowledged is lost. And in the end: every group shares all partitions among those who live.
+The ledgers (`group_members`) check that a partition has one owner in a generation, that only requested offsets are
+committed, and that no acknowledged commit is lost. In the end, every group must share all partitions among its live
+members.
 """
 
 import asyncio
@@ -23,7 +24,7 @@ from tests.sim.modern_members import EitherMember
 from tests.sim.nodes import SimNodes
 from tests.sim.quorum_world import HEAL_S, WatchedNode
 from tests.sim.replicated_world import PLACES, QUIET, TOPICS
-from tests.sim.story import unheard
+from tests.sim.story import no_trace
 from tests.sim.streams_members import StreamsMember
 
 SHARDS = 2
@@ -64,14 +65,14 @@ class World(replicated_world.World):
         shape = self.rng.choice([{"combined": 3}, {"combined": 3, "brokers": 1}])
         properties = PROPERTIES_OF_GROUPS | {"offsets.topic.num.partitions": str(self.shards)}
         self.nodes = SimNodes(self.rng, **shape, properties=properties, trace=trace, make=WatchedNode)
-        self.ledgers = {group: Ledger(self._heard) for group in self.groups}
+        self.ledgers = {group: Ledger(self._on_commit_acknowledged) for group in self.groups}
         self._beheading = False
         self.members: list[Member] = []
 
     async def run(self) -> quorum_world.Report:
         await self.begin(self.rng.randint(1, 4))
         self._beheading = self.rng.random() < 0.5
-        await self._trouble()
+        await self._inject_faults()
         self._beheading = False
         await self._heal()
         await self._in_sync()
@@ -92,7 +93,7 @@ class World(replicated_world.World):
         await self.nodes.up()
         for name, config in TOPICS.items():
             await self._make_topic(name, config)
-        await self._alike()
+        await self._wait_until_converged()
         ids = {name: topic.topic_id for name, topic in self.image.topics.items()}
         for group, ledger in self.ledgers.items():
             for number in range(members):
@@ -108,12 +109,12 @@ class World(replicated_world.World):
         async with asyncio.timeout(5 * HEAL_S):
             await asyncio.gather(*self._actors)
         await quorum_world.World._judge(self)
-        # Sessions end, and are recorded; then the followers hear of the last high watermark.
+        # Sessions expire and are recorded; then the followers receive the last high watermark.
         await asyncio.sleep((SESSION_MS + REBALANCE_MS) / 1000 + 2)
         for index in range(self.shards):
             self._same_bytes(Place(OFFSETS_TOPIC, index))
 
-    def _heard(self) -> None:
+    def _on_commit_acknowledged(self) -> None:
         """Sometimes kill the coordinator right after it acknowledged a commit."""
         topic = self.image.topics.get(OFFSETS_TOPIC)
         if self._beheading and topic is not None and self.rng.random() < 0.1:
@@ -121,7 +122,7 @@ class World(replicated_world.World):
             if leader != NO_LEADER and self.nodes.nodes[leader].process.alive:
                 self.nodes.crash(leader)
                 self.report.crashes += 1
-                self._later(self.rng.uniform(4, 8), leader)
+                self._restart_later(self.rng.uniform(4, 8), leader)
 
     def _find(self, node_id: int) -> Client:
         return self.nodes.client(self.rng.choice(self.nodes.brokers) if node_id < 0 else node_id)
@@ -156,7 +157,7 @@ class World(replicated_world.World):
         return joined and len({member.generation for member in members}) == 1 and sorted(owned) == sorted(PLACES)
 
 
-def run(seed: int, seconds: float = 10, trace: Callable[[str], None] = unheard) -> Report:
+def run(seed: int, seconds: float = 10, trace: Callable[[str], None] = no_trace) -> Report:
     """Run one simulation. Raises AssertionError, which names the seed."""
     report = quorum_world.run(seed, seconds, trace, World)
     assert isinstance(report, Report)

@@ -1,10 +1,10 @@
-"""Files and folders of the simulated disk, with the changes that a power cut may lose.
+"""Files and directories of the simulated disk, with the changes that a power cut may lose.
 
-Between two syncs a filesystem may write back what it likes, when it likes. So a crash keeps or loses each unsynced
-change on its own, under three rules: what was synced stays; a change that needs a lost one (a file in a folder whose
-making was lost) is lost with it; a rename happens whole or not at all. A data write may also be torn: cut at any
-byte, or kept page by page. The four tempers below say how a crash draws; real crashes are mostly like PREFIX, the
-worst ones like SCATTER.
+Between two syncs a filesystem may write back anything at any time. So a crash keeps or loses each unsynced change
+independently, under three rules: what was synced stays; a change that depends on a lost one (a file in a directory
+whose creation was lost) is lost with it; a rename is atomic. A data write may also be torn: cut at any byte, or kept
+page by page. The four `Temper` values say how a crash chooses; real crashes are mostly like PREFIX, the worst ones like
+SCATTER.
 """
 
 from dataclasses import dataclass, field
@@ -18,7 +18,7 @@ class Temper(Enum):
     KEEP = "keep"  # all that was written is kept: the page cache outlives a killed process
     LOSE = "lose"  # nothing unsynced is kept
     PREFIX = "prefix"  # the oldest changes are kept, the one at the cut is torn
-    SCATTER = "scatter"  # each change is kept, torn or lost on its own
+    SCATTER = "scatter"  # each change is kept, torn or lost independently
 
 
 @dataclass(slots=True)
@@ -52,8 +52,10 @@ class Inode:
             _apply(self._durable, change)
         self._unsynced.clear()
 
-    def forsake(self) -> None:
-        """A sync failed: the changes stay visible, but no later sync will write them (the pages count as clean)."""
+    def fail_sync(self) -> None:
+        """Simulate a failed sync: the changes stay visible, but no later sync writes them (the pages count as
+        clean).
+        """
         self._unsynced.clear()
 
     @property
@@ -120,7 +122,7 @@ def _torn(change: Write | Cut, rng: Random) -> list[Write | Cut]:
 @dataclass(slots=True)
 class Made:
     path: str
-    inode: Inode | None  # None: a folder
+    inode: Inode | None  # None: a directory
     durable: bool = False
 
 
@@ -142,7 +144,7 @@ Change = Made | Removed | Renamed
 
 @dataclass
 class Names:
-    """The tree of folders. `nodes` maps each path to its file, or to None for a folder."""
+    """The tree of directories. `nodes` maps each path to its file, or to None for a directory."""
 
     nodes: dict[str, Inode | None] = field(default_factory=lambda: {"/": None})
     children: dict[str, dict[str, None]] = field(default_factory=lambda: {"/": {}})

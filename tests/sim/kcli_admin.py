@@ -16,7 +16,7 @@ from tests.sim.nodes import PORT
 
 
 class SimConnection(BlockingConnection):
-    """It has no socket, and speaks the newest version of each API."""
+    """A connection to a simulated node. It has no socket, and uses the newest version of each API."""
 
     is_identified = True
 

@@ -114,7 +114,7 @@ class Selector:
 
 
 class SimNetwork(Network):
-    """host: the simulated host of this client."""
+    """kcli's Network on a simulated network. `host` is the simulated host of this client."""
 
     def __init__(self, turns: Turns, host: Host, connection: Connection, rng: Random, **more: Any) -> None:
         loop = asyncio.get_running_loop()
@@ -127,7 +127,7 @@ class SimNetwork(Network):
         self._start_opening(SEED, self._connection.bootstrap[0])
 
     def _start_opening(self, node: int, address: Address) -> bool:
-        """Connections open at once; other delays are simulated elsewhere."""
+        """Open a connection without any connection delay; other delays are simulated elsewhere."""
         if self.now_ms() < self._retry_at.get((node, address), 0):
             return False
         link = self._turns.wait(lambda: self._dial(address))

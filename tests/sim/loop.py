@@ -4,9 +4,9 @@ When nothing is ready the loop does not sleep: its clock jumps to the next timer
 threaded, repeatable, and as fast as the CPU allows. With nothing ready and no timer set the world can never move
 again; that is a deadlock, and raised as one.
 
-Scheduling is seeded: with a Random, each timer fires a draw later than asked for (a timer promises no more than "not
-before"), so that two seeds try two orders. What is ready runs in the order in which it became ready, as asyncio
-promises.
+Scheduling is seeded: with a Random, each timer fires a random amount later than requested (a timer promises no more
+than "not before"), so that two seeds try two orders. What is ready runs in the order in which it became ready, as
+asyncio promises.
 
 A `Process` is a set of tasks that die together. Tasks belong to the process in whose context they were created, and so
 do the tasks that those create. `kill` drops all that a process has ready or scheduled: none of its code runs again, not
@@ -34,7 +34,7 @@ class Killed(BaseException):
 
 class Process:
     def __init__(self, name: str, slow_s: float = 0.0) -> None:
-        """slow_s: the longest duration of work in a thread."""
+        """Create a live process. `slow_s` is the longest duration of work in a thread."""
         self.name, self.alive, self.slow_s = name, True, slow_s
         self._context = contextvars.copy_context()
         self._context.run(_PROCESS.set, self)
@@ -104,8 +104,8 @@ class SimLoop(asyncio.SelectorEventLoop):
     def time(self) -> float:
         return self._jump.now_s
 
-    # asyncio's own four, without what costs time and is not needed here: a heap of handles that are compared in Python,
-    # slow-callback checks, a poll of sockets at each turn.
+    # Overrides of four asyncio methods, without what costs time and is not needed here: a heap of handles that are
+    # compared in Python, slow-callback checks, a poll of sockets at each turn.
 
     def call_soon(  # type: ignore[override]
         self, callback: Any, *args: Any, context: contextvars.Context | None = None
@@ -131,7 +131,10 @@ class SimLoop(asyncio.SelectorEventLoop):
         return handle
 
     def _run_once(self) -> None:
-        """A timer that is cancelled stays in the heap until it is due."""
+        """Run one iteration, jumping to the next timer if nothing is ready.
+
+        A cancelled timer stays in the heap until due.
+        """
         timers, ready = self._timers, self._ready
         while timers and timers[0][2]._cancelled:
             heapq.heappop(timers)
@@ -151,12 +154,14 @@ class SimLoop(asyncio.SelectorEventLoop):
                     self.call_exception_handler({"message": "a callback failed", "exception": error})
 
     def run_in_executor(self, executor: Any, func: Any, *args: Any) -> Any:  # type: ignore[override]
-        """Do the work on the loop, now or later: threads would make a run impossible to repeat."""
+        """Run `func` on the loop instead of in a thread, now or after a delay: threads would make a run
+        unrepeatable.
+        """
         finished, process = self.create_future(), current_process()
 
         def work() -> None:
             if finished.cancelled():
-                return  # a thread would do it all the same, and nobody would hear of it
+                return  # a thread would still do the work, but its result would be discarded
             try:
                 finished.set_result(func(*args))
             except Exception as e:
@@ -171,7 +176,7 @@ class SimLoop(asyncio.SelectorEventLoop):
     def kill(self, process: Process) -> None:
         """Kill `process`. If its own code calls this, the code must raise Killed next."""
         process.alive = False
-        for handle in [*self._ready, *(row[2] for row in self._timers)]:
+        for handle in [*self._ready, *(timer[2] for timer in self._timers)]:
             if _owner(handle) is process:
                 handle.cancel()
 
@@ -185,7 +190,7 @@ class SimLoop(asyncio.SelectorEventLoop):
         for task, owner in self._tasks:
             if not task.done():
                 task._log_destroy_pending = False  # type: ignore[attr-defined]
-                with contextlib.suppress(BaseException):  # in its process, so that the world knows it for dead
+                with contextlib.suppress(BaseException):  # in its process, so that the simulation sees it as dead
                     (contextvars.copy_context() if owner is None else owner.context).run(task.get_coro().close)
         self._tasks.clear()
 
@@ -196,15 +201,15 @@ class SimLoop(asyncio.SelectorEventLoop):
         context = options.get("context")
         self._tasks.append((task, context.get(_PROCESS) if context else current_process()))
         if len(self._tasks) % 1024 == 0:
-            self._tasks = [row for row in self._tasks if not row[0].done()]
+            self._tasks = [entry for entry in self._tasks if not entry[0].done()]
         return task
 
     def living(self) -> list[asyncio.Task[Any]]:
         """The unfinished tasks of live processes, oldest first."""
         return [task for task, owner in self._tasks if not task.done() and (owner is None or owner.alive)]
 
-    def waits_for_the_dead(self, task: asyncio.Task[Any]) -> bool:
-        """Whether a task awaits one of a killed process. Then it never ends, not even if it is cancelled."""
+    def awaits_killed_task(self, task: asyncio.Task[Any]) -> bool:
+        """Whether a task awaits a task of a killed process. Then it never ends, not even if it is cancelled."""
         awaited = task._fut_waiter  # type: ignore[attr-defined]
         return any(other is awaited and owner and not owner.alive for other, owner in self._tasks)
 
@@ -230,7 +235,7 @@ def spawn(process: Process, main: Callable[[], Coroutine[Any, Any, T]]) -> async
 def simulate(main: Coroutine[Any, Any, T], rng: Random | None = None) -> T:
     """Run `main` in a new event loop that starts at time 0. Raises any exception that was not handled."""
     loop = SimLoop(rng)
-    gc.disable()  # a world is short, and what it leaves in cycles is collected when it is over
+    gc.disable()  # a simulation is short, and its reference cycles are collected afterwards
     try:
         result = loop.run_until_complete(main)
         _settle(loop)
@@ -238,7 +243,7 @@ def simulate(main: Coroutine[Any, Any, T], rng: Random | None = None) -> T:
         assert not failures, "unhandled in the simulation:\n" + "\n".join(failures)
         return result
     except Exception as error:
-        for failure in loop.failures[:3]:  # most likely why
+        for failure in loop.failures[:3]:  # the most likely causes
             error.add_note(f"before that: {failure}")
         raise
     finally:
@@ -249,7 +254,7 @@ def simulate(main: Coroutine[Any, Any, T], rng: Random | None = None) -> T:
 
 def _settle(loop: SimLoop) -> None:
     """Cancel the remaining tasks of live processes, and wait for them."""
-    living = [task for task in loop.living() if not loop.waits_for_the_dead(task)]
+    living = [task for task in loop.living() if not loop.awaits_killed_task(task)]
     for task in living:
         task.cancel()
     if living:

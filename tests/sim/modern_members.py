@@ -1,6 +1,7 @@
 """Members that change between the classic and the consumer protocol, so that groups are upgraded while brokers crash.
 
-The ledger is the same: a member's epoch is its generation. A partition has one owner in each, whatever that speaks.
+Both use the same ledger, with a member's epoch as its generation. A partition has one owner in each, whatever the
+protocol.
 """
 
 import asyncio
@@ -19,7 +20,7 @@ JOINING, LEFT = 0, -1
 
 
 class EitherMember(Member):
-    """ids: topic ids by name."""
+    """A member that picks the classic or the consumer protocol each time it joins. `ids` has the topic ids by name."""
 
     def __init__(
         self,
@@ -72,26 +73,30 @@ class EitherMember(Member):
     async def _report(self, epoch: int) -> None:
         """Send a full heartbeat, because an earlier response may have been lost."""
         ids = self._ids
-        owned = [TopicPartitions(ids[place.topic], [place.index]) for place in self.positions]
+        owned = [TopicPartitions(ids[partition.topic], [partition.index]) for partition in self.positions]
         request = ConsumerGroupHeartbeatRequest(
             self.group,
             self.member_id,
             epoch,
             rebalance_timeout_ms=REBALANCE_MS,
-            subscribed_topic_names=sorted({place.topic for place in self.places}),
+            subscribed_topic_names=sorted({partition.topic for partition in self.places}),
             topic_partitions=owned,
         )
         sent_at, sent_s = self.ledger.time, asyncio.get_running_loop().time()
-        answer: Any = await self._call(ApiKey.CONSUMER_GROUP_HEARTBEAT, request)
-        assigned = {(row.topic_id, index) for row in answer.assignment.topic_partitions for index in row.partitions}
-        places = [place for place in self.places if (ids[place.topic], place.index) in assigned]
-        if answer.member_epoch == epoch:
-            still = [place for place in self.positions if place in places]
-            self.ledger.is_in(self.member_id, epoch, still, sent_at)
+        response: Any = await self._call(ApiKey.CONSUMER_GROUP_HEARTBEAT, request)
+        assigned = {
+            (topic.topic_id, index) for topic in response.assignment.topic_partitions for index in topic.partitions
+        }
+        partitions = [partition for partition in self.places if (ids[partition.topic], partition.index) in assigned]
+        if response.member_epoch == epoch:
+            still = [partition for partition in self.positions if partition in partitions]
+            self.ledger.assert_sole_owner(self.member_id, epoch, still, sent_at)
         self.in_session_s = sent_s
-        self.ledger.owns(self.member_id, answer.member_epoch, places)
-        self.ledger.reads(self, places)
-        positions = {place: self.positions[place] for place in places if place in self.positions}
-        await self._read_positions(answer.member_epoch, [place for place in places if place not in positions])
+        self.ledger.owns(self.member_id, response.member_epoch, partitions)
+        self.ledger.reads(self, partitions)
+        positions = {partition: self.positions[partition] for partition in partitions if partition in self.positions}
+        await self._read_positions(
+            response.member_epoch, [partition for partition in partitions if partition not in positions]
+        )
         self.positions = {**self.positions, **positions}
-        self.generation = answer.member_epoch
+        self.generation = response.member_epoch

@@ -47,7 +47,10 @@ async def get(
     content: bytes = b"",
     headers: Mapping[str, str] = {},
 ) -> Page:
-    """Raises OSError, h11.RemoteProtocolError: the node is down, or ends before it has answered."""
+    """Send an HTTP request to a simulated node, and return the response.
+
+    Raises OSError or h11.RemoteProtocolError if the node is down, or stops before it has responded.
+    """
     connection = await network.dial(_Connection, host, port)
     http = connection.received
     fields = {"Host": host, "Connection": "close", "Content-Length": str(len(content)), **headers}
@@ -56,11 +59,11 @@ async def get(
     async with asyncio.timeout(60):
         await connection.ended.wait()
     http.receive_data(b"")
-    answer, body = http.next_event(), b""
-    assert isinstance(answer, h11.Response)
+    response, body = http.next_event(), b""
+    assert isinstance(response, h11.Response)
     while isinstance(event := http.next_event(), h11.Data):
         body += event.data
-    return Page(answer.status_code, dict(answer.headers)[b"content-type"].decode(), body.decode())
+    return Page(response.status_code, dict(response.headers)[b"content-type"].decode(), body.decode())
 
 
 class Scrape:
@@ -71,5 +74,5 @@ class Scrape:
 
     def value(self, name: str, **labels: str) -> float:
         """The value of the only sample with exactly these labels."""
-        (found,) = [sample.value for sample in self.samples if sample.name == name and sample.labels == labels]
-        return found
+        (value,) = [sample.value for sample in self.samples if sample.name == name and sample.labels == labels]
+        return value

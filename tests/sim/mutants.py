@@ -36,7 +36,7 @@ SECONDS = 400
 
 
 class Verdict(NamedTuple):
-    """seed: the first seed that failed; None: no seed did. seeds: how many were run."""
+    """The result of testing a mutant. `seed` is the first seed that failed, or None; `seeds` is how many were run."""
 
     name: str
     seed: int | None
@@ -50,7 +50,7 @@ def _module(mutant: Mutant) -> str:
 
 
 class _Planter(importlib.abc.MetaPathFinder, importlib.abc.InspectLoader):
-    """An import hook that compiles one module from a changed text."""
+    """An import hook that compiles one module from its mutated source."""
 
     def __init__(self, mutant: Mutant) -> None:
         self._name = _module(mutant)
@@ -94,8 +94,8 @@ def _line(error: Exception) -> str:
     return kind + " ".join(text[: 2 if text[0].endswith(":") else 1])
 
 
-def hunt_apart(mutant: Mutant, seeds: int = SEEDS) -> Verdict:
-    """The same in a new process."""
+def hunt_in_subprocess(mutant: Mutant, seeds: int = SEEDS) -> Verdict:
+    """Run `hunt` in a new process, and return its verdict."""
     started = perf_counter()
     command = [sys.executable, "-m", "tests.sim.mutants", "--apart", mutant.name, "--seeds", str(seeds)]
     try:
@@ -107,8 +107,8 @@ def hunt_apart(mutant: Mutant, seeds: int = SEEDS) -> Verdict:
     return Verdict(*json.loads(result.stdout.splitlines()[-1]))
 
 
-def _doubted(mutant: Mutant, verdict: Verdict) -> Verdict:
-    """The verdict, unless the unchanged code fails with that seed, too."""
+def _verified(mutant: Mutant, verdict: Verdict) -> Verdict:
+    """Return the verdict, changed to a survival if the unmutated code also fails with that seed."""
     from tests.sim.worlds import play
 
     logging.disable(logging.WARNING)
@@ -132,7 +132,7 @@ def rows(verdicts: Sequence[Verdict]) -> Iterator[str]:
 
 
 @dataclass(frozen=True)
-class _Given:
+class _Arguments:
     names: list[str]
     seeds: int
     apart: str | None
@@ -143,21 +143,21 @@ def main() -> int:
     parser.add_argument("names", nargs="*", help="these only")
     parser.add_argument("--seeds", type=int, default=SEEDS, help="at most so many for each")
     parser.add_argument("--apart", help=argparse.SUPPRESS)
-    given = _Given(**vars(parser.parse_args()))
+    arguments = _Arguments(**vars(parser.parse_args()))
     mutants = {mutant.name: mutant for mutant in MUTANTS}
-    if given.apart:
-        sys.stdout.write(json.dumps(hunt(mutants[given.apart], given.seeds)) + "\n")
+    if arguments.apart:
+        sys.stdout.write(json.dumps(hunt(mutants[arguments.apart], arguments.seeds)) + "\n")
         return 0
-    unknown = [name for name in given.names if name not in mutants]
+    unknown = [name for name in arguments.names if name not in mutants]
     if unknown:
         parser.error(f"no mutant is called {unknown[0]}; they are {', '.join(mutants)}")
-    chosen = [mutants[name] for name in given.names] or list(MUTANTS)
+    chosen = [mutants[name] for name in arguments.names] or list(MUTANTS)
     for mutant in chosen:
         mutated(mutant)
     started = perf_counter()
     with ThreadPoolExecutor(PROCESSES) as pool:
-        verdicts = list(pool.map(partial(hunt_apart, seeds=given.seeds), chosen))
-    verdicts = [_doubted(mutants[verdict.name], verdict) for verdict in verdicts]
+        verdicts = list(pool.map(partial(hunt_in_subprocess, seeds=arguments.seeds), chosen))
+    verdicts = [_verified(mutants[verdict.name], verdict) for verdict in verdicts]
     survivors = [verdict.name for verdict in verdicts if verdict.seed is None]
     for row in rows(verdicts):
         sys.stdout.write(row + "\n")

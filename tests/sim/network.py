@@ -7,8 +7,8 @@
     net.crash("b", power=True)               # the host died: nothing is sent; a finds out when it sends, and b is back
     net.trace = print                        # each event as one line
 
-Dialling a cut link waits and times out; dialling a port where nobody listens is refused. What a connection does is in
-tests/sim/transport.py.
+Dialing a cut link waits and times out; dialing a port without a listener is rejected. The behavior of a connection is
+in tests/sim/transport.py.
 """
 
 import asyncio
@@ -18,7 +18,7 @@ from collections.abc import Callable
 from random import Random
 from typing import TypeVar
 
-from tests.sim.story import unheard
+from tests.sim.story import no_trace
 from tests.sim.transport import MemoryTransport, os_error
 
 P = TypeVar("P", bound=asyncio.BaseProtocol)
@@ -30,7 +30,7 @@ FIRST_EPHEMERAL_PORT = 32_768
 class MemoryNetwork:
     def __init__(self, rng: Random, delay_s: tuple[float, float] = (0.000_05, 0.002)) -> None:
         self.rng, self.delay_range = rng, delay_s
-        self.trace: Callable[[str], None] = unheard
+        self.trace: Callable[[str], None] = no_trace
         self.listening: dict[tuple[str, int], Listener] = {}
         self._cut: set[tuple[str, str]] = set()
         self._down: set[str] = set()
@@ -62,7 +62,7 @@ class MemoryNetwork:
         self.listening = {at: listener for at, listener in self.listening.items() if at[0] != name}
         for transport in self._transports:
             if transport.source == name:
-                transport.vanish(tell=not power)
+                transport.vanish(reset_peer=not power)
         self._transports = [t for t in self._transports if t.source != name]
         if power:
             self._down.add(name)
@@ -77,7 +77,7 @@ class MemoryNetwork:
 
     def note(self, *words: object) -> None:
         """Add an event to the trace. The words are only joined if the trace is used."""
-        if self.trace is not unheard:
+        if self.trace is not no_trace:
             self.trace(f"{asyncio.get_running_loop().time():.6f} {' '.join(map(str, words))}")
 
     def free_port(self) -> int:
@@ -111,7 +111,7 @@ class Listener:
 
 
 class Host:
-    """The Network port of one host."""
+    """The implementation of the server's Network interface for one simulated host."""
 
     def __init__(self, net: MemoryNetwork, name: str) -> None:
         self._net, self.name = net, name
@@ -119,7 +119,7 @@ class Host:
     async def listen(
         self, make: Callable[[], asyncio.BaseProtocol], host: str, port: int, tls: object = None
     ) -> Listener:
-        """tls: ignored."""
+        """Listen on a port of this host. `tls` is ignored."""
         if host not in HERE | {self.name}:
             raise os_error(errno.EADDRNOTAVAIL)
         address = (self.name, port or self._net.free_port())

@@ -24,18 +24,18 @@ from tests.sim.inodes import Temper
 from tests.sim.loop import Killed, Process, SimLoop, spawn
 from tests.sim.network import MemoryNetwork
 from tests.sim.new_cluster import write_first_snapshot
-from tests.sim.story import unheard
+from tests.sim.story import no_trace
 from tests.support.nodes import CLUSTER_ID
 
-load_config = cache(node_config.load)  # a node starts by the same one many times
+load_config = cache(node_config.load)  # a node starts with the same config many times
 PORT, CONTROLLER_PORT = 9092, 9093
-DRIFT = 0.03  # of a clock: far more than a quartz has
-SLOW_S = (0.02, 0.2)  # what a sync may take on a disk that is slow
+DRIFT = 0.03  # clock drift: far more than that of a real clock
+SLOW_S = (0.02, 0.2)  # how long a sync may take on a slow disk
 DATA = "/data"
 
 
 class SimNode:
-    """One node: its process, and what survives it."""
+    """One simulated node: its process, and the disk and clock that outlive the process."""
 
     def __init__(self, world: "SimNodes", node_id: int, roles: str) -> None:
         self.id, self.roles, self.host = node_id, roles, f"node{node_id}"
@@ -57,10 +57,10 @@ class SimNodes:
         controllers: int = 0,
         brokers: int = 0,
         properties: Mapping[str, str] | None = None,
-        trace: Callable[[str], None] = unheard,
+        trace: Callable[[str], None] = no_trace,
         make: type[Node] = Node,
     ) -> None:
-        """Combined nodes come first, then controllers, then brokers; ids from 0 on."""
+        """Create the nodes, with ids from 0: combined nodes first, then controllers, then brokers."""
         self.rng = rng
         self.network = MemoryNetwork(rng)
         self.network.trace = trace
@@ -69,7 +69,7 @@ class SimNodes:
         trace(f"fast paths that are off: {self._properties['fast.paths.off'] or 'none'}")
         self._clients = 0
         roles = ["broker,controller"] * combined + ["controller"] * controllers + ["broker"] * brokers
-        self.nodes = [SimNode(self, node_id, each) for node_id, each in enumerate(roles)]
+        self.nodes = [SimNode(self, node_id, node_roles) for node_id, node_roles in enumerate(roles)]
         self.voters = [node.id for node in self.nodes if "controller" in node.roles]
         self.brokers = [node.id for node in self.nodes if "broker" in node.roles]
         for node in self.nodes:
@@ -147,8 +147,8 @@ class SimNodes:
                 await self.nodes[node_id].up.wait()
         assert not self.problems, "\n".join(self.problems)
 
-    def wear(self) -> None:
-        """In some simulations clocks drift apart, or one or all disks are slow."""
+    def randomize_hardware(self) -> None:
+        """Randomly make the nodes' clocks drift apart, and some or all of their disks slow."""
         rng = self.rng
         drifts, slow = rng.random() < 0.5, rng.choice([0.0, 0.0, 0.4, 1.0])
         for node in self.nodes:
@@ -162,7 +162,7 @@ class SimNodes:
         await self.ready()
 
     def crash(self, node_id: int, *, power: bool = False, temper: Temper | None = None) -> None:
-        """temper: what a power cut does to unsynced bytes. Default: random."""
+        """Kill a node; with `power`, cut its power. `temper` decides the fate of unsynced bytes. Default: random."""
         node, loop = self.nodes[node_id], asyncio.get_running_loop()
         assert isinstance(loop, SimLoop)
         loop.kill(node.process)
@@ -174,10 +174,10 @@ class SimNodes:
         node, loop = self.nodes[node_id], asyncio.get_running_loop()
         assert isinstance(loop, SimLoop)
         await spawn(node.process, self[node_id].stop)
-        loop.kill(node.process)  # its `_live` waits for ever
+        loop.kill(node.process)  # its `_live` waits forever
         node.node = None
 
-    # -- what a test asks
+    # -- queries for tests
 
     def leader(self) -> int | None:
         """The node whose controller is active in the latest epoch."""

@@ -29,13 +29,15 @@ class Three:
 
     async def up(self) -> None:
         await self.nodes.up()
-        rows = [create_topics.CreatableReplicaAssignment(0, BROKERS)]
+        assignments = [create_topics.CreatableReplicaAssignment(0, BROKERS)]
         config = [create_topics.CreatableTopicConfig("min.insync.replicas", "2")]
         client = self.nodes.client(1)
         client.use_newest(ApiKey.CREATE_TOPICS)
-        request = create_topics.CreateTopicsRequest([create_topics.CreatableTopic("t", -1, -1, rows, config)], 5000)
-        answer = await client.call(ApiKey.CREATE_TOPICS, request)
-        assert answer.topics[0].error_code == ErrorCode.NONE
+        request = create_topics.CreateTopicsRequest(
+            [create_topics.CreatableTopic("t", -1, -1, assignments, config)], 5000
+        )
+        response = await client.call(ApiKey.CREATE_TOPICS, request)
+        assert response.topics[0].error_code == ErrorCode.NONE
         await self.in_sync()
 
     @property
@@ -53,20 +55,20 @@ class Three:
         await self.until(lambda: {*self.registration.isr} == {*BROKERS} and self.registration.leader != NO_LEADER)
 
     async def write(self, *values: str) -> None:
-        """Write records until all replicas in sync have them."""
+        """Produce records with acks=all, retrying until the leader acknowledges them."""
         data = build.build([batch.Record(n, BIRTH_MS, None, value.encode()) for n, value in enumerate(values)])
         topic = self.nodes[0].broker.image.topics["t"]
-        rows = [produce.TopicProduceData("t", topic.topic_id, [produce.PartitionProduceData(0, data)])]
+        topic_data = [produce.TopicProduceData("t", topic.topic_id, [produce.PartitionProduceData(0, data)])]
         while True:
             client = self.nodes.client(self.registration.leader)
             client.use_newest(ApiKey.PRODUCE)
             try:
-                answer = await client.call(ApiKey.PRODUCE, produce.ProduceRequest(None, -1, 5000, rows))
+                response = await client.call(ApiKey.PRODUCE, produce.ProduceRequest(None, -1, 5000, topic_data))
             except Broken:
                 continue
             finally:
                 client.disconnect()
-            if answer.responses[0].partition_responses[0].error_code == ErrorCode.NONE:
+            if response.responses[0].partition_responses[0].error_code == ErrorCode.NONE:
                 return
             await asyncio.sleep(0.05)
 
@@ -74,14 +76,16 @@ class Three:
         return self.nodes[broker].broker.partition("t", 0)
 
     def values(self, broker: int) -> list[str]:
-        replica, found = self.replica(broker), []
+        replica, values = self.replica(broker), []
         data = bytes(replica.read(0, 1 << 20, replica.hw, minimum_one=True).data)
         at = 0
         while at < len(data):
             head = batch.header(data, at)
-            found += [(each.value or b"").decode() for each in body.of_batch(memoryview(data)[at : at + head.size])]
+            values += [
+                (record.value or b"").decode() for record in body.of_batch(memoryview(data)[at : at + head.size])
+            ]
             at += head.size
-        return found
+        return values
 
     async def fenced(self, broker: int) -> None:
         await self.until(lambda: self.nodes[0].broker.image.brokers[NodeId(broker)].fenced)
@@ -95,7 +99,7 @@ class Three:
     async def whole(self, *values: str) -> None:
         """Wait until all replicas are in sync and have exactly these records."""
         await self.in_sync()
-        await self.until(lambda: all(self.values(each) == [*values] for each in BROKERS))
+        await self.until(lambda: all(self.values(broker) == [*values] for broker in BROKERS))
         await self.until(lambda: self.registration.leader_recovery_state == RECOVERED)
 
 

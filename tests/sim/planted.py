@@ -12,8 +12,8 @@ class Mutant(NamedTuple):
     file: str
     old: str
     new: str
-    why: str  # it loses data
-    seed: int = 0  # that caught it last: the campaign tries it first, and `make test` plays it without the bug
+    why: str  # how the bug loses data
+    seed: int = 0  # the seed that last caught it: the campaign tries it first, and `make test` runs it without the bug
 
 
 PRODUCE = "server/kcli_server/broker/partitions/delayed_produce.py"
@@ -133,7 +133,7 @@ MUTANTS = (
         "no-diverging-epoch",
         "replica",
         FETCH,
-        "if epoch < want.last_fetched_epoch or end < want.fetch_offset:",
+        "if epoch < requested.last_fetched_epoch or end < requested.fetch_offset:",
         "if False:",
         "a follower keeps what the leader never had",
         seed=12,
@@ -256,7 +256,7 @@ MUTANTS = (
         "isr-of-an-old-state-accepted",
         "replica",
         ISR,
-        "if row.partition_epoch < partition.partition_epoch:",
+        "if proposal.partition_epoch < partition.partition_epoch:",
         "if False:",
         "a proposal that comes twice takes in who has been dropped, and lags, since",
         seed=10,
@@ -265,7 +265,7 @@ MUTANTS = (
         "refused-isr-may-come-late",
         "replica",
         ISR,
-        "                    records.append(_outdate_proposals(topic, row.partition_index))\n",
+        "                    records.append(_outdate_proposals(topic, proposal.partition_index))\n",
         "",
         "a copy that was overtaken takes in a replica that the high watermark waits for no more",
         seed=14,

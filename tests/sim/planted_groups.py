@@ -50,7 +50,7 @@ GROUP_BUGS = (
         "groups-are-left-where-version-0-1-put-them",
         "update",
         "server/kcli_server/broker/coordinators/legacy_group_migration.py",
-        "if self._source.index == self._partition.index or key in self._shared.done:",
+        "if self._source.index == self._partition.index or tp in self._shared.done:",
         "if True:",
         "what was committed before the update is gone",
     ),

@@ -6,7 +6,7 @@ READER_BUGS = (
         "fetched-is-taken-for-printed",
         "reader",
         READING,
-        "return self._firsts.get(key, fetched)",
+        "return self._firsts.get(partition, fetched)",
         "return fetched",
         "what was fetched and not printed is never read again",
     ),
@@ -14,8 +14,8 @@ READER_BUGS = (
         "only-what-had-records-is-committed",
         "reader",
         MEMBERSHIP,
-        "for key, offset in positions.items() if offset >= 0}",
-        "for key, offset in positions.items() if offset > 0}",
+        "for partition, offset in positions.items() if offset >= 0}",
+        "for partition, offset in positions.items() if offset > 0}",
         "a group that begins at the latest record skips what came before its second reader",
     ),
     (
@@ -33,8 +33,7 @@ READER_BUGS = (
         "partitions-that-are-lost-are-read-on",
         "reader",
         "kcli/commands/console_consumer/group_printer.py",
-        """    def stop(self, keys: Collection[TopicPartition]) -> None:
-        self._give_up(keys)""",
+        "    def stop(self, keys: Collection[TopicPartition]) -> None:\n        self._revoke(keys)",
         """    def stop(self, keys: Collection[TopicPartition]) -> None:
         pass""",
         "two members print the same records",

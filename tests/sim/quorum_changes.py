@@ -1,7 +1,7 @@
-"""The acknowledged changes of topics in a simulated quorum: a setting and the number of partitions.
+"""The acknowledged changes of topics in a simulated quorum: a config and the number of partitions.
 
-One client changes a topic at a time. A change without an answer leaves both states open, and that topic is changed no
-more: nobody knows when, if ever, the change will be made.
+One client changes a topic at a time. A change without a response leaves both states possible, and that topic is not
+changed again: it is unknown when, if ever, the change will be applied.
 """
 
 from random import Random
@@ -25,7 +25,7 @@ MOST_PARTITIONS = 5
 
 class Changes:
     def __init__(self) -> None:
-        self.open: set[str] = set()  # topics that are being changed, or whose change had no answer
+        self.open: set[str] = set()  # topics that are being changed, or whose change had no response
         self._settings: dict[str, set[str | None]] = {}
         self._counts: dict[str, set[int]] = {}
 
@@ -54,8 +54,8 @@ class Changes:
         self._settings[topic].add(value)
         resource = AlterConfigsResource(TOPIC, topic, [AlterableConfig(SETTING, SET, value)])
         client.use_newest(ApiKey.INCREMENTAL_ALTER_CONFIGS)
-        answer = await client.call(ApiKey.INCREMENTAL_ALTER_CONFIGS, IncrementalAlterConfigsRequest([resource]))
-        succeeded: bool = answer.responses[0].error_code == ErrorCode.NONE
+        response = await client.call(ApiKey.INCREMENTAL_ALTER_CONFIGS, IncrementalAlterConfigsRequest([resource]))
+        succeeded: bool = response.responses[0].error_code == ErrorCode.NONE
         if succeeded:
             self._settings[topic] = {value}
         return succeeded
@@ -64,8 +64,8 @@ class Changes:
         self._counts[topic].add(count)
         client.use_newest(ApiKey.CREATE_PARTITIONS)
         request = CreatePartitionsRequest([CreatePartitionsTopic(topic, count, None)], 5000)
-        answer = await client.call(ApiKey.CREATE_PARTITIONS, request)
-        succeeded: bool = answer.results[0].error_code == ErrorCode.NONE
+        response = await client.call(ApiKey.CREATE_PARTITIONS, request)
+        succeeded: bool = response.results[0].error_code == ErrorCode.NONE
         if succeeded:
             self._counts[topic] = {count}
         return succeeded
@@ -75,10 +75,10 @@ class Changes:
         value = image.config(ResourceType.TOPIC, topic).get(SETTING)
         count = len(image.topics[topic].partitions)
         return [
-            f"{topic} has {what} {found}, which must be one of {sorted(map(str, allowed))}"
-            for what, found, allowed in (
+            f"{topic} has {what} {actual}, which must be one of {sorted(map(str, allowed))}"
+            for what, actual, allowed in (
                 (SETTING, value, self._settings[topic]),
                 ("partitions", count, self._counts[topic]),
             )
-            if found not in allowed
+            if actual not in allowed
         ]

@@ -1,9 +1,9 @@
-"""A cluster in a seed: whole nodes, admin clients, crashes and cut links; judged by what was acknowledged.
+"""Seeded simulation of a cluster with admin clients, crashes and cut links, checked against acknowledged operations.
 
-    report = run(seed)      # raises AssertionError that names what went wrong; one seed, one trace
+    report = run(seed)      # raises AssertionError on a violation; the same seed gives the same trace
 
-What must hold: no acknowledged admin operation is lost, an epoch of the quorum has one
-leader, what one node has committed all others commit alike, and in the end the metadata logs hold the same bytes.
+Invariants: no acknowledged admin operation is lost, each quorum epoch has one leader, all nodes commit the same
+records, and at the end the metadata logs are byte-identical.
 """
 
 import asyncio
@@ -24,11 +24,11 @@ from tests.sim.client import Broken
 from tests.sim.loop import simulate
 from tests.sim.nodes import SimNodes
 from tests.sim.quorum_changes import Changes
-from tests.sim.story import unheard
+from tests.sim.story import no_trace
 
 HEAL_S = 60
-STOP_S = 30.0  # how long a clean stop may take, before whoever waits for it loses patience and kills
-LEAST_PEACE_S = 1.2  # between two misfortunes, at most; a short life has few of them
+STOP_S = 30.0  # how long a clean shutdown may take before the node is killed
+LEAST_PEACE_S = 1.2  # the upper bound of the pause between two faults is at least this, even in a short run
 SMALL_LOGS = {
     "metadata.log.max.record.bytes.between.snapshots": "3000",
     "metadata.max.retention.bytes": "8000",
@@ -49,30 +49,30 @@ class Report:
 
 @dataclass
 class Witness:
-    """Collects what all nodes did, so that it can be compared."""
+    """Records quorum leaders and committed metadata from all nodes, and reports where they disagree."""
 
-    leaders: dict[int, int] = field(default_factory=dict)  # epoch -> who led it
-    committed: dict[int, tuple[int, int, int]] = field(default_factory=dict)  # offset -> what the image was like
+    leaders: dict[int, int] = field(default_factory=dict)  # epoch -> leader ID
+    committed: dict[int, tuple[int, int, int]] = field(default_factory=dict)  # offset -> summary of the metadata image
     problems: list[str] = field(default_factory=list)
-    trace: Callable[[str], None] = unheard
-    # The newest epoch of each partition that is in the trace.
+    trace: Callable[[str], None] = no_trace
+    # The latest partition epoch already traced, for each partition.
     known_epochs: dict[tuple[str, int], int] = field(default_factory=dict)
 
     def tell(self, line: str) -> None:
         self.trace(f"{asyncio.get_running_loop().time():.6f} {line}")
 
-    def tell_changes(self, delta: Delta, image: Image) -> None:
-        """Add each new leader to the trace, when the first node learns of it."""
+    def log_partition_changes(self, delta: Delta, image: Image) -> None:
+        """Trace each partition change when the first node applies it."""
         for topic_id, indexes in delta.partitions_changed.items():
             topic = image.topic_of(topic_id)
             for index in sorted(indexes & topic.partitions.keys()) if topic is not None else ():
                 assert topic is not None
-                now = topic.partitions[index]
-                if self.known_epochs.get((topic.name, index), -1) < now.partition_epoch:
-                    self.known_epochs[topic.name, index] = now.partition_epoch
+                partition = topic.partitions[index]
+                if self.known_epochs.get((topic.name, index), -1) < partition.partition_epoch:
+                    self.known_epochs[topic.name, index] = partition.partition_epoch
                     self.tell(
-                        f"{topic.name}-{index}: leader {now.leader}, epoch {now.leader_epoch}, isr {list(now.isr)}, "
-                        f"elr {list(now.elr)}, partition epoch {now.partition_epoch}"
+                        f"{topic.name}-{index}: leader {partition.leader}, epoch {partition.leader_epoch}, isr {list(partition.isr)}, "
+                        f"elr {list(partition.elr)}, partition epoch {partition.partition_epoch}"
                     )
 
     def same(self, known: dict[int, Any], at: int, value: Any, what: str) -> None:
@@ -81,7 +81,7 @@ class Witness:
 
 
 class WatchedNode(Node):
-    """The production node with a Witness."""
+    """A production node that reports its leadership and metadata images to a Witness."""
 
     witness: ClassVar[Witness]
 
@@ -93,7 +93,7 @@ class WatchedNode(Node):
     def publish(self, delta: Delta, image: Image) -> None:
         summary = (image.epoch, len(image.topics), len(image.brokers))
         self.witness.same(self.witness.committed, image.offset, summary, "two metadata logs differ at")
-        self.witness.tell_changes(delta, image)
+        self.witness.log_partition_changes(delta, image)
         super().publish(delta, image)
 
 
@@ -105,16 +105,17 @@ class World:
         shape = self.rng.choice([{"combined": 3}, {"combined": 3, "brokers": 1}, {"controllers": 3, "brokers": 2}])
         properties = SMALL_LOGS if self.rng.random() < 0.5 else {}
         self.nodes = SimNodes(self.rng, **shape, properties=properties, trace=trace, make=WatchedNode)
-        self.created: dict[str, bool] = {}  # name -> whether it must exist; a name that is not here may or may not
+        # Topic name -> whether it must exist; a topic that is not listed may or may not exist.
+        self.created: dict[str, bool] = {}
         self.changes = Changes()
         self._names = 0
         self._stopping = False
 
     async def run(self) -> Report:
-        self.nodes.wear()
+        self.nodes.randomize_hardware()
         await self.nodes.up()
         actors = [asyncio.get_running_loop().create_task(self._administrate()) for _ in range(3)]
-        await self._trouble()
+        await self._inject_faults()
         await self._heal()
         self._stopping = True
         await asyncio.gather(*actors)
@@ -132,13 +133,13 @@ class World:
             await asyncio.sleep(self.rng.expovariate(5))
             if client is None or loop.time() > until:
                 client, until = self.nodes.client(self.rng.choice(self.nodes.brokers)), loop.time() + 5
-            mine = [name for name, there in self.created.items() if there and name not in self.changes.open]
+            existing = [name for name, exists in self.created.items() if exists and name not in self.changes.open]
             chance = self.rng.random()
             try:
-                if mine and chance < 0.25:
-                    await self._delete(client, self.rng.choice(mine))
-                elif mine and chance < 0.6:
-                    changed = await self.changes.change(client, self.rng, self.rng.choice(mine))
+                if existing and chance < 0.25:
+                    await self._delete(client, self.rng.choice(existing))
+                elif existing and chance < 0.6:
+                    changed = await self.changes.change(client, self.rng, self.rng.choice(existing))
                     self.report.acknowledged += changed
                 else:
                     await self._create(client)
@@ -150,8 +151,8 @@ class World:
         name = f"topic-{self._names}"
         new_topic = CreatableTopic(name, self.rng.randint(1, 3), self.rng.randint(1, 2))
         client.use_newest(ApiKey.CREATE_TOPICS)
-        answer = await client.call(ApiKey.CREATE_TOPICS, CreateTopicsRequest([new_topic], 5000))
-        if answer.topics[0].error_code == ErrorCode.NONE:
+        response = await client.call(ApiKey.CREATE_TOPICS, CreateTopicsRequest([new_topic], 5000))
+        if response.topics[0].error_code == ErrorCode.NONE:
             self.changes.made(name, new_topic.num_partitions)
             self.created[name] = True
             self.report.acknowledged += 1
@@ -159,14 +160,14 @@ class World:
     async def _delete(self, client: Any, name: str) -> None:
         del self.created[name]
         client.use_newest(ApiKey.DELETE_TOPICS)
-        answer = await client.call(ApiKey.DELETE_TOPICS, DeleteTopicsRequest(topics=[DeleteTopicState(name)]))
-        if answer.responses[0].error_code == ErrorCode.NONE:
+        response = await client.call(ApiKey.DELETE_TOPICS, DeleteTopicsRequest(topics=[DeleteTopicState(name)]))
+        if response.responses[0].error_code == ErrorCode.NONE:
             self.created[name] = False
             self.report.acknowledged += 1
 
-    # -- troubles
+    # -- faults
 
-    async def _trouble(self) -> None:
+    async def _inject_faults(self) -> None:
         rng, loop = self.rng, asyncio.get_running_loop()
         kinds = [self._crash, self._cut, self._stop]
         chosen = rng.sample(kinds, rng.randint(1, len(kinds)))
@@ -184,7 +185,7 @@ class World:
             self.nodes.crash(node_id, power=power)
             self.report.power_cuts += power
             self.report.crashes += not power
-            self._later(self.rng.choice([0.0, self.rng.uniform(0, 8)]), node_id)
+            self._restart_later(self.rng.choice([0.0, self.rng.uniform(0, 8)]), node_id)
 
     async def _stop(self) -> None:
         ready = [node.id for node in self.nodes.nodes if node.process.alive and node.up.is_set()]
@@ -197,14 +198,14 @@ class World:
             if process.alive:
                 self.nodes.crash(node_id)
                 stop.cancel()
-            self._later(self.rng.uniform(0, 3), node_id)
+            self._restart_later(self.rng.uniform(0, 3), node_id)
 
-    def _later(self, seconds: float, node_id: int) -> None:
-        def rise() -> None:
+    def _restart_later(self, seconds: float, node_id: int) -> None:
+        def restart() -> None:
             if not self.nodes.nodes[node_id].process.alive:
                 self.nodes.launch(node_id)
 
-        asyncio.get_running_loop().call_later(seconds, rise)
+        asyncio.get_running_loop().call_later(seconds, restart)
 
     async def _cut(self) -> None:
         first, second = self.rng.sample([node.host for node in self.nodes.nodes], 2)
@@ -221,27 +222,27 @@ class World:
                 self.nodes.launch(node.id)
         await self.nodes.ready(seconds=HEAL_S)
 
-    # -- judgement
+    # -- checks
 
     async def _judge(self) -> None:
-        await self._alike()
+        await self._wait_until_converged()
         problems = [*self.nodes.problems, *self.witness.problems]
         for node in self.nodes.nodes:
             image = self.nodes[node.id].broker.image
             topics = image.topics
-            for name, created_partitions in self.created.items():
-                if (name in topics) != created_partitions:
+            for name, must_exist in self.created.items():
+                if (name in topics) != must_exist:
                     problems.append(
-                        f"{node.host} {'lost' if created_partitions else 'still has'} {name}, which was acknowledged"
+                        f"{node.host} {'lost' if must_exist else 'still has'} {name}, which was acknowledged"
                     )
-                elif created_partitions and name in self.changes:
+                elif must_exist and name in self.changes:
                     problems += [f"{node.host}: {problem}" for problem in self.changes.problems(image, name)]
             fenced = [broker.broker_id for broker in image.brokers.values() if broker.fenced]
             problems += [f"{node.host} takes broker {broker_id} for fenced" for broker_id in fenced]
-        problems += self._different_bytes()
+        problems += self._log_differences()
         assert not problems, "\n".join(problems[:10])
 
-    async def _alike(self) -> None:
+    async def _wait_until_converged(self) -> None:
         """Wait until all nodes have all committed records, and all brokers are ready."""
 
         def settled() -> bool:
@@ -258,13 +259,13 @@ class World:
                 if settled():
                     return
 
-    def _different_bytes(self) -> list[str]:
-        """Compare the committed part of two nodes' metadata logs byte by byte."""
+    def _log_differences(self) -> list[str]:
+        """Compare the committed part of all nodes' metadata logs byte by byte, and return any problems."""
         logs = {node.host: self.nodes[node.id].quorum.log for node in self.nodes.nodes}
         start = max(log.log_start_offset for log in logs.values())
         end = min(self.nodes[node.id].quorum.core.high_watermark for node in self.nodes.nodes)
-        texts = {host: bytes(log.read(start, 1 << 30, end, minimum_one=True).data) for host, log in logs.items()}
-        return [] if len(set(texts.values())) == 1 else [f"the metadata logs differ in [{start}, {end})"]
+        contents = {host: bytes(log.read(start, 1 << 30, end, minimum_one=True).data) for host, log in logs.items()}
+        return [] if len(set(contents.values())) == 1 else [f"the metadata logs differ in [{start}, {end})"]
 
 
 class _Errors(logging.Handler):
@@ -276,8 +277,8 @@ class _Errors(logging.Handler):
         self.lines.append(logging.Formatter().format(record))
 
 
-def run(seed: int, seconds: float = 20, trace: Callable[[str], None] = unheard, make: type[World] = World) -> Report:
-    """Run one simulation. Raises AssertionError, which names the seed."""
+def run(seed: int, seconds: float = 20, trace: Callable[[str], None] = no_trace, make: type[World] = World) -> Report:
+    """Run one cluster simulation. Raises AssertionError, which includes the seed."""
     errors, logger = _Errors(), logging.getLogger("kcli_server")
     logger.addHandler(errors)
 

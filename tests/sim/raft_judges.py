@@ -1,7 +1,7 @@
-"""Checks of simulated quorums. They see every disk, log and message, but not the internal state of raft.
+"""Invariant checks for simulated Raft quorums. They see every disk, log and message, but not Raft's internal state.
 
-What they hold to: an epoch has one leader, a voter votes once in it, nothing is shown that is not on disk, what was
-committed stays and is the same everywhere, and one voter changes at a time.
+Invariants: an epoch has one leader, a voter votes once per epoch, state is on disk before it is sent, committed entries
+persist and are the same on all nodes, and voters change one at a time.
 """
 
 from collections.abc import Iterable
@@ -28,7 +28,10 @@ class Entry(NamedTuple):
 
 @dataclass
 class Disk:
-    """What survives: of `entries`, from `start` on, the first `flushed` for certain."""
+    """A node's persistent state.
+
+    `entries` begin at offset `start`; only the first `flushed` are sure to survive a crash.
+    """
 
     state: ElectionState = field(default_factory=ElectionState)
     start: int = 0
@@ -36,10 +39,10 @@ class Disk:
     flushed: int = 0
     snapshots: dict[OffsetAndEpoch, bytes] = field(default_factory=dict)
     unfinished: bytes = b""
-    fetched: int = 0  # pieces of snapshots
-    cut_at: int = 0  # the number of the latest event before the log was cut, with all of it flushed
+    fetched: int = 0  # number of snapshot chunks fetched
+    cut_at: int = 0  # number of the last event before the log was truncated, at which point it was fully flushed
     promised: OffsetAndEpoch = NOTHING
-    damaged: dict[int, Entry] = field(default_factory=dict)  # what was on disk, by offset, and is not any more
+    damaged: dict[int, Entry] = field(default_factory=dict)  # entries lost to disk corruption, by offset
 
     @property
     def end(self) -> int:
@@ -72,7 +75,7 @@ class Judges:
         return [node for node, quorum in self.nodes.items() if quorum is not None and quorum.is_leader]
 
     def judge_request(self, node: NodeId, request: rpc.Request) -> None:
-        """Everything that a request claims is on the disk of its sender."""
+        """Check that the epoch, vote or fetch offset in a request is already on the sender's disk."""
         disk = self.disks[node]
         if not isinstance(request, rpc.SupportRequest | rpc.AddVoterRequest | rpc.RemoveVoterRequest):
             assert request.epoch <= disk.state.epoch, "an epoch was shown before it was on disk"
@@ -83,7 +86,7 @@ class Judges:
                 assert offset == disk.start + disk.flushed == disk.end, "a fetch counts what is not on disk"
 
     def judge_vote(self, node: NodeId, request: rpc.Request) -> None:
-        """A voter votes once in an epoch, and for a log that is at least as good as its own."""
+        """Check that a voter votes once per epoch, and only for a log at least as up to date as its own."""
         assert isinstance(request, rpc.VoteRequest)
         disk = self.disks[node]
         if not request.pre_vote:
@@ -93,20 +96,22 @@ class Judges:
         assert (request.last.epoch, request.last.offset) >= (last_epoch, disk.end), "a vote for a lesser log"
 
     def judge_change(self, disk: Disk, controls: tuple[control.Control, ...], epoch: RaftEpoch) -> None:
-        """One voter at a time, the change before committed, and an entry of the leader's own epoch."""
+        """Check that one voter changes at a time, after the previous change and an entry of the leader's epoch are
+        committed.
+        """
         if not isinstance(controls[0], control.Voters):
             return
         assert any(entry.epoch == epoch for entry in self.committed), "voters change before the epoch is committed"
-        violations = [
+        voter_records = [
             (at, e.record) for at, e in enumerate(disk.entries, disk.start) if isinstance(e.record, control.Voters)
         ]
-        for offset, before in violations[-1:]:
+        for offset, before in voter_records[-1:]:
             assert offset < len(self.committed), "voters change before the last change is committed"
             changed = {v.voter_id for v in before.voters} ^ {v.voter_id for v in controls[0].voters}
             assert len(changed) <= 1, f"more than one voter changes at once: {changed}"
 
     def judge_voters(self) -> None:
-        """Each node uses the voters of its own log."""
+        """Check that each node uses the latest voter set in its own log."""
         for node, quorum in self.nodes.items():
             if quorum is not None:
                 sets = [entry.record for entry in self.disks[node].entries if isinstance(entry.record, control.Voters)]
@@ -116,7 +121,9 @@ class Judges:
     def judge_leader(self, node: NodeId, epoch: RaftEpoch) -> None:
         assert self.leaders.setdefault(epoch, node) == node, f"two leaders of epoch {epoch}"
         if epoch < max(self.leaders):
-            return  # its votes came late: what was committed since is of a later epoch, and safe from this leader
+            # A stale leader whose votes arrived late: entries committed since have a later epoch, so it cannot
+            # overwrite them.
+            return
         log = self.disks[node]
         for offset, entry in enumerate(self.committed):
             if offset >= log.start:
@@ -137,7 +144,7 @@ class Judges:
             self.judge_majority(quorum, offset)
 
     def judge_majority(self, quorum: RaftNode, offset: int) -> None:
-        """Records that a leader commits end in its own epoch, and are on the disks of a majority."""
+        """Check that the last entry a leader commits has the leader's epoch and is durable on a majority of voters."""
         last = self.committed[offset - 1]
         assert last.epoch == quorum.epoch, f"committed up to {offset}, an entry of epoch {last.epoch}, by counting"
         holding = 0
@@ -151,7 +158,7 @@ class Judges:
         assert holding >= quorum.voters.majority, f"{offset} is on {holding} disks of {len(quorum.voters)}"
 
     def judge_logs(self) -> None:
-        """Logs with the same entry at an offset are equal below it."""
+        """Check log matching: two logs with the same entry at an offset are identical below that offset."""
         for i, a in enumerate(self.disks.values()):
             for b in list(self.disks.values())[:i]:
                 start = max(a.start, b.start)
@@ -162,15 +169,13 @@ class Judges:
                 assert sorted(agree, reverse=True) == agree, "logs that parted met again"
 
     def judge_end(self) -> None:
-        """After a while without faults there is one leader, and all nodes have its log and know that it is
-        committed.
-        """
+        """Check that, after a fault-free period, there is one leader and every node has its log and high watermark."""
         leader = self.leading()[-1:]
         assert leader, "nobody leads"
         quorum = self.nodes[leader[0]]
         assert quorum is not None
-        for node, other in self.nodes.items():
-            assert other is not None
-            assert (other.epoch, other.leader_id) == (quorum.epoch, leader[0]), f"{node} follows another"
-            assert other.high_watermark == quorum.log.end_offset == len(self.committed), f"{node} is behind"
-            assert other.log.end_offset == self.disks[node].end
+        for node, follower in self.nodes.items():
+            assert follower is not None
+            assert (follower.epoch, follower.leader_id) == (quorum.epoch, leader[0]), f"{node} follows another"
+            assert follower.high_watermark == quorum.log.end_offset == len(self.committed), f"{node} is behind"
+            assert follower.log.end_offset == self.disks[node].end

@@ -1,4 +1,4 @@
-"""Runs a simulated quorum: first with faults, then without; the checks run all the time."""
+"""Runs a simulated Raft quorum, first with faults and then without, checking invariants throughout."""
 
 from tests.sim.raft_wire import GUSTY, STORM
 from tests.sim.raft_world import World
@@ -6,16 +6,16 @@ from tests.sim.raft_world import World
 MISFORTUNES = 90
 
 
-def live(world: World) -> None:
-    """Raises AssertionError."""
+def run_scenario(world: World) -> None:
+    """Inject random faults, heal the quorum, and check that it converges. Raises AssertionError."""
     for _ in range(MISFORTUNES):
         world.run(world.now_ms + world.rng.randrange(world.weather.gap_ms))
-        world.mischief()
+        world.inject_random_event()
         if world.rng.random() < 0.3:
             world.judge_logs()
             world.judge_voters()
     world.heal()
-    # The longest that a message is late, some rounds of elections, and time to fetch.
+    # Allow for the longest message delay, several election rounds, and time to fetch.
     times = world.weather.settings
     world.run(world.now_ms + world.weather.latest_ms + 4 * times.fetch_timeout_ms)
     for node in world.leading():
@@ -27,7 +27,7 @@ def live(world: World) -> None:
 
 
 def play(seed: int) -> World:
-    """Run the kind of quorum that belongs to this seed: with fixed or changing voters, few or many faults."""
+    """Run the quorum scenario that the seed selects: static or dynamic voters, few or many faults."""
     weather = STORM if seed % 2 else GUSTY
     try:
         if seed % 3:
@@ -35,7 +35,7 @@ def play(seed: int) -> World:
             world = World(seed, weather, voters, seed % 2, snapshots=seed % 4 > 0, damage=voters > 2)
         else:
             world = World(seed, weather, voters=1 + seed % 4, observers=2, dynamic=True)
-        live(world)
+        run_scenario(world)
     except BaseException as e:
         e.add_note(f"in the raft world of seed {seed}")
         raise

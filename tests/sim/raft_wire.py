@@ -24,14 +24,14 @@ class Weather:
     gap_ms: int
 
 
-# Kafka's own time-outs: much work is done between the misfortunes.
+# Kafka's default timeouts: the quorum makes much progress between faults.
 GUSTY = Weather(RaftSettings(request_timeout_ms=700), 0.05, 0.05, 0.05, 3000, 0.001, 4000, 1500, 120)
-# Time-outs as short as the messages take: election upon election, answers that are older than three epochs.
+# Timeouts as short as the message latency: constant elections, and responses more than three epochs old.
 STORM = Weather(RaftSettings(40, 40, 80, 60, 5, 20), 0.1, 0.15, 0.2, 300, 0.01, 60, 60, 12)
 
 
 class Wire:
-    """cut: pairs of nodes whose messages are lost; calm: no more faults."""
+    """A lossy simulated network. `cut` holds the node pairs whose messages are lost; `calm` disables faults."""
 
     def __init__(self, rng: Random, weather: Weather, ids: list[NodeId]) -> None:
         self.rng, self.weather, self.ids = rng, weather, ids
@@ -40,16 +40,16 @@ class Wire:
         self.cut: set[tuple[NodeId, NodeId]] = set()
         self.heap: list[tuple[int, int, Callable[[], None]]] = []
 
-    def later(self, delay_ms: int, what: Callable[[], None]) -> None:
+    def later(self, delay_ms: int, callback: Callable[[], None]) -> None:
         self.count += 1
-        heapq.heappush(self.heap, (self.now_ms + delay_ms, self.count, what))
+        heapq.heappush(self.heap, (self.now_ms + delay_ms, self.count, callback))
 
     def carry(
         self, source: NodeId, to: NodeId, deliver: Callable[[], None], lost: Callable[[], None] = lambda: None
     ) -> None:
-        """Deliver a message late, twice, or never."""
+        """Deliver a message after a delay; it may be duplicated or lost."""
         if (source, to) in self.cut or (not self.calm and self.rng.random() < self.weather.lost):
-            if self.rng.random() < 0.5:  # sometimes the sender gets to know
+            if self.rng.random() < 0.5:  # sometimes the sender is notified of the loss
                 self.later(self.rng.randrange(30), lost)
             return
         delay = 1 + self.rng.randrange(15)

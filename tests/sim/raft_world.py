@@ -1,9 +1,8 @@
-"""A seeded world of raft nodes: disks that forget, a wire that loses, repeats and reorders (raft_wire.py), and judges
-who watch (raft_judges.py).
+"""Seeded simulation of Raft nodes, with disks that lose unflushed data, a network that drops, duplicates and reorders
+messages (raft_wire.py), and invariant checks (raft_judges.py).
 
-A node's disk keeps what was persisted, and of its log what was flushed; a crash, which may fall between any two
-effects, keeps of the rest as much as chance likes. The judges see all disks and logs, and know nothing of the core's
-inside.
+A crash can occur between any two effects. The disk keeps the persisted state, the flushed log, and a random prefix of
+the unflushed entries. The checks see all disks and logs, but not the internals of the Raft core.
 """
 
 import heapq
@@ -24,8 +23,8 @@ from kcli_server.raft.voters import Endpoint, RaftPeer, ReplicaKey, Voter, Voter
 from tests.sim.raft_judges import Disk, Entry, Judges
 from tests.sim.raft_wire import Weather, Wire
 
-LONGEST_STEP = 64  # effects that follow from one event, before somebody runs in a circle
-# Who asked, where, what, and in which life.
+LONGEST_STEP = 64  # limit on the follow-up events of one event; more indicates an infinite loop
+# A pending request: sender, destination, request, and the sender's incarnation.
 Waiting = tuple[NodeId, RaftPeer, rpc.Request, RaftNode | None]
 
 
@@ -42,16 +41,16 @@ def peer_of(node: int) -> RaftPeer:
 
 
 def snapshot_bytes(history: VoterHistory, committed: list[Entry], end: int) -> bytes:
-    """A snapshot: all payloads below its end, and the voters as they stand there."""
+    """Encode a snapshot: all payloads below offset `end`, and the voter set at that offset."""
     version, voters = history.at(end)
     record = [] if voters is None else [part.hex() for part in control.encode(voters.record())]
-    rows = [(entry.epoch, entry.payload) for entry in committed[:end]]
-    return json.dumps([version, record, rows]).encode()
+    entries = [(entry.epoch, entry.payload) for entry in committed[:end]]
+    return json.dumps([version, record, entries]).encode()
 
 
 class World(Wire, Judges):
-    """voters: the ids of the first voters; observers: nodes that only fetch; dynamic: the voters are in the log and may
-    change.
+    """A simulated Raft quorum of `voters` initial voters and `observers` fetch-only nodes. With `dynamic`, the voter
+    set is stored in the log and can change.
 
     damage  sometimes one disk loses written records; no other disk does before these are restored
     """
@@ -86,8 +85,8 @@ class World(Wire, Judges):
         while True:
             due = min([(until_ms, NodeId(0)), *((time, node) for node, time in self.deadlines.items())])
             if self.heap and self.heap[0][0] <= min(due[0], until_ms):
-                self.now_ms, _, what = heapq.heappop(self.heap)
-                what()
+                self.now_ms, _, callback = heapq.heappop(self.heap)
+                callback()
             elif due[0] < until_ms:
                 self.now_ms = max(self.now_ms, due[0])
                 self.step(due[1], events.Ticked())
@@ -95,7 +94,7 @@ class World(Wire, Judges):
                 self.now_ms = until_ms
                 return
 
-    # One node's shell.
+    # Running one node and executing its effects.
 
     def start(self, node: NodeId) -> None:
         """Start a node from its disk."""
@@ -154,12 +153,12 @@ class World(Wire, Judges):
         self.later(self.rng.randrange(self.weather.down_ms), lambda: self.start(node))
 
     def lose(self, disk: Disk) -> None:
-        """Damage a log that was written: it can be read up to some place only. Where all have all else, it can heal."""
-        for node, other in self.disks.items():
+        """Drop a random suffix of a written log. Only one disk is corrupt at a time, so that the quorum can recover."""
+        for node, node_disk in self.disks.items():
             quorum = self.nodes.get(node)
             is_complete = quorum is not None and quorum.log.is_whole
-            if is_complete and other.start + other.flushed >= len(self.committed):
-                other.damaged.clear()
+            if is_complete and node_disk.start + node_disk.flushed >= len(self.committed):
+                node_disk.damaged.clear()
         first_offset = max([disk.start, *(snapshot.offset for snapshot in disk.snapshots)])
         if not any(other.damaged for other in self.disks.values()) and first_offset < disk.end:
             end = self.rng.randrange(first_offset, disk.end)
@@ -225,14 +224,14 @@ class World(Wire, Judges):
 
     def install(self, disk: Disk, snapshot: OffsetAndEpoch) -> events.Event:
         data = disk.unfinished
-        rows = [tuple(row) for row in json.loads(data)[2]]
-        assert rows == [(entry.epoch, entry.payload) for entry in self.committed[: snapshot.offset]]
+        entries = [tuple(entry) for entry in json.loads(data)[2]]
+        assert entries == [(entry.epoch, entry.payload) for entry in self.committed[: snapshot.offset]]
         disk.snapshots, disk.start, disk.entries, disk.flushed = {snapshot: data}, snapshot.offset, [], 0
         version, voters = self.load(VoterHistory(self.initial), snapshot, data)
         return events.SnapshotInstalled(snapshot, version, voters)
 
     def load_later(self, node: NodeId, quorum: RaftNode, snapshot: OffsetAndEpoch) -> None:
-        """Reading a snapshot takes time, sometimes longer than the election timeout."""
+        """Complete a snapshot load after a delay, which sometimes exceeds the election timeout."""
         disk, fetched = self.disks[node], self.disks[node].fetched
 
         def loaded() -> None:
@@ -242,11 +241,12 @@ class World(Wire, Judges):
         self.later(self.rng.randrange(20 if self.rng.random() < 0.8 else self.weather.slow_flush_ms), loaded)
 
     def flush_later(self, node: NodeId, quorum: RaftNode) -> None:
-        """A flush takes time, and covers the data that existed when it began."""
+        """Complete a log flush after a delay; it covers only the entries that existed when it began."""
         disk, end, number = self.disks[node], self.disks[node].end, self.count
 
         def flushed() -> None:
-            if self.nodes[node] is quorum and number >= disk.cut_at:  # an older one had nothing left to do
+            # A flush that began before a truncation has nothing left to do.
+            if self.nodes[node] is quorum and number >= disk.cut_at:
                 assert end <= disk.end, "the log was cut while it was being flushed"
                 disk.flushed = max(disk.flushed, end - disk.start)
                 self.step(node, events.Flushed(end))
@@ -256,33 +256,33 @@ class World(Wire, Judges):
     def send(self, source: NodeId, peer: RaftPeer, request: rpc.Request) -> None:
         target = NodeId(peer.port - 9000)
         self.judge_request(source, request)
-        asker = self.nodes[source]
+        sender = self.nodes[source]
 
         def lost() -> None:
-            if self.nodes[source] is asker and asker is not None:
+            if self.nodes[source] is sender and sender is not None:
                 self.step(source, events.RequestFailed(peer, request))
 
         def deliver() -> None:
             if self.nodes.get(target) is None:
                 lost()
             elif isinstance(request, rpc.SupportRequest):
-                self.reply(target, (source, peer, request, asker), rpc.SupportResponse(ErrorCode.NONE, 0, 1))
+                self.reply(target, (source, peer, request, sender), rpc.SupportResponse(ErrorCode.NONE, 0, 1))
             else:
                 self.count += 1
-                self.tokens[self.count] = (source, peer, request, asker)
+                self.tokens[self.count] = (source, peer, request, sender)
                 self.step(target, events.RequestReceived(self.count, request))
 
         self.carry(source, target, deliver, lost)
 
     def answer(self, node: NodeId, token: object, response: rpc.Response) -> None:
         assert isinstance(token, int)
-        back = self.tokens.pop(token, None)
+        pending = self.tokens.pop(token, None)
         assert response_epoch(response) <= self.disks[node].state.epoch, "an epoch was shown before it was on disk"
-        if back is not None and isinstance(response, rpc.VoteResponse) and response.granted:
-            self.judge_vote(node, back[2])
+        if pending is not None and isinstance(response, rpc.VoteResponse) and response.granted:
+            self.judge_vote(node, pending[2])
         if isinstance(response, rpc.ChangeVotersResponse):
             self.answers.append(response)
-        if back is None:
+        if pending is None:
             return
         disk = self.disks[node]
         if isinstance(response, rpc.FetchResponse) and response.read_from >= 0:
@@ -291,19 +291,19 @@ class World(Wire, Judges):
             data = disk.snapshots[response.snapshot]
             piece = data[response.position :][: self.rng.randint(1, 4000)]
             response = replace(response, size=len(data), data=piece)
-        self.reply(node, back, response)
+        self.reply(node, pending, response)
 
-    def reply(self, node: NodeId, back: Waiting, response: rpc.Response) -> None:
-        source, peer, request, asker = back
+    def reply(self, node: NodeId, pending: Waiting, response: rpc.Response) -> None:
+        source, peer, request, sender = pending
 
         def deliver() -> None:
-            if self.nodes[source] is asker:
+            if self.nodes[source] is sender:
                 self.step(source, events.ResponseReceived(peer, request, response))
 
         self.carry(node, source, deliver)
 
     def read(self, disk: Disk, response: rpc.FetchResponse) -> rpc.FetchResponse:
-        """Read some entries, few as often as not: batches of one, and no entry of the next epoch behind them."""
+        """Fill a fetch response with a random, often small, number of entries, one per batch."""
         first = response.read_from - disk.start
         count = min(self.rng.choice((1, 1, 3, 100)), response.read_to - response.read_from)
         entries = disk.entries[first : first + count]
@@ -356,8 +356,10 @@ class World(Wire, Judges):
                 ),
             )
 
-    def mischief(self) -> None:
-        """Cause a random fault."""
+    def inject_random_event(self) -> None:
+        """Perform a random action: an append, voter change, network partition or repair, crash, resignation or
+        snapshot.
+        """
         draw = self.rng.random()
         leading = self.leading()
         if self.dynamic and leading and self.rng.random() < 0.1:

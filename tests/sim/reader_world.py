@@ -1,10 +1,10 @@
-"""kcli's group readers in a seed: what somebody prints of a topic, slowly, up to limits, until signals, in many lives.
+"""Seeded simulation of console consumers in a group, with slow output, message limits, signals and restarts.
 
-    report = run(seed)      # raises AssertionError that names what went wrong; one seed, one order of things
+    report = run(seed)      # raises AssertionError on a violation; the same seed gives the same event order
 
-The brokers are whole nodes, the readers are the console consumer's own run; between them, and behind the readers'
-output, everything is simulated. In the end every record has been printed, and none of them twice, unless a coordinator
-died in a rebalance and forgot its members: then they cannot commit what they printed last.
+The brokers and the console consumer run production code; the network and the output pipe are simulated. At the end
+every record must have been printed exactly once. Duplicates are allowed only if a coordinator crashed during a
+rebalance and lost its members, which then cannot commit what they printed last.
 """
 
 import asyncio
@@ -38,7 +38,7 @@ from tests.sim.doors import BIRTH_MS
 from tests.sim.kcli_network import SimNetwork
 from tests.sim.loop import simulate
 from tests.sim.nodes import PORT, SimNodes
-from tests.sim.story import unheard
+from tests.sim.story import no_trace
 from tests.sim.turns import Turns
 
 TOPIC, PARTITIONS = "t", 4
@@ -69,11 +69,11 @@ class Report:
     lives: int = 0
     signals: int = 0
     crashes: int = 0
-    left: int = 0  # how often a member left because nobody took what it printed
+    left: int = 0  # how often a member left the group because its output was blocked
 
 
 class Pipe:
-    """A pipe whose reader takes `rate` bytes per second, pauses, and may close it."""
+    """A simulated pipe whose reader drains it at a randomly changing rate, pauses, and may close it."""
 
     def __init__(self, turns: Turns, rng: Random, *, quick: bool = False) -> None:
         self._turns, self._rng, self._quick = turns, rng, quick
@@ -128,8 +128,10 @@ class World:
         await self.nodes.up()
         await self._create()
         first = await self._fill(self.rng.randint(50, 3_000))
-        # Whoever comes after the first one begins at the latest record, if nothing else is committed.
-        await self._life(Pipe(Turns(), self.rng, quick=True), "earliest", timeout_ms=30_000, most=1, stop_s=1e9)
+        # Later consumers may reset to the latest offset if the first one has not committed offsets.
+        await self._run_consumer(
+            Pipe(Turns(), self.rng, quick=True), "earliest", timeout_ms=30_000, max_messages=1, stop_s=1e9
+        )
         slots = self.rng.randint(1, 3)
         ends = self._loop.time() + 60
         more = asyncio.ensure_future(self._trickle(ends))
@@ -137,7 +139,9 @@ class World:
         await more
         while True:
             before = len(self.printed)
-            await self._life(Pipe(Turns(), self.rng, quick=True), "latest", timeout_ms=20_000, most=1 << 60, stop_s=1e9)
+            await self._run_consumer(
+                Pipe(Turns(), self.rng, quick=True), "latest", timeout_ms=20_000, max_messages=1 << 60, stop_s=1e9
+            )
             if len(self.printed) == before:
                 break
         self._judge()
@@ -145,15 +149,15 @@ class World:
         return self.report
 
     def _judge(self) -> None:
-        found = Counter(bytes(self.printed).splitlines())
-        missing = [line[:6] for line in self.expected if line not in found]
-        twice = [line[:6] for line, count in found.items() if count > 1]
-        strange = [line[:20] for line in found.keys() - {*self.expected}]
-        what = f"seed {self.report.seed}, {self._manner}"
-        assert not missing, f"{what}: {len(missing)} of {len(self.expected)} are lost: {missing[:5]}"
-        assert not strange, f"{what}: printed in part: {strange[:5]}"
+        counts = Counter(bytes(self.printed).splitlines())
+        missing = [line[:6] for line in self.expected if line not in counts]
+        twice = [line[:6] for line, count in counts.items() if count > 1]
+        unexpected = [line[:20] for line in counts.keys() - {*self.expected}]
+        context = f"seed {self.report.seed}, {self._manner}"
+        assert not missing, f"{context}: {len(missing)} of {len(self.expected)} are lost: {missing[:5]}"
+        assert not unexpected, f"{context}: printed in part: {unexpected[:5]}"
         assert self._forgotten or not twice, (
-            f"{what}: {len(twice)} of {len(self.expected)} are printed twice: {twice[:5]}"
+            f"{context}: {len(twice)} of {len(self.expected)} are printed twice: {twice[:5]}"
         )
         self.report.records = len(self.expected)
 
@@ -162,10 +166,10 @@ class World:
     async def _create(self) -> None:
         client = self.nodes.client(0)
         client.use_newest(ApiKey.CREATE_TOPICS)
-        answer = await client.call(
+        response = await client.call(
             ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic(TOPIC, PARTITIONS, 1)], 5000)
         )
-        assert answer.topics[0].error_code == ErrorCode.NONE
+        assert response.topics[0].error_code == ErrorCode.NONE
         client.disconnect()
 
     async def _trickle(self, ends: float) -> None:
@@ -185,28 +189,30 @@ class World:
         await self.nodes.ready(node)
 
     async def _fill(self, count: int) -> int:
-        """Write this many records to random partitions."""
+        """Produce `count` records to random partitions, and return the total produced so far."""
         while count > 0:
             size = min(count, self.rng.choice([1, 3, 40, 400]))
             lines = [b"%06d%s" % (len(self.expected) + n, b"x" * self.rng.choice([1, 90, 900])) for n in range(size)]
             now = BIRTH_MS + int(self._loop.time() * 1000)
             data = build([Record(0, now, None, line) for line in lines], codec=self.rng.choice([0, 0, 1, 4]))
             index = self.rng.randrange(PARTITIONS)
-            rows = [produce.PartitionProduceData(index, bytes(data))]
-            request = produce.ProduceRequest(None, -1, 5000, [produce.TopicProduceData(TOPIC, partition_data=rows)])
+            partitions = [produce.PartitionProduceData(index, bytes(data))]
+            request = produce.ProduceRequest(
+                None, -1, 5000, [produce.TopicProduceData(TOPIC, partition_data=partitions)]
+            )
             self.expected += lines
             await self._write(request)
             count -= size
         return len(self.expected)
 
     async def _write(self, request: produce.ProduceRequest) -> None:
-        """Try all brokers in turn, until one of them leads the partition."""
+        """Send the Produce request to each broker in turn until the partition leader accepts it."""
         for turn in range(1_000):
             client = self.nodes.client(self.nodes.brokers[turn % len(self.nodes.brokers)])
-            client.use(ApiKey.PRODUCE, 9)  # by name
-            answer = await client.call(ApiKey.PRODUCE, request)
+            client.use(ApiKey.PRODUCE, 9)  # this version identifies topics by name
+            response = await client.call(ApiKey.PRODUCE, request)
             client.disconnect()
-            if not answer.responses[0].partition_responses[0].error_code:
+            if not response.responses[0].partition_responses[0].error_code:
                 return
             await asyncio.sleep(0.01)
         raise AssertionError("nobody leads it")
@@ -214,17 +220,19 @@ class World:
     # --- the readers
 
     async def _slot(self, name: str, ends: float) -> None:
-        """One place at which readers follow one another, all by the same name if the group's members are static."""
+        """Run consumers one after another until `ends`; static members all use `name` as their group.instance.id."""
         while self._loop.time() < ends:
             await asyncio.sleep(self.rng.uniform(0, 5))
             stop_s = self.rng.choice([1e9, self.rng.uniform(0.1, 5), self.rng.uniform(1, 30)])
-            most = self.rng.choice([1 << 60, self.rng.randint(1, 1_000)])
+            max_messages = self.rng.choice([1 << 60, self.rng.randint(1, 1_000)])
             timeout = self.rng.choice([1_000, 5_000, 20_000])
             reset = self.rng.choice(["earliest", "latest"])
-            await self._life(Pipe(Turns(), self.rng), reset, name, timeout_ms=timeout, most=most, stop_s=stop_s)
+            await self._run_consumer(
+                Pipe(Turns(), self.rng), reset, name, timeout_ms=timeout, max_messages=max_messages, stop_s=stop_s
+            )
 
-    async def _life(
-        self, pipe: Pipe, reset: str, instance: str = "", *, timeout_ms: float, most: int, stop_s: float
+    async def _run_consumer(
+        self, pipe: Pipe, reset: str, instance: str = "", *, timeout_ms: float, max_messages: int, stop_s: float
     ) -> None:
         turns, loop = pipe._turns, self._loop
         self._clients += 1
@@ -236,7 +244,7 @@ class World:
         group = GroupSettings.of({**settings, "auto.offset.reset": reset}, "g")
         connection = Connection((("node0", PORT),), settings)
         network = SimNetwork(
-            turns, self.nodes.network.host(name), connection, self.rng, notice=partial(self._told, name)
+            turns, self.nodes.network.host(name), connection, self.rng, notice=partial(self._on_notice, name)
         )
 
         def check() -> None:
@@ -247,10 +255,12 @@ class World:
             with network:
                 network.start()
                 return group_reader.MemberReader(
-                    _task(timeout_ms, most, group), network, group, pipe, check, self.rng.randbytes
+                    _task(timeout_ms, max_messages, group), network, group, pipe, check, self.rng.randbytes
                 ).run()
 
-        self._trace(f"{loop.time():9.3f} {name} begins: most {most}, timeout {timeout_ms}, stops at {until:.1f}")
+        self._trace(
+            f"{loop.time():9.3f} {name} begins: most {max_messages}, timeout {timeout_ms}, stops at {until:.1f}"
+        )
         try:
             await turns.run(work)
         except Stopped:
@@ -258,20 +268,20 @@ class World:
         self._trace(f"{loop.time():9.3f} {name} ends with {pipe.taken.count(10)} lines")
         self.printed += pipe.taken
 
-    def _told(self, name: str, text: str) -> None:
+    def _on_notice(self, name: str, text: str) -> None:
         self.report.left += "max.poll.interval.ms" in text
         self._forgotten |= self.report.crashes > 0 and "has removed this member" in text
         self._trace(f"{self._loop.time():9.3f} {name}: {text}")
 
 
-def _task(timeout_ms: float, most: int, group: GroupSettings) -> reader.ReadTask:
+def _task(timeout_ms: float, max_messages: int, group: GroupSettings) -> reader.ReadTask:
     return reader.ReadTask(
         TopicSelection(TOPIC),
         FetchSettings(reset="earliest"),
         ReadRange(StartOffset(), until_end=False),
         Text({}),
         RecordFilter(),
-        most,
+        max_messages,
         timeout_ms,
         skip=False,
         until_end=False,
@@ -280,8 +290,8 @@ def _task(timeout_ms: float, most: int, group: GroupSettings) -> reader.ReadTask
     )
 
 
-def run(seed: int, trace: Callable[[str], None] = unheard) -> Report:
-    """Run one simulation. Raises AssertionError, which names the seed."""
+def run(seed: int, trace: Callable[[str], None] = no_trace) -> Report:
+    """Run one consumer group simulation. Raises AssertionError, which includes the seed."""
 
     async def main() -> Report:
         return await World(seed, trace).run()

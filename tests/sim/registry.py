@@ -23,14 +23,14 @@ class Registries:
         return page.status, page.body
 
     async def call(self, method: str, path: str, body: object = None, node: int = 0):
-        """The JSON of the response, which may be that of an error."""
+        """Send a request and return the JSON response body, which may describe an error."""
         return json.loads((await self.send(method, path, b"" if body is None else json.dumps(body).encode(), node))[1])
 
     async def register(self, subject: str, schema: object, node: int = 0):
         return await self.call("POST", f"/subjects/{subject}/versions", {"schema": json.dumps(schema)}, node)
 
     async def leader(self) -> int:
-        """Of `_schemas`, as soon as an active controller knows one."""
+        """Wait until the active controller knows a leader for `_schemas`, and return the leader's ID."""
         while True:
             if (controller := self.nodes.leader()) is not None:
                 leader = self.nodes[controller].broker.image.topics["_schemas"].partitions[0].leader

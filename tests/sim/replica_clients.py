@@ -1,8 +1,8 @@
 """Clients of the simulated partition: idempotent producers and consumers.
 
-They write what they see into one history (tests/support/history.py). Each asks the leader of some metadata that it has
-seen, and never of older metadata than it has gone by (KIP-320). One question is open at a time; a client that loses
-patience asks again, and what the old question brings is not heard.
+All clients record what they observe in one history (tests/support/history.py). Each sends to the leader in its view of
+the metadata, and never goes back to older metadata (KIP-320). A client has one request in flight; after a timeout it
+retries and ignores the response to the earlier request.
 """
 
 from collections.abc import Coroutine
@@ -28,8 +28,8 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 PLACE = "t-0"
-PATIENCE = 0.15  # the chance that a client that waits asks again, whenever it is its turn
-RENEWAL = 0.05  # the chance that a producer starts anew before a window
+PATIENCE = 0.15  # the probability, on each turn, that a waiting client times out and retries
+RENEWAL = 0.05  # the probability that a producer takes a new producer ID before a window of batches
 
 
 class Batch(NamedTuple):
@@ -40,37 +40,37 @@ class Batch(NamedTuple):
 class _Client:
     def __init__(self, world: "World", name: str) -> None:
         self.world, self.name = world, name
-        self._seen = 0  # the metadata that it goes by
+        self._seen = 0  # index of the metadata image that the client uses
         self._question = 0
         self._waits = False
 
     def _target(self) -> "Replica":
-        """The leader according to the newest metadata that the client has, or sometimes to newer metadata."""
+        """Return the leader according to the client's metadata, which is sometimes refreshed first."""
         world = self.world
         if world.rng.random() < 0.7:
             self._seen = world.rng.randint(self._seen, len(world.images) - 1)
         return world.replicas[world.leader_by(self._seen)]
 
-    def _ask(self) -> int | None:
-        """The number of the next request, or None while the client still waits."""
+    def _next_request_id(self) -> int | None:
+        """Return the ID of the next request, or None while the client is still waiting for a response."""
         if self._waits and self.world.rng.random() > PATIENCE:
             return None
         self._question, self._waits = self._question + 1, True
         return self._question
 
-    def _heard(self, question: int) -> bool:
-        """Whether the client still waits for the response to this request."""
-        mine = self._waits and question == self._question
-        if mine:
+    def _accept_response(self, request_id: int) -> bool:
+        """Return whether the client was waiting for the response to this request, and if so stop waiting."""
+        is_awaited = self._waits and request_id == self._question
+        if is_awaited:
             self._waits = False
-        return mine
+        return is_awaited
 
 
 class Writer(_Client):
-    """Sends several batches at a time in order, until each is acknowledged.
+    """An idempotent producer that sends a window of batches in order and retries until each is acknowledged.
 
-    Who leads by the newest metadata never refuses a window for its order, restarted or not: it knows a producer's last
-    batches.
+    The current leader must never reject a window as out of order, even after a restart, because it knows each
+    producer's last batches.
     """
 
     def __init__(self, world: "World", name: str, producer_id: int, width: int) -> None:
@@ -88,14 +88,14 @@ class Writer(_Client):
             if not may_begin:
                 return
             self._begin()
-        question = self._ask()
-        if question is None:
+        request_id = self._next_request_id()
+        if request_id is None:
             return
-        target, window, lives = self._target(), tuple(self._window), self._producer_id
-        self.world.send(self.name, target.node, lambda: self._arrive(target, question, window, lives))
+        target, window, producer_id = self._target(), tuple(self._window), self._producer_id
+        self.world.send(self.name, target.node, lambda: self._arrive(target, request_id, window, producer_id))
 
     def renew(self) -> bool:
-        """Continue as a new producer, as after a restart; False: some batches have no response yet."""
+        """Switch to a new producer ID, as after a restart. Return False if batches are still unacknowledged."""
         if self._window:
             return False
         self._producer_id, self._sequence = self._producer_id + 100, 0
@@ -113,122 +113,126 @@ class Writer(_Client):
             for value in values:
                 self.world.note("invoke", "send", self.name, value=value)
 
-    def _arrive(self, target: "Replica", question: int, window: tuple[Batch, ...], lives: int) -> None:
-        """On the broker: append the batches in order, up to the first one that is refused."""
+    def _arrive(self, target: "Replica", request_id: int, window: tuple[Batch, ...], producer_id: int) -> None:
+        """On the broker: append the batches in order, up to the first one that is rejected."""
         partition = target.partition
         code = ErrorCode.NONE
         if partition is None:
             return
         current = self.world.leads_now(target)
-        for row in window:
+        for pending in window:
             try:
-                staged = partition.stage(self._data(row, lives), all_replicas=True, origin=AppendOrigin.CLIENT)
+                staged = partition.stage(
+                    self._data(pending, producer_id), all_replicas=True, origin=AppendOrigin.CLIENT
+                )
             except Rejected as e:
                 code = e.code
                 break
-            answer = partial(self._done, target, row, staged.base_offset, lives)
-            target.acks.append((staged.last_offset, partition.leader_epoch, answer))
+            on_commit = partial(self._done, target, pending, staged.base_offset, producer_id)
+            target.acks.append((staged.last_offset, partition.leader_epoch, on_commit))
         target.writes.flush()
         if code != ErrorCode.NONE:
-            self.world.send(target.node, self.name, lambda: self._refused(question, code, lives, current=current))
+            self.world.send(
+                target.node, self.name, lambda: self._refused(request_id, code, producer_id, current=current)
+            )
         self.world.settle(target)
 
-    def _data(self, row: Batch, producer_id: int) -> bytearray:
-        records = [batch.Record(0, self.world.clock.timestamp_ms(), None, value.encode()) for value in row.values]
-        return bytearray(build(records, producer_id=producer_id, producer_epoch=0, base_sequence=row.base_sequence))
+    def _data(self, pending: Batch, producer_id: int) -> bytearray:
+        records = [batch.Record(0, self.world.clock.timestamp_ms(), None, value.encode()) for value in pending.values]
+        return bytearray(build(records, producer_id=producer_id, producer_epoch=0, base_sequence=pending.base_sequence))
 
-    def _done(self, target: "Replica", row: Batch, base_offset: int, lives: int) -> None:
+    def _done(self, target: "Replica", pending: Batch, base_offset: int, producer_id: int) -> None:
         """On the broker: the batch is committed, and the response is sent."""
 
-        def hear() -> None:
-            if lives != self._producer_id or row not in self._window:
+        def on_response() -> None:
+            if producer_id != self._producer_id or pending not in self._window:
                 return
-            self._window.remove(row)
+            self._window.remove(pending)
             self._waits = bool(self._window) and self._waits
-            for at, value in enumerate(row.values, base_offset):
+            for at, value in enumerate(pending.values, base_offset):
                 self.world.note("ok", "send", self.name, value=value, offset=at)
 
         self.world.acked(target)
-        self.world.send(target.node, self.name, hear)
+        self.world.send(target.node, self.name, on_response)
 
-    def _refused(self, question: int, code: ErrorCode, lives: int, *, current: bool) -> None:
-        if not self._heard(question) or lives != self._producer_id:
+    def _refused(self, request_id: int, code: ErrorCode, producer_id: int, *, current: bool) -> None:
+        if not self._accept_response(request_id) or producer_id != self._producer_id:
             return
         if code in (ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, ErrorCode.UNKNOWN_PRODUCER_ID) and current:
             raise AssertionError(f"forgotten-producer: {self.name} was told {code.name} by the one who leads")
 
 
 class Reader(_Client):
-    """Reads the partition from its start, and requests its end."""
+    """A consumer that fetches the partition from the beginning and queries its end offset."""
 
     def __init__(self, world: "World", name: str) -> None:
         super().__init__(world, name)
         self.position = 0
 
     def act(self) -> None:
-        question = self._ask()
-        if question is None:
+        request_id = self._next_request_id()
+        if request_id is None:
             return
         target = self._target()
         if self.world.rng.random() < 0.6:
             at = self.position
-            self.world.send(self.name, target.node, lambda: self._fetch(target, question, at))
+            self.world.send(self.name, target.node, lambda: self._fetch(target, request_id, at))
         else:
             self.world.note("invoke", "end", self.name)
-            self.world.send(self.name, target.node, lambda: self._find(target, question))
+            self.world.send(self.name, target.node, lambda: self._find(target, request_id))
 
-    def _fetch(self, target: "Replica", question: int, at: int) -> None:
+    def _fetch(self, target: "Replica", request_id: int, at: int) -> None:
         partition, world = target.partition, self.world
         if partition is None:
             return
         current, request = world.leads_now(target), FetchRequest(replica_id=-1, isolation_level=0)
-        want = FetchPartition(0, -1, at, partition_max_bytes=world.rng.choice([1, 1000]))
+        fetch_partition = FetchPartition(0, -1, at, partition_max_bytes=world.rng.choice([1, 1000]))
         try:
-            row = FetchResult(request, None).read_partition(partition, want, 1_000, minimum_one=True)
+            result = FetchResult(request, None).read_partition(partition, fetch_partition, 1_000, minimum_one=True)
         except Rejected as e:
-            row = PartitionData(0, e.code, -1, records=b"")
-        row.records = bytes(cast(Any, row.records) or b"")
-        world.send(target.node, self.name, lambda: self._take(question, at, row, current=current))
+            result = PartitionData(0, e.code, -1, records=b"")
+        result.records = bytes(cast(Any, result.records) or b"")
+        world.send(target.node, self.name, lambda: self._take(request_id, at, result, current=current))
 
-    def _take(self, question: int, at: int, row: PartitionData, *, current: bool) -> None:
-        if not self._heard(question):
+    def _take(self, request_id: int, at: int, result: PartitionData, *, current: bool) -> None:
+        if not self._accept_response(request_id):
             return
-        outside = row.error_code == ErrorCode.OFFSET_OUT_OF_RANGE and current
+        outside = result.error_code == ErrorCode.OFFSET_OUT_OF_RANGE and current
         assert not outside, f"out-of-range: {self.name} read up to {at}, and the one who leads has not got that"
-        data = cast(bytes, row.records)
-        rows: list[tuple[int, str]] = []
+        data = cast(bytes, result.records)
+        polled: list[tuple[int, str]] = []
         for where, head in batch.headers(data):
-            found = [(r.offset, bytes(r.value or b"").decode()) for r in body.of_batch(data, where) if r.offset >= at]
-            rows += found
+            records = [(r.offset, bytes(r.value or b"").decode()) for r in body.of_batch(data, where) if r.offset >= at]
+            polled += records
             self.position = max(self.position, head.next_offset)
-        if rows:
-            self.world.note("ok", "poll", self.name, rows=tuple(rows), start=at)
+        if polled:
+            self.world.note("ok", "poll", self.name, rows=tuple(polled), start=at)
 
-    def _find(self, target: "Replica", question: int) -> None:
-        """ListOffsets, by its own handler."""
+    def _find(self, target: "Replica", request_id: int) -> None:
+        """On the broker: look up the latest offset with the production ListOffsets handler."""
         if target.partition is None:
             return
         topic = ListOffsetsTopic("t", [ListOffsetsPartition(0, timestamp=LATEST)])
-        answer = _at_once(
+        response = _at_once(
             list_offsets.handle(
-                cast(Broker, _Door(target.partition)),
+                cast(Broker, _BrokerStub(target.partition)),
                 cast(RequestContext, _Newest),
                 ListOffsetsRequest(replica_id=-1, topics=[topic]),
             )
         )
-        row = answer.topics[0].partitions[0]
+        result = response.topics[0].partitions[0]
 
-        def hear() -> None:
-            if self._heard(question) and row.error_code == ErrorCode.NONE:
-                self.world.note("ok", "end", self.name, offset=row.offset)
+        def on_response() -> None:
+            if self._accept_response(request_id) and result.error_code == ErrorCode.NONE:
+                self.world.note("ok", "end", self.name, offset=result.offset)
 
-        self.world.send(target.node, self.name, hear)
+        self.world.send(target.node, self.name, on_response)
 
 
-def _at_once(answer: Coroutine[Any, Any, T]) -> T:
+def _at_once(coroutine: Coroutine[Any, Any, T]) -> T:
     """Run a coroutine that never has to wait, and return its result."""
     try:
-        answer.send(None)
+        coroutine.send(None)
     except StopIteration as end:
         return cast(T, end.value)
     raise AssertionError("it waits")
@@ -238,7 +242,7 @@ class _Newest:
     api_version = 11
 
 
-class _Door:
+class _BrokerStub:
     """The parts of a broker that the ListOffsets handler uses."""
 
     def __init__(self, partition: Partition) -> None:

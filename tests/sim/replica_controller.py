@@ -1,4 +1,4 @@
-"""The controller of the simulated partition: the production decisions, each committed at once."""
+"""The controller of the simulated partition: production decision logic, with each decision committed immediately."""
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 CLUSTER = "a-cluster-of-tests-abc"
 TOPIC = TopicId(UUID(int=500))
 NODES = tuple(map(NodeId, (1, 2, 3)))
-MAX_LAG_MS = 120  # that a replica may lag and stay in sync
+MAX_LAG_MS = 120  # how long a replica may lag and stay in the ISR
 STATIC = {"min.insync.replicas": "2"}
 PREFERRED = 0
 
@@ -44,7 +44,7 @@ class Controller:
         self._world = world
         self._incarnations = 0
         self._open: dict[NodeId, ProposeIsr] = {}  # the last proposal of each leader
-        self._refused: dict[int, ProposeIsr] = {}  # by identity: the same words may be another proposal
+        self._refused: dict[int, ProposeIsr] = {}  # keyed by identity, because two distinct proposals can compare equal
         self.commit(
             r.FeatureLevelRecord(METADATA_VERSION, LATEST_METADATA_VERSION),
             r.FeatureLevelRecord(ELR_VERSION, 1),
@@ -120,54 +120,56 @@ class Controller:
         self.commit(*brokers.unfence_broker(self.image, STATIC, replica.node).records)
 
     def recover(self) -> None:
-        """If no replica is known to have every record, elect the one with the longest log, once all have reported
-        theirs."""
+        """Run unclean recovery: if no replica is known to have every record, elect the one with the longest log once
+        all have reported their logs.
+        """
         self.commit(*recovered(self.image, STATIC, TOPIC, self._world.replicas))
 
     def elect_preferred(self) -> None:
         request = ElectLeadersRequest(PREFERRED, [TopicPartitions("t", [0])])
         self.commit(*elect_leaders.elect_leaders(self.image, STATIC, request).records)
 
-    def proposal(self, replica: "Replica", partition: Partition, wanted: ProposeIsr) -> Callable[[], bool]:
-        """AlterPartition: how to ask, as often as one likes; False once there is nothing to ask.
+    def proposal(self, replica: "Replica", partition: Partition, proposed: ProposeIsr) -> Callable[[], bool]:
+        """Return a function that sends or resends the AlterPartition request, and returns False once the proposal is
+        obsolete.
 
-        An answer counts for the proposal that it answers, as on one connection. Copies come when they like, also after
-        another one was refused.
+        A response applies only to its own proposal, as on a single connection. Duplicate requests can arrive at any
+        time, even after another copy was rejected.
         """
         world, leader = self._world, partition.leader
         assert leader is not None
         members = [
-            BrokerState(each, replica.epoch if each == replica.node else leader.broker_epoch(each))
-            for each in sorted(wanted.isr)
+            BrokerState(node, replica.epoch if node == replica.node else leader.broker_epoch(node))
+            for node in sorted(proposed.isr)
         ]
-        row = RequestPartitionData(0, leader.epoch, (), members, partition_epoch=wanted.partition_epoch)
-        request = AlterPartitionRequest(replica.node, replica.epoch, [RequestTopicData(TOPIC, [row])])
-        self._open[replica.node] = wanted
+        partition_data = RequestPartitionData(0, leader.epoch, (), members, partition_epoch=proposed.partition_epoch)
+        request = AlterPartitionRequest(replica.node, replica.epoch, [RequestTopicData(TOPIC, [partition_data])])
+        self._open[replica.node] = proposed
 
-        def ask() -> None:
+        def handle_request() -> None:
             try:
                 decision = alter_partition.alter_isr(self.image, STATIC, request)
             except Rejected:
                 return
             self.commit(*decision.records)
-            answer = decision.response.topics[0].partitions[0]
-            members, epoch = frozenset(map(NodeId, answer.isr)), answer.partition_epoch
-            world.send("controller", replica.node, lambda: hear(ErrorCode(answer.error_code), members, epoch))
+            result = decision.response.topics[0].partitions[0]
+            members, epoch = frozenset(map(NodeId, result.isr)), result.partition_epoch
+            world.send("controller", replica.node, lambda: on_response(ErrorCode(result.error_code), members, epoch))
 
-        def hear(code: ErrorCode, members: frozenset[NodeId], epoch: int) -> None:
-            if partition.leader is not leader or self._open[replica.node] is not wanted:
+        def on_response(code: ErrorCode, members: frozenset[NodeId], epoch: int) -> None:
+            if partition.leader is not leader or self._open[replica.node] is not proposed:
                 return
             if code == ErrorCode.INELIGIBLE_REPLICA:
-                self._refused[id(wanted)] = wanted
+                self._refused[id(proposed)] = proposed
                 partition.proposal_refused()
             elif code == ErrorCode.NONE:
                 partition.isr_committed(members, epoch)
 
-        def again() -> bool:
-            still = partition.leader is leader and leader.partition_epoch == wanted.partition_epoch
-            if still and self._open[replica.node] is wanted and id(wanted) not in self._refused:
+        def send_request() -> bool:
+            is_current = partition.leader is leader and leader.partition_epoch == proposed.partition_epoch
+            if is_current and self._open[replica.node] is proposed and id(proposed) not in self._refused:
                 leader.proposal_sent()
-                world.send(replica.node, "controller", ask)
-            return still
+                world.send(replica.node, "controller", handle_request)
+            return is_current
 
-        return again
+        return send_request

@@ -23,7 +23,7 @@ class Clock:
 
 
 class Died(BaseException):
-    """A replica's process ends in the middle of a disk operation."""
+    """Raised when a replica's process crashes in the middle of a disk operation."""
 
     def __init__(self, replica: "Replica") -> None:
         self.replica = replica
@@ -36,13 +36,14 @@ class Replica:
     node: NodeId
     disk: MemoryDisk
     epoch: BrokerEpoch = UNREGISTERED
-    clean: BrokerEpoch = UNREGISTERED  # the registration that it stopped in, if it stopped cleanly
-    seen: int = -1  # the metadata that it has replayed: an index
-    hw: int = 0  # its checkpoint
-    fuse: int | None = None  # disk operations until it dies
+    clean: BrokerEpoch = UNREGISTERED  # the broker epoch at the last shutdown, if it was clean
+    seen: int = -1  # index of the last metadata image replayed
+    hw: int = 0  # the checkpointed high watermark
+    fuse: int | None = None  # disk operations left until it crashes
     partition: Partition | None = None
     writes: StagedWrites = field(default_factory=StagedWrites)
-    acks: list[tuple[int, LeaderEpoch, Callable[[], None]]] = field(default_factory=list)  # last offset, epoch, answer
+    # Last offset, epoch, callback.
+    acks: list[tuple[int, LeaderEpoch, Callable[[], None]]] = field(default_factory=list)
 
     @property
     def hw_now(self) -> int:

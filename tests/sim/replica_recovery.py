@@ -20,8 +20,10 @@ class Holder(Protocol):
 def recovered(
     image: Image, static: Mapping[str, str], topic: TopicId, replicas: Mapping[NodeId, Holder]
 ) -> tuple[Record, ...]:
-    """The records that elect the longest log of an offline partition; none while a replica is offline or lacks
-    metadata."""
+    """Return the metadata records that elect the replica with the longest log of a leaderless partition.
+
+    There are none while a replica is offline or has outdated metadata.
+    """
     partition = image.partition(topic, 0)
     if (
         partition is None

@@ -19,7 +19,7 @@ class Troubles:
         self._world = world
 
     def may_lose_power(self, replica: "Replica") -> bool:
-        """Whether a host may lose its page cache: only while another replica in sync has all records."""
+        """Return whether a host may lose its page cache: only while another replica in the ISR has all records."""
         return bool(set(self._world.controller.registration.isr) - {replica.node})
 
     def strike(self, replica: "Replica") -> None:
@@ -62,12 +62,12 @@ class Troubles:
             self._world.crash(replica, power=self.may_lose_power(replica) and rng.random() < 0.6)
 
     def usurp(self) -> None:
-        """Leave only the shortest log among the replicas that can be elected."""
+        """Fence all brokers but the electable replica with the shortest log."""
         registration = self._world.controller.registration
         up = [self._world.replicas[node] for node in (*registration.isr, *registration.elr)]
-        able = [each for each in up if each.partition is not None and each.seen >= each.epoch]
+        able = [replica for replica in up if replica.partition is not None and replica.seen >= replica.epoch]
         if able:
-            least = min(able, key=lambda each: each.partition.log.leo if each.partition else 0)
+            least = min(able, key=lambda replica: replica.partition.log.leo if replica.partition else 0)
             self._world.tell(f"all but node {least.node} are fenced")
             for node in NODES:
                 if node != least.node:

@@ -1,14 +1,15 @@
-"""One partition in a seed: three replicas with the production cores, logs and decisions, over a wire that loses,
-repeats and reorders; brokers are fenced, killed and lose their page cache, and the metadata reaches each in its time.
+"""A seeded simulation of one partition: three replicas with the production logic and logs, on a network that loses,
+repeats and reorders messages. Brokers are fenced, are killed and lose their page cache; metadata reaches each with a
+delay.
 
-    tally = run(seed)           # raises AssertionError that names what went wrong; one seed, one trace
+    tally = run(seed)           # raises AssertionError on an anomaly; the same seed gives the same trace
 
-Fetches are answered by the Fetch handler's own code, ISRs are decided by the controller's. There is no loop and no
-clock but the world's steps. Producers and consumers (tests/sim/replica_clients.py) write down what they see. Trouble
-prefers the moments that are dangerous: just after an acknowledgement, while an ISR changes, while a follower cuts its
-log; then it likes to leave the one to be elected that may be and has least. A crash may fall between any two operations
-of a disk, a message may come when nobody expects it any more. Told afterwards by the history checker: nothing
-acknowledged is lost or doubled; and by the logs: they agree.
+The production Fetch handler serves the fetches, and the production controller code decides the ISR. There is no event
+loop, and the clock advances only with the simulation's steps. Producers and consumers (tests/sim/replica_clients.py)
+record what they see. Faults prefer the dangerous moments: just after an acknowledgement, during an ISR change, and
+while a follower truncates its log. They then often leave only the replica with the shortest log electable. A crash may
+fall between any two disk operations, and a message may arrive very late. At the end the history checker verifies that
+no acknowledged record is lost or duplicated, and the logs must be identical.
 """
 
 from collections.abc import Callable
@@ -35,7 +36,7 @@ from tests.sim.replica_controller import MAX_LAG_MS, NODES, TOPIC, Controller
 from tests.sim.replica_parts import UNREGISTERED, Clock, Died, Replica
 from tests.sim.replica_plots import Plots
 from tests.sim.replica_troubles import Host, Message, Troubles
-from tests.sim.story import unheard
+from tests.sim.story import no_trace
 from tests.sim.tally import Tally
 from tests.support import history
 from tests.support.history import FINAL, Event
@@ -46,26 +47,26 @@ HEAL_ROUNDS = 400
 
 
 class World:
-    def __init__(self, seed: int, trace: Callable[[str], None] = unheard) -> None:
+    def __init__(self, seed: int, trace: Callable[[str], None] = no_trace) -> None:
         self.seed, self.rng, self.clock, self.trace = seed, Random(seed), Clock(), trace
         self.wire: list[Message] = []
         self.cut: set[tuple[Host, Host]] = set()
-        self.retries: list[Callable[[], bool]] = []  # of proposals that nobody has answered
+        self.retries: list[Callable[[], bool]] = []  # of ISR proposals that have no response yet
         self.replicas = {node: self._replica(node) for node in NODES}
         self.events: list[Event] = []
         self.tally = Tally()
         self.truncations = 0
-        self.late: list[tuple[int, Message]] = []  # messages that come when nobody expects them any more
-        self.deaf: dict[NodeId, int] = {}  # who hears no metadata, and until when
-        self.lame: dict[NodeId, int] = {}  # who does not fetch, and until when
-        self.hot: NodeId | None = None  # who is in the middle of something
+        self.late: list[tuple[int, Message]] = []  # delayed messages, with their delivery times
+        self.deaf: dict[NodeId, int] = {}  # brokers that receive no metadata, and until when
+        self.lame: dict[NodeId, int] = {}  # brokers that do not fetch, and until when
+        self.hot: NodeId | None = None  # the broker that has just reached a dangerous moment
         self.controller = Controller(self)
         self.troubles, self.plots = Troubles(self), Plots(self)
         rng = self.rng
         self.writers = [Writer(self, f"w{n}", n, rng.choice([1, 1, 3])) for n in range(rng.randint(1, 3))]
         self.readers = [Reader(self, f"r{n}") for n in range(2)]
-        self.gusts = rng.choice([0.005, 0.01, 0.03])  # how often there is trouble
-        self.temper = rng.choice([0.0, 0.02, 0.05, 0.1])  # how much of it waits for something that is easy to get wrong
+        self.gusts = rng.choice([0.005, 0.01, 0.03])  # the probability of a fault in each step
+        self.temper = rng.choice([0.0, 0.02, 0.05, 0.1])  # the probability of a fault at a dangerous moment
         self.segment_bytes = rng.choice([600, 2_000, 100_000])
         self.plotted = {rng.randrange(STEPS) for _ in range(rng.randint(0, 3))}
         for replica in self.replicas.values():
@@ -101,7 +102,7 @@ class World:
         return self.controller.images
 
     def leader_by(self, index: int) -> NodeId:
-        """The leader according to this metadata; any broker if there is none."""
+        """Return the leader in the metadata image at `index`, or a random broker if there is no leader."""
         registration = self.images[index].partition(TOPIC, 0)
         leader = -1 if registration is None else registration.leader
         return NodeId(leader) if leader >= 0 else self.rng.choice(NODES)
@@ -130,7 +131,7 @@ class World:
             0,
             log,
             PartitionHost(
-                self.clock, replica.writes, lambda partition, wanted: self.propose(replica, partition, wanted)
+                self.clock, replica.writes, lambda partition, proposal: self.propose(replica, partition, proposal)
             ),
             hw=self.rng.randint(0, replica.hw),
         )
@@ -154,7 +155,7 @@ class World:
         """Kill a broker; the controller learns of it at once or later."""
         assert replica.partition is not None
         replica.hw = max(replica.hw, replica.partition.hw)
-        replica.partition.leader = replica.partition.follower = None  # the dead answer nobody
+        replica.partition.leader = replica.partition.follower = None  # a dead broker sends no responses
         self.tell(f"node {replica.node} {'loses power' if power else 'is killed'} at {replica.partition.log.leo}")
         replica.partition, replica.fuse, replica.clean = None, None, UNREGISTERED
         replica.disk.crash(self.rng, temper if power else Temper.KEEP)
@@ -179,13 +180,13 @@ class World:
         if partition is None or partition.leader is None:
             replica.acks = []
             return
-        for row in list(replica.acks):
-            offset, epoch, answer = row
+        for pending_ack in list(replica.acks):
+            offset, epoch, acknowledge = pending_ack
             if epoch != partition.leader_epoch:
-                replica.acks.remove(row)
+                replica.acks.remove(pending_ack)
             elif partition.hw > offset and not partition.leader.below_min_isr:
-                replica.acks.remove(row)
-                answer()
+                replica.acks.remove(pending_ack)
+                acknowledge()
 
     def acked(self, replica: Replica) -> None:
         """Called when a broker sends an acknowledgement."""
@@ -196,9 +197,9 @@ class World:
     def send(self, source: Host, target: Host, act: Callable[[], None]) -> None:
         self.wire.append((source, target, act))
 
-    def propose(self, replica: Replica, partition: Partition, wanted: ProposeIsr) -> None:
-        """Send the leader's proposal, at once or later, until it is answered or outdated."""
-        again = self.controller.proposal(replica, partition, wanted)
+    def propose(self, replica: Replica, partition: Partition, proposal: ProposeIsr) -> None:
+        """Send the leader's ISR proposal, now or later, and retry until it gets a response or is outdated."""
+        again = self.controller.proposal(replica, partition, proposal)
         self.hot = replica.node
         if self.rng.random() < 0.2 or again():
             self.retries.append(again)
@@ -209,20 +210,20 @@ class World:
     def deliver(self) -> None:
         at = self.rng.randrange(len(self.wire))
         self.wire[at], self.wire[-1] = self.wire[-1], self.wire[at]
-        row = self.wire.pop()
+        message = self.wire.pop()
         chance = self.rng.random()
-        if chance < 0.08 or row[:2] in self.cut:
+        if chance < 0.08 or message[:2] in self.cut:
             self.tally.faults += 1
             return
         if chance < 0.16:
             self.tally.faults += 1
-            self.wire.append(row)
+            self.wire.append(message)
         elif chance < 0.22:
             self.tally.faults += 1
-            self.late.append((self.clock.now + self.rng.randint(10, 150), row))
+            self.late.append((self.clock.now + self.rng.randint(10, 150), message))
             if chance < 0.19:
                 return
-        row[2]()
+        message[2]()
 
     def fetch(self, replica: Replica, max_bytes: int = 1_000) -> None:
         partition = replica.partition
@@ -234,25 +235,27 @@ class World:
         )
         epoch = replica.epoch
 
-        def ask() -> None:
-            row = self.serve(leader, replica.node, epoch, want)
-            if row is not None:
-                self.send(leader.node, replica.node, lambda: hear(row))
+        def deliver_request() -> None:
+            partition_data = self.serve(leader, replica.node, epoch, want)
+            if partition_data is not None:
+                self.send(leader.node, replica.node, lambda: deliver_response(partition_data))
 
-        def hear(row: PartitionData) -> None:
+        def deliver_response(partition_data: PartitionData) -> None:
             if replica.partition is not partition or partition.follower is not core:
                 return
             before = partition.leo
-            response = partition.handle_fetch_response(at, row)
+            response = partition.handle_fetch_response(at, partition_data)
             if partition.leo < before:
                 self.truncations += 1
                 self.hot = replica.node
                 self.tell(f"node {replica.node} cuts its log from {before} to {partition.leo}")
             if isinstance(response, Locate):
                 self.locate(replica, partition, at, leader)
-            assert not isinstance(response, BackOff) or row.error_code, f"stuck: {partition.log.epochs.entries}"
+            assert not isinstance(response, BackOff) or partition_data.error_code, (
+                f"stuck: {partition.log.epochs.entries}"
+            )
 
-        self.send(replica.node, leader.node, ask)
+        self.send(replica.node, leader.node, deliver_request)
 
     def serve(self, leader: Replica, node: NodeId, epoch: int, want: FetchPartition) -> PartitionData | None:
         if leader.partition is None:
@@ -262,12 +265,12 @@ class World:
         request = FetchRequest(replica_id=node, isolation_level=0)
         try:
             result = FetchResult(request, Follower(node, epoch, eligible))
-            row = result.read_partition(leader.partition, want, 1_000, minimum_one=True)
+            partition_data = result.read_partition(leader.partition, want, 1_000, minimum_one=True)
         except Rejected as e:
             return PartitionData(0, e.code, -1, current_leader=LeaderIdAndEpoch(), records=b"")
         self.settle(leader)
-        row.records = bytes(row.records or b"")  # type: ignore[arg-type]
-        return row
+        partition_data.records = bytes(partition_data.records or b"")  # type: ignore[arg-type]
+        return partition_data
 
     def locate(self, replica: Replica, partition: Partition, at: Position, leader: Replica) -> None:
         if leader.partition is not None and leader.partition.leader is not None:
@@ -275,21 +278,21 @@ class World:
             partition.handle_leader_range(at, leader.partition.log_start_offset, leader.partition.leo)
             self.tell(f"node {replica.node} was out of range: from {before} to {partition.leo}")
 
-    # -- what happens
+    # -- simulation steps
 
     def step(self) -> None:
         now = self.clock.now = self.clock.now + 1
         rng = self.rng
         if self.late:
-            self.wire += [row for due, row in self.late if due <= now]
-            self.late = [each for each in self.late if each[0] > now]
+            self.wire += [message for due, message in self.late if due <= now]
+            self.late = [delayed for delayed in self.late if delayed[0] > now]
         if now in self.plotted:
             self.plots.play()
         elif self.hot is not None and rng.random() < self.temper:
             self.troubles.ambush()
-        self.go_on(self.replicas[rng.choice(NODES)], rng.random())
+        self.advance(self.replicas[rng.choice(NODES)], rng.random())
 
-    def go_on(self, replica: Replica, chance: float) -> None:
+    def advance(self, replica: Replica, chance: float) -> None:
         rng, now = self.rng, self.clock.now
         if chance < self.gusts:
             self.troubles.strike(replica)
@@ -363,7 +366,7 @@ class World:
                 act()
         assert all(writer.idle for writer in self.writers), "unanswered: a producer waits for ever"
 
-    # -- judgement
+    # -- final checks
 
     def judge(self) -> None:
         registration = self.controller.registration
@@ -371,13 +374,15 @@ class World:
         assert set(registration.isr) == set(NODES), f"under-replicated: {registration}"
         logs = {replica.node: self.content(replica) for replica in self.replicas.values()}
         log = logs[registration.leader]
-        found = (
+        records = (
             (r.offset, bytes(r.value or b"").decode()) for at, _ in batch.headers(log) for r in body.of_batch(log, at)
         )
-        self.note("ok", "poll", FINAL, rows=tuple(found), start=0)
+        self.note("ok", "poll", FINAL, rows=tuple(records), start=0)
         anomalies = history.check(self.events)
         assert not anomalies, "\n".join(map(str, anomalies[:10]))
-        assert all(each == log for each in logs.values()), f"different-bytes: {[len(log) for log in logs.values()]}"
+        assert all(replica_log == log for replica_log in logs.values()), (
+            f"different-bytes: {[len(log) for log in logs.values()]}"
+        )
 
     def content(self, replica: Replica) -> bytes:
         partition = replica.partition
@@ -390,8 +395,8 @@ class World:
         return data
 
 
-def run(seed: int, steps: int = STEPS, trace: Callable[[str], None] = unheard) -> Tally:
-    """Run one simulation. Raises AssertionError, which names the seed."""
+def run(seed: int, steps: int = STEPS, trace: Callable[[str], None] = no_trace) -> Tally:
+    """Run one simulation. Raises AssertionError, with the seed in a note."""
     world = World(seed, trace)
     try:
         return world.run(steps)

@@ -1,9 +1,9 @@
-"""A replicated cluster in a seed: whole nodes, producers and consumers, crashes, clean stops and cut links.
+"""A seeded simulation of a replicated cluster: whole nodes, producers, consumers, crashes, clean stops and cut links.
 
-    report = run(seed)      # raises AssertionError that names what went wrong; one seed, one trace
+    report = run(seed)      # raises AssertionError on an anomaly; the same seed gives the same trace
 
-Topics have three replicas, and min.insync.replicas is 2; producers ask for acks of all. Told in the end by the history
-checker: no acknowledged record is lost, none is there twice, offsets stay. And all replicas have the same bytes.
+Topics have three replicas and min.insync.replicas=2; producers use acks=all. At the end the history checker verifies
+that no acknowledged record is lost or duplicated and that offsets do not change. All replicas must have the same bytes.
 """
 
 import asyncio
@@ -27,7 +27,7 @@ from tests.sim.actors import Consumer, Place, Producer, Scene, end_of
 from tests.sim.client import Broken, Client, Connection
 from tests.sim.nodes import PORT, SimNodes
 from tests.sim.quorum_world import HEAL_S, WatchedNode, Witness
-from tests.sim.story import unheard
+from tests.sim.story import no_trace
 from tests.support import history
 from tests.support.history import FINAL, Event
 
@@ -43,15 +43,15 @@ PROPERTIES = {
     "broker.heartbeat.interval.ms": "500",
     "unclean.recovery.timeout.ms": "60000",  # no replica stays away for as long
 }
-# Half of what a world costs is idle nodes that ask one another for news.
+# Half of a simulation's cost is idle nodes that poll one another.
 QUIET = PROPERTIES | {
     "replica.fetch.wait.max.ms": "1000",
     "broker.heartbeat.interval.ms": "1000",
     "metadata.max.idle.interval.ms": "5000",
 }
-TOLD_S = 2  # in which followers hear of the last high watermark
-PATIENCE_S = 6.0  # of clients: a little longer than a broker takes to say that it has no answer
-FIRST_EPOCH_VERSION = 4  # of ListOffsets: clients before it cannot tell a deposed leader from the one they know
+HW_PROPAGATION_S = 2  # how long followers may take to learn the last high watermark
+PATIENCE_S = 6.0  # the clients' timeout: a little longer than a broker takes to report a request timeout
+FIRST_EPOCH_VERSION = 4  # of ListOffsets: older versions have no leader epoch, so they cannot detect a deposed leader
 
 
 @dataclass
@@ -72,8 +72,8 @@ class Led(NamedTuple):
 class LeaderClient(Client):
     """A client that finds the leader of one partition.
 
-    As a Kafka client it never turns back from a leader epoch that it has seen to an older one (KIP-320): a leader that
-    was deposed and has not heard of it would show it less than it knows.
+    Like a Kafka client, it never goes back to an older leader epoch than it has seen (KIP-320): a leader that does not
+    know yet that it was deposed would return stale data.
     """
 
     patience_s = PATIENCE_S
@@ -88,12 +88,12 @@ class LeaderClient(Client):
         return self._led.epoch
 
     def look(self) -> bool:
-        found = self._find()
-        if found.epoch >= self._led.epoch:
-            self._led = found
-            if found.host != self._host:
+        latest = self._find()
+        if latest.epoch >= self._led.epoch:
+            self._led = latest
+            if latest.host != self._host:
                 self.disconnect()
-                self._host = found.host
+                self._host = latest.host
         return self._led.leads
 
     async def _connected(self) -> Connection:
@@ -118,24 +118,24 @@ class World(quorum_world.World):
         self.events: list[Event] = []
         self._actors: list[asyncio.Task[None]] = []
         self._scenes: list[Scene] = []
-        self._wound: tuple[NodeId, BrokerEpoch] | None = None  # who lost power, in which registration
+        self._wound: tuple[NodeId, BrokerEpoch] | None = None  # the broker that lost power, and its broker epoch
 
     @property
     def places(self) -> tuple[Place, ...]:
         return tuple(place for place in PLACES if place.topic in self.topics)
 
     async def run(self) -> quorum_world.Report:
-        self.nodes.wear()
+        self.nodes.randomize_hardware()
         await self.nodes.up()
         for name, config in self.topics.items():
             await self._make_topic(name, config)
-        await self._alike()
+        await self._wait_until_converged()
         for number, place in enumerate(self.places):
             scene = self._scene(place)
-            mains = [Producer(scene, f"p{number}{letter}", place).run for letter in "ab"[: self.rng.randint(1, 2)]]
+            mains = [Producer(scene, f"p{number}{suffix}", place).run for suffix in "ab"[: self.rng.randint(1, 2)]]
             mains.append(Consumer(scene, f"c{number}", place).run)
             self._actors += [asyncio.get_running_loop().create_task(main()) for main in mains]
-        await self._trouble()
+        await self._inject_faults()
         await self._heal()
         await self._in_sync()
         await asyncio.sleep(self.rng.uniform(0, 2))
@@ -154,18 +154,18 @@ class World(quorum_world.World):
         return self.report
 
     async def _make_topic(self, name: str, config: dict[str, str]) -> None:
-        rows = [CreatableTopicConfig(key, value) for key, value in config.items()]
-        request = CreateTopicsRequest([CreatableTopic(name, 2, 3, configs=rows)], 5000)
+        configs = [CreatableTopicConfig(key, value) for key, value in config.items()]
+        request = CreateTopicsRequest([CreatableTopic(name, 2, 3, configs=configs)], 5000)
         while True:
             client = self.nodes.client(self.rng.choice(self.nodes.brokers))
             client.use_newest(ApiKey.CREATE_TOPICS)
             try:
-                answer = await client.call(ApiKey.CREATE_TOPICS, request)
+                response = await client.call(ApiKey.CREATE_TOPICS, request)
             except Broken:
                 continue
             finally:
                 client.disconnect()
-            if answer.topics[0].error_code in (ErrorCode.NONE, ErrorCode.TOPIC_ALREADY_EXISTS):
+            if response.topics[0].error_code in (ErrorCode.NONE, ErrorCode.TOPIC_ALREADY_EXISTS):
                 self.created[name] = True
                 return
             await asyncio.sleep(0.1)
@@ -192,7 +192,9 @@ class World(quorum_world.World):
         return LeaderClient(network, self.rng, lambda: self._leader_of(place))
 
     def _leader_of(self, place: Place) -> Led:
-        """The leader and its epoch; any broker with epoch -1 if there is none."""
+        """Return the partition's leader and leader epoch; a random broker if it has no leader, with epoch -1 if
+        unknown.
+        """
         topic = self.image.topics.get(place.topic)
         registration = None if topic is None else topic.partitions[place.index]
         if registration is None:
@@ -210,12 +212,12 @@ class World(quorum_world.World):
             self._ids = {name: topic.topic_id for name, topic in self.image.topics.items()}
         return self._ids
 
-    # -- troubles
+    # -- faults
 
     async def _crash(self) -> None:
-        """A host may lose its page cache while all replicas have all; till they have again, others are merely killed.
+        """Crash one node or all. A node may lose its page cache only while all replicas are in sync.
 
-        Without syncing no more is promised: two hosts that lose power may be all that had a record.
+        Without fsync Kafka promises no more: two hosts that lose power may hold the only copies of a record.
         """
         healed = self._healed()
         living = [node.id for node in self.nodes.nodes if node.process.alive]
@@ -230,7 +232,7 @@ class World(quorum_world.World):
             self.nodes.crash(node_id, power=power)
             self.report.power_cuts += power
             self.report.crashes += not power
-            self._later(self.rng.choice([0.0, self.rng.uniform(0, 8)]), node_id)
+            self._restart_later(self.rng.choice([0.0, self.rng.uniform(0, 8)]), node_id)
 
     def _healed(self) -> bool:
         """Whether the data that the last power cut destroyed has been copied back."""
@@ -242,7 +244,7 @@ class World(quorum_world.World):
             self._wound = None
         return True
 
-    # -- judgement
+    # -- final checks
 
     @staticmethod
     def _lagging(image: Image) -> list[str]:
@@ -253,7 +255,7 @@ class World(quorum_world.World):
         ]
 
     async def _in_sync(self) -> None:
-        """After healing, no partition is under-replicated."""
+        """Wait until no partition is under-replicated. Raises AssertionError on timeout."""
         try:
             async with asyncio.timeout(HEAL_S):
                 while True:
@@ -275,14 +277,14 @@ class World(quorum_world.World):
             client.disconnect()
         anomalies = history.check(self.events, frozenset(map(str, self.places)))
         assert not anomalies, "\n".join(map(str, anomalies[:10]))
-        await self._told()
+        await self._wait_for_hw_propagation()
         for place in self.places:
             self._same_bytes(place)
         await super()._judge()
 
-    async def _told(self) -> None:
+    async def _wait_for_hw_propagation(self) -> None:
         """Wait for a while until the followers know the last high watermark."""
-        until_s = asyncio.get_running_loop().time() + TOLD_S
+        until_s = asyncio.get_running_loop().time() + HW_PROPAGATION_S
         while any(replica.hw < replica.leo for place in self.places for replica in self._replicas(place)):
             if asyncio.get_running_loop().time() > until_s:
                 return
@@ -302,12 +304,12 @@ class World(quorum_world.World):
         assert len(texts) == 1, f"the logs of {place} differ in [{start}, {end}): {[len(text) for text in texts]} bytes"
         epochs = [replica.log.epochs.entries for replica in replicas]
         written = [[entry for entry in epoch if entry[1] < end] for epoch in epochs]
-        assert all(each == written[0] for each in written), f"{place}: epochs differ: {epochs}"
+        assert all(entries == written[0] for entries in written), f"{place}: epochs differ: {epochs}"
 
 
 @asynccontextmanager
 async def _in_time(anomaly: str) -> AsyncIterator[None]:
-    """Raise an error that names what did not happen in time."""
+    """Raise AssertionError with the message `anomaly` if the block does not finish in time."""
     try:
         async with asyncio.timeout(5 * HEAL_S):
             yield
@@ -323,8 +325,8 @@ def _bytes(partition: Partition, start: int, end: int) -> bytes:
     return data
 
 
-def run(seed: int, seconds: float = 12, trace: Callable[[str], None] = unheard) -> Report:
-    """Run one simulation. Raises AssertionError, which names the seed."""
+def run(seed: int, seconds: float = 12, trace: Callable[[str], None] = no_trace) -> Report:
+    """Run one simulation. Raises AssertionError, with the seed in a note."""
     report = quorum_world.run(seed, seconds, trace, World)
     assert isinstance(report, Report)
     return report

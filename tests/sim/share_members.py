@@ -1,7 +1,7 @@
 """Members of a share group in a simulated cluster: they fetch, accept, release and reject records, or die.
 
-What the brokers told each of them goes into one Ledger, which knows what may not be. A member reads one partition, so
-that it has one session.
+All responses that the members receive go into one Ledger, which checks the invariants. A member reads one partition, so
+that it has one share session.
 """
 
 import asyncio
@@ -34,11 +34,11 @@ Held = tuple[int, int]  # first and last offset
 class Ledger:
     """The state of the records of one partition, according to the responses that members got.
 
-    written    those that a producer knows to be there
-    done       accepted or rejected, and the member was told that this holds
-    attempted  somebody said so, and does not know whether it holds
-    rejected   those that are done because they were rejected; maybe_rejected: also those without a response
-    delivered  how often, as members were told
+    written    offsets that were acknowledged to a producer
+    done       accepted or rejected, and the broker confirmed the acknowledgement
+    attempted  a member sent an accept or reject, which may or may not have taken effect
+    rejected   done by rejection; maybe_rejected also has the rejections without a response
+    delivered  the highest delivery count that a member saw, by offset
     """
 
     written: set[int] = field(default_factory=set)
@@ -49,7 +49,7 @@ class Ledger:
     delivered: dict[int, int] = field(default_factory=dict)
 
     def given(self, first: int, last: int, count: int, done_before: set[int]) -> None:
-        """done_before: the records that were certainly done when the broker gave these out."""
+        """Record a delivery, and check that it has no offset of `done_before`, the records already known to be done."""
         assert 0 < count <= LIMIT, f"{first}-{last} is delivered for the {count}th time"
         for offset in range(first, last + 1):
             assert offset not in done_before, f"{offset} is done, and is delivered again"
@@ -69,14 +69,17 @@ class Ledger:
 
     @property
     def waits(self) -> list[int]:
-        """Records that somebody has yet to accept. One that was delivered very often may have been given up: the last
-        answers that had it may have been lost."""
+        """The offsets that a member has yet to accept or reject.
+
+        Records with a high delivery count are left out: the broker may have archived them after deliveries whose
+        responses were lost.
+        """
         settled = self.done | self.attempted
-        return sorted(each for each in self.written - settled if self.delivered.get(each, 0) < LIMIT // 2)
+        return sorted(offset for offset in self.written - settled if self.delivered.get(offset, 0) < LIMIT // 2)
 
 
 class ShareMember:
-    """find: a client to any broker, or to the one of this id; lead: one to the partition's leader."""
+    """A share consumer. `find` returns a client for a broker id (-1: any broker), `lead` for the partition leader."""
 
     def __init__(
         self,
@@ -101,27 +104,33 @@ class ShareMember:
             try:
                 await self._live(f"{self._name}.{self._lives}", leader)
             except Broken:
-                pass  # whatever it was told last, it has heard
+                pass  # every response that arrived is already in the ledger
             finally:
                 leader.disconnect()
             await asyncio.sleep(self._rng.uniform(0.05, 0.5))
 
     async def _live(self, member_id: str, leader: Client) -> None:
-        """Raises Broken."""
+        """Fetch and acknowledge in one share session until an error, a simulated death or the end. Raises Broken."""
         held, epoch = list[Held](), 0
         while not self.stopping:
             if epoch % 8 == 0:
                 await self._report(member_id)
             if not self.behaving and self._rng.random() < 0.05:
                 if self._rng.random() < 0.5:
-                    return  # it dies with all that it has
+                    return  # the member dies while it holds acquired records
                 await asyncio.sleep(self._rng.uniform(0.5, 2) * LOCK_MS / 1000)
             kinds = [self._kind() for _ in held]
-            answer = await self._fetch(leader, member_id, epoch, held, kinds)
-            if answer.error_code or any(row.error_code for topic in answer.responses for row in topic.partitions):
+            response = await self._fetch(leader, member_id, epoch, held, kinds)
+            if response.error_code or any(
+                partition.error_code for topic in response.responses for partition in topic.partitions
+            ):
                 return
-            rows = [row for topic in answer.responses for row in topic.partitions]
-            held = [(record.first_offset, record.last_offset) for row in rows for record in row.acquired_records]
+            partitions = [partition for topic in response.responses for partition in topic.partitions]
+            held = [
+                (record.first_offset, record.last_offset)
+                for partition in partitions
+                for record in partition.acquired_records
+            ]
             epoch += 1
 
     def _kind(self) -> int:
@@ -129,15 +138,17 @@ class ShareMember:
 
     async def _report(self, member_id: str) -> None:
         """Send a heartbeat, which also creates the state of the partitions. Raises Broken."""
-        anybody = self._find(-1)
+        any_broker = self._find(-1)
         try:
-            anybody.use_newest(ApiKey.FIND_COORDINATOR)
-            found = await anybody.call(ApiKey.FIND_COORDINATOR, FindCoordinatorRequest(coordinator_keys=["workers"]))
+            any_broker.use_newest(ApiKey.FIND_COORDINATOR)
+            response = await any_broker.call(
+                ApiKey.FIND_COORDINATOR, FindCoordinatorRequest(coordinator_keys=["workers"])
+            )
         finally:
-            anybody.disconnect()
-        if found.coordinators[0].error_code:
+            any_broker.disconnect()
+        if response.coordinators[0].error_code:
             raise Broken("there is no coordinator")
-        coordinator = self._find(found.coordinators[0].node_id)
+        coordinator = self._find(response.coordinators[0].node_id)
         try:
             coordinator.use_newest(ApiKey.SHARE_GROUP_HEARTBEAT)
             request = ShareGroupHeartbeatRequest("workers", member_id, 0, None, [self._place.topic])
@@ -149,36 +160,38 @@ class ShareMember:
         self, leader: Client, member_id: str, epoch: int, held: list[Held], kinds: list[int]
     ) -> ShareFetchResponse:
         """Acknowledge the acquired records and fetch more. Raises Broken."""
-        ledger, said = self._ledger, list(zip(held, kinds, strict=True))
+        ledger, acknowledgements = self._ledger, list(zip(held, kinds, strict=True))
         now = asyncio.get_running_loop().time
         sent_s, done_when_sent = now(), set(ledger.done)
 
-        def heard(answer: ShareFetchResponse) -> None:
-            rows = [row for topic in answer.responses for row in topic.partitions]
-            if not answer.error_code and not any(row.acknowledge_error_code for row in rows):
-                for (first, last), kind in said:
+        def on_response(response: ShareFetchResponse) -> None:
+            partitions = [partition for topic in response.responses for partition in topic.partitions]
+            if not response.error_code and not any(partition.acknowledge_error_code for partition in partitions):
+                for (first, last), kind in acknowledgements:
                     if kind != RELEASE:
                         ledger.holds(first, last, kind)
-            # A cut link can hold a response back until its locks have ended, and others have done its records.
+            # A cut link can delay a response until its locks have expired and other members have finished its records.
             is_outdated = (now() - sent_s) * 1000 > LOCK_MS
-            for each in [record for row in rows for record in row.acquired_records]:
+            for acquired in [record for partition in partitions for record in partition.acquired_records]:
                 ledger.given(
-                    each.first_offset,
-                    each.last_offset,
-                    each.delivery_count,
+                    acquired.first_offset,
+                    acquired.last_offset,
+                    acquired.delivery_count,
                     done_when_sent if is_outdated else ledger.done,
                 )
 
-        for (first, last), kind in said:
+        for (first, last), kind in acknowledgements:
             if kind != RELEASE:
                 ledger.says(first, last, kind)
-        batches = [AcknowledgementBatch(first, last, [kind]) for (first, last), kind in said]
+        batches = [AcknowledgementBatch(first, last, [kind]) for (first, last), kind in acknowledgements]
         topics = (
             [FetchTopic(self._topic_id, [FetchPartition(self._place.index, batches)])] if batches or not epoch else []
         )
-        most = self._rng.choice((3, 20))
-        request = ShareFetchRequest("workers", member_id, epoch, 300, 1, 1 << 20, most, most, topics=topics)
-        answer: ShareFetchResponse = await leader.call(ApiKey.SHARE_FETCH, request, heard)
-        if answer.error_code == ErrorCode.SHARE_SESSION_NOT_FOUND:
+        max_records = self._rng.choice((3, 20))
+        request = ShareFetchRequest(
+            "workers", member_id, epoch, 300, 1, 1 << 20, max_records, max_records, topics=topics
+        )
+        response: ShareFetchResponse = await leader.call(ApiKey.SHARE_FETCH, request, on_response)
+        if response.error_code == ErrorCode.SHARE_SESSION_NOT_FOUND:
             raise Broken("another leader")
-        return answer
+        return response

@@ -1,10 +1,10 @@
-"""Share groups in a seed: producers write, members of one group read, while brokers crash and links are cut.
+"""A seeded simulation of a share group: producers write and members read, while brokers crash and links are cut.
 
-    report = run(seed)      # raises AssertionError that names what went wrong; one seed, one trace
+    report = run(seed)      # raises AssertionError on an anomaly; the same seed gives the same trace
 
-Told by the ledgers (`share_members`): a record that was accepted or rejected is not delivered again, and not accepted
-again; no record is delivered more often than the limit. And in the end: every record that a producer knows to be there
-was accepted, rejected, or given up; every rejected record has a dead letter, and no accepted one has.
+The ledgers (`share_members`) check that an accepted or rejected record is not delivered or accepted again, and that no
+record exceeds the delivery count limit. At the end, every record acknowledged to a producer must be accepted, rejected
+or archived. Every rejected record must have a dead-letter record, and no accepted record may have one.
 """
 
 import asyncio
@@ -29,9 +29,9 @@ from tests.sim.actors import Place
 from tests.sim.client import Broken
 from tests.sim.nodes import SimNodes
 from tests.sim.quorum_world import HEAL_S, WatchedNode
-from tests.sim.replicated_world import QUIET, TOLD_S, TOPICS
+from tests.sim.replicated_world import HW_PROPAGATION_S, QUIET, TOPICS
 from tests.sim.share_members import LIMIT, LOCK_MS, Ledger, ShareMember
-from tests.sim.story import unheard
+from tests.sim.story import no_trace
 
 GROUP = 32
 MEMBERS = 3  # of each partition
@@ -72,7 +72,7 @@ class World(replicated_world.World):
         for name, config in TOPICS.items():
             await self._make_topic(name, config)
         await self._make_topic(DEAD_LETTERS, {"errors.deadletterqueue.group.enable": "true"})
-        await self._alike()
+        await self._wait_until_converged()
         await self._configure_group()
         loop = asyncio.get_running_loop()
         for place, ledger in self.ledgers.items():
@@ -84,10 +84,10 @@ class World(replicated_world.World):
                 member = ShareMember(name, place, topic_id, ledger, rng, partial(group_world.World._find, self), lead)
                 self.members.append(member)
                 self._actors.append(loop.create_task(member.run()))
-        await self._trouble()
+        await self._inject_faults()
         await self._heal()
         await self._in_sync()
-        await asyncio.sleep(2)  # there may have been nobody to write to
+        await asyncio.sleep(2)  # the producers may have had no leader to write to so far
         self._writing = False
         for member in self.members:
             member.behaving = True
@@ -98,7 +98,7 @@ class World(replicated_world.World):
         async with asyncio.timeout(5 * HEAL_S):
             await asyncio.gather(*self._actors)
         await quorum_world.World._judge(self)
-        await asyncio.sleep(TOLD_S + 1)  # followers hear of the last high watermark
+        await asyncio.sleep(HW_PROPAGATION_S + 1)  # followers learn the last high watermark
         for index in range(2):
             self._same_bytes(Place(SHARE_STATE_TOPIC, index))
         self.report.records = sum(len(ledger.written) for ledger in self.ledgers.values())
@@ -111,10 +111,10 @@ class World(replicated_world.World):
         request = IncrementalAlterConfigsRequest([AlterConfigsResource(GROUP, "workers", [earliest, dead_letters])])
         client = self.nodes.client(self.nodes.brokers[0])
         try:
-            answer = await client.call(ApiKey.INCREMENTAL_ALTER_CONFIGS, request)
+            response = await client.call(ApiKey.INCREMENTAL_ALTER_CONFIGS, request)
         finally:
             client.disconnect()
-        assert not answer.responses[0].error_code, answer
+        assert not response.responses[0].error_code, response
 
     async def _write(self, place: Place, ledger: Ledger) -> None:
         rng, client = Random(self.rng.random()), self._leader_client(place)
@@ -122,20 +122,25 @@ class World(replicated_world.World):
         while self._writing:
             count = rng.randint(1, 8)
             data = build([Record(at, 0, None, b"work") for at in range(count)])
-            rows = [PartitionProduceData(place.index, data)]
-            topic = TopicProduceData(place.topic, self._topic_id(place.topic), rows)
+            partitions = [PartitionProduceData(place.index, data)]
+            topic = TopicProduceData(place.topic, self._topic_id(place.topic), partitions)
             try:
-                answer = await client.call(ApiKey.PRODUCE, ProduceRequest(acks=-1, timeout_ms=5000, topic_data=[topic]))
+                response = await client.call(
+                    ApiKey.PRODUCE, ProduceRequest(acks=-1, timeout_ms=5000, topic_data=[topic])
+                )
             except Broken:
                 continue
-            row = answer.responses[0].partition_responses[0]
-            if not row.error_code:
-                ledger.written.update(range(row.base_offset, row.base_offset + count))
+            partition = response.responses[0].partition_responses[0]
+            if not partition.error_code:
+                ledger.written.update(range(partition.base_offset, partition.base_offset + count))
             await asyncio.sleep(rng.uniform(0, 0.3))
         client.disconnect()
 
     async def _check_dead_letters(self) -> None:
-        """Members still fetch meanwhile, so a new leader writes the letters that the former one has left."""
+        """Check the dead-letter topic.
+
+        Members keep fetching, so a new leader writes what its predecessor left unwritten.
+        """
         for place, ledger in self.ledgers.items():
             for _ in range(HEAL_S):
                 offsets = self._offsets_in_dead_letters(place)
@@ -151,13 +156,15 @@ class World(replicated_world.World):
             self.report.dead_letters += len(offsets)
 
     def _offsets_in_dead_letters(self, place: Place) -> set[int]:
-        """Each place has another index, and so a partition of the letters for itself."""
+        """Return the source offsets in the dead-letter records of `place`, which has a dead-letter partition to
+        itself.
+        """
         replica = self.nodes[self.nodes.brokers[0]].broker.partition(DEAD_LETTERS, place.index)
         offsets, position = set[int](), 0
         while position < replica.hw:
             batches = replica.read(position, 1 << 20, replica.hw, minimum_one=True)
-            letters = (letter for at, _ in batch.headers(batches.data) for letter in body.of_batch(batches.data, at))
-            offsets |= {int(dict(letter.headers)["__dlq.errors.offset"] or b"") for letter in letters}
+            records = (record for at, _ in batch.headers(batches.data) for record in body.of_batch(batches.data, at))
+            offsets |= {int(dict(record.headers)["__dlq.errors.offset"] or b"") for record in records}
             position = batches.next_offset
         return offsets
 
@@ -174,7 +181,7 @@ class World(replicated_world.World):
             raise AssertionError(f"records are lost, or nobody gets them: {left}") from None
 
 
-def run(seed: int, seconds: float = 10, trace: Callable[[str], None] = unheard) -> Report:
+def run(seed: int, seconds: float = 10, trace: Callable[[str], None] = no_trace) -> Report:
     """Run one simulation. Raises AssertionError, which names the seed."""
     report = quorum_world.run(seed, seconds, trace, World)
     assert isinstance(report, Report)

@@ -1,8 +1,8 @@
 """Slow consumers of a log that is appended to, truncated, compacted, deleted and created again meanwhile.
 
-Each asks for all that there is from some offset on, takes it in pieces, and pauses between them. It must get the bytes
-that were there when it asked; or the beginning of them, and the end of its connection. The log, its disk and the
-connections are the production code's; `run(seed)` raises AssertionError.
+Each consumer requests everything from some offset on, reads the response in pieces, and pauses between them. It must
+get the bytes that the log had at the time of the request, or a prefix of them followed by a disconnect. The log, its
+disk and the connections are production code; `run(seed)` raises AssertionError.
 """
 
 import asyncio
@@ -22,10 +22,10 @@ from kcli_server.net.connection import ConnectionOptions
 from kcli_server.net.connection_limits import PORTION_BYTES, ConnectionLimits
 from kcli_server.net.connection_registry import ConnectionRegistry
 from kcli_server.net.listener import listen
-from kcli_server.net.service import Answer, ConnectionPeer, Service
+from kcli_server.net.service import ConnectionPeer, Service, ServiceResult
 from tests.sim.loop import simulate
 from tests.sim.network import MemoryNetwork
-from tests.sim.story import unheard
+from tests.sim.story import no_trace
 from tests.support.logs import FOLDER, NOW, new_disk, open_log
 
 READERS, STEPS, PORT = 3, 120, 9092
@@ -37,7 +37,9 @@ _number = Struct(">i")
 
 @dataclass
 class Report:
-    """whole, cut_short: answers; changes: of the log, but for appends"""
+    """Counts of one run: complete (`whole`) and interrupted (`cut_short`) responses, and log `changes` except
+    appends.
+    """
 
     records: int = 0
     whole: int = 0
@@ -46,7 +48,7 @@ class Report:
 
 
 class Reader(asyncio.Protocol):
-    """Checks the received bytes: a response begins with the number under which `expected` has its content."""
+    """Checks the received bytes: each response begins with the index of its content in `expected`."""
 
     def __init__(self, rng: Random, report: Report, expected: list[bytes]) -> None:
         self._rng, self._report, self._expected, self._answer = rng, report, expected, bytearray()
@@ -59,9 +61,9 @@ class Reader(asyncio.Protocol):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast(asyncio.Transport, transport)
-        self._ask()
+        self._send_request()
 
-    def _ask(self) -> None:
+    def _send_request(self) -> None:
         if not self._ended:
             self._transport.write(bytes(4))  # a frame without content
 
@@ -75,12 +77,12 @@ class Reader(asyncio.Protocol):
         if len(received) == len(expected):
             self._answer = bytearray()
             self._report.whole += 1
-            asyncio.get_running_loop().call_later(self._rng.uniform(0, 1), self._ask)
+            asyncio.get_running_loop().call_later(self._rng.uniform(0, 1), self._send_request)
         elif self._rng.random() < 0.5:
             self._transport.pause_reading()
-            asyncio.get_running_loop().call_later(self._rng.uniform(0, 1), self._read_on)
+            asyncio.get_running_loop().call_later(self._rng.uniform(0, 1), self._resume_reading)
 
-    def _read_on(self) -> None:
+    def _resume_reading(self) -> None:
         if not self._ended:
             self._transport.resume_reading()
 
@@ -93,10 +95,10 @@ class World:
     def __init__(self, seed: int, trace: Callable[[str], None]) -> None:
         self.rng, self.trace, self.report = Random(seed), trace, Report()
         self.disk = new_disk()
-        self.files = OpenFiles(self.disk, limit=2)  # so that files are closed while answers wait
+        self.files = OpenFiles(self.disk, limit=2)  # so that files are closed while responses are pending
         self.registry = ConnectionRegistry(ConnectionLimits())
         self.log = self._opened()
-        self.expected: list[bytes] = []  # the content of each answer
+        self.expected: list[bytes] = []  # the content of each response
 
     def _opened(self) -> PartitionLog:
         policy = frozenset({"compact", "delete"})
@@ -106,7 +108,7 @@ class World:
         loop, network = asyncio.get_running_loop(), MemoryNetwork(Random(self.rng.random()))
         await listen(network.host("broker"), ConnectionOptions(self.registry, self._serve, lambda: None), "", PORT)
         self.append()
-        changes = (self.truncate, self.begin_anew, self.retain, self.compact, self.delete, self.disk.drop_caches)
+        changes = (self.truncate, self.truncate_fully, self.retain, self.compact, self.delete, self.disk.drop_caches)
         readers = list[Reader]()
         for _ in range(STEPS):
             if len(self.registry) < READERS:
@@ -124,9 +126,9 @@ class World:
         self.registry.close_all()
 
     def _serve(self, peer: ConnectionPeer) -> Service:
-        """Answer each request with the log from a random offset."""
+        """Return a handler that responds to each request with the log from a random offset."""
 
-        def serve(request: memoryview) -> Answer:
+        def serve(request: memoryview) -> ServiceResult:
             log = self.log
             offset = self.rng.randint(log.log_start_offset, log.leo)
             batches = log.find_batches(offset, MOST_BYTES, log.leo, at_once=PORTION_BYTES)
@@ -148,7 +150,7 @@ class World:
     def truncate(self) -> None:
         self.log.truncate_to(self.rng.randint(self.log.log_start_offset, self.log.leo))
 
-    def begin_anew(self) -> None:
+    def truncate_fully(self) -> None:
         self.log.truncate_fully_and_start_at(self.rng.randint(0, self.log.leo), NOW)
 
     def retain(self) -> None:
@@ -166,7 +168,7 @@ class World:
         )
 
     def delete(self) -> None:
-        """Delete the topic and create it again: the new one uses the same folder name and begins at offset 0."""
+        """Delete the topic and create it again: the new one uses the same directory name and begins at offset 0."""
         self.log.abandon()
         self.disk.rename(FOLDER, f"{FOLDER}.{self.rng.random()}-delete")
         self.log = self._opened()
@@ -176,7 +178,7 @@ def _check(error: Exception | None) -> None:
     assert error is None, error
 
 
-def run(seed: int, trace: Callable[[str], None] = unheard) -> Report:
+def run(seed: int, trace: Callable[[str], None] = no_trace) -> Report:
     world = World(seed, trace)
     simulate(world.play())
     return world.report

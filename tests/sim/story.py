@@ -2,8 +2,8 @@
 
     tell(seed, kind, error, lines)      # lines: the whole trace
 
-A trace has a line for each message; the story leaves out what only carries the rest (bytes, ends of connections), and
-keeps what is said of leaders, of trouble and of logs. An anomaly knows its time, so the story can end there.
+A trace has a line for each message. The summary leaves out transport details (byte counts, closed connections), and
+keeps the lines about leaders, faults and logs. An anomaly has a timestamp, so the summary can end there.
 """
 
 import re
@@ -15,18 +15,18 @@ from tests.support.history import FOUND_AT
 CARRIED = re.compile(r" \d+ bytes$| ends( \[Errno .*)?$")
 LEADERS = re.compile(r"leader |leads ")
 LAST = 24  # lines before the anomaly
-REIGNS = 12  # lines about who led
+REIGNS = 12  # lines about leader changes
 
 
-def unheard(line: str) -> None:
-    """A trace that is not used."""
+def no_trace(line: str) -> None:
+    """Discard a trace line."""
 
 
-def tell(seed: int, kind: str, error: BaseException, lines: Sequence[str]) -> str:
-    """The summary, at most a screenful."""
-    kept = [line for line in lines if not CARRIED.search(line)]
+def summarize(seed: int, kind: str, error: BaseException, lines: Sequence[str]) -> str:
+    """Return the summary of a failed simulation's trace, at most a screenful."""
+    events = [line for line in lines if not CARRIED.search(line)]
     at_s = _time_of(error)
-    before = kept if at_s is None else [line for line in kept if _seconds(line) <= at_s]
+    before = events if at_s is None else [line for line in events if _seconds(line) <= at_s]
     led = [line for line in before if LEADERS.search(line)]
     text = [f"seed {seed} ({kind}): {_anomaly(error)}"]
     if len(before) > LAST and led:
@@ -44,8 +44,8 @@ def _anomaly(error: BaseException) -> str:
 
 
 def _time_of(error: BaseException) -> float | None:
-    found = re.search(FOUND_AT, str(error))
-    return float(found[1]) if found else None
+    match = re.search(FOUND_AT, str(error))
+    return float(match[1]) if match else None
 
 
 def _seconds(line: str) -> float:

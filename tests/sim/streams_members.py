@@ -1,7 +1,7 @@
 """Members of a streams group in a simulated cluster, with active and standby tasks.
 
-Each topic is read by a subtopology of its own, which keeps its state in a changelog: a task is a partition, and the
-ledger of consumers (`group_members`) holds for who runs it. The coordinator has the changelogs made.
+Each topic is read by a separate subtopology, which keeps its state in a changelog. A task therefore corresponds to a
+partition, and the consumers' ledger (`group_members`) checks who runs it. The coordinator creates the changelog topics.
 """
 
 import asyncio
@@ -22,7 +22,7 @@ PROCESSES, REPLICAS = 3, 3
 
 
 class StreamsMember(EitherMember):
-    """standby: the topics and partitions that it has a standby copy of."""
+    """A member of a streams group. `standby` lists the topic partitions of its standby tasks."""
 
     standby: tuple[tuple[str, int], ...] = ()
 
@@ -51,25 +51,27 @@ class StreamsMember(EitherMember):
         if epoch == JOINING:
             request.topology, request.rebalance_timeout_ms = self._topology(), REBALANCE_MS
             request.process_id = f"p{sum(map(ord, self.name)) % PROCESSES}"
-        asked, sent_s = self.ledger.time, asyncio.get_running_loop().time()
-        answer: Any = await self._call(ApiKey.STREAMS_GROUP_HEARTBEAT, request)
+        request_time, sent_s = self.ledger.time, asyncio.get_running_loop().time()
+        response: Any = await self._call(ApiKey.STREAMS_GROUP_HEARTBEAT, request)
         self.in_session_s = sent_s
-        if answer.active_tasks is None:
+        if response.active_tasks is None:
             places = list(self.positions)
         else:
-            assigned = {(row.subtopology_id, index) for row in answer.active_tasks for index in row.partitions}
+            assigned = {(tasks.subtopology_id, index) for tasks in response.active_tasks for index in tasks.partitions}
             places = [place for place in self.places if (place.topic, place.index) in assigned]
             self.standby = tuple(
-                (row.subtopology_id, index) for row in answer.standby_tasks for index in row.partitions
+                (tasks.subtopology_id, index) for tasks in response.standby_tasks for index in tasks.partitions
             )
-        if answer.member_epoch == epoch:
-            self.ledger.is_in(self.member_id, epoch, [place for place in self.positions if place in places], asked)
-        self.ledger.owns(self.member_id, answer.member_epoch, places)
+        if response.member_epoch == epoch:
+            self.ledger.assert_sole_owner(
+                self.member_id, epoch, [place for place in self.positions if place in places], request_time
+            )
+        self.ledger.owns(self.member_id, response.member_epoch, places)
         self.ledger.reads(self, places)
-        kept = {place: self.positions[place] for place in places if place in self.positions}
-        await self._read_positions(answer.member_epoch, [place for place in places if place not in kept])
-        self.positions = {**self.positions, **kept}
-        self.generation = answer.member_epoch
+        retained = {place: self.positions[place] for place in places if place in self.positions}
+        await self._read_positions(response.member_epoch, [place for place in places if place not in retained])
+        self.positions = {**self.positions, **retained}
+        self.generation = response.member_epoch
 
     def _topology(self) -> Topology:
         topics = sorted({place.topic for place in self.places})

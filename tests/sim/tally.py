@@ -5,8 +5,10 @@ from dataclasses import dataclass, fields
 
 @dataclass
 class Tally:
-    """worlds    how many; all others are sums over them. acknowledged: records, and admin operations of quorums
-    faults    what befalls a world beside deaths: cut links, broken and slow disks, lost and repeated messages
+    """Counts summed over `worlds` simulations.
+
+    `acknowledged` counts records and the admin operations of quorums. `faults` counts faults other than crashes: cut
+    links, broken and slow disks, lost and repeated messages.
     """
 
     worlds: int = 1

@@ -1,4 +1,4 @@
-"""What a broker finds when it was away: its topic deleted, made anew under the same name, or cut off at the front.
+"""A broker restarts after its topic was deleted, was recreated under the same name, or had records deleted.
 
 One controller (node 0), three brokers, one partition on brokers 1, 2, 3 with min.insync.replicas 2.
 """
@@ -16,31 +16,31 @@ HW_CHECKPOINT = f"{DATA}/replication-offset-checkpoint"
 
 
 def folders(three: Three, broker: int) -> list[str]:
-    """What there is of topic t, by name and without the random part of it."""
+    """Return the broker's directory names of topic t, without their random part."""
     names = three.nodes.nodes[broker].disk.list(DATA)
     return sorted(re.sub(r"\.[0-9a-f]{32}", "", name) for name in names if name.startswith("t-"))
 
 
-async def delete(three: Three, ask: int = 1) -> None:
-    client = three.nodes.client(ask)
+async def delete(three: Three, broker: int = 1) -> None:
+    client = three.nodes.client(broker)
     client.use_newest(ApiKey.DELETE_TOPICS)
     topic_states = [delete_topics.DeleteTopicState("t")]
-    answer = await client.call(
+    response = await client.call(
         ApiKey.DELETE_TOPICS, delete_topics.DeleteTopicsRequest(topics=topic_states, timeout_ms=5000)
     )
-    assert answer.responses[0].error_code == ErrorCode.NONE
+    assert response.responses[0].error_code == ErrorCode.NONE
 
 
 async def create(three: Three) -> None:
     client = three.nodes.client(1)
     client.use_newest(ApiKey.CREATE_TOPICS)
-    rows = [create_topics.CreatableReplicaAssignment(0, BROKERS)]
-    topics = [create_topics.CreatableTopic("t", -1, -1, rows)]
-    answer = await client.call(ApiKey.CREATE_TOPICS, create_topics.CreateTopicsRequest(topics, 5000))
-    assert answer.topics[0].error_code == ErrorCode.NONE
+    assignments = [create_topics.CreatableReplicaAssignment(0, BROKERS)]
+    topics = [create_topics.CreatableTopic("t", -1, -1, assignments)]
+    response = await client.call(ApiKey.CREATE_TOPICS, create_topics.CreateTopicsRequest(topics, 5000))
+    assert response.topics[0].error_code == ErrorCode.NONE
 
 
-def test_a_topic_that_was_deleted_meanwhile_is_set_aside_and_stays_deleted() -> None:
+def test_topic_deleted_while_broker_is_down_becomes_stray_on_restart() -> None:
     async def main(three: Three) -> None:
         await three.write("a")
         await three.gone(3)
@@ -56,7 +56,7 @@ def test_a_topic_that_was_deleted_meanwhile_is_set_aside_and_stays_deleted() -> 
     play(main)
 
 
-def test_a_topic_of_the_same_name_begins_empty() -> None:
+def test_topic_recreated_while_broker_is_down_has_no_old_records() -> None:
     async def main(three: Three) -> None:
         await three.write("a", "b")
         await three.gone(3)
@@ -70,20 +70,22 @@ def test_a_topic_of_the_same_name_begins_empty() -> None:
     play(main)
 
 
-def test_a_topic_that_is_deleted_while_its_leader_is_dead_is_gone_when_that_one_comes_back() -> None:
+def test_topic_deleted_while_leader_is_down_is_gone_after_its_restart() -> None:
     async def main(three: Three) -> None:
         await three.write("a")
         leader = three.registration.leader
         await three.gone(leader)
-        await delete(three, ask=next(each for each in BROKERS if each != leader))
+        await delete(three, broker=next(broker for broker in BROKERS if broker != leader))
         three.nodes.launch(leader)
         await three.nodes.ready(leader)
-        await three.until(lambda: all(three.nodes[each].broker.replica_manager.partitions == {} for each in BROKERS))
+        await three.until(
+            lambda: all(three.nodes[broker].broker.replica_manager.partitions == {} for broker in BROKERS)
+        )
 
     play(main)
 
 
-def test_a_follower_that_is_behind_the_log_start_begins_there() -> None:
+def test_follower_behind_leader_log_start_offset_restarts_from_it() -> None:
     async def main(three: Three) -> None:
         await three.write("a")
         await three.gone(3)
@@ -92,9 +94,9 @@ def test_a_follower_that_is_behind_the_log_start_begins_there() -> None:
         await three.until(lambda: three.replica(leader).hw == 4)
         client = three.nodes.client(leader)
         client.use_newest(ApiKey.DELETE_RECORDS)
-        rows = [delete_records.DeleteRecordsTopic("t", [delete_records.DeleteRecordsPartition(0, 3)])]
-        answer = await client.call(ApiKey.DELETE_RECORDS, delete_records.DeleteRecordsRequest(rows, 5000))
-        assert answer.topics[0].partitions[0].error_code == ErrorCode.NONE
+        topics = [delete_records.DeleteRecordsTopic("t", [delete_records.DeleteRecordsPartition(0, 3)])]
+        response = await client.call(ApiKey.DELETE_RECORDS, delete_records.DeleteRecordsRequest(topics, 5000))
+        assert response.topics[0].partitions[0].error_code == ErrorCode.NONE
         three.nodes.launch(3)
         await three.in_sync()
         replica = three.replica(3)
@@ -103,7 +105,7 @@ def test_a_follower_that_is_behind_the_log_start_begins_there() -> None:
     play(main)
 
 
-def test_followers_write_down_how_far_the_log_is_committed_too() -> None:
+def test_followers_checkpoint_the_high_watermark() -> None:
     async def main(three: Three) -> None:
         await three.write("a", "b", "c")
 
@@ -111,7 +113,7 @@ def test_followers_write_down_how_far_the_log_is_committed_too() -> None:
             disk = three.nodes.nodes[broker].disk
             return parse_offsets(disk.read(HW_CHECKPOINT)) if disk.exists(HW_CHECKPOINT) else {}
 
-        await three.until(lambda: [written(each).get(("t", 0)) for each in BROKERS] == [3, 3, 3])
+        await three.until(lambda: [written(broker).get(("t", 0)) for broker in BROKERS] == [3, 3, 3])
         three.nodes.crash(3)
         three.nodes.launch(3)
         await three.nodes.ready(3)

@@ -1,4 +1,4 @@
-"""`kcli brokers can-stop` predicts what producers see, with random replicas, settings and failures."""
+"""`kcli brokers can-stop` predicts what producers see, with random replicas, configs and failures."""
 
 import asyncio
 from random import Random
@@ -48,9 +48,17 @@ def describe_topics(nodes: SimNodes) -> list[Topic]:
         Topic(
             topic.name,
             "",
-            (Partition(index, None if row.leader == NO_LEADER else row.leader, row.replicas, row.isr, row.elr),),
+            (
+                Partition(
+                    index,
+                    None if partition.leader == NO_LEADER else partition.leader,
+                    partition.replicas,
+                    partition.isr,
+                    partition.elr,
+                ),
+            ),
         )
-        for topic, index, row in nodes[0].broker.image.all_partitions()
+        for topic, index, partition in nodes[0].broker.image.all_partitions()
     ]
 
 
@@ -60,15 +68,15 @@ async def effect_on_producer(nodes: SimNodes, name: str) -> str | None:
         return OFFLINE
     client = nodes.client(topic.partitions[0].leader)
     client.use_newest(ApiKey.PRODUCE)
-    rows = [produce.TopicProduceData(name, topic.topic_id, [produce.PartitionProduceData(0, RECORDS)])]
-    response = await client.call(ApiKey.PRODUCE, produce.ProduceRequest(None, -1, 5000, rows))
+    topics = [produce.TopicProduceData(name, topic.topic_id, [produce.PartitionProduceData(0, RECORDS)])]
+    response = await client.call(ApiKey.PRODUCE, produce.ProduceRequest(None, -1, 5000, topics))
     client.disconnect()
     error_code = response.responses[0].partition_responses[0].error_code
     return {ErrorCode.NONE: None, ErrorCode.NOT_ENOUGH_REPLICAS: REFUSES_WRITES}[error_code]
 
 
 @pytest.mark.parametrize("seed", range(4))
-def test_producers_see_what_was_predicted(seed: int) -> None:
+def test_can_stop_prediction_matches_produce_results(seed: int) -> None:
     rng = Random(seed)
 
     async def predict_and_stop() -> None:
@@ -93,7 +101,7 @@ def test_producers_see_what_was_predicted(seed: int) -> None:
 
         on_stopped = [topic.name for topic in topics if stopped & {*topic.partitions[0].replicas}]
         effects = {name: await effect_on_producer(nodes, name) for name in on_stopped}
-        assert {row.topic: row.effect for row in outage.partitions} == {
+        assert {partition.topic: partition.effect for partition in outage.partitions} == {
             name: effect for name, effect in effects.items() if effect
         }
 

@@ -16,14 +16,17 @@ from kcli_server.net.listener import listen
 from tests.sim.doors import SimRng
 from tests.sim.network import MemoryNetwork
 from tests.support.data_plane import DataPlane
-from tests.support.fetch_requests import fetch, row, want
+from tests.support.fetch_requests import fetch, only_partition, want
 from tests.support.logs import NOW, NoOwner, new_disk, open_log, records
 from tests.support.share_node import ShareNode
 from tests.unit.server.handlers.worlds import plane
 
 
 class ReadingThread(NoOwner):
-    """Runs jobs, and takes the files that they waited for out of the disk's list: the loop waited for the others."""
+    """A fake worker thread that moves the cold reads of its jobs from `disk.waited_for` to `loaded`.
+
+    What remains in `disk.waited_for` blocked the event loop.
+    """
 
     def __init__(self, disk):
         self.disk, self.loaded = disk, []
@@ -37,7 +40,7 @@ class ReadingThread(NoOwner):
 
 
 def restarted_with_three_segments():
-    """A broker that has read nothing since the machine's start. The timestamp of a record is its offset."""
+    """Return a broker with a cold page cache, and its worker thread. The timestamp of a record is its offset."""
     before = plane()
     before.create("a", segment_bytes="1048576")
     for offset in range(30):
@@ -51,22 +54,22 @@ def restarted_with_three_segments():
     return broker, thread
 
 
-async def test_a_fetch_from_an_old_segment():
+async def test_fetch_loads_cold_segment_and_indexes_in_a_thread():
     broker, thread = restarted_with_three_segments()
-    stored = row(await fetch(broker, want(offset=13, max_bytes=1))).records
+    stored = only_partition(await fetch(broker, want(offset=13, max_bytes=1))).records
     assert header(stored.read(0, len(stored))).base_offset == 13
     assert (thread.loaded, broker.disk.waited_for) == (["index", "timeindex", "log"], [])
 
 
 @pytest.mark.parametrize(("timestamp", "offset"), [(13, 13), (MAX_TIMESTAMP, 29), (30, -1)])
-async def test_a_look_up_by_time(timestamp, offset):
+async def test_list_offsets_by_timestamp_loads_cold_segment_in_a_thread(timestamp, offset):
     broker, thread = restarted_with_three_segments()
     request = ListOffsetsRequest(-1, topics=[ListOffsetsTopic("a", [ListOffsetsPartition(0, -1, timestamp)])])
     assert (await broker.ask(request, 11)).topics[0].partitions[0].offset == offset
     assert (thread.loaded.count("log"), broker.disk.waited_for) == (offset >= 0, [])
 
 
-async def test_a_share_group():
+async def test_share_fetch_loads_cold_records_in_a_thread():
     node = ShareNode()
     await node.set_up()
     await node.produce(b"a", b"b")
@@ -91,7 +94,7 @@ class PausingReader(asyncio.Protocol):
 
 
 @pytest.mark.parametrize("is_committed", [True, False], ids=["sent from the file", "sent in portions"])
-async def test_records_that_are_evicted_while_a_reader_pauses(is_committed):
+async def test_records_evicted_during_slow_read_are_reloaded_in_a_thread(is_committed):
     disk, network = new_disk(), MemoryNetwork(Random(0))
     thread = ReadingThread(disk)
     log = open_log(disk, owner=thread)

@@ -17,7 +17,7 @@ BROKER = 3
 
 
 async def request(nodes: SimNodes, key: int, message: object) -> ErrorCode:
-    """Send a request through the broker, and let its effects spread."""
+    """Send a request through the broker, wait for the metadata to propagate, and return the error code."""
     client = nodes.client(BROKER)
     client.use_newest(key)
     response = await client.call(key, message)
@@ -25,7 +25,7 @@ async def request(nodes: SimNodes, key: int, message: object) -> ErrorCode:
     return ErrorCode(response.error_code)
 
 
-def test_an_unregistered_controller_returns_only_if_it_runs() -> None:
+def test_unregistered_controller_registers_again_only_if_running() -> None:
     async def main() -> None:
         nodes = SimNodes(Random(0), controllers=3, brokers=1)
         await nodes.up()

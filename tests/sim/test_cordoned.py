@@ -34,17 +34,17 @@ async def start_with_two_directories() -> OneNode:
 
 async def cordon(world: OneNode, paths: str, *, controller: bool = False) -> tuple[int, str | None]:
     resource = AlterConfigsResource(BROKER, "0", [AlterableConfig("cordoned.log.dirs", SET, paths)])
-    (row,) = (
+    (result,) = (
         await world.ask(
             ApiKey.INCREMENTAL_ALTER_CONFIGS, IncrementalAlterConfigsRequest([resource]), controller=controller
         )
     ).responses
-    return row.error_code, row.error_message
+    return result.error_code, result.error_message
 
 
 async def create(world: OneNode, name: str) -> int:
-    (row,) = (await world.ask(ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic(name, 1, 1)]))).topics
-    return row.error_code
+    (result,) = (await world.ask(ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic(name, 1, 1)]))).topics
+    return result.error_code
 
 
 async def move(world: OneNode, topic: str, path: str) -> int:
@@ -52,7 +52,7 @@ async def move(world: OneNode, topic: str, path: str) -> int:
     return (await world.ask(ApiKey.ALTER_REPLICA_LOG_DIRS, request)).results[0].partitions[0].error_code
 
 
-async def test_a_cordon_is_in_effect_when_its_request_is_answered() -> None:
+async def test_cordon_is_in_effect_when_the_config_change_returns() -> None:
     world = OneNode()
     node = await world.start()
     began_ms = world.clock.now_ms()
@@ -87,7 +87,7 @@ async def test_no_replica_is_moved_into_a_cordoned_directory() -> None:
     await world.node.stop()
 
 
-async def test_a_controller_only_takes_cordons_away() -> None:
+async def test_cordoned_log_dirs_can_only_be_reduced_through_a_controller() -> None:
     world = await start_with_two_directories()
     refusal = (
         ErrorCode.INVALID_CONFIG,
@@ -102,7 +102,7 @@ async def test_a_controller_only_takes_cordons_away() -> None:
     await world.node.stop()
 
 
-async def test_cordons_begin_with_their_metadata_version() -> None:
+async def test_cordoned_log_dirs_requires_metadata_version_4_3() -> None:
     world = OneNode(properties="cordoned.log.dirs=*", metadata_version=CORDONED_SINCE - 1)
     await world.start()
     assert await cordon(world, "*") == (

@@ -1,4 +1,4 @@
-"""Disk states that a crash may leave, recovered and judged; tests/sim/crash_states.py tells how."""
+"""Recovery from the disk states that a crash may leave; tests/sim/crash_states.py explains the method."""
 
 import logging
 from collections.abc import Iterator
@@ -9,8 +9,8 @@ from tests.sim import compaction_states
 from tests.sim.crash_states import live
 from tests.support.thorough import tries
 
-WANTED, LIVES = tries(300, thorough=2_500), tries(4, thorough=8)
-WANTED_IN_COMPACTION = tries(200, thorough=400)
+TARGET_STATES, SHARDS = tries(300, thorough=2_500), tries(4, thorough=8)
+TARGET_COMPACTION_STATES = tries(200, thorough=400)
 
 
 @pytest.fixture(autouse=True)
@@ -20,19 +20,19 @@ def _quiet() -> Iterator[None]:
     logging.disable(logging.NOTSET)
 
 
-@pytest.mark.parametrize("worker", range(LIVES))
+@pytest.mark.parametrize("worker", range(SHARDS))
 def test_a_log_recovers_from_every_crash(worker: int) -> None:
-    """Each life's seed is in its failures; `python -m tests.sim.crash_states 10000` judges as many as one likes."""
+    """Failures include the seed; `python -m tests.sim.crash_states 10000` checks any number of disk states."""
     judged, seed = 0, worker
-    while judged < WANTED / LIVES:
+    while judged < TARGET_STATES / SHARDS:
         judged += live(seed)
-        seed += LIVES
-    assert judged >= WANTED / LIVES
+        seed += SHARDS
+    assert judged >= TARGET_STATES / SHARDS
 
 
 def test_a_log_recovers_from_every_crash_while_it_is_compacted() -> None:
     judged, seed = 0, 0
-    while judged < WANTED_IN_COMPACTION:
+    while judged < TARGET_COMPACTION_STATES:
         judged += compaction_states.live(seed)
         seed += 1
-    assert judged >= WANTED_IN_COMPACTION
+    assert judged >= TARGET_COMPACTION_STATES

@@ -1,4 +1,6 @@
-"""A metadata log that was cut in the middle: its node elects nobody who lacks what it had, and says so."""
+"""A voter whose metadata log lost its tail votes for no candidate that lacks the lost records, and logs the
+corruption.
+"""
 
 import asyncio
 from random import Random
@@ -17,16 +19,16 @@ LOG = f"{DATA}/__cluster_metadata-0/00000000000000000000.log"
 
 
 @pytest.mark.parametrize("seed", seeds(2, thorough=5))
-def test_a_voter_with_a_damaged_log_leaves_nobody_without_what_was_acknowledged(
+def test_voter_with_a_truncated_log_elects_no_leader_that_lacks_commits(
     seed: int, caplog: pytest.LogCaptureFixture
 ) -> None:
-    """One voter lags, two have a topic. Of those one dies, and one loses the topic: the two that are left must wait."""
+    """One voter lags and two have a topic. Of those two, one dies and one loses the topic: no leader is elected."""
 
     async def create(nodes: SimNodes, ask: int, name: str) -> None:
         client = nodes.client(ask)
         client.use_newest(ApiKey.CREATE_TOPICS)
-        answer = await client.call(ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic(name, 1, 1)], 5000))
-        assert answer.topics[0].error_code == ErrorCode.NONE
+        response = await client.call(ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic(name, 1, 1)], 5000))
+        assert response.topics[0].error_code == ErrorCode.NONE
 
     async def main() -> None:
         nodes = SimNodes(Random(seed), controllers=3, brokers=1)
@@ -34,24 +36,24 @@ def test_a_voter_with_a_damaged_log_leaves_nobody_without_what_was_acknowledged(
         await create(nodes, 3, "first")
         leader = nodes.leader()
         assert leader is not None
-        lags, has = (leader + 1) % 3, (leader + 2) % 3
-        await until(lambda: "first" in nodes[lags].broker.image.topics, 5)
-        nodes.crash(lags)
-        size = nodes.nodes[has].disk.size(LOG)
+        lagging, caught_up = (leader + 1) % 3, (leader + 2) % 3
+        await until(lambda: "first" in nodes[lagging].broker.image.topics, 5)
+        nodes.crash(lagging)
+        size = nodes.nodes[caught_up].disk.size(LOG)
         await create(nodes, 3, "second")
-        for each in (leader, has):
-            nodes.crash(each)
-        file = nodes.nodes[has].disk.open(LOG)
+        for node_id in (leader, caught_up):
+            nodes.crash(node_id)
+        file = nodes.nodes[caught_up].disk.open(LOG)
         file.truncate(size)
         file.sync()
         file.close()
-        nodes.launch(lags)
-        nodes.launch(has)
+        nodes.launch(lagging)
+        nodes.launch(caught_up)
         await asyncio.sleep(15)
         assert nodes.leader() is None
         nodes.launch(leader)
         await nodes.ready()
-        await until(lambda: all("second" in nodes[each].broker.image.topics for each in range(4)), 20)
+        await until(lambda: all("second" in nodes[node_id].broker.image.topics for node_id in range(4)), 20)
         assert nodes.problems == []
 
     simulate(main(), Random(seed))

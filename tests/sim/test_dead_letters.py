@@ -1,4 +1,4 @@
-"""Dead letters of share groups on a whole node: written when the topic is right, and after a crash."""
+"""Dead-letter records of share groups on a whole node: written if the DLQ topic is usable, even after a crash."""
 
 import asyncio
 import errno
@@ -16,18 +16,18 @@ ACCEPT, RELEASE, REJECT = 1, 2, 3
 ENABLED = {"errors.deadletterqueue.group.enable": "true"}
 
 
-def texts(letter: Record) -> dict[str, str]:
-    return {name.removeprefix("__dlq.errors."): (value or b"").decode() for name, value in letter.headers}
+def texts(record: Record) -> dict[str, str]:
+    return {name.removeprefix("__dlq.errors."): (value or b"").decode() for name, value in record.headers}
 
 
-async def test_a_rejected_record_gets_a_letter() -> None:
+async def test_rejected_record_is_written_to_the_dead_letter_topic() -> None:
     world = ShareNode()
     await world.set_up()
     await world.create("dlq.orders", ENABLED, partitions=2)
     await world.produce(b"one", b"two")
     await world.take(REJECT, 2)
-    letters = await world.letters()
-    assert [texts(letter) for letter in letters] == [
+    dead_letters = await world.letters()
+    assert [texts(record) for record in dead_letters] == [
         {
             "topic": "orders",
             "partition": "0",
@@ -38,11 +38,11 @@ async def test_a_rejected_record_gets_a_letter() -> None:
         }
         for offset in ("0", "1")
     ]
-    assert {(letter.key, letter.value) for letter in letters} == {(None, None)}
+    assert {(record.key, record.value) for record in dead_letters} == {(None, None)}
     await world.node.stop()
 
 
-async def test_a_record_that_is_released_too_often_gets_a_letter_with_its_content() -> None:
+async def test_record_over_the_delivery_limit_is_dead_lettered_with_its_content() -> None:
     world = ShareNode()
     await world.set_up()
     await world.create("dlq.orders", ENABLED)
@@ -51,13 +51,13 @@ async def test_a_record_that_is_released_too_often_gets_a_letter_with_its_conten
     await world.produce(b"one")
     await world.take(RELEASE, 1)
     await world.take(RELEASE, 1)
-    (letter,) = await world.letters()
-    assert texts(letter)["message"] == "Offset delivery count exceeded the threshold."
-    assert (letter.key, letter.value) == (b"key", b"one")
+    (record,) = await world.letters()
+    assert texts(record)["message"] == "Offset delivery count exceeded the threshold."
+    assert (record.key, record.value) == (b"key", b"one")
     await world.node.stop()
 
 
-async def test_brokers_create_the_topic_if_they_may() -> None:
+async def test_dead_letter_topic_is_auto_created_when_enabled() -> None:
     world = ShareNode()
     await world.set_up()
     await world.set(BROKER, "", {"errors.deadletterqueue.auto.create.topics.enable": "true"})
@@ -69,7 +69,7 @@ async def test_brokers_create_the_topic_if_they_may() -> None:
     await world.node.stop()
 
 
-async def test_letters_are_lost_if_the_topic_is_not_right_and_the_reason_is_logged_once(
+async def test_missing_dead_letter_topic_loses_the_records_and_is_logged_once(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     world = ShareNode()
@@ -80,8 +80,8 @@ async def test_letters_are_lost_if_the_topic_is_not_right_and_the_reason_is_logg
     await world.create("dlq.orders", ENABLED)
     await world.produce(b"three")
     await world.take(REJECT, 1)
-    (letter,) = await world.letters()
-    assert texts(letter)["offset"] == "2"
+    (record,) = await world.letters()
+    assert texts(record)["offset"] == "2"
     errors = [record.getMessage() for record in caplog.records if record.levelno == logging.ERROR]
     assert errors == [
         "Failed to write to DLQ, proceeding to ARCHIVED regardless. DLQ topic does not exist and auto create is "
@@ -101,10 +101,10 @@ async def test_letters_are_lost_if_the_topic_is_not_right_and_the_reason_is_logg
     await world.node.stop()
 
 
-async def test_letters_that_the_topic_refuses_are_lost(caplog: pytest.LogCaptureFixture) -> None:
+async def test_records_that_the_dead_letter_topic_rejects_are_lost(caplog: pytest.LogCaptureFixture) -> None:
     world = ShareNode()
     await world.set_up()
-    await world.create("dlq.orders", ENABLED | {"cleanup.policy": "compact"})  # letters have no keys
+    await world.create("dlq.orders", ENABLED | {"cleanup.policy": "compact"})  # dead-letter records have no keys
     await world.produce(b"one")
     await world.take(REJECT, 1)
     await asyncio.sleep(1)
@@ -113,7 +113,7 @@ async def test_letters_that_the_topic_refuses_are_lost(caplog: pytest.LogCapture
     await world.node.stop()
 
 
-async def test_the_group_goes_on_while_the_topic_is_unavailable_and_the_reason_is_logged_once(
+async def test_unavailable_dead_letter_topic_is_logged_once_and_group_continues(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     world = ShareNode("log.dirs=/data,/more")
@@ -139,11 +139,11 @@ async def test_the_group_goes_on_while_the_topic_is_unavailable_and_the_reason_i
     await world.start()
     await world.fetch_once()
     await asyncio.sleep(10)
-    assert [texts(letter)["offset"] for letter in await world.letters()] == ["0"]
+    assert [texts(record)["offset"] for record in await world.letters()] == ["0"]
     await world.node.stop()
 
 
-async def test_a_letter_that_was_not_written_before_a_stop_is_written_after_the_next_start() -> None:
+async def test_dead_letter_pending_at_shutdown_is_written_after_restart() -> None:
     world = ShareNode()
     await world.set_up()
     await world.create("dlq.orders", ENABLED)
@@ -153,12 +153,12 @@ async def test_a_letter_that_was_not_written_before_a_stop_is_written_after_the_
     await world.node.stop()
     await world.start()
     await world.fetch_once()  # a group's partitions are loaded when members fetch
-    (letter,) = await world.letters()
-    assert texts(letter)["message"] == "Offset rejected by client."
+    (record,) = await world.letters()
+    assert texts(record)["message"] == "Offset rejected by client."
     await world.node.stop()
 
 
-async def test_there_are_no_letters_before_share_version_2() -> None:
+async def test_no_dead_letters_are_written_before_share_version_2() -> None:
     world = ShareNode()
     await world.set_up()
     await world.create("dlq.orders", ENABLED)

@@ -1,4 +1,5 @@
-"""Brokers with two disks each (KIP-858): the controller knows which replica is where, and what a lost disk took along.
+"""Brokers with two disks each (KIP-858): the controller tracks each replica's directory, and the replicas on a lost
+disk.
 
 One controller (node 0), three brokers, one partition on brokers 1, 2, 3 with min.insync.replicas 2.
 """
@@ -14,22 +15,26 @@ from tests.sim.one_partition import BROKERS, Three, play
 DISKS = {"log.dirs": "/disk1,/disk2", "metadata.log.dir": "/data"}
 
 
-def where(three: Three, broker: int) -> LogDir:
-    """The directory that the replica is in."""
+def actual_directory(three: Three, broker: int) -> LogDir:
+    """Return the log directory that holds the broker's replica."""
     return three.nodes[broker].logs.dir_of(three.replica(broker).log)
 
 
-def known(three: Three, broker: int) -> DirectoryId:
-    """The directory that the controller believes it to be in."""
+def registered_directory(three: Three, broker: int) -> DirectoryId:
+    """Return the ID of the log directory that the controller has recorded for the broker's replica."""
     return three.registration.directory(NodeId(broker))
 
 
 async def all_known(three: Three) -> None:
-    await three.until(lambda: all(known(three, each) == where(three, each).directory_id for each in BROKERS))
+    await three.until(
+        lambda: all(
+            registered_directory(three, broker) == actual_directory(three, broker).directory_id for broker in BROKERS
+        )
+    )
 
 
 def replace_disk(three: Three, broker: int, path: str) -> None:
-    """The process is killed, and comes back with an empty disk instead of that one."""
+    """Kill the broker, and restart it with an empty disk at `path`."""
     three.nodes.crash(broker)
     three.nodes.nodes[broker].disk.remove_tree(path)
     three.nodes.format_directory(broker, path)
@@ -40,7 +45,7 @@ def on_two_disks(main: Callable[[Three], Awaitable[None]]) -> None:
     play(main, DISKS)
 
 
-def test_the_controller_hears_which_disk_a_broker_chose() -> None:
+def test_controller_learns_which_log_directory_a_broker_chose() -> None:
     async def main(three: Three) -> None:
         await all_known(three)
         assert UNASSIGNED_DIR not in three.registration.directories
@@ -52,12 +57,12 @@ def test_a_replica_whose_disk_was_replaced_may_lead_once_it_has_caught_up() -> N
     async def main(three: Three) -> None:
         await all_known(three)
         await three.write("a", "b")
-        before = known(three, 2)
-        replace_disk(three, 2, where(three, 2).path)
+        before = registered_directory(three, 2)
+        replace_disk(three, 2, actual_directory(three, 2).path)
         await three.nodes.ready(2)
         await three.whole("a", "b")
         await all_known(three)
-        assert known(three, 2) != before
+        assert registered_directory(three, 2) != before
         await three.gone(3, 1)
         await three.until(lambda: three.registration.leader == 2)
         assert three.values(2) == ["a", "b"]
@@ -65,15 +70,15 @@ def test_a_replica_whose_disk_was_replaced_may_lead_once_it_has_caught_up() -> N
     on_two_disks(main)
 
 
-def test_a_replica_whose_disk_was_replaced_does_not_lead_with_nothing_although_it_led_last() -> None:
+def test_last_leader_is_not_reelected_after_its_disk_was_replaced() -> None:
     async def main(three: Three) -> None:
         await all_known(three)
         await three.write("a", "b")
         await three.gone(2, 3)
         assert three.registration.leader == 1
-        replace_disk(three, 1, where(three, 1).path)
+        replace_disk(three, 1, actual_directory(three, 1).path)
         await three.nodes.ready(1)
-        await three.until(lambda: known(three, 1) == where(three, 1).directory_id)
+        await three.until(lambda: registered_directory(three, 1) == actual_directory(three, 1).directory_id)
         await asyncio.sleep(60)
         assert (three.registration.leader, three.values(1)) == (NO_LEADER, [])
         three.nodes.launch(3)
@@ -83,28 +88,28 @@ def test_a_replica_whose_disk_was_replaced_does_not_lead_with_nothing_although_i
     on_two_disks(main)
 
 
-def test_a_failed_disk_gives_up_what_it_led() -> None:
+def test_leader_on_a_failed_disk_loses_leadership_and_leaves_the_isr() -> None:
     async def main(three: Three) -> None:
         await all_known(three)
         leader = three.registration.leader
-        three.nodes.nodes[leader].disk.fail(errno.EIO, pattern=f"{where(three, leader).path}/*")
-        await three.write("a", "b")  # to the next one
+        three.nodes.nodes[leader].disk.fail(errno.EIO, pattern=f"{actual_directory(three, leader).path}/*")
+        await three.write("a", "b")  # goes to the next leader
         assert three.registration.leader not in (leader, NO_LEADER)
         assert leader not in three.registration.isr
-        others = [each for each in BROKERS if each != leader]
-        await three.until(lambda: [three.values(other) for other in others] == [["a", "b"]] * 2)
+        others = [broker for broker in BROKERS if broker != leader]
+        await three.until(lambda: [three.values(broker) for broker in others] == [["a", "b"]] * 2)
 
     on_two_disks(main)
 
 
-def test_a_broker_whose_disk_failed_ends_when_it_cannot_tell_the_controller() -> None:
-    """log.dir.failure.timeout.ms: it would be asked for what it cannot give."""
+def test_broker_exits_if_it_cannot_report_a_failed_disk_to_the_controller() -> None:
+    """log.dir.failure.timeout.ms: otherwise clients would keep requesting partitions that the broker cannot serve."""
 
     async def main(three: Three) -> None:
         await all_known(three)
         leader = three.registration.leader
         three.nodes.crash(0)
-        where(three, leader).fail(OSError(errno.EIO, "Input/output error"))
+        actual_directory(three, leader).fail(OSError(errno.EIO, "Input/output error"))
         await asyncio.sleep(29)
         assert not three.nodes.problems
         await asyncio.sleep(3)
@@ -113,8 +118,8 @@ def test_a_broker_whose_disk_failed_ends_when_it_cannot_tell_the_controller() ->
     on_two_disks(main)
 
 
-def test_a_broker_may_leave_without_giving_up_what_it_leads() -> None:
-    """controlled.shutdown.enable"""
+def test_without_controlled_shutdown_a_broker_stops_while_still_leader() -> None:
+    """With controlled.shutdown.enable=false, the leader changes only after the broker has stopped."""
 
     async def main(three: Three) -> None:
         leader = three.registration.leader

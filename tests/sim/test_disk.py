@@ -24,8 +24,8 @@ def disk_with(*folders: str) -> MemoryDisk:
     return disk
 
 
-def outcomes(disk: MemoryDisk, look: Callable[[MemoryDisk], object], temper: Temper | None = None) -> set[object]:
-    return {look(disk.crashed(Random(seed), temper)) for seed in range(CRASHES)}
+def outcomes(disk: MemoryDisk, observe: Callable[[MemoryDisk], object], temper: Temper | None = None) -> set[object]:
+    return {observe(disk.crashed(Random(seed), temper)) for seed in range(CRASHES)}
 
 
 def content(path: str) -> Callable[[MemoryDisk], object]:
@@ -47,13 +47,13 @@ def durable(disk: MemoryDisk, path: str, data: bytes) -> None:
 
 
 def refused(act: Callable[[], object]) -> int | None:
-    """The errno with which `act` fails."""
+    """Return the errno with which `act` fails."""
     with pytest.raises(OSError, match=r".") as failure:
         act()
     return failure.value.errno
 
 
-def test_it_is_a_disk() -> None:
+def test_memory_disk_and_its_session_implement_the_disk_protocol() -> None:
     disk: Disk = MemoryDisk()
     assert disk.list("/") == []
     session: Disk = MemoryDisk().session()
@@ -100,7 +100,7 @@ def test_mistakes_get_the_errors_of_a_real_disk(act: Callable[[MemoryDisk], obje
     assert (refused(lambda: act(disk)), disk.files()) == (code, before)
 
 
-def test_a_folder_is_renamed_with_all_beneath_it() -> None:
+def test_directory_is_renamed_with_all_its_contents() -> None:
     disk = disk_with("/d/sub")
     write(disk, "/d/sub/f", b"x")
     disk.rename("/d", "/e")
@@ -109,7 +109,7 @@ def test_a_folder_is_renamed_with_all_beneath_it() -> None:
     assert (disk.files(), disk.list("/")) == ({}, [])
 
 
-def test_an_open_file_outlives_its_name() -> None:
+def test_open_file_stays_readable_after_it_is_removed() -> None:
     disk = disk_with("/d")
     file = disk.open("/d/f", create=True)
     file.pwritev([b"x"], 0)
@@ -155,7 +155,7 @@ def test_a_truncation_may_be_lost_until_it_is_synced() -> None:
     assert outcomes(disk, content("/d/f")) == {b"a"}
 
 
-def test_a_new_name_needs_a_sync_of_its_folder() -> None:
+def test_new_file_is_durable_only_after_its_directory_is_synced() -> None:
     disk = disk_with("/d")
     file = disk.open("/d/f", create=True)
     file.pwritev([b"x"], 0)
@@ -165,7 +165,7 @@ def test_a_new_name_needs_a_sync_of_its_folder() -> None:
     assert outcomes(disk, content("/d/f")) == {b"x"}
 
 
-def test_a_rename_is_whole_or_not_at_all() -> None:
+def test_rename_is_atomic_in_a_crash() -> None:
     disk = disk_with("/d")
     durable(disk, "/d/new", b"new")
     durable(disk, "/d/f", b"old")
@@ -178,7 +178,7 @@ def test_a_rename_is_whole_or_not_at_all() -> None:
     assert outcomes(disk, content("/d/f")) == {b"new"}
 
 
-def test_a_removal_comes_undone_until_the_folder_is_synced() -> None:
+def test_crash_can_undo_a_removal_until_the_directory_is_synced() -> None:
     disk = disk_with("/d")
     durable(disk, "/d/f", b"x")
     disk.remove("/d/f")
@@ -188,7 +188,7 @@ def test_a_removal_comes_undone_until_the_folder_is_synced() -> None:
 
 
 def test_a_change_that_depends_on_a_lost_change_is_lost_with_it() -> None:
-    """A file cannot survive the folder it is in, nor a rename the file it renames."""
+    """A file cannot survive the directory it is in, nor a rename the file it renames."""
     disk = MemoryDisk()
     disk.make_dirs("/d/sub")
     write(disk, "/d/sub/f", b"x")
@@ -200,14 +200,14 @@ def test_a_change_that_depends_on_a_lost_change_is_lost_with_it() -> None:
             assert after.is_dir(path.rpartition("/")[0])
 
 
-def test_syncing_a_folder_takes_its_ancestors_along() -> None:
+def test_syncing_a_directory_makes_its_ancestors_durable() -> None:
     disk = MemoryDisk()
     disk.make_dirs("/d/sub")
     durable(disk, "/d/sub/f", b"x")
     assert outcomes(disk, content("/d/sub/f")) == {b"x"}
 
 
-def test_replace_is_all_or_nothing_wherever_the_power_goes() -> None:
+def test_file_replace_is_atomic_at_every_crash_point() -> None:
     for stop in range(20):
         disk = disk_with("/d")
         durable(disk, "/d/f", b"old")
@@ -241,7 +241,7 @@ def test_after_a_crash_files_locks_and_sessions_are_dead() -> None:
         assert refused(act) == errno.EBADF
     file.close()
     again = disk.lock("/d/.lock")
-    lock.release()  # the dead one's
+    lock.release()  # the lock from before the crash
     with pytest.raises(BlockingIOError):
         disk.lock("/d/.lock")
     again.release()
@@ -249,7 +249,7 @@ def test_after_a_crash_files_locks_and_sessions_are_dead() -> None:
     assert (disk.open_files, disk.exists("/d/f")) == (0, True)
 
 
-def test_a_failing_write_lands_in_part_and_a_failing_sync_loses_for_good() -> None:
+def test_failed_write_is_partial_and_failed_sync_loses_data_permanently() -> None:
     disk = disk_with("/d")
     durable(disk, "/d/f", b"")
     file = disk.open("/d/f")
@@ -265,7 +265,7 @@ def test_a_failing_write_lands_in_part_and_a_failing_sync_loses_for_good() -> No
     assert outcomes(disk, content("/d/f")) == {b""}
 
 
-def test_faults_hit_what_they_name_until_healed() -> None:
+def test_disk_fault_affects_only_matching_paths_until_healed() -> None:
     disk = disk_with("/d", "/e")
     disk.fail(errno.EROFS, "*", "/d*")
     write(disk, "/e/f", b"x")
@@ -275,7 +275,7 @@ def test_faults_hit_what_they_name_until_healed() -> None:
     write(disk, "/d/f", b"x")
 
 
-def test_a_full_volume_takes_what_fits() -> None:
+def test_write_to_a_full_volume_stores_what_fits_and_raises_enospc() -> None:
     disk = disk_with("/d", "/e")
     disk.volume("/d", 10)
     write(disk, "/d/f", b"12345")
@@ -290,7 +290,7 @@ def test_a_full_volume_takes_what_fits() -> None:
     assert refused(lambda: file.truncate(11)) == errno.ENOSPC
 
 
-def test_modified_is_when_the_last_change_was_seen() -> None:
+def test_modification_time_changes_on_write_but_not_on_sync() -> None:
     now = [5]
     disk = MemoryDisk(timestamp_ms=lambda: now[0])
     write(disk, "/f", b"x")
@@ -310,7 +310,7 @@ STEPS = st.lists(
 
 @given(STEPS, st.integers(0, 1 << 30))
 @settings(max_examples=tries(60, thorough=300), deadline=None)
-def test_one_seed_is_one_crash_and_what_was_synced_is_in_it(steps: list[tuple[str, int, int]], seed: int) -> None:
+def test_crash_is_deterministic_per_seed_and_keeps_synced_data(steps: list[tuple[str, int, int]], seed: int) -> None:
     disk = disk_with("/d")
     for step, file, size in steps:
         path = f"/d/{file}"

@@ -1,4 +1,4 @@
-"""Settings that change while a node runs: what keeps them goes by them at once, and after the next start, too."""
+"""Dynamic broker configs take effect at once, and also after the next start."""
 
 import logging
 
@@ -17,30 +17,30 @@ BROKER_LOGGER = 8
 
 
 async def alter(world: OneNode, kind: int, **values: str) -> int:
-    rows = [AlterableConfig(name.replace("_", "."), 0, value) for name, value in values.items()]
-    request = IncrementalAlterConfigsRequest([AlterConfigsResource(kind, "0", rows)])
-    (answer,) = (await world.ask(ApiKey.INCREMENTAL_ALTER_CONFIGS, request)).responses
-    code: int = answer.error_code
+    configs = [AlterableConfig(name.replace("_", "."), 0, value) for name, value in values.items()]
+    request = IncrementalAlterConfigsRequest([AlterConfigsResource(kind, "0", configs)])
+    (result,) = (await world.ask(ApiKey.INCREMENTAL_ALTER_CONFIGS, request)).responses
+    code: int = result.error_code
     return code
 
 
-def kept(node: Node) -> tuple[int, int]:
-    """How many connections clients may have, and how old records of a topic may get."""
+def effective_limits(node: Node) -> tuple[int, int]:
+    """Return the connection limit and the topic retention time that the node is using."""
     (limits, _) = (registry.limits for registry in node._listeners._registries.values())
     return limits.max_connections, node.broker.log_settings("any").retention_ms
 
 
-async def test_they_hold_at_once_and_after_the_next_start() -> None:
+async def test_dynamic_broker_configs_apply_at_once_and_after_a_restart() -> None:
     world = OneNode()
     node = await world.start()
     assert await alter(world, BROKER, max_connections="7", log_retention_ms="60000") == 0
-    assert kept(node) == (7, 60_000)
+    assert effective_limits(node) == (7, 60_000)
     await node.stop()
-    assert kept(await world.start()) == (7, 60_000)
+    assert effective_limits(await world.start()) == (7, 60_000)
     await world.node.stop()
 
 
-async def test_a_logger_is_set_on_the_node_that_is_asked() -> None:
+async def test_broker_logger_level_is_set_on_the_node_that_gets_the_request() -> None:
     world = OneNode()
     await world.start()
     logger = logging.getLogger("kcli_server.log.log_cleaner")

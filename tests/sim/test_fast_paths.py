@@ -1,4 +1,4 @@
-"""With each fast path off, or all of them, clients are told the same, and replicas hold the same bytes."""
+"""With any or all fast paths off, clients get the same responses, and replicas hold the same bytes."""
 
 import asyncio
 import logging
@@ -14,7 +14,7 @@ from tests.sim.doors import BIRTH_MS
 from tests.sim.one_partition import BROKERS, Three, play
 
 BATCHES, PAUSE_EVERY, PAUSE_S = 60, 20, 3
-ONE_BATCH = 1  # at least one is given, whatever its size
+ONE_BATCH = 1  # a fetch returns at least one batch, whatever its size
 
 
 class Responses(NamedTuple):
@@ -24,18 +24,18 @@ class Responses(NamedTuple):
 
 
 def batches() -> list[bytes]:
-    """Of an idempotent producer, with one of a client that has no id now and then."""
-    calls = []
+    """Build the batches of an idempotent producer, mixed with an occasional batch without a producer ID."""
+    encoded = []
     for number in range(BATCHES):
         records = [batch.Record(0, BIRTH_MS, None, b"%d" % number * 50)]
-        sequence = sum(each % 7 != 5 for each in range(number))
-        known = {} if number % 7 == 5 else {"producer_id": 7, "producer_epoch": 0, "base_sequence": sequence}
-        calls.append(bytes(build.build(records, **known)))
-    return calls
+        sequence = sum(earlier % 7 != 5 for earlier in range(number))
+        producer_fields = {} if number % 7 == 5 else {"producer_id": 7, "producer_epoch": 0, "base_sequence": sequence}
+        encoded.append(bytes(build.build(records, **producer_fields)))
+    return encoded
 
 
-async def talk(three: Three) -> Responses:
-    """Write with acks all, with pauses in which followers and their leader have nothing to say, and read it all."""
+async def produce_and_fetch(three: Three) -> Responses:
+    """Produce with acks=all, with pauses in which replication goes idle, and then fetch everything."""
     await three.write("the leader knows that it leads")
     topic = three.nodes[0].broker.image.topics["t"]
     client = three.nodes.client(three.registration.leader)
@@ -43,11 +43,11 @@ async def talk(three: Three) -> Responses:
     client.use_newest(ApiKey.FETCH)
     offsets, read = [], list[bytes]()
     for number, data in enumerate(batches()):
-        rows = [produce.TopicProduceData("t", topic.topic_id, [produce.PartitionProduceData(0, data)])]
-        answer = await client.call(ApiKey.PRODUCE, produce.ProduceRequest(None, -1, 5000, rows))
-        (row,) = answer.responses[0].partition_responses
-        assert not row.error_code
-        offsets.append(row.base_offset)
+        topics = [produce.TopicProduceData("t", topic.topic_id, [produce.PartitionProduceData(0, data)])]
+        response = await client.call(ApiKey.PRODUCE, produce.ProduceRequest(None, -1, 5000, topics))
+        (partition,) = response.responses[0].partition_responses
+        assert not partition.error_code
+        offsets.append(partition.base_offset)
         if number % PAUSE_EVERY == 0:
             await asyncio.sleep(PAUSE_S)
     while len(read) < BATCHES:
@@ -55,21 +55,21 @@ async def talk(three: Three) -> Responses:
         request = fetch.FetchRequest(session_epoch=-1, max_wait_ms=500, min_bytes=1, topics=[
             fetch.FetchTopic("t", topic.topic_id, [want])
         ])  # fmt: skip
-        answer = await client.call(ApiKey.FETCH, request)
-        read.append(bytes(answer.responses[0].partitions[0].records))
-    await three.until(lambda: all(three.replica(each).hw == 1 + BATCHES for each in BROKERS))
-    logs = [bytes(three.replica(each).read(0, 1 << 20, 1 + BATCHES, minimum_one=True).data) for each in BROKERS]
+        response = await client.call(ApiKey.FETCH, request)
+        read.append(bytes(response.responses[0].partitions[0].records))
+    await three.until(lambda: all(three.replica(broker).hw == 1 + BATCHES for broker in BROKERS))
+    logs = [bytes(three.replica(broker).read(0, 1 << 20, 1 + BATCHES, minimum_one=True).data) for broker in BROKERS]
     return Responses(offsets, read, logs)
 
 
 def responses(off: str) -> Responses:
-    heard = list[Responses]()
+    results = list[Responses]()
 
     async def main(three: Three) -> None:
-        heard.append(await talk(three))
+        results.append(await produce_and_fetch(three))
 
     play(main, {"fast.paths.off": off})
-    return heard[0]
+    return results[0]
 
 
 @pytest.fixture(scope="module")
@@ -92,10 +92,10 @@ def batches_in(log: bytes) -> list[bytes]:
 @pytest.mark.parametrize(
     ("off", "api"), [("produce", "produce"), ("follower-fetch", "fetch"), ("consumer-fetch", "fetch")]
 )
-def test_a_path_that_is_off_leaves_the_work_to_the_handler(
+def test_disabled_fast_path_sends_requests_to_the_general_handler(
     off: str, api: str, caplog: pytest.LogCaptureFixture
 ) -> None:
-    """Which logs each request that it sees."""
+    """The general handler logs each request that it sees, so its log lines are counted."""
 
     def seen(setting: str) -> int:
         caplog.clear()

@@ -1,4 +1,4 @@
-"""Nodes and the levels of features: those of later releases, and an upgrade while the cluster serves."""
+"""Feature levels: those of later releases, and an upgrade while the cluster serves clients."""
 
 import asyncio
 from random import Random
@@ -27,7 +27,7 @@ NEEDS_4_5 = (
 )
 
 
-async def test_a_node_says_which_version_has_formatted_its_folder() -> None:
+async def test_node_too_old_for_its_log_directory_reports_the_required_version() -> None:
     with pytest.raises(UnusableDirectory) as refused:
         await OneNode(metadata_version=LEVELS["4.5-IV0"]).start()
     assert str(refused.value) == f"This node is too old for /data: its {NEEDS_4_5}"
@@ -42,7 +42,7 @@ async def test_a_node_says_which_version_has_formatted_its_folder() -> None:
         ("future.version", 1, f"future.version is 1, and this node does not have that feature. {AFTER_4_4}"),
     ],
 )
-async def test_a_node_says_which_version_its_cluster_needs(feature: str, level: int, reason: str) -> None:
+async def test_node_too_old_for_its_cluster_reports_the_required_version(feature: str, level: int, reason: str) -> None:
     world = OneNode()
     node = await world.start()
     await node.controller.decide(lambda image: ControllerResult((FeatureLevelRecord(feature, level),), None))
@@ -52,7 +52,7 @@ async def test_a_node_says_which_version_its_cluster_needs(feature: str, level: 
     assert str(refused.value).endswith(f"This node is too old for its cluster, whose {reason}")
 
 
-def test_a_cluster_keeps_its_levels_until_it_is_upgraded_while_it_serves() -> None:
+def test_feature_levels_survive_restarts_and_can_be_upgraded_online() -> None:
     former, latest = defaults(LEVELS["4.3-IV0"]), defaults(LEVELS["4.4-IV2"])
 
     async def restart_all(nodes: SimNodes) -> None:
@@ -72,7 +72,7 @@ def test_a_cluster_keeps_its_levels_until_it_is_upgraded_while_it_serves() -> No
 
         client = nodes.client(1)
         client.use_newest(ApiKey.UPDATE_FEATURES)
-        request = UpdateFeaturesRequest(5000, [FeatureUpdateKey(*row) for row in latest.items()])
+        request = UpdateFeaturesRequest(5000, [FeatureUpdateKey(*feature) for feature in latest.items()])
         response, _ = await asyncio.gather(client.call(ApiKey.UPDATE_FEATURES, request), three.write("b"))
         assert not response.error_code, response
         await three.whole("a", "b")

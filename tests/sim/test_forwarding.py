@@ -1,4 +1,4 @@
-"""What a broker hands on to the active controller, while that one is slow, is lost, or gives its place to another."""
+"""Requests that a broker forwards to the active controller, while that controller is slow, lost or replaced."""
 
 import asyncio
 from random import Random
@@ -15,44 +15,48 @@ BROKER = 3
 async def cluster() -> SimNodes:
     nodes = SimNodes(Random(0), controllers=3, brokers=1)
     await nodes.up()
-    await create(nodes, "first")  # the connection is there
+    await create(nodes, "first")  # establishes the connection to the controller
     return nodes
 
 
 async def create(nodes: SimNodes, *names: str) -> list[tuple[str, ErrorCode, str | None]]:
     client = nodes.client(BROKER)
     client.use_newest(ApiKey.CREATE_TOPICS)
-    rows = [create_topics.CreatableTopic(name, 1, 1) for name in names]
-    answer = await client.call(ApiKey.CREATE_TOPICS, create_topics.CreateTopicsRequest(rows, 30_000))
-    return [(row.name, ErrorCode(row.error_code), row.error_message) for row in answer.topics]
+    topics = [create_topics.CreatableTopic(name, 1, 1) for name in names]
+    response = await client.call(ApiKey.CREATE_TOPICS, create_topics.CreateTopicsRequest(topics, 30_000))
+    return [(topic.name, ErrorCode(topic.error_code), topic.error_message) for topic in response.topics]
 
 
 async def delete(nodes: SimNodes, name: str) -> ErrorCode:
     client = nodes.client(BROKER)
     client.use_newest(ApiKey.DELETE_TOPICS)
-    rows = [delete_topics.DeleteTopicState(name)]
-    answer = await client.call(ApiKey.DELETE_TOPICS, delete_topics.DeleteTopicsRequest(topics=rows, timeout_ms=30_000))
-    return ErrorCode(answer.responses[0].error_code)
+    topics = [delete_topics.DeleteTopicState(name)]
+    response = await client.call(
+        ApiKey.DELETE_TOPICS, delete_topics.DeleteTopicsRequest(topics=topics, timeout_ms=30_000)
+    )
+    return ErrorCode(response.responses[0].error_code)
 
 
-async def without_its_answer(nodes: SimNodes, asked: "asyncio.Task[object]", done: str, *, there: bool) -> None:
-    """Kill the controller when it has done what `asked` asks; its answer, and the news of it, never get through."""
+async def kill_controller_before_response(
+    nodes: SimNodes, request: "asyncio.Task[object]", topic: str, *, exists: bool
+) -> None:
+    """Kill the controller once it has applied `request`; neither its response nor the metadata reaches the broker."""
     leader = nodes.leader()
     assert leader is not None
     nodes.network.cut(f"node{leader}", f"node{BROKER}")
     async with asyncio.timeout(10):
         while True:
             await asyncio.sleep(0.001)
-            if (done in nodes[leader].broker.image.topics) == there:
+            if (topic in nodes[leader].broker.image.topics) == exists:
                 break
-    assert not asked.done()
+    assert not request.done()
     nodes.crash(leader, power=True)
 
 
-async def test_a_create_that_was_carried_out_by_a_controller_now_dead_is_not_called_a_repetition() -> None:
+async def test_create_topics_applied_by_a_dead_controller_times_out_not_exists() -> None:
     nodes = await cluster()
     task = asyncio.create_task(create(nodes, "t"))
-    await without_its_answer(nodes, task, "t", there=True)
+    await kill_controller_before_response(nodes, task, "t", exists=True)
     assert await task == [("t", ErrorCode.REQUEST_TIMED_OUT, WHY)]
     assert await create(nodes, "t", "u") == [
         ("t", ErrorCode.TOPIC_ALREADY_EXISTS, "Topic 't' already exists."),
@@ -60,16 +64,16 @@ async def test_a_create_that_was_carried_out_by_a_controller_now_dead_is_not_cal
     ]
 
 
-async def test_a_delete_that_was_carried_out_by_a_controller_now_dead_does_not_fail_with_an_unknown_topic() -> None:
+async def test_delete_topics_applied_by_a_dead_controller_times_out_not_unknown() -> None:
     nodes = await cluster()
     await create(nodes, "t")
     task = asyncio.create_task(delete(nodes, "t"))
-    await without_its_answer(nodes, task, "t", there=False)
+    await kill_controller_before_response(nodes, task, "t", exists=False)
     assert await task == ErrorCode.REQUEST_TIMED_OUT
     assert await delete(nodes, "t") == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 
 
-async def test_a_create_that_never_reached_the_controller_is_just_made_by_the_next_one() -> None:
+async def test_create_topics_that_never_arrived_is_retried_on_the_next_controller() -> None:
     nodes = await cluster()
     leader = nodes.leader()
     assert leader is not None
@@ -81,8 +85,8 @@ async def test_a_create_that_never_reached_the_controller_is_just_made_by_the_ne
     assert await task == [("t", ErrorCode.NONE, None)]
 
 
-async def test_a_controller_that_is_deposed_while_it_creates_leaves_it_to_the_next() -> None:
-    """Its own half is never committed, so that the client hears nothing of it."""
+async def test_create_topics_on_a_deposed_controller_is_retried_on_the_next() -> None:
+    """The deposed controller's records are never committed, so the client sees no error."""
 
     nodes = await cluster()
     leader = nodes.leader()

@@ -11,7 +11,7 @@ from tests.support.thorough import seeds
 
 
 @pytest.mark.parametrize("seed", seeds(1, thorough=6))
-def test_a_partition_has_one_owner_and_commits_stay(seed: int) -> None:
+def test_each_partition_has_one_group_owner_and_commits_survive_crashes(seed: int) -> None:
     report = run(seed, seconds=8)
     assert report.commits > 20
 

@@ -1,4 +1,4 @@
-"""Last replica standing (KIP-966): whoever comes back first, or with the wrong disk, acknowledged records stay.
+"""Last replica standing (KIP-966): acknowledged records survive, whichever broker returns first and with whatever disk.
 
 One controller (node 0), three brokers, one partition on brokers 1, 2, 3 with min.insync.replicas 2.
 """
@@ -13,7 +13,7 @@ from tests.sim.inodes import Temper
 from tests.sim.one_partition import TIMEOUT_MS, Three, play
 
 
-def test_a_disk_that_lost_its_tail_does_not_lead_because_it_led_last() -> None:
+def test_last_leader_that_lost_its_log_tail_does_not_cause_data_loss() -> None:
     async def main(three: Three) -> None:
         await three.write("a", "b")
         await three.gone(2, 3)
@@ -30,7 +30,7 @@ def test_a_disk_that_lost_its_tail_does_not_lead_because_it_led_last() -> None:
     play(main)
 
 
-def test_a_host_that_is_gone_for_good_is_not_waited_for_for_ever() -> None:
+def test_unclean_recovery_stops_waiting_for_a_missing_replica_after_timeout() -> None:
     async def main(three: Three) -> None:
         await three.write("a", "b")
         await three.gone(2, 3)
@@ -51,7 +51,7 @@ def test_a_host_that_is_gone_for_good_is_not_waited_for_for_ever() -> None:
     play(main)
 
 
-def test_a_new_controller_finds_what_is_lost() -> None:
+def test_new_controller_resumes_unclean_recovery_without_data_loss() -> None:
     async def main(three: Three) -> None:
         await three.write("a", "b")
         await three.gone(2, 3)
@@ -69,7 +69,7 @@ def test_a_new_controller_finds_what_is_lost() -> None:
     play(main)
 
 
-def test_a_wiped_disk_does_not_lead_though_its_broker_was_the_last_in_sync() -> None:
+def test_last_isr_member_with_a_wiped_disk_is_not_elected() -> None:
     async def main(three: Three) -> None:
         await three.write("a", "b")
         for broker in (2, 3, 1):
@@ -87,7 +87,7 @@ def test_a_wiped_disk_does_not_lead_though_its_broker_was_the_last_in_sync() -> 
     play(main)
 
 
-def test_an_older_disk_does_not_lead_though_it_was_stopped_cleanly() -> None:
+def test_broker_with_an_older_disk_is_not_elected_despite_clean_shutdown() -> None:
     async def main(three: Three) -> None:
         await three.write("a")
         await three.nodes.stop(1)
@@ -108,8 +108,8 @@ def test_an_older_disk_does_not_lead_though_it_was_stopped_cleanly() -> None:
     play(main)
 
 
-def test_a_forgotten_broker_with_an_older_disk_is_a_stranger() -> None:
-    """It was unregistered while it was eligible, and nobody knows its last epoch any more."""
+def test_unregistered_broker_returning_with_an_older_disk_is_not_elected() -> None:
+    """The broker was unregistered while in the ELR, so the controller no longer knows its last broker epoch."""
 
     async def main(three: Three) -> None:
         await three.write("a")

@@ -1,4 +1,4 @@
-"""What the active controller's log says when a broker takes partitions with it, and when it is back."""
+"""What the active controller logs when partitions lose their leader, and when they get a leader again."""
 
 import logging
 
@@ -13,11 +13,11 @@ def test_partitions_that_lose_their_leader_are_reported_once_and_so_is_their_ret
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     async def main(three: Three) -> None:
-        for each in (1, 2, 3):
-            three.nodes.crash(each)
+        for broker in (1, 2, 3):
+            three.nodes.crash(broker)
         await three.until(lambda: any("no leader" in line for line in warnings()))
-        for each in (1, 2, 3):
-            three.nodes.launch(each)
+        for broker in (1, 2, 3):
+            three.nodes.launch(broker)
         await three.until(lambda: any("again" in line for line in warnings()))
 
     def warnings() -> list[str]:

@@ -8,7 +8,7 @@ import pytest
 from tests.sim.loop import Killed, Process, SimLoop, simulate, spawn
 
 
-def test_a_day_passes_in_no_time() -> None:
+def test_a_day_of_virtual_time_passes_instantly() -> None:
     async def main() -> list[str]:
         seen: list[str] = []
 
@@ -49,7 +49,7 @@ async def _race() -> str:
     return "".join(seen)
 
 
-def test_a_seed_is_one_order_and_seeds_differ() -> None:
+def test_task_order_is_reproducible_per_seed_and_differs_between_seeds() -> None:
     orders = [simulate(_race(), Random(seed)) for seed in range(20)]
     assert orders == [simulate(_race(), Random(seed)) for seed in range(20)]
     assert len(set(orders)) > 10
@@ -64,7 +64,7 @@ def test_an_unhandled_exception_in_a_callback_fails_the_run() -> None:
         simulate(main())
 
 
-def test_an_exception_nobody_retrieves_fails_the_run() -> None:
+def test_unretrieved_task_exception_fails_the_run() -> None:
     async def broken() -> None:
         raise ValueError("lost")
 
@@ -112,8 +112,8 @@ def test_a_killed_process_does_nothing_more_not_even_finally() -> None:
     assert simulate(main(), Random(1)) == ["parent", "child", "finally"]
 
 
-def test_a_process_can_be_killed_by_what_it_calls() -> None:
-    """As a disk does that crashes in the middle of a write."""
+def test_process_can_be_killed_from_within_its_own_task() -> None:
+    """A simulated disk does this when it crashes in the middle of a write."""
     seen: list[str] = []
 
     async def main() -> None:
@@ -154,8 +154,8 @@ def test_tasks_that_still_run_at_the_end_are_cancelled_in_order() -> None:
     assert seen == list(range(5))
 
 
-def test_a_slow_disk_does_its_work_later_and_not_at_all_for_the_dead() -> None:
-    """What a thread was handed is not done when its process is killed first."""
+def test_executor_jobs_are_delayed_and_dropped_for_killed_processes() -> None:
+    """A job handed to a thread never runs if its process is killed first."""
     done: list[str] = []
 
     async def main() -> None:

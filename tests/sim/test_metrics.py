@@ -1,4 +1,4 @@
-"""What a node tells monitors is what clients did, by whichever way they were served."""
+"""A node's metrics reflect what clients did, whether a fast path or the general handler served them."""
 
 import asyncio
 import json
@@ -28,7 +28,7 @@ async def scrape(three: Three, node: int) -> Scrape:
 
 
 @pytest.mark.parametrize("off", ["", ",".join(FAST_PATHS)])
-def test_counts_are_what_clients_did(off: str) -> None:
+def test_metrics_match_client_traffic_with_and_without_fast_paths(off: str) -> None:
     async def main(three: Three) -> None:
         await three.write("the leader knows that it leads")
         leader, topic = three.registration.leader, three.nodes[0].broker.image.topics["t"]
@@ -38,18 +38,18 @@ def test_counts_are_what_clients_did(off: str) -> None:
         client.use_newest(ApiKey.FETCH)
         written = read = 0
         for number in range(BATCHES):
-            records = [batch.Record(each, BIRTH_MS, None, b"%d" % number * 9) for each in range(RECORDS)]
+            records = [batch.Record(offset, BIRTH_MS, None, b"%d" % number * 9) for offset in range(RECORDS)]
             data = bytes(build.build(records))
-            rows = [produce.TopicProduceData("t", topic.topic_id, [produce.PartitionProduceData(0, data)])]
-            answer = await client.call(ApiKey.PRODUCE, produce.ProduceRequest(None, -1, 5000, rows))
-            assert not answer.responses[0].partition_responses[0].error_code
+            topic_data = [produce.TopicProduceData("t", topic.topic_id, [produce.PartitionProduceData(0, data)])]
+            response = await client.call(ApiKey.PRODUCE, produce.ProduceRequest(None, -1, 5000, topic_data))
+            assert not response.responses[0].partition_responses[0].error_code
             written += len(data)
         for number in range(BATCHES):
             want = fetch.FetchPartition(0, fetch_offset=1 + number * RECORDS, partition_max_bytes=1)
             topics = [fetch.FetchTopic("t", topic.topic_id, [want])]
             request = fetch.FetchRequest(session_epoch=-1, max_wait_ms=500, min_bytes=1, topics=topics)
             read += len((await client.call(ApiKey.FETCH, request)).responses[0].partitions[0].records)
-        await three.until(lambda: all(three.replica(each).hw == three.replica(leader).leo for each in BROKERS))
+        await three.until(lambda: all(three.replica(broker).hw == three.replica(leader).leo for broker in BROKERS))
         after = {node: await scrape(three, node) for node in BROKERS}
 
         def grew(name: str, **labels: str) -> float:
@@ -70,9 +70,9 @@ def test_counts_are_what_clients_did(off: str) -> None:
         version = str(api.served_versions(ApiKey.FETCH)[1])
         fetches = after[leader].value(f"{REQUESTS}_requests_total", request="FetchConsumer", version=version)
         assert fetches == BATCHES
-        assert sum(each.value("kafka_server_replicamanager_leadercount") for each in after.values()) == 1
-        assert sum(each.value("kafka_cluster_partition_replicascount", topic="t", partition="0")
-                   for each in after.values()) == 3  # fmt: skip
+        assert sum(metrics.value("kafka_server_replicamanager_leadercount") for metrics in after.values()) == 1
+        assert sum(metrics.value("kafka_cluster_partition_replicascount", topic="t", partition="0")
+                   for metrics in after.values()) == 3  # fmt: skip
 
     play(main, {"fast.paths.off": off, **LISTENER})
 
@@ -89,7 +89,7 @@ def test_a_lost_replica_is_reported_by_the_leader_and_the_controller() -> None:
         assert controller.value("kafka_controller_kafkacontroller_fencedbrokercount") == 1
         assert controller.value("kafka_controller_kafkacontroller_offlinepartitionscount") == 0
         registration = "kafka_controller_kafkacontroller_brokerregistrationstate"
-        assert [controller.value(registration, broker=str(each)) for each in (lost, leader)] == [10, 30]
+        assert [controller.value(registration, broker=str(broker)) for broker in (lost, leader)] == [10, 30]
         await asyncio.sleep(5)  # of virtual time: longer than between two heartbeats
         controller, silence = (
             await scrape(three, 0),
@@ -103,7 +103,7 @@ def test_a_lost_replica_is_reported_by_the_leader_and_the_controller() -> None:
     play(main, LISTENER)
 
 
-def test_pages_beside_the_metrics() -> None:
+def test_metrics_listener_serves_healthz_readyz_and_jmx() -> None:
     async def main(three: Three) -> None:
         monitor = three.nodes.network.host("monitor")
         assert await get(monitor, "node1", "/healthz") == (200, "text/plain; charset=utf-8", "ok\n")
@@ -115,11 +115,11 @@ def test_pages_beside_the_metrics() -> None:
         assert json.loads((await get(monitor, "node1", f"/jmx?qry={name}")).body) == {
             "beans": [{"name": name, "Value": 1}]
         }
-        every = json.loads((await get(monitor, "node0", "/jmx")).body)["beans"]
+        beans = json.loads((await get(monitor, "node0", "/jmx")).body)["beans"]
         assert {
             "name": "kafka.server:type=KafkaServer,name=ClusterId",
             "Value": three.nodes[0].broker.cluster_id,
-        } in every
+        } in beans
         assert (await get(monitor, "node1", "/jmx?qry=no-name")).status == 400
         stopping = asyncio.ensure_future(three.nodes.stop(1))
         await asyncio.sleep(0)
@@ -144,8 +144,8 @@ class OnEvent(asyncio.Protocol):
         self.ended.set()
 
 
-async def said(three: Three, sent: bytes) -> bytes:
-    """What the listener tells before it hangs up."""
+async def raw_response(three: Three, sent: bytes) -> bytes:
+    """Send raw bytes to the metrics listener, and return what it sends back before it closes the connection."""
     connection = await three.nodes.network.host("monitor").dial(OnEvent, "node1", PORT)
     connection.transport.write(sent)
     async with asyncio.timeout(2 * IDLE_SECONDS):
@@ -153,25 +153,27 @@ async def said(three: Three, sent: bytes) -> bytes:
     return connection.received
 
 
-def test_requests_that_are_none() -> None:
+def test_metrics_listener_handles_malformed_and_pipelined_http_requests() -> None:
     async def main(three: Three) -> None:
-        assert (await said(three, b"\x00\x00\x00\x0f what is this?\r\n\r\n")).startswith(b"HTTP/1.1 400 Bad Request")
+        assert (await raw_response(three, b"\x00\x00\x00\x0f what is this?\r\n\r\n")).startswith(
+            b"HTTP/1.1 400 Bad Request"
+        )
         endless = b"GET / HTTP/1.1\r\nHost: " + b"a" * 2 * MAX_HEADER_BYTES
-        assert (await said(three, endless)).startswith(b"HTTP/1.1 431 ")
-        assert await said(three, b"GET /metr") == b""  # it says no more
+        assert (await raw_response(three, endless)).startswith(b"HTTP/1.1 431 ")
+        assert await raw_response(three, b"GET /metr") == b""  # an incomplete request
         two = b"GET /healthz HTTP/1.1\r\nHost: a\r\n\r\n" * 2
-        assert (await said(three, two)).count(b"HTTP/1.1 200 OK") == 2
+        assert (await raw_response(three, two)).count(b"HTTP/1.1 200 OK") == 2
 
-    play(main, LISTENER, seed=1)  # by which no request arrives in pieces
+    play(main, LISTENER, seed=1)  # with this seed no request arrives in pieces
 
 
-def test_silent_connections_do_not_keep_probes_out() -> None:
+def test_idle_connections_do_not_block_health_probes() -> None:
     async def main(three: Three) -> None:
         network = three.nodes.network.host("monitor")
         silent = [await network.dial(OnEvent, "node1", PORT) for _ in range(MAX_CONNECTIONS)]
         await asyncio.sleep(1)
         assert (await get(network, "node1", "/healthz")).status == 200
         await asyncio.sleep(1)
-        assert [each.ended.is_set() for each in silent] == [True, *[False] * (MAX_CONNECTIONS - 1)]
+        assert [connection.ended.is_set() for connection in silent] == [True, *[False] * (MAX_CONNECTIONS - 1)]
 
     play(main, LISTENER)

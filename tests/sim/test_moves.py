@@ -31,7 +31,7 @@ DIRS = {"log.dirs": f"{ONE},{TWO}", "log.segment.delete.delay.ms": "1000"}
 SLOW = 20_000  # bytes a second
 
 
-async def ask(three: Three, broker: int, api_key: int, request: Any) -> Any:
+async def send_request(three: Three, broker: int, api_key: int, request: Any) -> Any:
     client = three.nodes.client(broker)
     client.use_newest(api_key)
     try:
@@ -42,21 +42,25 @@ async def ask(three: Three, broker: int, api_key: int, request: Any) -> Any:
 
 async def move(three: Three, broker: int, path: str, topic: str = "t") -> ErrorCode:
     request = AlterReplicaLogDirsRequest([AlterReplicaLogDir(path, [AlterReplicaLogDirTopic(topic, [0])])])
-    answer = await ask(three, broker, ApiKey.ALTER_REPLICA_LOG_DIRS, request)
-    return ErrorCode(answer.results[0].partitions[0].error_code)
+    response = await send_request(three, broker, ApiKey.ALTER_REPLICA_LOG_DIRS, request)
+    return ErrorCode(response.results[0].partitions[0].error_code)
 
 
 async def described(three: Three, broker: int) -> dict[str, list[tuple[int, bool]]]:
-    """(lag, whether it is a copy) of each row, by directory."""
-    answer = await ask(three, broker, ApiKey.DESCRIBE_LOG_DIRS, DescribeLogDirsRequest(None))
+    """Return (offset lag, is future replica) of each replica in DescribeLogDirs, by log directory."""
+    response = await send_request(three, broker, ApiKey.DESCRIBE_LOG_DIRS, DescribeLogDirsRequest(None))
     return {
-        result.log_dir: [(row.offset_lag, row.is_future_key) for topic in result.topics for row in topic.partitions]
-        for result in answer.results
+        result.log_dir: [
+            (partition.offset_lag, partition.is_future_key) for topic in result.topics for partition in topic.partitions
+        ]
+        for result in response.results
     }
 
 
 def folders(three: Three, broker: int) -> dict[str, list[str]]:
-    """What of topic t lies in each directory; a copy's and a deleted folder's unique part left out."""
+    """List the partition directories of topic t in each log directory, without the unique ID of future or deleted
+    logs.
+    """
     disk = three.nodes.nodes[broker].disk
     return {
         path: [f"{name.split('.')[0]}{'-' + name.rsplit('-', 1)[1] if '.' in name else ''}" for name in disk.list(path)
@@ -70,34 +74,34 @@ def where(three: Three, broker: int) -> str:
     return three.nodes[broker].broker.logs.dir_of(log).path
 
 
-def known(three: Three, broker: int) -> bool:
-    """Whether the controller knows where the replica is."""
+def is_directory_registered(three: Three, broker: int) -> bool:
+    """Return whether the controller has recorded the log directory that the replica is in."""
     directory = three.nodes[broker].broker.logs.dir_of(three.replica(broker).log).directory_id
     registration = three.registration
     return registration.directory(registration.replicas[broker - 1]) == directory
 
 
 async def limit(three: Three, rate: int | None) -> None:
-    row = AlterableConfig("replica.alter.log.dirs.io.max.bytes.per.second", 0 if rate else 1, str(rate))
-    request = IncrementalAlterConfigsRequest([AlterConfigsResource(ResourceType.BROKER, "", [row])])
+    config = AlterableConfig("replica.alter.log.dirs.io.max.bytes.per.second", 0 if rate else 1, str(rate))
+    request = IncrementalAlterConfigsRequest([AlterConfigsResource(ResourceType.BROKER, "", [config])])
     await three.nodes[0].broker.controller.decide(lambda image: configs.alter_configs_incrementally(image, {}, request))
 
 
 async def settled(three: Three, broker: int, path: str) -> None:
-    await three.until(lambda: where(three, broker) == path and known(three, broker))
+    await three.until(lambda: where(three, broker) == path and is_directory_registered(three, broker))
     other = TWO if path == ONE else ONE
     await three.until(lambda: folders(three, broker) == {path: ["t-0"], other: []})
 
 
-async def whole(three: Three, written: list[str]) -> None:
-    """All replicas are in sync, and hold just these; what had no answer was written again, and may be there twice."""
+async def wait_for_replication(three: Three, written: list[str]) -> None:
+    """Wait until all replicas are in sync and hold exactly `written`, ignoring duplicates from retried writes."""
 
     def once(broker: int) -> list[str]:
         values = three.values(broker)
         return [value for before, value in pairwise(["", *values]) if value != before]
 
     await three.in_sync()
-    await three.until(lambda: all(once(each) == written for each in BROKERS))
+    await three.until(lambda: all(once(broker) == written for broker in BROKERS))
 
 
 def elsewhere(three: Three, broker: int) -> str:
@@ -105,7 +109,7 @@ def elsewhere(three: Three, broker: int) -> str:
 
 
 @pytest.mark.parametrize("broker", BROKERS)
-def test_a_replica_moves_with_all_that_it_has_while_it_is_written(broker: int) -> None:
+def test_replica_moves_between_log_dirs_without_loss_during_writes(broker: int) -> None:
     async def main(three: Three) -> None:
         values = [f"{number}" for number in range(20)]
         await three.write(*values)
@@ -126,7 +130,7 @@ def test_a_replica_moves_with_all_that_it_has_while_it_is_written(broker: int) -
     play(main, DIRS)
 
 
-def test_a_move_takes_what_its_rate_says_and_is_shown_with_its_lag() -> None:
+def test_log_dir_move_obeys_its_throttle_and_reports_its_lag() -> None:
     async def main(three: Three) -> None:
         await limit(three, SLOW)
         for _ in range(20):
@@ -148,7 +152,7 @@ def test_a_move_takes_what_its_rate_says_and_is_shown_with_its_lag() -> None:
     play(main, DIRS)
 
 
-def test_a_move_is_given_up_by_moving_back_and_leaves_nothing() -> None:
+def test_moving_back_cancels_a_log_dir_move_and_removes_the_future_log() -> None:
     async def main(three: Three) -> None:
         await limit(three, 10)
         for _ in range(3):
@@ -171,7 +175,7 @@ def test_impossible_moves_are_rejected_and_a_future_replica_is_remembered() -> N
         assert await move(three, 1, TWO, "none") == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
         assert await move(three, 1, TWO, "n" * 249) == ErrorCode.INVALID_TOPIC_EXCEPTION
         assert await move(three, 1, ONE, "none") == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-        directories = {each.path: each.directory_id for each in three.nodes[1].broker.logs.dirs}
+        directories = {directory.path: directory.directory_id for directory in three.nodes[1].broker.logs.dirs}
         assert three.nodes[1].broker.moves.take_preferred_directory("none", 0) == directories[ONE]
         assert three.nodes[1].broker.moves.take_preferred_directory("none", 0) is None
 
@@ -180,7 +184,7 @@ def test_impossible_moves_are_rejected_and_a_future_replica_is_remembered() -> N
 
 @pytest.mark.parametrize("seed", seeds(4, thorough=25))
 def test_a_crash_anywhere_in_a_move_loses_nothing(seed: int) -> None:
-    """Power cuts and kills while replicas move to and fro, under a rate or none; then all moves end."""
+    """Power cuts and kills while replicas move back and forth, with or without a throttle; then all moves finish."""
 
     async def main(three: Three) -> None:
         rng, written = Random(seed), list[str]()
@@ -194,9 +198,9 @@ def test_a_crash_anywhere_in_a_move_loses_nothing(seed: int) -> None:
         await limit(three, rng.choice([None, 2000, 20_000]))
         for _ in range(rng.randint(1, 4)):
             broker = rng.choice(BROKERS)
-            for each in rng.sample(BROKERS, rng.randint(1, 3)):
+            for mover in rng.sample(BROKERS, rng.randint(1, 3)):
                 try:
-                    await move(three, each, rng.choice([ONE, TWO]))
+                    await move(three, mover, rng.choice([ONE, TWO]))
                 except Broken:
                     continue
             await asyncio.sleep(rng.choice([0, 0.002, 0.005, 0.01, 0.02, 0.1, 1]))
@@ -207,10 +211,10 @@ def test_a_crash_anywhere_in_a_move_loses_nothing(seed: int) -> None:
             await three.nodes.ready(broker)
             await three.in_sync()
         await limit(three, None)
-        await whole(three, written)
+        await wait_for_replication(three, written)
         for broker in BROKERS:
             await three.until(lambda: three.nodes[broker].broker.logs.future_logs.get("t", 0) is None)  # noqa: B023
             await settled(three, broker, where(three, broker))
-        await whole(three, written)
+        await wait_for_replication(three, written)
 
     play(main, DIRS, seed)

@@ -1,4 +1,4 @@
-"""The memory network keeps TCP's promises: a stream is whole and in order, or its connection ends."""
+"""The memory network keeps TCP's guarantees: a stream is complete and in order, or its connection ends."""
 
 import asyncio
 from collections.abc import Callable, Coroutine
@@ -15,7 +15,7 @@ from tests.support.thorough import seeds
 
 
 class Reads(asyncio.Protocol):
-    """Remembers what happened to it."""
+    """A protocol that records the data and the connection events that it receives."""
 
     def __init__(self) -> None:
         self.got = b""
@@ -47,7 +47,7 @@ class Reads(asyncio.Protocol):
 
 
 class Buffered(asyncio.BufferedProtocol):
-    """Takes at most 7 bytes at a time."""
+    """A buffered protocol that reads at most 7 bytes at a time."""
 
     def __init__(self) -> None:
         self.got, self._room = b"", bytearray(7)
@@ -78,7 +78,7 @@ def run(main: Callable[[MemoryNetwork], Coroutine[Any, Any, Any]], seed: int = 1
 
 
 async def connected(net: MemoryNetwork) -> tuple[Reads, Reads]:
-    """A connection from host a to host b: (a's end, b's end)."""
+    """Connect host a to host b, and return (a's end, b's end)."""
     accepted: list[Reads] = []
 
     def make() -> Reads:
@@ -124,7 +124,7 @@ def test_a_stream_arrives_whole_and_in_order_whatever_happens_to_its_link(seed: 
     run(main, seed)
 
 
-def test_a_buffered_protocol_is_filled_by_its_own_buffers() -> None:
+def test_buffered_protocol_receives_data_through_get_buffer() -> None:
     async def main(net: MemoryNetwork) -> None:
         network: ports.Network = net.host("b")
         accepted: list[Reads] = []
@@ -153,7 +153,7 @@ def test_both_ends_know_each_others_address() -> None:
     run(main)
 
 
-def test_a_paused_reader_fills_the_window_then_the_writer_which_is_paused_and_resumed() -> None:
+def test_paused_reader_causes_backpressure_that_pauses_the_writer() -> None:
     async def main(net: MemoryNetwork) -> None:
         ours, theirs = await connected(net)
         theirs.transport.pause_reading()
@@ -177,7 +177,7 @@ def test_a_paused_reader_fills_the_window_then_the_writer_which_is_paused_and_re
     run(main)
 
 
-def test_close_sends_what_is_left_and_abort_does_not() -> None:
+def test_close_flushes_buffered_data_and_abort_discards_it() -> None:
     async def main(net: MemoryNetwork) -> None:
         ours, theirs = await connected(net)
         ours.transport.write(bytes(3 * WINDOW))
@@ -202,7 +202,7 @@ def test_close_sends_what_is_left_and_abort_does_not() -> None:
 def test_writing_to_an_end_that_closed_resets_the_connection() -> None:
     async def main(net: MemoryNetwork) -> None:
         ours, theirs = await connected(net)
-        net.cut("a", "b")  # so that b does not hear of the end
+        net.cut("a", "b")  # so that b does not learn of the close
         ours.transport.close()
         await asyncio.sleep(1)
         theirs.transport.write(b"x")
@@ -214,7 +214,7 @@ def test_writing_to_an_end_that_closed_resets_the_connection() -> None:
     run(main)
 
 
-def test_a_dead_process_hears_nothing_and_its_peer_is_reset() -> None:
+def test_crashed_process_receives_nothing_and_its_peer_is_reset() -> None:
     async def main(net: MemoryNetwork) -> None:
         ours, theirs = await connected(net)
         ours.transport.write(b"too late")
@@ -272,7 +272,7 @@ def test_dialling_waits_for_a_link_to_mend() -> None:
     run(main)
 
 
-def test_ports_are_taken_freed_and_found() -> None:
+def test_listen_rejects_used_ports_allocates_free_ones_and_releases_them() -> None:
     async def main(net: MemoryNetwork) -> None:
         host = net.host("b")
         first = await host.listen(Reads, "localhost", 9092)
@@ -289,15 +289,15 @@ def test_ports_are_taken_freed_and_found() -> None:
     run(main)
 
 
-def test_half_a_close_lets_the_answer_through() -> None:
-    class Answers(Reads):
+def test_half_closed_connection_still_delivers_the_response() -> None:
+    class RespondsOnEof(Reads):
         def eof_received(self) -> bool:
             self.transport.write(b"answer")
             self.transport.close()
             return True
 
     async def main(net: MemoryNetwork) -> None:
-        await net.host("b").listen(Answers, "", 9092)
+        await net.host("b").listen(RespondsOnEof, "", 9092)
         ours = await net.host("a").dial(Reads, "b", 9092)
         ours.transport.write_eof()
         await ours.lost.wait()
@@ -321,7 +321,7 @@ def test_a_protocol_that_fails_loses_its_connection_and_fails_the_run() -> None:
         run(main)
 
 
-def test_a_process_that_dies_inside_a_callback_takes_nobody_along() -> None:
+def test_process_killed_inside_a_protocol_callback_only_resets_its_peer() -> None:
     async def main(net: MemoryNetwork) -> None:
         process = Process("b")
 
@@ -360,6 +360,6 @@ def _trace(seed: int) -> list[str]:
     return lines
 
 
-def test_a_seed_is_one_trace_and_seeds_differ() -> None:
+def test_network_trace_is_reproducible_per_seed_and_differs_between_seeds() -> None:
     assert _trace(1) == _trace(1)
     assert _trace(1) != _trace(2)

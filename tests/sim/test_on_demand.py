@@ -1,4 +1,4 @@
-"""Topics that are there since somebody asked for them, and what clients are told while no controller makes any."""
+"""Auto-created topics, and the responses that clients get while no controller can create a topic."""
 
 import asyncio
 import logging
@@ -18,17 +18,17 @@ NOTHING_THERE = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 
 
 async def described(nodes: SimNodes, *names: str) -> tuple[dict[str | None, tuple[int, int]], int]:
-    """Each topic's error and number of partitions, and how many brokers there are."""
+    """Send a Metadata request. Return each topic's (error code, partition count), and the number of brokers."""
     client = nodes.client(BROKER)
     client.use_newest(ApiKey.METADATA)
-    answer = await client.call(
+    response = await client.call(
         ApiKey.METADATA, metadata.MetadataRequest([metadata.MetadataRequestTopic(name=n) for n in names])
     )
-    return {row.name: (row.error_code, len(row.partitions)) for row in answer.topics}, len(answer.brokers)
+    return {topic.name: (topic.error_code, len(topic.partitions)) for topic in response.topics}, len(response.brokers)
 
 
 async def created(nodes: SimNodes, name: str) -> None:
-    """Ask until it is there, as clients do."""
+    """Repeat Metadata requests until the topic has been auto-created, as clients do."""
     async with asyncio.timeout(10):
         while True:
             if (await described(nodes, name))[0][name][0] == ErrorCode.NONE:
@@ -37,8 +37,8 @@ async def created(nodes: SimNodes, name: str) -> None:
 
 
 @pytest.mark.parametrize("way", ["dead", "cut off"])
-async def test_metadata_waits_for_no_controller(way: str) -> None:
-    """Java's consumers ask for topics to be created, whoever is there to do so."""
+async def test_metadata_responds_quickly_while_no_controller_is_reachable(way: str) -> None:
+    """Java consumers request topic auto-creation, whether or not a controller is available."""
 
     nodes = SimNodes(Random(0), controllers=3, brokers=1)
     await nodes.up()
@@ -60,8 +60,12 @@ def test_why_there_is_no_coordinator_is_reported_and_logged_once(caplog: pytest.
         world = OneNode(properties="offsets.topic.replication.factor=3\n")
         await world.start()
         request = find_coordinator.FindCoordinatorRequest(coordinator_keys=["g"])
-        answers = [await world.ask(ApiKey.FIND_COORDINATOR, request) for _ in range(3)]
-        errors = {(row.error_code, row.error_message) for answer in answers for row in answer.coordinators}
+        responses = [await world.ask(ApiKey.FIND_COORDINATOR, request) for _ in range(3)]
+        errors = {
+            (coordinator.error_code, coordinator.error_message)
+            for response in responses
+            for coordinator in response.coordinators
+        }
         assert errors == {(ErrorCode.COORDINATOR_NOT_AVAILABLE, WHY)}
         await world.node.stop()
 
@@ -80,7 +84,7 @@ class SixPartitions(SimNodes):
         return super().config(node) + ("num.partitions=6\n" if node.id == BROKER else "")
 
 
-async def test_a_topic_that_was_asked_for_is_as_the_asked_brokers_file_has_it() -> None:
+async def test_auto_created_topic_uses_num_partitions_of_the_requested_broker() -> None:
     nodes = SixPartitions(Random(0), controllers=3, brokers=1)
     await nodes.up()
     await created(nodes, "t")

@@ -1,4 +1,4 @@
-"""A controller that was told other voters than the rest: it says so, and the others go on."""
+"""A controller whose controller.quorum.voters differs from the others' is reported, and the others keep working."""
 
 import asyncio
 from random import Random
@@ -15,7 +15,7 @@ ALONE = 2
 
 
 class Divided(SimNodes):
-    """Node 2 takes itself for the only voter."""
+    """A cluster in which node 2 is configured as the only voter."""
 
     def config(self, node: SimNode) -> str:
         text = super().config(node)
@@ -26,12 +26,14 @@ class Divided(SimNodes):
 
 
 @pytest.mark.parametrize("seed", range(4))
-def test_a_node_that_elects_itself_deposes_nobody(seed: int, caplog: pytest.LogCaptureFixture) -> None:
+def test_controller_configured_as_sole_voter_does_not_depose_the_leader(
+    seed: int, caplog: pytest.LogCaptureFixture
+) -> None:
     async def create(nodes: SimNodes, name: str) -> None:
         client = nodes.client(3)
         client.use_newest(ApiKey.CREATE_TOPICS)
-        answer = await client.call(ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic(name, 1, 1)], 5000))
-        assert answer.topics[0].error_code == ErrorCode.NONE
+        response = await client.call(ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic(name, 1, 1)], 5000))
+        assert response.topics[0].error_code == ErrorCode.NONE
 
     async def main() -> None:
         nodes = Divided(Random(seed), controllers=3, brokers=1)
@@ -41,7 +43,7 @@ def test_a_node_that_elects_itself_deposes_nobody(seed: int, caplog: pytest.LogC
         leader = nodes.leader()
         assert leader is not None
         epoch = nodes[leader].quorum.core.epoch
-        for number in range(3):  # each start of its own raises its epoch
+        for number in range(3):  # each restart raises its epoch
             nodes.launch(ALONE)
             await asyncio.sleep(6)
             await create(nodes, f"topic-{number}")

@@ -1,4 +1,6 @@
-"""A power cut of a whole cluster: what it costs until every partition is served again, by all its replicas."""
+"""The cost of recovering from a power cut of a whole cluster, until all replicas of every partition are in sync
+again.
+"""
 
 import asyncio
 import sys
@@ -14,11 +16,11 @@ from kcli_server.broker.replication import alter_partition_manager as isr_change
 from tests.sim.loop import simulate
 from tests.sim.nodes import SimNodes
 
-SLOW_S = 0.4  # what a sync may take: proposals of ISRs have to wait for some
+SLOW_S = 0.4  # how long a sync may take, so that ISR proposals have to wait
 
 
 def _steps(partitions: int) -> int:
-    """How many functions are called from when leaders are elected, till all replicas are in sync."""
+    """Return the number of function calls from the election of leaders until all replicas are in sync."""
     called = 0
 
     def count(frame: FrameType, event: str, arg: object) -> None:
@@ -41,7 +43,7 @@ def _steps(partitions: int) -> int:
             async with asyncio.timeout(60):
                 while True:
                     await asyncio.sleep(0.01)
-                    if all(len(each.isr) >= in_sync for _, _, each in nodes[0].broker.image.all_partitions()):
+                    if all(len(partition.isr) >= in_sync for _, _, partition in nodes[0].broker.image.all_partitions()):
                         return
 
         await until(1)
@@ -55,8 +57,10 @@ def _steps(partitions: int) -> int:
     return called
 
 
-def test_the_work_after_a_power_cut_grows_no_faster_than_the_cluster(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What waits for its turn to be proposed once cost a look at each fetch, so that all took long, and longer."""
+def test_isr_recovery_after_a_power_cut_scales_linearly_with_partitions(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Regression: each fetch once checked all ISR changes waiting to be proposed, so recovery grew faster than
+    linearly.
+    """
     monkeypatch.setattr(isr_changes, "PARTITIONS_A_REQUEST", 10)
     few, many = _steps(60), _steps(240)
     assert many < 5 * few

@@ -1,4 +1,4 @@
-"""A topic that is not as it was promised to be is told."""
+"""`Changes` reports a topic that differs from its acknowledged state."""
 
 from uuid import UUID
 
@@ -15,13 +15,13 @@ MADE = (
 )
 
 
-def test_a_topic_is_as_it_was_made() -> None:
+def test_topic_in_its_acknowledged_state_has_no_reported_problems() -> None:
     changes = Changes()
     changes.made("t", 1)
     assert changes.problems(apply_records(Image(), MADE), "t") == []
 
 
-def test_a_setting_and_partitions_that_nobody_asked_for_are_reported() -> None:
+def test_unrequested_config_and_partition_count_changes_are_reported() -> None:
     changes = Changes()
     changes.made("t", 2)
     image = apply_records(Image(), (*MADE, ConfigRecord(TOPIC, "t", SETTING, "5")))

@@ -1,4 +1,4 @@
-"""Clusters of whole nodes, by seed: the quorum, the controller, and what they keep."""
+"""Seeded simulations of whole nodes: the metadata quorum, the controller, and the durability of their state."""
 
 import asyncio
 from collections.abc import Callable, Coroutine
@@ -37,7 +37,7 @@ def test_acknowledged_metadata_changes_are_never_lost(seed: int) -> None:
     quorum_world.run(seed)
 
 
-def test_a_world_can_be_played_again() -> None:
+def test_quorum_simulation_is_deterministic_for_a_seed() -> None:
     """The same seed gives the same trace, line for line."""
 
     def traced() -> list[str]:
@@ -51,7 +51,7 @@ def test_a_world_can_be_played_again() -> None:
 
 
 async def fenced_after(nodes: SimNodes, broker_id: int, seconds: float) -> float | None:
-    """How long it takes until the active controller has fenced a broker; None: longer than that."""
+    """Return the seconds until the active controller has fenced a broker; None if that takes longer than `seconds`."""
     now = asyncio.get_running_loop().time
     began = now()
     while now() < began + seconds:
@@ -72,7 +72,7 @@ def play(main: Callable[[SimNodes], Coroutine[None, None, None]], seed: int = 7,
     simulate(played(), Random(seed))
 
 
-def test_a_broker_whose_process_died_is_fenced_after_a_short_grace() -> None:
+def test_broker_whose_process_died_is_fenced_after_a_short_grace_period() -> None:
     async def main(nodes: SimNodes) -> None:
         leader = nodes.leader()
         assert leader is not None
@@ -85,7 +85,7 @@ def test_a_broker_whose_process_died_is_fenced_after_a_short_grace() -> None:
     play(main)
 
 
-def test_the_active_controllers_own_broker_is_fenced_by_the_next_one() -> None:
+def test_crashed_active_controllers_broker_is_fenced_by_the_next_controller() -> None:
     async def main(nodes: SimNodes) -> None:
         leader = nodes.leader()
         assert leader is not None
@@ -98,32 +98,32 @@ def test_the_active_controllers_own_broker_is_fenced_by_the_next_one() -> None:
 
 
 @pytest.mark.parametrize("seed", range(10))
-def test_the_next_admin_operation_waits_for_an_election_and_not_for_a_time_out(seed: int) -> None:
-    """Whichever node is asked: one that hands on what it is asked, or one that becomes the controller meanwhile."""
+def test_create_topics_after_a_controller_crash_waits_only_for_the_election(seed: int) -> None:
+    """This holds both for a node that forwards the request, and for a node that becomes the controller meanwhile."""
 
     async def main(nodes: SimNodes) -> None:
         leader = nodes.leader()
         assert leader is not None
         nodes.crash(leader)
         began = asyncio.get_running_loop().time()
-        for ask in ((leader + 1) % 3, (leader + 2) % 3):
-            client = nodes.client(ask)
+        for node_id in ((leader + 1) % 3, (leader + 2) % 3):
+            client = nodes.client(node_id)
             client.use_newest(ApiKey.CREATE_TOPICS)
-            new_topic = CreatableTopic(f"asked-of-{ask}", 1, 1)
-            answer = await client.call(ApiKey.CREATE_TOPICS, CreateTopicsRequest([new_topic], 5000))
-            assert answer.topics[0].error_code == ErrorCode.NONE
+            new_topic = CreatableTopic(f"asked-of-{node_id}", 1, 1)
+            response = await client.call(ApiKey.CREATE_TOPICS, CreateTopicsRequest([new_topic], 5000))
+            assert response.topics[0].error_code == ErrorCode.NONE
         assert asyncio.get_running_loop().time() - began < 3
 
     play(main, seed)
 
 
-def test_a_broker_that_is_cut_off_keeps_its_session() -> None:
-    """Nobody refuses a connection there: it may be alive, and only the network be gone."""
+def test_partitioned_broker_is_fenced_only_when_its_session_expires() -> None:
+    """No connection to the broker is rejected, so it may be alive, with only the network down."""
 
     async def main(nodes: SimNodes) -> None:
-        for other in range(3):
-            nodes.network.cut(f"node{other}", "node3")
-            nodes.network.cut("node3", f"node{other}")
+        for node_id in range(3):
+            nodes.network.cut(f"node{node_id}", "node3")
+            nodes.network.cut("node3", f"node{node_id}")
         took = await fenced_after(nodes, 3, 20)
         assert took is not None
         assert 6.5 < took < 10  # 9 s after its last heartbeat
@@ -133,8 +133,8 @@ def test_a_broker_that_is_cut_off_keeps_its_session() -> None:
     play(main, combined=3, brokers=1)
 
 
-def test_a_killed_broker_is_back_at_once() -> None:
-    """Its last incarnation has no connection any more, and so no claim to the id."""
+def test_killed_broker_registers_again_without_waiting_for_its_old_session() -> None:
+    """The broker's previous incarnation no longer has a connection, and so no claim to the id."""
 
     async def main(nodes: SimNodes) -> None:
         leader = nodes.leader()
@@ -149,7 +149,7 @@ def test_a_killed_broker_is_back_at_once() -> None:
     play(main)
 
 
-def test_a_clean_stop_takes_its_leave() -> None:
+def test_clean_stop_completes_a_controlled_shutdown_within_a_second() -> None:
     async def main(nodes: SimNodes) -> None:
         began = asyncio.get_running_loop().time()
         await nodes.stop(0)
@@ -160,7 +160,7 @@ def test_a_clean_stop_takes_its_leave() -> None:
     play(main)
 
 
-def test_a_second_node_with_the_same_id_is_refused_while_the_first_lives() -> None:
+def test_second_node_with_a_live_brokers_id_gets_duplicate_registration() -> None:
     async def main(nodes: SimNodes) -> None:
         leader = nodes.leader()
         assert leader is not None
@@ -176,28 +176,28 @@ def test_a_second_node_with_the_same_id_is_refused_while_the_first_lives() -> No
             [Feature("metadata.version", 1, 100)],
             log_dirs=[UUID(int=1 << 101)],
         )
-        answer = await client.call(ApiKey.BROKER_REGISTRATION, request)
-        assert answer.error_code == ErrorCode.DUPLICATE_BROKER_REGISTRATION
+        response = await client.call(ApiKey.BROKER_REGISTRATION, request)
+        assert response.error_code == ErrorCode.DUPLICATE_BROKER_REGISTRATION
         assert nodes[leader].broker.image.brokers[NodeId(twin)] == registered
 
     play(main, combined=3, brokers=1)
 
 
 def test_acknowledged_metadata_survives_a_power_cut_of_all_nodes() -> None:
-    """A majority has it on disk, and not only in memory, before the answer leaves."""
+    """A majority has the record on disk, and not only in memory, before the response is sent."""
 
     async def main(nodes: SimNodes) -> None:
         for number in range(5):
             client = nodes.client(number % 3)
             client.use_newest(ApiKey.CREATE_TOPICS)
-            answer = await client.call(
+            response = await client.call(
                 ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic(f"t{number}", 1, 1)], 5000)
             )
-            assert answer.topics[0].error_code == ErrorCode.NONE
+            assert response.topics[0].error_code == ErrorCode.NONE
             for node in nodes.nodes:
                 nodes.crash(node.id, power=True, temper=Temper.LOSE)
             await nodes.up()
-            assert {f"t{each}" for each in range(number + 1)} <= nodes[0].broker.image.topics.keys()
+            assert {f"t{index}" for index in range(number + 1)} <= nodes[0].broker.image.topics.keys()
 
     play(main)
 
@@ -213,7 +213,7 @@ def test_the_quorum_state_of_each_voter_is_on_disk() -> None:
     play(main)
 
 
-def test_a_controller_that_lost_its_majority_decides_nothing_more() -> None:
+def test_controller_that_lost_its_majority_stops_being_active() -> None:
     async def main(nodes: SimNodes) -> None:
         leader = nodes.leader()
         assert leader is not None
@@ -227,30 +227,30 @@ def test_a_controller_that_lost_its_majority_decides_nothing_more() -> None:
     play(main)
 
 
-def test_a_refusal_waits_for_what_it_was_read_from() -> None:
-    """A topic that is not committed yet may be forgotten: nobody is told before that it exists."""
+def test_topic_already_exists_is_returned_only_after_the_topic_is_committed() -> None:
+    """An uncommitted topic may still be lost, so no client must learn of its existence before the commit."""
 
     async def main(nodes: SimNodes) -> None:
         leader = nodes.leader()
         assert leader is not None
-        for other in {0, 1, 2} - {leader}:
-            nodes.network.cut(f"node{leader}", f"node{other}")
-        answers = []
+        for follower in {0, 1, 2} - {leader}:
+            nodes.network.cut(f"node{leader}", f"node{follower}")
+        responses = []
         for _ in range(2):
             client = nodes.client(leader)
             client.use_newest(ApiKey.CREATE_TOPICS)
             request = CreateTopicsRequest([CreatableTopic("pending", 1, 1)], 5000)
-            answers.append(asyncio.ensure_future(client.call(ApiKey.CREATE_TOPICS, request)))
-        done, _ = await asyncio.wait(answers, timeout=1)
+            responses.append(asyncio.ensure_future(client.call(ApiKey.CREATE_TOPICS, request)))
+        done, _ = await asyncio.wait(responses, timeout=1)
         assert not done
         nodes.network.mend()
-        error_codes = [ErrorCode((await answer).topics[0].error_code) for answer in answers]
+        error_codes = [ErrorCode((await response).topics[0].error_code) for response in responses]
         assert sorted(error_codes) == [ErrorCode.NONE, ErrorCode.TOPIC_ALREADY_EXISTS]
 
     play(main)
 
 
-def test_who_gives_up_waiting_for_a_commit_takes_it_from_nobody_else() -> None:
+def test_cancelling_one_wait_for_a_metadata_commit_does_not_affect_others() -> None:
     async def main(nodes: SimNodes) -> None:
         leader = nodes.leader()
         assert leader is not None
@@ -272,13 +272,13 @@ def test_who_gives_up_waiting_for_a_commit_takes_it_from_nobody_else() -> None:
     play(main)
 
 
-def test_a_broker_that_a_new_controller_cannot_reach_is_not_taken_for_dead() -> None:
+def test_new_controller_does_not_fence_an_unreachable_broker_early() -> None:
     async def main(nodes: SimNodes) -> None:
         leader = nodes.leader()
         assert leader is not None
-        for other in range(3):
-            nodes.network.cut(f"node{other}", "node3")
-            nodes.network.cut("node3", f"node{other}")
+        for node_id in range(3):
+            nodes.network.cut(f"node{node_id}", "node3")
+            nodes.network.cut("node3", f"node{node_id}")
         nodes.crash(leader)
         took = await fenced_after(nodes, 3, 5)
         assert took is None
@@ -288,8 +288,8 @@ def test_a_broker_that_a_new_controller_cannot_reach_is_not_taken_for_dead() -> 
 
 @pytest.mark.parametrize("crash", [False, True])
 @pytest.mark.parametrize("seed", range(4))
-def test_the_log_of_a_deposed_controller_is_truncated_off_the_loop(seed: int, crash: bool) -> None:
-    """Nobody is told anything that counts on the cut before it is on disk, wherever the power fails."""
+def test_deposed_controllers_log_is_truncated_off_the_event_loop(seed: int, crash: bool) -> None:
+    """No response depends on the truncation before it is on disk, whenever the power fails."""
 
     async def main() -> None:
         nodes = SimNodes(Random(seed), controllers=3)
@@ -297,10 +297,10 @@ def test_the_log_of_a_deposed_controller_is_truncated_off_the_loop(seed: int, cr
             node.slow_s = 0.2
         await nodes.up()
         old = await _until(nodes.leader)
-        others = [each for each in range(3) if each != old]
-        for other in others:
-            nodes.network.cut(f"node{old}", f"node{other}")
-            nodes.network.cut(f"node{other}", f"node{old}")
+        others = [node_id for node_id in range(3) if node_id != old]
+        for peer in others:
+            nodes.network.cut(f"node{old}", f"node{peer}")
+            nodes.network.cut(f"node{peer}", f"node{old}")
         quorum = nodes[old].quorum
         quorum.append([encode(NoOpRecord(), LATEST_METADATA_VERSION)] * 9)[1].add_done_callback(
             lambda done: done.exception()
@@ -317,16 +317,16 @@ def test_the_log_of_a_deposed_controller_is_truncated_off_the_loop(seed: int, cr
         new = await _until(nodes.leader)
         ends = nodes[new].quorum.log.leo
         await _until(lambda: nodes[old].quorum.log.leo >= ends)
-        kept = [bytes(nodes[each].quorum.log.read(0, 1 << 20, ends).data) for each in range(3)]
-        assert kept[0] == kept[1] == kept[2]
+        logs = [bytes(nodes[node_id].quorum.log.read(0, 1 << 20, ends).data) for node_id in range(3)]
+        assert logs[0] == logs[1] == logs[2]
 
     simulate(main(), Random(seed))
 
 
-async def _until(found: Callable[[], T]) -> T:
+async def _until(probe: Callable[[], T]) -> T:
     async with asyncio.timeout(60):
         while True:
             await asyncio.sleep(0.001)
-            answer = found()
-            if answer is not None and answer is not False:
-                return answer
+            result = probe()
+            if result is not None and result is not False:
+                return result

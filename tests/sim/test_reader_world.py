@@ -1,4 +1,6 @@
-"""Group readers whose output is taken slowly, or not at all: every record is printed once, whoever ends when."""
+"""Group consumers whose output is read slowly, or not at all: every record is printed once, whenever a consumer
+stops.
+"""
 
 import pytest
 

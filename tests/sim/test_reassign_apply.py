@@ -119,7 +119,7 @@ def loop(seed):
 
 
 @pytest.mark.parametrize("seed", seeds(2, thorough=30))
-def test_a_plan_is_resumed_and_rolled_back_within_the_disks_and_with_its_throttle(seed, loop, tmp_path):
+def test_reassignment_resumes_and_rolls_back_within_disk_limit_and_throttle(seed, loop, tmp_path):
     rng = Random(seed)
     orders = [rng.sample(BROKERS, 3) for _ in range(PARTITIONS)]
     before = tuple(TargetReplicas(TOPIC, index, tuple(order[:2]), ("any",) * 2) for index, order in enumerate(orders))
@@ -152,7 +152,7 @@ def test_a_plan_is_resumed_and_rolled_back_within_the_disks_and_with_its_throttl
     except Failure as failure:
         if f"{DATA} on broker {victim} would be" not in failure.message:
             raise
-        # The restarted broker still has the files of replicas that left it meanwhile, and no response names them.
+        # The restarted broker still has the files of replicas that left it meanwhile, and no response lists them.
         cluster.wait(4)
         operator.roll_back(OPTIONS)
     cluster.play(operator)

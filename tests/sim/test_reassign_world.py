@@ -16,15 +16,15 @@ def short_life(seed: int) -> Report:
 
 
 @pytest.mark.parametrize("seed", sorted({*seeds(0, thorough=300), *BUSY_SEEDS}))
-def test_moves_and_crashes_lose_nothing_and_leave_nothing_behind(seed: int) -> None:
-    """Short lives, and many; `make sim` plays longer ones."""
+def test_reassignments_during_crashes_lose_no_records_and_leave_no_files(seed: int) -> None:
+    """Runs many short simulations; `make sim` runs longer ones."""
     report = short_life(seed)
     assert report.records > 5
     assert report.moves > 0
     assert report.crashes + report.power_cuts > 0
 
 
-def test_the_worlds_cancel_and_delete() -> None:
+def test_reassignment_simulations_include_cancellations_and_deletions() -> None:
     reports = [short_life(seed) for seed in BUSY_SEEDS]
     assert sum(report.cancels for report in reports) > 3
     assert sum(report.deletions for report in reports) > 0

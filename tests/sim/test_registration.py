@@ -1,4 +1,4 @@
-"""A broker that the controller does not know any more, or knows as somebody else (KIP-631)."""
+"""A broker that the controller no longer has registered, or has registered as another incarnation (KIP-631)."""
 
 import asyncio
 import logging
@@ -14,7 +14,7 @@ from tests.sim.one_partition import BROKERS, Three, play
 TWO = NodeId(2)
 
 
-def test_a_broker_that_was_unregistered_while_it_ran_registers_anew(caplog: pytest.LogCaptureFixture) -> None:
+def test_broker_unregistered_while_running_registers_again(caplog: pytest.LogCaptureFixture) -> None:
     async def main(three: Three) -> None:
         await three.write("a")
         epoch = three.nodes[0].broker.image.brokers[TWO].epoch
@@ -40,7 +40,7 @@ DUPLICATE = (
 )
 
 
-def test_a_second_process_with_the_id_of_a_running_one_is_warned_once_and_gives_up(
+def test_process_with_a_duplicate_broker_id_warns_once_and_times_out(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     async def main(three: Three) -> None:

@@ -1,4 +1,4 @@
-"""Replicas of one partition keep what was acknowledged, and become equal again, in every seeded world."""
+"""The replicas of one partition keep all acknowledged records, and become equal again, in every seeded simulation."""
 
 import pytest
 
@@ -11,8 +11,8 @@ def test_no_acknowledged_record_is_lost_and_logs_become_equal(seed: int) -> None
     run(seed)
 
 
-def test_the_worlds_are_not_idle() -> None:
-    """A run in which nothing was acknowledged, nobody elected or nothing cut off would prove nothing."""
+def test_replica_simulations_include_writes_elections_and_truncations() -> None:
+    """A run without acknowledged records, elections or truncations would prove nothing."""
     worlds = [World(seed) for seed in range(10)]
     tallies = [world.run(1_000) for world in worlds]
     assert sum(tally.acknowledged for tally in tallies) > 100

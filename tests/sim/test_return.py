@@ -1,4 +1,4 @@
-"""How soon replicas count again once their broker is back."""
+"""How soon replicas rejoin the ISR once their broker is back."""
 
 import asyncio
 from random import Random
@@ -12,8 +12,10 @@ from tests.sim.nodes import SimNodes
 TOPICS = 30
 
 
-def test_replicas_are_in_sync_as_soon_as_their_broker_may_be() -> None:
-    """They are fetched from before that is so, and a leader keeps an idle follower waiting for half a second."""
+def test_replicas_rejoin_the_isr_promptly_after_their_broker_restarts() -> None:
+    """The replicas fetch before their broker is eligible for the ISR, and a leader holds an idle fetch for half a
+    second.
+    """
 
     async def main() -> None:
         nodes = SimNodes(Random(5), combined=3)
@@ -21,15 +23,15 @@ def test_replicas_are_in_sync_as_soon_as_their_broker_may_be() -> None:
         client = nodes.client(0)
         client.use_newest(ApiKey.CREATE_TOPICS)
         topics = [create_topics.CreatableTopic(f"t-{number}", 10, 3) for number in range(TOPICS)]
-        answer = await client.call(ApiKey.CREATE_TOPICS, create_topics.CreateTopicsRequest(topics, 5000))
-        assert {row.error_code for row in answer.topics} == {ErrorCode.NONE}
+        response = await client.call(ApiKey.CREATE_TOPICS, create_topics.CreateTopicsRequest(topics, 5000))
+        assert {topic.error_code for topic in response.topics} == {ErrorCode.NONE}
         await nodes.stop(2)
         nodes.launch(2)
         await nodes.ready(2)
         async with asyncio.timeout(0.25):
             while True:
                 await asyncio.sleep(0.01)
-                if all(len(each.isr) == 3 for _, _, each in nodes[2].broker.image.all_partitions()):
+                if all(len(partition.isr) == 3 for _, _, partition in nodes[2].broker.image.all_partitions()):
                     return
 
     simulate(main(), Random(0))

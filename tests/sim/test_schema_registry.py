@@ -25,7 +25,7 @@ async def started(seed: int = 0, count: int = 3, **properties: str) -> Registrie
     return registries
 
 
-async def test_of_writes_that_compete_each_sees_the_others() -> None:
+async def test_concurrent_schema_registrations_get_unique_ids_and_versions() -> None:
     registries = await started()
     await registries.call("PUT", "/config", {"compatibility": "NONE"})
     responses = await asyncio.gather(*(registries.register("s", fixed(n), node=n % 3) for n in range(12)))
@@ -34,14 +34,14 @@ async def test_of_writes_that_compete_each_sees_the_others() -> None:
     assert [(response["id"], response["version"]) for response in same] == [(13, 1)] * 3
 
 
-async def test_only_one_of_two_schemas_that_exclude_each_other_is_registered() -> None:
+async def test_only_one_of_concurrent_incompatible_schemas_is_registered() -> None:
     registries = await started()
     await asyncio.gather(*(registries.call("GET", "/subjects", node=node) for node in range(3)))
     responses = await asyncio.gather(*(registries.register("s", fixed(node), node) for node in range(3)))
     assert sorted(response.get("error_code", 200) for response in responses) == [200, 40901, 40901]
 
 
-async def test_each_node_sees_a_change_as_soon_as_another_has_confirmed_it() -> None:
+async def test_schema_change_acknowledged_by_one_node_is_visible_on_all_nodes() -> None:
     registries = await started()
     for node in range(3):
         schema_id = (await registries.register("s", "int", node))["id"]
@@ -76,11 +76,13 @@ async def test_confirmed_schemas_keep_their_ids_while_leaders_are_killed(seed: i
     await clients
     assert len({*confirmed.values()}) == len(confirmed) > 35
     for node in range(3):
-        schemas = {row["id"]: json.loads(row["schema"]) for row in await registries.call("GET", "/schemas", node=node)}
+        schemas = {
+            entry["id"]: json.loads(entry["schema"]) for entry in await registries.call("GET", "/schemas", node=node)
+        }
         assert {size: schemas[schema_id] for size, schema_id in confirmed.items()} == {n: fixed(n) for n in confirmed}
 
 
-async def test_without_a_leader_known_ids_are_served_and_nothing_is_called_missing() -> None:
+async def test_without_a_schemas_leader_known_ids_are_served_and_others_get_50002() -> None:
     registries = await started(offsets_topic_replication_factor="1")
     await registries.register("s", "int")
     leader = await registries.leader()
@@ -108,7 +110,7 @@ async def create_topic(registries: Registries, partitions: int, replicas: int = 
     await send(registries, ApiKey.CREATE_TOPICS, create_topics.CreateTopicsRequest([topic], timeout_ms=5000))
 
 
-async def test_a_topic_that_would_lose_schemas_is_not_written() -> None:
+async def test_registry_rejects_a_non_compacted_or_multi_partition_schemas_topic() -> None:
     registries = await started(count=1)
     await create_topic(registries, 1)
     assert "its cleanup.policy is not compact" in (await registries.register("s", "int"))["message"]
@@ -117,8 +119,8 @@ async def test_a_topic_that_would_lose_schemas_is_not_written() -> None:
     assert "Deleting it loses all schemas, so save them first" in (await registries.register("s", "int"))["message"]
 
 
-async def test_no_id_is_given_again_after_the_topic_was_deleted(caplog: pytest.LogCaptureFixture) -> None:
-    """Not even by a node that has had no request, and has been restarted since."""
+async def test_schema_ids_are_not_reused_after_the_schemas_topic_is_deleted(caplog: pytest.LogCaptureFixture) -> None:
+    """This holds even on a node that has had no request, and has been restarted since."""
     registries = await started()
     assert (await registries.register("s", "int"))["id"] == 1
     await asyncio.sleep(1)
@@ -136,17 +138,21 @@ async def test_no_id_is_given_again_after_the_topic_was_deleted(caplog: pytest.L
 
 
 @pytest.mark.parametrize("seed", range(2))
-async def test_the_records_of_other_clients_let_no_id_be_given_twice(seed: int) -> None:
+async def test_schema_ids_stay_unique_while_other_clients_write_to_schemas_topic(seed: int) -> None:
     registries = await started(seed)
     await registries.call("PUT", "/config", {"compatibility": "FULL"})  # creates the topic
     await asyncio.gather(*(registries.call("GET", "/subjects", node=node) for node in range(3)))
     leader = await registries.leader()
     topic_id = registries.nodes[leader].broker.image.topics["_schemas"].topic_id
     tombstone = batch.Record(0, 0, b'{"keytype":"NOOP","magic":0}', None)
-    rows = [produce.TopicProduceData("_schemas", topic_id, [produce.PartitionProduceData(0, build.build([tombstone]))])]
+    topic_data = [
+        produce.TopicProduceData("_schemas", topic_id, [produce.PartitionProduceData(0, build.build([tombstone]))])
+    ]
     registrations = asyncio.gather(*(registries.register(f"s{n}", fixed(n), node=n % 3) for n in range(30)))
     while not registrations.done():
-        await send(registries, ApiKey.PRODUCE, produce.ProduceRequest(acks=1, timeout_ms=5000, topic_data=rows), leader)
+        await send(
+            registries, ApiKey.PRODUCE, produce.ProduceRequest(acks=1, timeout_ms=5000, topic_data=topic_data), leader
+        )
     assert sorted(response["id"] for response in await registrations) == [*range(1, 31)]
 
 
@@ -170,7 +176,7 @@ async def test_a_node_that_has_missed_compacted_tombstones_reads_the_topic_again
     assert "_schemas was compacted before this node had read it" in caplog.text
 
 
-async def test_requests_that_are_too_large_or_not_json_are_refused() -> None:
+async def test_registry_rejects_requests_that_are_too_large_or_not_json() -> None:
     registries = await started(count=1, message_max_bytes="1000")
     assert (await registries.register("s", {"type": "int", "note": "n" * 1000}))["error_code"] == 42209
     too_large = {"schema": json.dumps({"type": "int", "note": "n" * 1000})}
@@ -181,7 +187,7 @@ async def test_requests_that_are_too_large_or_not_json_are_refused() -> None:
     assert (await registries.send("POST", "/subjects/s/versions", body))[0] == 200
 
 
-async def test_a_read_does_not_create_the_topic() -> None:
+async def test_registry_read_does_not_create_the_schemas_topic() -> None:
     registries = await started()
     assert await registries.call("GET", "/subjects") == []
     assert (await registries.call("POST", "/subjects/s", {"schema": '"int"'}))["error_code"] == 40401

@@ -1,4 +1,4 @@
-"""Every world with the seeds that are known to catch bugs, and with TEST_SEED."""
+"""Runs every kind of simulation with the seeds that are known to catch bugs, and with TEST_SEED."""
 
 import pytest
 
@@ -10,7 +10,7 @@ pytestmark = pytest.mark.timeout(300)
 
 
 def play_and_name(kind: str, seed: int) -> None:
-    """A world checks its promises itself, and raises an exception if one is broken."""
+    """Run a simulation, which checks its own invariants. If it fails, add the command that repeats it to the error."""
     try:
         play(seed, kind)
     except BaseException as error:
@@ -19,10 +19,10 @@ def play_and_name(kind: str, seed: int) -> None:
 
 
 @pytest.mark.parametrize(("kind", "seed"), sorted({(mutant.world, mutant.seed) for mutant in MUTANTS}))
-def test_a_seed_that_catches_a_planted_bug_finds_none(kind: str, seed: int) -> None:
+def test_seed_that_catches_a_mutant_passes_on_unmutated_code(kind: str, seed: int) -> None:
     play_and_name(kind, seed)
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_each_world_keeps_its_invariants_with_the_seed_of_the_test_run(kind: str) -> None:
+def test_each_simulation_keeps_its_invariants_with_the_test_runs_seed(kind: str) -> None:
     play_and_name(kind, TEST_SEED)

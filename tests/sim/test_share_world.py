@@ -7,10 +7,10 @@ from tests.support.thorough import seeds
 
 
 @pytest.mark.parametrize("seed", seeds(1, thorough=6))
-def test_each_record_is_accepted_rejected_or_given_up_and_none_twice(seed: int) -> None:
+def test_share_group_accepts_rejects_or_archives_each_record_exactly_once(seed: int) -> None:
     report = run(seed, seconds=8)
     assert report.accepted > 50
 
 
-def test_some_records_become_dead_letters() -> None:
+def test_share_group_simulation_produces_some_dead_letter_records() -> None:
     assert run(3, seconds=4).dead_letters > 0

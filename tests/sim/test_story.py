@@ -1,4 +1,4 @@
-"""A failing seed tells a short story: what is wrong, who led, what came last."""
+"""The summary of a failing seed: the anomaly, the leaders, and the last events."""
 
 from tests.sim import story
 from tests.support.history import Anomaly
@@ -20,9 +20,9 @@ def failure(text: str) -> AssertionError:
         return error
 
 
-def test_a_story_ends_with_the_anomaly_and_leaves_out_the_traffic() -> None:
+def test_failure_summary_stops_at_the_anomaly_and_omits_network_traffic() -> None:
     anomaly = Anomaly("lost-write", "t-0", "'w.6', acknowledged or read at offset 6", 350_000_000)
-    summary = story.tell(7, "replica", failure(str(anomaly)), TRACE)
+    summary = story.summarize(7, "replica", failure(str(anomaly)), TRACE)
     assert summary.splitlines()[:4] == [
         "seed 7 (replica): lost-write in t-0: 'w.6', acknowledged or read at offset 6 (at 0.350000 s)",
         "  the last of 2 events up to 0.350000 s:",
@@ -32,8 +32,8 @@ def test_a_story_ends_with_the_anomaly_and_leaves_out_the_traffic() -> None:
     assert summary.splitlines()[-1] == "  again: python -m tests.sim --world replica --seed 7 --trace"
 
 
-def test_a_long_story_says_who_led_and_stays_a_screenful() -> None:
+def test_summary_of_a_long_trace_lists_the_leaders_and_fits_a_screen() -> None:
     trace = [TRACE[0], *(f"{1 + at / 1000:.6f} node 3 is fenced" for at in range(500))]
-    lines = story.tell(7, "replica", failure("different-bytes: [1, 2]"), trace).splitlines()
+    lines = story.summarize(7, "replica", failure("different-bytes: [1, 2]"), trace).splitlines()
     assert lines[1:4] == ["  who led:", f"    {TRACE[0]}", "  the last of 501 events up to the end:"]
     assert len(lines) < 50

@@ -1,4 +1,6 @@
-"""Throttled replication in virtual time: it takes what its rate says; those in sync are not held back (KIP-73)."""
+"""Throttled replication in virtual time: it runs at the configured rate; in-sync replicas are not throttled
+(KIP-73).
+"""
 
 import asyncio
 from random import Random
@@ -20,16 +22,16 @@ SET, DELETE = 0, 1
 
 
 async def alter(three: Three, kind: ResourceType, name: str, values: dict[str, str], operation: int = SET) -> None:
-    rows = [AlterableConfig(key, operation, value) for key, value in values.items()]
-    request = AlterConfigs([AlterConfigsResource(kind, name, rows)])
-    answer = await three.nodes[0].broker.controller.decide(
+    entries = [AlterableConfig(key, operation, value) for key, value in values.items()]
+    request = AlterConfigs([AlterConfigsResource(kind, name, entries)])
+    result = await three.nodes[0].broker.controller.decide(
         lambda image: configs.alter_configs_incrementally(image, {}, request)
     )
-    assert [response.error_code for response in answer.responses] == [0]
+    assert [response.error_code for response in result.responses] == [0]
 
 
 async def left_behind(three: Three, count: int) -> int:
-    """Broker 3 comes back without `count` records that the others have; the bytes of those."""
+    """Stop broker 3, write `count` records without it, and return their size in bytes."""
     await three.gone(3)
     before = three.replica(1).log.size
     for _ in range(count):
@@ -38,7 +40,7 @@ async def left_behind(three: Three, count: int) -> int:
 
 
 async def caught_up(three: Three) -> float:
-    """Bring broker 3 back; how many seconds it took to get everything."""
+    """Restart broker 3, and return how many seconds it takes to catch up."""
     three.nodes.launch(3)
     await three.nodes.ready(3)
     since = asyncio.get_running_loop().time()
@@ -47,7 +49,7 @@ async def caught_up(three: Three) -> float:
 
 
 @pytest.mark.parametrize("rates", [LEADER, FOLLOWER, LEADER | FOLLOWER], ids=["leader", "follower", "both"])
-def test_a_throttled_replica_gets_what_it_lacks_in_the_time_that_its_rate_says(rates: dict[str, str]) -> None:
+def test_throttled_replica_catches_up_at_the_configured_rate(rates: dict[str, str]) -> None:
     async def main(three: Three) -> None:
         await alter(three, ResourceType.BROKER, "", rates)
         await alter(three, ResourceType.TOPIC, "t", {LEADERS: "0:1,0:2", FOLLOWERS: "0:3"})
@@ -59,7 +61,7 @@ def test_a_throttled_replica_gets_what_it_lacks_in_the_time_that_its_rate_says(r
     play(main)
 
 
-def test_other_replicas_are_not_throttled() -> None:
+def test_replicas_not_in_the_throttled_replica_lists_are_not_throttled() -> None:
     async def main(three: Three) -> None:
         await alter(three, ResourceType.BROKER, "", LEADER | FOLLOWER)
         await alter(three, ResourceType.TOPIC, "t", {LEADERS: "1:1,1:2", FOLLOWERS: "0:1,0:2,1:3"})
@@ -69,7 +71,7 @@ def test_other_replicas_are_not_throttled() -> None:
     play(main)
 
 
-def test_a_throttle_that_is_taken_away_holds_nothing_back_any_more() -> None:
+def test_removing_the_throttle_lets_a_replica_catch_up_at_once() -> None:
     async def main(three: Three) -> None:
         await alter(three, ResourceType.BROKER, "", dict.fromkeys(LEADER | FOLLOWER, "1"))
         await alter(three, ResourceType.TOPIC, "t", {LEADERS: "*", FOLLOWERS: "*"})
@@ -85,8 +87,8 @@ def test_a_throttle_that_is_taken_away_holds_nothing_back_any_more() -> None:
 
 
 @pytest.mark.parametrize("seed", range(4))
-def test_those_in_sync_stay_so_whatever_the_rate(seed: int) -> None:
-    """Far more is written than the throttles let through; nobody leaves the ISR, and no write waits for long."""
+def test_in_sync_replicas_stay_in_the_isr_despite_a_low_throttle(seed: int) -> None:
+    """Far more is written than the throttles allow; no replica leaves the ISR, and no write waits for long."""
 
     async def main(three: Three) -> None:
         rng = Random(seed)

@@ -1,4 +1,4 @@
-"""Exactly once, while nodes crash; and how long a transaction takes if nothing fails."""
+"""Exactly-once processing while nodes crash, and how long a transaction takes if nothing fails."""
 
 import asyncio
 
@@ -31,7 +31,7 @@ class Calm(txn_world.World):
         await self.nodes.up()
         for name, config in TOPICS.items():
             await self._make_topic(name, config)
-        await self._alike()
+        await self._wait_until_converged()
         await self._in_sync()
         client = TxnClient(
             self.rng, self._hosts(), "t", self.version, self._node_leading, self._topic_id, self._timestamp_ms
@@ -58,6 +58,6 @@ class CalmV2(Calm):
 
 @pytest.mark.parametrize("world", [Calm, CalmV2])
 def test_the_next_transaction_begins_while_the_last_one_is_being_ended(world: type[Calm]) -> None:
-    """Its producer is neither refused (an error ends this world) nor sent away to come again after a while."""
+    """The producer is neither rejected (an error ends this simulation) nor made to retry after a backoff."""
     quorum_world.run(1, make=world)
     assert Calm.took_s < MOST_S < RETRY_S

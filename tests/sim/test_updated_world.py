@@ -1,4 +1,4 @@
-"""From version 0.1 to this one: groups come with their offsets, members go on, and nothing is coordinated twice."""
+"""Upgrading from kcli 0.1: groups keep their offsets, members continue, and no group has two coordinators."""
 
 import asyncio
 from collections.abc import Callable
@@ -29,7 +29,7 @@ from tests.sim.updated_world import Groups, run
 from tests.support.thorough import seeds
 from tests.support.version_0_1 import version_0_1
 
-# The last one: a coordinator that has yet to hear of the topic.
+# Retriable errors. The last comes from a coordinator that has not yet learned of the topic.
 PASSING = (
     ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
     ErrorCode.NOT_COORDINATOR,
@@ -46,9 +46,9 @@ def test_commits_survive_an_upgrade_and_transactions_stay_atomic(seed: int) -> N
 
 
 class Quiet(Groups):
-    """Nothing happens but the update."""
+    """A simulation without faults, in which only the upgrade happens."""
 
-    async def _trouble(self) -> None:
+    async def _inject_faults(self) -> None:
         self._beheading = False
         for member in self.members:
             member.behaving = True
@@ -62,12 +62,12 @@ class Quiet(Groups):
 
 
 @pytest.mark.parametrize("seed", seeds(1, thorough=2))
-def test_members_go_on_where_their_group_belongs_now(seed: int) -> None:
+def test_members_continue_without_a_rebalance_after_an_upgrade_from_0_1(seed: int) -> None:
     quorum_world.run(seed, 0, make=Quiet)
 
 
 class Cluster:
-    """Some nodes, and what a simple client asks the coordinators of groups; offsets are of the one topic there is."""
+    """Simulated nodes with a simple client for their group coordinators. Offsets are committed for the only topic."""
 
     def __init__(self, nodes: int, replicas: int) -> None:
         properties = PROPERTIES | {"offsets.topic.replication.factor": str(replicas)}
@@ -84,18 +84,20 @@ class Cluster:
         await self.nodes.ready(*up)
 
     async def ask(self, group: str, key: int, version: int, request: Any, code: Callable[[Any], int]) -> Any:
-        """What the group's coordinator answers, once it does."""
+        """Send a request to the group's coordinator, retrying on retriable errors, and return the response."""
         async with asyncio.timeout(60):
             while True:
                 await asyncio.sleep(0.1)
                 try:
-                    row = (await self._call(self._any(), ApiKey.FIND_COORDINATOR, 4, _where(group))).coordinators[0]
-                    if not row.error_code:
-                        answer = await self._call(row.node_id, key, version, request)
-                        if code(answer) not in PASSING:
-                            return answer
+                    coordinator = (
+                        await self._call(self._any(), ApiKey.FIND_COORDINATOR, 4, _find_coordinator_request(group))
+                    ).coordinators[0]
+                    if not coordinator.error_code:
+                        response = await self._call(coordinator.node_id, key, version, request)
+                        if code(response) not in PASSING:
+                            return response
                 except Broken:
-                    pass  # it is looked for again
+                    pass  # the coordinator is looked up again
 
     def _any(self) -> int:
         return next(node.id for node in self.nodes.nodes if node.process.alive)
@@ -110,44 +112,46 @@ class Cluster:
 
     async def commit(self, group: str, offset: int) -> None:
         topic = OffsetCommitRequestTopic(OFFSETS_TOPIC, partitions=[OffsetCommitRequestPartition(0, offset)])
-        answer = await self.ask(
+        response = await self.ask(
             group, ApiKey.OFFSET_COMMIT, 9, OffsetCommitRequest(group, topics=[topic]), _commit_code
         )
-        assert _commit_code(answer) == ErrorCode.NONE
+        assert _commit_code(response) == ErrorCode.NONE
 
     async def offsets(self) -> dict[str, int]:
-        """By group; those that have none are left out."""
+        """Return the committed offset of each group, omitting groups without one."""
         results = {}
         for group in NAMES:
             request = OffsetFetchRequest(groups=[OffsetFetchRequestGroup(group, topics=None)])
-            answer = await self.ask(group, ApiKey.OFFSET_FETCH, 8, request, lambda each: int(each.groups[0].error_code))
-            for topic in answer.groups[0].topics:
+            response = await self.ask(
+                group, ApiKey.OFFSET_FETCH, 8, request, lambda result: int(result.groups[0].error_code)
+            )
+            for topic in response.groups[0].topics:
                 results[group] = topic.partitions[0].committed_offset
         return results
 
     async def listed(self) -> list[str]:
-        answers = [await self._call(node.id, ApiKey.LIST_GROUPS, 5, ListGroupsRequest()) for node in self.nodes.nodes]
-        return sorted(group.group_id for answer in answers for group in answer.groups)
+        responses = [await self._call(node.id, ApiKey.LIST_GROUPS, 5, ListGroupsRequest()) for node in self.nodes.nodes]
+        return sorted(group.group_id for response in responses for group in response.groups)
 
     def ends(self) -> list[int]:
-        """Where the log of each shard ends."""
+        """Return the log end offset of each __consumer_offsets partition."""
         shards = {
             shard.index: shard for node in self.nodes.nodes for shard in self.nodes[node.id].broker.group_coordinator
         }
         return [shards[index].partition.leo for index in range(SHARDS)]
 
 
-def _where(group: str) -> FindCoordinatorRequest:
+def _find_coordinator_request(group: str) -> FindCoordinatorRequest:
     return FindCoordinatorRequest(coordinator_keys=[group])
 
 
-def _commit_code(answer: Any) -> int:
-    return int(answer.topics[0].partitions[0].error_code)
+def _commit_code(response: Any) -> int:
+    return int(response.topics[0].partitions[0].error_code)
 
 
 @pytest.mark.parametrize(("nodes", "replicas"), [(1, 1), (3, 3), (3, 1)])
-def test_offsets_are_found_after_an_update_and_deleted_ones_stay_deleted(nodes: int, replicas: int) -> None:
-    """With fewer replicas than nodes, what is looked for is on other nodes."""
+def test_offsets_survive_an_upgrade_from_0_1_and_deleted_groups_stay_deleted(nodes: int, replicas: int) -> None:
+    """With fewer replicas than nodes, a group's old offsets are on other nodes."""
 
     async def main() -> None:
         cluster = Cluster(nodes, replicas)
@@ -163,7 +167,7 @@ def test_offsets_are_found_after_an_update_and_deleted_ones_stay_deleted(nodes: 
         assert await cluster.listed() == sorted(expected), "each group is in one place"
         moved = next(group for group in NAMES if _moves(group))
         request = DeleteGroupsRequest([moved])
-        await cluster.ask(moved, ApiKey.DELETE_GROUPS, 2, request, lambda answer: int(answer.results[0].error_code))
+        await cluster.ask(moved, ApiKey.DELETE_GROUPS, 2, request, lambda response: int(response.results[0].error_code))
         del expected[moved]
         ends = cluster.ends()
         await cluster.restart()
@@ -177,8 +181,11 @@ def _moves(group: str) -> bool:
     return partition_for(group, SHARDS) != former_partition_for(group, SHARDS)
 
 
-def test_a_shard_goes_on_without_a_log_that_nobody_has(caplog: pytest.LogCaptureFixture) -> None:
-    """It waits for a while, since a group without its offsets begins anew; what is committed later counts."""
+def test_coordinator_serves_after_a_delay_if_a_0_1_offsets_log_is_offline(caplog: pytest.LogCaptureFixture) -> None:
+    """The coordinator waits for a while, since a group without its offsets starts over.
+
+    Later commits take precedence.
+    """
 
     async def main() -> None:
         cluster = Cluster(3, 1)

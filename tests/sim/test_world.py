@@ -1,6 +1,6 @@
-"""The production node, in worlds that crash it, cut its power and its links: what it acknowledged holds.
+"""The production node in simulations with crashes, power cuts and cut links: nothing that it acknowledged is lost.
 
-A seed that fails is played again, with its trace, by `make sim SEED=n`; `make sim` plays a thousand.
+`make sim SEED=n` repeats a failing seed with its trace; `make sim` runs a thousand seeds.
 """
 
 import pytest
@@ -10,13 +10,13 @@ from tests.support.thorough import seeds
 
 
 @pytest.mark.parametrize("seed", seeds(4, thorough=40))
-def test_a_world_keeps_its_promises(seed: int) -> None:
+def test_single_node_simulation_keeps_its_invariants_under_faults(seed: int) -> None:
     report = run(seed)
     assert report.acknowledged > 0
     assert report.kills + report.power_cuts + report.link_cuts + report.disk_faults > 0
 
 
-def test_one_seed_is_one_trace() -> None:
+def test_same_seed_gives_the_same_simulation_trace() -> None:
     first: list[str] = []
     again: list[str] = []
     assert run(1_000_000, trace=first.append) == run(1_000_000, trace=again.append)

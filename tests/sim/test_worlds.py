@@ -1,4 +1,4 @@
-"""A seed is a world, and always the same one, whatever was played before it and whatever hashes strings have."""
+"""A seed always gives the same simulation, regardless of earlier simulations and of string hash randomization."""
 
 import os
 import subprocess
@@ -11,7 +11,7 @@ import pytest
 from tests.sim.worlds import KINDS, MIX, SECONDS, kind_of, play
 from tests.support.thorough import IS_THOROUGH, seeds, tries
 
-# These take seconds, and have tests of their own. Only `make thorough` plays them here.
+# These take seconds, and have separate tests. Only `make thorough` runs them here.
 COSTLY_KINDS = ("group", "reader", "reassign", "share", "txn", "update")
 SEEDS = seeds(1, thorough=2, first=3)
 WORLDS = [(kind, seed) for kind in KINDS if IS_THOROUGH or kind not in COSTLY_KINDS for seed in SEEDS]
@@ -24,7 +24,7 @@ print(*(digest(*world) for world in WORLDS))
 
 
 def digest(kind: str, seed: int) -> str:
-    """Of all that a world says, and of what came of it."""
+    """Return a hash of a simulation's whole trace and its result."""
     digest = sha256()
     tally = play(seed, kind, lambda line: digest.update(line.encode() + b"\n"), tries(2, thorough=SECONDS))
     digest.update(str(tally).encode())
@@ -32,8 +32,8 @@ def digest(kind: str, seed: int) -> str:
 
 
 @pytest.mark.timeout(900)
-def test_a_world_is_the_same_in_another_process_and_after_other_worlds() -> None:
-    """The other process has other hashes of strings and other addresses of objects, and plays in the opposite order."""
+def test_simulation_is_identical_in_another_process_and_in_any_order() -> None:
+    """The other process has different string hashes and object addresses, and runs the simulations in reverse order."""
     printed = subprocess.check_output(
         [sys.executable, "-c", PRINT_DIGESTS],
         cwd=Path(__file__).parents[2],
@@ -46,7 +46,7 @@ def test_a_world_is_the_same_in_another_process_and_after_other_worlds() -> None
     assert len(set(digests.values())) == len(WORLDS)
 
 
-def test_the_mix_has_every_kind() -> None:
+def test_default_mix_of_seeds_covers_every_kind_of_simulation() -> None:
     assert {kind_of(seed) for seed in range(len(MIX))} == KINDS.keys()
 
 
@@ -54,6 +54,6 @@ def test_the_mix_has_every_kind() -> None:
     ("kind", "seed"),
     [("broker", 409), ("quorum", 20815), ("txn", 20128), ("replicated", 50241), ("group", 200536), ("group", 600662)],
 )
-def test_a_seed_that_found_a_bug_finds_none(kind: str, seed: int) -> None:
-    """A world checks its promises itself, and raises an exception if one is broken."""
+def test_seeds_that_once_found_a_bug_now_pass(kind: str, seed: int) -> None:
+    """A simulation checks its own invariants, and raises an exception if one is violated."""
     play(seed, kind)

@@ -1,11 +1,11 @@
-"""One end of a connection in memory, which behaves as asyncio's over TCP.
+"""One end of an in-memory connection, which behaves like asyncio's TCP transport.
 
 A stream arrives whole, in order and once, in pieces of any size, or its connection ends. A cut delays it, as
-retransmission does, and after GIVE_UP_S without progress the sender's side is ended by a time-out. A receiver that
+retransmission does, and after GIVE_UP_S without progress the sender's side is ended by a timeout. A receiver that
 pauses reading fills the window, and then the sender's buffer: `pause_writing` is called as asyncio does.
 
-The transport's socket takes parts of files, as from sendfile(2): it refers to their pages, so the receiver gets what
-the file holds when it reads them, as on the loopback. What has been cut off the file by then is zeros.
+The transport's socket accepts parts of files, as with sendfile(2): it refers to their pages, so the receiver gets what
+the file holds when it reads them, as on loopback. Bytes that have been truncated by then read as zeros.
 
 Protocols are called as asyncio calls them: BufferedProtocol by get_buffer and buffer_updated, Protocol by
 data_received.
@@ -24,7 +24,7 @@ from typing import Any, Protocol
 from kcli_protocol.buffers import Buffer
 from tests.sim.loop import Killed
 
-WINDOW = 256 * 1024  # bytes that a connection holds on the way and unread, each direction
+WINDOW = 256 * 1024  # bytes that a connection holds in flight and unread, in each direction
 GIVE_UP_S = 120.0
 HIGH_WATER = 64 * 1024
 _NOBODY = contextvars.Context()  # what the network itself does belongs to no process
@@ -42,7 +42,7 @@ class Wires(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class Pages:
-    """Bytes of a file that are on their way."""
+    """A range of a file that is in flight, as after sendfile(2)."""
 
     content: bytearray
     start: int
@@ -163,7 +163,7 @@ class MemoryTransport(asyncio.Transport):
     # -- sending
 
     def _send(self) -> None:
-        """Put as much on the way as the window takes, in pieces as a seed cuts them."""
+        """Send as much buffered data as the window allows, split into pieces of random size."""
         if self.gone:
             return
         while self._unsent and self.peer._held < WINDOW:
@@ -178,7 +178,7 @@ class MemoryTransport(asyncio.Transport):
             self._ship(None)
 
     def _send_pages(self, content: bytearray, start: int, size: int) -> int:
-        """Put as much of a file on the way as the window takes, ahead of what the transport has not sent."""
+        """Send as much of a file as the window allows, ahead of the transport's unsent data."""
         assert not self.gone, "the socket is closed, and its number may belong to another file"
         size = min(size, len(content) - start, WINDOW - self.peer._held)
         if size > 0:
@@ -210,7 +210,7 @@ class MemoryTransport(asyncio.Transport):
     # -- receiving
 
     def _arrive(self) -> None:
-        """Take from the way what is due. Behind a cut it waits for the next retransmission, or for ever."""
+        """Deliver the in-flight data that is due. On a cut link, wait for the next retransmission, or time out."""
         loop = self._loop
         if not self._arriving:
             return
@@ -282,14 +282,14 @@ class MemoryTransport(asyncio.Transport):
 
     # -- ending
 
-    def vanish(self, *, tell: bool) -> None:
-        """The process behind this end died."""
+    def vanish(self, *, reset_peer: bool) -> None:
+        """End this side because its process died. With `reset_peer`, the peer gets a connection reset."""
         self.gone = self._dead = True
         self._unsent.clear()
         self._unsent_size = 0
-        if tell:
+        if reset_peer:
             self._reset_peer()
-        else:  # nobody is left to send again what has not arrived
+        else:  # the dead host cannot retransmit what has not arrived
             self.peer._held -= sum(len(data or b"") for _, data in self.peer._arriving)
             self.peer._arriving.clear()
 

@@ -1,5 +1,5 @@
-"""Code that waits by blocking, as kcli's does, in a simulated world: it runs in a thread of its own, and the world
-stands still meanwhile; the world moves only while that code waits. So there is one order of things for each seed.
+"""Runs blocking code, such as kcli's, in a simulation. The code runs in a separate thread while the simulation is
+paused, and the simulation advances only while that code waits. So each seed gives one order of events.
 
     turns = Turns()
     result = await turns.run(work)                   # in the world: `work` is called in the thread
@@ -13,7 +13,7 @@ from typing import Any
 
 
 class Ended(BaseException):
-    """The process of this code was killed: none of its words reach the world any more."""
+    """Raised in blocking code whose simulated process was killed: it can no longer affect the simulation."""
 
 
 class Turns:
@@ -23,7 +23,7 @@ class Turns:
         self.killed = False
 
     async def run(self, work: Callable[[], Any]) -> Any:
-        """What `work` returns or raises; None if it was killed."""
+        """Run `work` in a thread, and return its result or raise its exception; None if it was killed."""
         ended: list[Any] = []
 
         def thread() -> None:
@@ -35,17 +35,17 @@ class Turns:
 
         running = threading.Thread(target=thread, daemon=True)
         running.start()
-        while (wish := self._wishes.get()) is not None:
-            self._granted.put(None if self.killed else await wish())
+        while (awaited := self._wishes.get()) is not None:
+            self._granted.put(None if self.killed else await awaited())
         running.join()
         if ended[1] is not None and not isinstance(ended[1], Ended):
             raise ended[1]
         return ended[0]
 
-    def wait(self, wish: Callable[[], Awaitable[Any]]) -> Any:
+    def wait(self, awaited: Callable[[], Awaitable[Any]]) -> Any:
         if self.killed:
             raise Ended
-        self._wishes.put(wish)
+        self._wishes.put(awaited)
         result = self._granted.get()
         if self.killed:
             raise Ended

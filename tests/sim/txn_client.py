@@ -1,7 +1,7 @@
-"""A transactional copier for simulated worlds, step by step as Kafka's clients go, of either version of transactions.
+"""A transactional copier for simulations, which follows the steps of Kafka's clients, with transactions v1 or v2.
 
-It has no memory between two lives but its transactional id: each begins with InitProducerId and with the offsets that
-its group has committed, and ends when it is shut out, or does not get on.
+It keeps only its transactional id between two incarnations: each begins with InitProducerId and with the offsets that
+its group has committed, and ends when it is fenced, or makes no progress.
 """
 
 import asyncio
@@ -34,7 +34,7 @@ OF_GROUP, OF_TRANSACTION = 0, 1
 PATIENCE_S, RETRY_S = 12.0, 0.1
 TIMEOUT_MS = 3000
 E_ = ErrorCode
-# What a client comes again after; whatever else is answered ends a copier's life.
+# The errors after which a client retries; any other error ends the copier's incarnation.
 PASSING = frozenset(
     {
         E_.COORDINATOR_LOAD_IN_PROGRESS,
@@ -59,13 +59,13 @@ SHUT_OUT = frozenset(
         E_.INVALID_TXN_STATE,
         E_.TRANSACTION_ABORTABLE,
         E_.INVALID_PRODUCER_ID_MAPPING,
-        E_.OUT_OF_ORDER_SEQUENCE_NUMBER,  # an earlier batch of this life was refused
+        E_.OUT_OF_ORDER_SEQUENCE_NUMBER,  # an earlier batch of this incarnation was rejected
     }
 )
 
 
 class Over(Exception):
-    """This life is over. sure: the last request certainly had no effect."""
+    """Ends an incarnation of the producer. `sure` means that the last request certainly had no effect."""
 
     def __init__(self, why: str, *, sure: bool) -> None:
         super().__init__(why)
@@ -73,14 +73,14 @@ class Over(Exception):
 
 
 class Hosts:
-    """Where a copier finds brokers, each by one connection."""
+    """A copier's connections to brokers, one for each broker."""
 
     def __init__(self, connect: Callable[[int], Client], any_broker: Callable[[], int]) -> None:
         self._connect, self._any = connect, any_broker
         self._clients: dict[int, Client] = {}
 
     async def call(self, node: int | None, api_key: int, version: int, request: Any) -> Any:
-        """Raises Broken."""
+        """Send a request to a broker, or to any broker for None, and return the response. Raises Broken."""
         node = self._any() if node is None else node
         client = self._clients.get(node)
         if client is None:
@@ -105,7 +105,7 @@ class TxnClient:
         topic_id: Callable[[str], TopicId],
         now_ms: Callable[[], int],
     ) -> None:
-        """version: of transactions, 1 or 2. leader: of a place, as the metadata says."""
+        """Create a client for transaction `version` 1 or 2. `leader` returns a partition's leader from the metadata."""
         self.rng, self.hosts, self.id, self.v2 = rng, hosts, transactional_id, version >= 2
         self._leader, self._topic_id, self._now_ms = leader, topic_id, now_ms
         self._coordinators: dict[tuple[int, str], int] = {}
@@ -116,52 +116,58 @@ class TxnClient:
 
     async def init(self) -> None:
         request = InitProducerIdRequest(self.id, TIMEOUT_MS)
-        answer = await self._of(OF_TRANSACTION, self.id, ApiKey.INIT_PRODUCER_ID, 5, request, lambda a: a.error_code)
-        self.producer, self._sequences = (answer.producer_id, answer.producer_epoch), {}
+        response = await self._call_coordinator(
+            OF_TRANSACTION, self.id, ApiKey.INIT_PRODUCER_ID, 5, request, lambda a: a.error_code
+        )
+        self.producer, self._sequences = (response.producer_id, response.producer_epoch), {}
 
     async def position(self, group: str, source: Place) -> int:
-        """How far the group has read; 0 where it has not."""
+        """Return the group's committed offset for `source`; 0 if it has none."""
         topics = [OffsetFetchRequestTopics(source.topic, partition_indexes=[source.index])]
         request = OffsetFetchRequest(groups=[OffsetFetchRequestGroup(group, topics=topics)], require_stable=True)
 
-        def code(answer: Any) -> int:
-            row = answer.groups[0]
-            return int(row.error_code or row.topics[0].partitions[0].error_code)
+        def code(response: Any) -> int:
+            group_result = response.groups[0]
+            return int(group_result.error_code or group_result.topics[0].partitions[0].error_code)
 
-        answer = await self._of(OF_GROUP, group, ApiKey.OFFSET_FETCH, 8, request, code)
-        return max(int(answer.groups[0].topics[0].partitions[0].committed_offset), 0)
+        response = await self._call_coordinator(OF_GROUP, group, ApiKey.OFFSET_FETCH, 8, request, code)
+        return max(int(response.groups[0].topics[0].partitions[0].committed_offset), 0)
 
     async def write(self, place: Place, values: list[str]) -> None:
         if not self.v2:
             topic = AddPartitionsToTxnTopic(place.topic, [place.index])
             request = AddPartitionsToTxnRequest((), self.id, *self.producer, [topic])
-            await self._of(OF_TRANSACTION, self.id, ApiKey.ADD_PARTITIONS_TO_TXN, 3, request, _first_row)
+            await self._call_coordinator(
+                OF_TRANSACTION, self.id, ApiKey.ADD_PARTITIONS_TO_TXN, 3, request, _first_partition_error
+            )
         base = self._sequences.get(str(place), 0)
         producer_id, epoch = self.producer
         records = [Record(0, self._now_ms(), b"k", value.encode()) for value in values]
         data = build(records, producer_id=producer_id, producer_epoch=epoch, base_sequence=base, transactional=True)
-        rows = [PartitionProduceData(place.index, data)]
-        named = TopicProduceData(place.topic, self._topic_id(place.topic), rows)
+        partition_data = [PartitionProduceData(place.index, data)]
+        named = TopicProduceData(place.topic, self._topic_id(place.topic), partition_data)
         version = 12 if self.v2 else 11
-        await self._again(
+        await self._with_retries(
             lambda: self.hosts.call(
                 self._leader(place), ApiKey.PRODUCE, version, ProduceRequest(self.id, -1, 2000, [named])
             ),
-            lambda answer: answer.responses[0].partition_responses[0].error_code,
+            lambda response: response.responses[0].partition_responses[0].error_code,
         )
         self._sequences[str(place)] = base + len(values)
 
     async def commit_offset(self, group: str, source: Place, offset: int) -> None:
         if not self.v2:
             added = AddOffsetsToTxnRequest(self.id, *self.producer, group)
-            await self._of(OF_TRANSACTION, self.id, ApiKey.ADD_OFFSETS_TO_TXN, 3, added, lambda a: a.error_code)
-        rows = [
+            await self._call_coordinator(
+                OF_TRANSACTION, self.id, ApiKey.ADD_OFFSETS_TO_TXN, 3, added, lambda a: a.error_code
+            )
+        topics = [
             TxnOffsetCommitRequestTopic(
                 source.topic, partitions=[TxnOffsetCommitRequestPartition(source.index, offset)]
             )
         ]
-        request = TxnOffsetCommitRequest(self.id, group, *self.producer, topics=rows)
-        await self._of(
+        request = TxnOffsetCommitRequest(self.id, group, *self.producer, topics=topics)
+        await self._call_coordinator(
             OF_GROUP,
             group,
             ApiKey.TXN_OFFSET_COMMIT,
@@ -172,70 +178,74 @@ class TxnClient:
 
     async def end(self, commit: bool) -> None:
         request = EndTxnRequest(self.id, *self.producer, commit)
-        answer = await self._of(
+        response = await self._call_coordinator(
             OF_TRANSACTION, self.id, ApiKey.END_TXN, 5 if self.v2 else 3, request, lambda a: a.error_code
         )
         if self.v2:
-            self.producer, self._sequences = (answer.producer_id, answer.producer_epoch), {}
+            self.producer, self._sequences = (response.producer_id, response.producer_epoch), {}
 
-    # how
+    # requests and retries
 
-    async def _of(
+    async def _call_coordinator(
         self, kind: int, key: str, api_key: int, version: int, request: Any, code: Callable[[Any], int]
     ) -> Any:
-        """Ask a coordinator, wherever it is."""
+        """Send a request to the coordinator for `key`, looking it up and retrying as needed."""
 
         async def attempt() -> Any:
-            found = self._coordinators.get((kind, key))
-            if found is None:
-                wanted = FindCoordinatorRequest(key_type=kind, coordinator_keys=[key])
-                coordinator = (await self.hosts.call(None, ApiKey.FIND_COORDINATOR, 4, wanted)).coordinators[0]
+            node_id = self._coordinators.get((kind, key))
+            if node_id is None:
+                find_request = FindCoordinatorRequest(key_type=kind, coordinator_keys=[key])
+                coordinator = (await self.hosts.call(None, ApiKey.FIND_COORDINATOR, 4, find_request)).coordinators[0]
                 if coordinator.error_code:
                     raise Broken(f"no coordinator: {coordinator.error_code}")
-                found = self._coordinators[kind, key] = coordinator.node_id
-            return await self.hosts.call(found, api_key, version, request)
+                node_id = self._coordinators[kind, key] = coordinator.node_id
+            return await self.hosts.call(node_id, api_key, version, request)
 
-        def look_again(_: int | None) -> None:
+        def forget_coordinator(_: int | None) -> None:
             self._coordinators.pop((kind, key), None)
 
-        return await self._again(attempt, code, look_again)
+        return await self._with_retries(attempt, code, forget_coordinator)
 
-    async def _again(
+    async def _with_retries(
         self,
         attempt: Callable[[], Awaitable[Any]],
         code: Callable[[Any], int],
         failed: Callable[[int | None], None] = lambda code: None,
     ) -> Any:
-        """Ask until there is an answer that does not pass. Raises Over."""
+        """Repeat `attempt` until it succeeds. Raises Over after an error that is not retriable, or a timeout."""
         loop = asyncio.get_running_loop()
         until, sure, last = loop.time() + PATIENCE_S, True, "nothing"
         while loop.time() < until:
             try:
-                answer = await attempt()
+                response = await attempt()
             except Broken as e:
                 sure, last = False, str(e)
                 failed(None)
             else:
-                found = code(answer)
-                if found == E_.NONE:
-                    return answer
-                if found not in PASSING:
-                    assert found in SHUT_OUT, f"{self.id} was answered {E_(found).name}"
-                    raise Over(E_(found).name, sure=sure)
-                # A record may be appended already, where an answer came too late for its replicas.
-                sure = sure and found not in (E_.COORDINATOR_NOT_AVAILABLE, E_.NOT_COORDINATOR, E_.REQUEST_TIMED_OUT)
-                last = E_(found).name
-                failed(found)
+                error_code = code(response)
+                if error_code == E_.NONE:
+                    return response
+                if error_code not in PASSING:
+                    assert error_code in SHUT_OUT, f"{self.id} was answered {E_(error_code).name}"
+                    raise Over(E_(error_code).name, sure=sure)
+                # A record may be appended already, where a response came too late for its replicas.
+                sure = sure and error_code not in (
+                    E_.COORDINATOR_NOT_AVAILABLE,
+                    E_.NOT_COORDINATOR,
+                    E_.REQUEST_TIMED_OUT,
+                )
+                last = E_(error_code).name
+                failed(error_code)
             await asyncio.sleep(RETRY_S * self.rng.uniform(0.5, 2))
         raise Over(f"no answer in time: {last}", sure=False)
 
 
-def _first_row(answer: Any) -> int:
-    return int(answer.results_by_topic_v3_and_below[0].results_by_partition[0].partition_error_code)
+def _first_partition_error(response: Any) -> int:
+    return int(response.results_by_topic_v3_and_below[0].results_by_partition[0].partition_error_code)
 
 
 class Copier:
-    """Copies the numbers from 0 on, for ever, with lives and deaths; notes each attempt."""
+    """Copies the numbers from 0 on in transactions, restarting after failures, and records each attempt."""
 
     def __init__(
         self,
@@ -284,7 +294,7 @@ class Copier:
             await asyncio.sleep(rng.choice([0, 0, 0.05]))
 
     async def _end(self, attempt: Attempt) -> bool:
-        """Whether it is committed."""
+        """Commit or abort the transaction at random; return whether it was committed."""
         commit = self.client.rng.random() < 0.85
         if commit:
             attempt.commit_ns = round(asyncio.get_running_loop().time() * 1e9)

@@ -1,11 +1,11 @@
-"""Exactly once in a seed: consume, copy, produce in transactions, while whole nodes crash and links break.
+"""Seeded simulation of exactly-once consume-transform-produce while nodes crash and links are cut.
 
-    report = run(seed)      # raises AssertionError that names what went wrong; one seed, one trace
+    report = run(seed)      # raises AssertionError on a violation; the same seed gives the same trace
 
-Copiers of both versions of transactions copy numbers into four partitions, and commit in the same transaction how far
-they are; twins share a transactional id, and shut each other out. Coordinators, leaders and controllers crash under
-them. Readers of committed data watch. In the end (tests/support/txn_history.py): no duplicate, nothing lost, nothing
-torn, nothing read that was aborted; no transaction hangs, and all replicas have the same bytes.
+Copiers, using transaction version 1 or 2, copy numbers into four partitions and commit their offsets in the same
+transaction. Two copiers may share a transactional ID and fence each other. Coordinators, leaders and controllers crash
+while read_committed consumers watch. Checks at the end (tests/support/txn_history.py): no duplicates, no loss, no
+partial transactions, no aborted reads, no hanging transactions, and byte-identical replicas.
 """
 
 import asyncio
@@ -24,12 +24,13 @@ from tests.sim.client import Broken
 from tests.sim.nodes import SimNodes
 from tests.sim.quorum_world import HEAL_S, WatchedNode
 from tests.sim.replicated_world import PLACES, QUIET, TOPICS
-from tests.sim.story import unheard
+from tests.sim.story import no_trace
 from tests.sim.txn_client import Copier, Hosts, TxnClient
 from tests.support.txn_history import Read, TxnHistory, check
 
 READ_COMMITTED = 1
-SOURCES = (Place("plain", 0), Place("plain", 1))  # whose records are the numbers from 0 on, and stand nowhere
+# Virtual inputs: their records are the numbers from 0, and are not stored.
+SOURCES = (Place("plain", 0), Place("plain", 1))
 NUMBERS_OF_SHARDS = ("transaction.state.log.num.partitions", "offsets.topic.num.partitions")
 TRANSACTIONAL = QUIET | {
     "transaction.state.log.replication.factor": "3",
@@ -48,7 +49,7 @@ class Report(replicated_world.Report):
 
 
 class World(replicated_world.World):
-    shards = 2  # of both coordinators
+    shards = 2  # partitions of __consumer_offsets and of __transaction_state
     names = (("t0", "g0"), ("t1", "g1"))  # the transactional id and the group of each source's copiers
 
     def __init__(self, seed: int, seconds: float, trace: Callable[[str], None]) -> None:
@@ -65,7 +66,7 @@ class World(replicated_world.World):
         await self.nodes.up()
         for name, config in TOPICS.items():
             await self._make_topic(name, config)
-        await self._alike()
+        await self._wait_until_converged()
         for number, source in enumerate(SOURCES):
             for twin in "ab"[: self.rng.randint(1, 2)]:
                 copier = self._copier(f"{number}{twin}", number, source)
@@ -73,8 +74,8 @@ class World(replicated_world.World):
         loop = asyncio.get_running_loop()
         self._actors += [loop.create_task(copier.run()) for copier in self.copiers]
         self._actors += [loop.create_task(self._watch(place)) for place in PLACES[:2]]
-        await asyncio.sleep(2)  # for the coordinators' topics
-        await self._trouble()
+        await asyncio.sleep(2)  # let the coordinators' internal topics be created
+        await self._inject_faults()
         await self._heal()
         await self._in_sync()
         await asyncio.sleep(self.rng.uniform(0, 3))
@@ -88,7 +89,7 @@ class World(replicated_world.World):
         self.report.read = len(self.transaction_history.reads)
         self.report.commits = sum(copier.commits for copier in self.copiers)
         self.report.lives = sum(copier.lives for copier in self.copiers)
-        self.report.elections = sum(each.leader_epoch for _, _, each in self.image.all_partitions())
+        self.report.elections = sum(partition.leader_epoch for _, _, partition in self.image.all_partitions())
         return self.report
 
     # -- clients
@@ -113,7 +114,9 @@ class World(replicated_world.World):
         return None if registration is None or registration.leader == NO_LEADER else int(registration.leader)
 
     def _epoch_of(self, place: Place) -> int:
-        """The latest leader epoch that anybody here has seen: a client goes back to none before it (KIP-320)."""
+        """Return the partition's highest leader epoch seen so far; a client never goes back to an earlier one
+        (KIP-320).
+        """
         topic = self.image.topics.get(place.topic)
         registration = None if topic is None else topic.partitions.get(place.index)
         known = -1 if registration is None else registration.leader_epoch
@@ -121,19 +124,22 @@ class World(replicated_world.World):
         return self._epochs[str(place)]
 
     async def _watch(self, place: Place) -> None:
-        """Read committed data while it comes."""
+        """Keep reading the partition with read_committed, and record the reads in the history."""
         position, hosts = 0, self._hosts()
         while not self._calm:
             await asyncio.sleep(self.rng.uniform(0.02, 0.3))
-            rows, position, _ = await self._read(hosts, place, position)
-            self.transaction_history.reads += rows
+            reads, position, _ = await self._read(hosts, place, position)
+            self.transaction_history.reads += reads
         hosts.close()
 
     async def _read(self, hosts: Hosts, place: Place, position: int) -> tuple[list[Read], int, tuple[int, int]]:
-        """One Fetch of committed data: the rows, the next position, (LSO, HW); (-1, -1) where there is no answer."""
+        """Send one read_committed Fetch.
+
+        Return the records, the next position and (LSO, HW), which is (-1, -1) on failure.
+        """
         leader = self._node_leading(place)
         if leader is None:
-            return [], position, (-1, -1)  # others may answer (KIP-392), and may be behind
+            return [], position, (-1, -1)  # followers could serve the fetch (KIP-392), but may be behind
         topic = FetchTopic(
             place.topic,
             self._topic_id(place.topic),
@@ -143,18 +149,18 @@ class World(replicated_world.World):
             max_wait_ms=100, min_bytes=1, max_bytes=1 << 16, isolation_level=READ_COMMITTED, topics=[topic]
         )
         try:
-            answer = await hosts.call(leader, ApiKey.FETCH, 12, request)
+            response = await hosts.call(leader, ApiKey.FETCH, 12, request)
         except Broken:
             return [], position, (-1, -1)
-        row = answer.responses[0].partitions[0]
-        if row.error_code:
-            assert row.error_code != ErrorCode.OFFSET_OUT_OF_RANGE, f"{place} ends before {position}"
+        partition = response.responses[0].partitions[0]
+        if partition.error_code:
+            assert partition.error_code != ErrorCode.OFFSET_OUT_OF_RANGE, f"{place} ends before {position}"
             return [], position, (-1, -1)
         now_ns = round(asyncio.get_running_loop().time() * 1e9)
-        rows, position = _committed_rows(row, str(place), position, now_ns)
-        return rows, position, (row.last_stable_offset, row.high_watermark)
+        reads, position = _committed_reads(partition, str(place), position, now_ns)
+        return reads, position, (partition.last_stable_offset, partition.high_watermark)
 
-    # -- judgement
+    # -- checks
 
     @staticmethod
     def _lagging(image: Image) -> list[str]:
@@ -168,11 +174,11 @@ class World(replicated_world.World):
         hosts = self._hosts()
         await self._all_ended(hosts)
         for place in PLACES:
-            rows, position, ends = await self._read(hosts, place, 0)
+            reads, position, ends = await self._read(hosts, place, 0)
             while ends != (position, position):
                 more, position, ends = await self._read(hosts, place, position)
-                rows += more
-            self.transaction_history.final += [read._replace(time_ns=-1) for read in rows]
+                reads += more
+            self.transaction_history.final += [read._replace(time_ns=-1) for read in reads]
         reader = self._copier("judge", 0, SOURCES[0]).client
         self.transaction_history.positions = {
             str(source): await reader.position(group, source)
@@ -182,13 +188,15 @@ class World(replicated_world.World):
         hosts.close()
         anomalies = check(self.transaction_history)
         assert not anomalies, "\n".join(map(str, anomalies[:10]))
-        await asyncio.sleep(2)  # for the followers to hear of the last high watermark
+        await asyncio.sleep(2)  # let the followers learn the last high watermark
         for place in PLACES:
             self._same_bytes(place)
         await quorum_world.World._judge(self)
 
     async def _all_ended(self, hosts: Hosts) -> None:
-        """No transaction hangs: each one left open is aborted when its time is over, and readers go on."""
+        """Wait until the LSO reaches the high watermark in every partition: each open transaction must time out and
+        abort.
+        """
         try:
             async with asyncio.timeout(ENDED_S):
                 for place in PLACES:
@@ -200,29 +208,31 @@ class World(replicated_world.World):
             raise AssertionError(f"a transaction hangs in {place}: {lso} of {hw} is stable") from None
 
 
-def _committed_rows(row: object, place: str, position: int, now_ns: int) -> tuple[list[Read], int]:
-    """What a consumer makes of the batches: without those of aborted transactions, and without markers."""
-    aborted = sorted(((txn.first_offset, txn.producer_id) for txn in row.aborted_transactions or ()), reverse=True)  # type: ignore[attr-defined]
+def _committed_reads(partition: object, place: str, position: int, now_ns: int) -> tuple[list[Read], int]:
+    """Return the records that a read_committed consumer sees (no aborted records or markers), and the next position."""
+    aborted = sorted(
+        ((txn.first_offset, txn.producer_id) for txn in partition.aborted_transactions or ()), reverse=True
+    )  # type: ignore[attr-defined]
     hidden: set[int] = set()
-    rows = []
-    data = row.records or b""  # type: ignore[attr-defined]
+    reads = []
+    data = partition.records or b""  # type: ignore[attr-defined]
     for at, head in batch.headers(data):
         while aborted and aborted[-1][0] <= head.last_offset:
             hidden.add(aborted.pop()[1])
         if head.is_control:
             hidden.discard(head.producer_id)
         elif head.producer_id not in hidden:
-            rows += [
+            reads += [
                 Read(place, record.offset, bytes(record.value or b"").decode(), now_ns)
                 for record in body.of_batch(data, at)
                 if record.offset >= position
             ]
         position = max(position, head.next_offset)
-    return rows, position
+    return reads, position
 
 
-def run(seed: int, seconds: float = 10, trace: Callable[[str], None] = unheard) -> Report:
-    """Run one simulation. Raises AssertionError, which names the seed."""
+def run(seed: int, seconds: float = 10, trace: Callable[[str], None] = no_trace) -> Report:
+    """Run one transaction simulation. Raises AssertionError, which includes the seed."""
     report = quorum_world.run(seed, seconds, trace, World)
     assert isinstance(report, Report)
     return report

@@ -1,7 +1,7 @@
-"""An update in a seed: a cluster of version 0.1 is killed while it is busy, and all its nodes start as they are now.
+"""Seeded simulation of an upgrade: a busy version 0.1 cluster is killed, and all nodes restart on the current version.
 
-Half of the keys then belong to other partitions of the coordinators' topics. The judges are those of the worlds that go
-on from there: nothing that was committed is lost, and transactions are whole or absent.
+Half of the keys then map to different partitions of the coordinators' topics. The checks are those of the group and
+transaction simulations: nothing committed is lost, and transactions are atomic.
 """
 
 import asyncio
@@ -9,10 +9,10 @@ from collections.abc import Callable
 from contextlib import ExitStack
 
 from tests.sim import group_world, quorum_world, replicated_world, txn_world
-from tests.sim.story import unheard
+from tests.sim.story import no_trace
 from tests.support.version_0_1 import version_0_1
 
-SHARDS = 3  # the first and the last exchange keys
+SHARDS = 3  # the first and last partitions swap keys in the upgrade
 
 
 class Updated(replicated_world.World):
@@ -21,9 +21,9 @@ class Updated(replicated_world.World):
             self._former.enter_context(version_0_1())
             return await super().run()
 
-    async def _trouble(self) -> None:
+    async def _inject_faults(self) -> None:
         await self._update()
-        await super()._trouble()
+        await super()._inject_faults()
 
     async def _update(self) -> None:
         await asyncio.sleep(self.rng.uniform(1, 5))
@@ -43,8 +43,10 @@ class Transactions(Updated, txn_world.World):
     names, shards = (("archive", "orders"), ("t1", "statistics")), SHARDS
 
 
-def run(seed: int, seconds: float = 8, trace: Callable[[str], None] = unheard) -> group_world.Report | txn_world.Report:
-    """Run one simulation. Raises AssertionError, which names the seed."""
+def run(
+    seed: int, seconds: float = 8, trace: Callable[[str], None] = no_trace
+) -> group_world.Report | txn_world.Report:
+    """Run one upgrade simulation. Raises AssertionError, which includes the seed."""
     report = quorum_world.run(seed, seconds, trace, Transactions if seed % 2 else Groups)
     assert isinstance(report, group_world.Report | txn_world.Report)
     return report

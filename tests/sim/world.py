@@ -1,10 +1,10 @@
-"""A world in a seed: the production node on a simulated loop, network, disk and clock, with clients and troubles.
+"""Seeded simulation of one production node on a simulated event loop, network, disk and clock, with clients and faults.
 
-    report = run(seed)          # raises AssertionError that names what went wrong; one seed, one trace
+    report = run(seed)          # raises AssertionError on a violation; the same seed gives the same trace
 
-The seed draws what kind of world it is: how often the process is killed (kill -9: the page cache survives), whether the
-power is cut (unsynced bytes may be lost), whether a crash may fall between any two disk operations, whether links are
-cut. In the end the world is made whole, everything is read from the start, and the history is judged.
+The seed selects the faults: how often the process is killed (kill -9: the page cache survives), whether the power is
+cut (unsynced bytes may be lost), whether a crash can occur between any two disk operations, and whether links are cut.
+At the end all faults are repaired, every partition is read from the beginning, and the history is checked.
 """
 
 import asyncio
@@ -32,7 +32,7 @@ from tests.sim.inodes import Temper
 from tests.sim.loop import Killed, Process, SimLoop, current_process, simulate, spawn
 from tests.sim.network import MemoryNetwork
 from tests.sim.new_cluster import write_first_snapshot
-from tests.sim.story import unheard
+from tests.sim.story import no_trace
 from tests.support import history
 from tests.support.history import FINAL
 from tests.support.nodes import CLUSTER_ID
@@ -81,7 +81,7 @@ class World:
         self.process = Process("broker")
         self.node: Node | None = None
         self._clients = 0
-        self._up = asyncio.Event()  # a process is alive and serves
+        self._up = asyncio.Event()  # set while the broker process is serving
         self._mending: list[asyncio.TimerHandle] = []
         self._operations_left: int | None = None  # until a crash in the middle of a disk operation
         self._power = False
@@ -116,9 +116,9 @@ class World:
 
     def _launch(self) -> None:
         self.process = Process("broker")
-        spawn(self.process, self._live).add_done_callback(self._ended)
+        spawn(self.process, self._run_node).add_done_callback(self._ended)
 
-    async def _live(self) -> None:
+    async def _run_node(self) -> None:
         config = node_config.load(PROPERTIES, "server.properties", {"fast.paths.off": self._paths_off})
         disk = self.disk.session()
         node = Node(
@@ -146,7 +146,7 @@ class World:
             self._up.set()
 
     def _crash(self, *, power: bool) -> None:
-        """The process is gone, wherever it was; then it starts again, after a while."""
+        """Kill the broker process at its current point, and schedule a restart."""
         loop = asyncio.get_running_loop()
         assert isinstance(loop, SimLoop)
         self._operations_left = None
@@ -160,10 +160,10 @@ class World:
             self.scene.note("info", "power-cut", "", "")
         else:
             self.report.kills += 1
-        # In a context of nobody's: in the one of the dead it would not be called.
-        loop.call_later(self.rng.choice([0, self.rng.uniform(0, 3)]), self._rise, context=contextvars.Context())
+        # Use a fresh context: a callback in the killed process's context would never run.
+        loop.call_later(self.rng.choice([0, self.rng.uniform(0, 3)]), self._restart, context=contextvars.Context())
 
-    def _rise(self) -> None:
+    def _restart(self) -> None:
         self.network.restore(HOST)
         self._launch()
 
@@ -176,13 +176,13 @@ class World:
             self._crash(power=self._power)
             raise Killed
 
-    # -- troubles
+    # -- faults
 
     async def _trouble(self, seconds: float) -> None:
         rng = self.rng
         kinds: list[Callable[[], None]] = [self._crash_now, self._crash_soon, self._cut_link, self._break_disk]
         chosen = rng.sample(kinds, rng.randint(1, len(kinds)))
-        # A sync that failed leaves bytes that look written and are not: nobody survives a power cut after that.
+        # A failed fsync leaves bytes that look written but are not; no broker survives a power cut after that.
         cuts_power = rng.random() < 0.5 and self._break_disk not in chosen
         end = asyncio.get_running_loop().time() + seconds
         while asyncio.get_running_loop().time() < end:
@@ -205,7 +205,7 @@ class World:
         asyncio.get_running_loop().call_later(self.rng.uniform(0.1, 20), self.network.mend, *pair)
 
     def _break_disk(self) -> None:
-        """Make one directory fail, a little or for good; later it is whole, and the broker is started anew."""
+        """Make a log directory fail briefly or persistently; later repair it and restart the broker."""
         folder = DIRS[self.rng.random() < 0.8]
         operation = self.rng.choice(["write", "sync", "open", "read", "*"])
         times = self.rng.choice([1, 3, 1 << 30])
@@ -221,7 +221,7 @@ class World:
 
     async def _heal(self, actors: "list[asyncio.Task[None]]") -> None:
         self._operations_left = None
-        for mending in self._mending:  # it kills the node as well, and nothing may do that while the world is judged
+        for mending in self._mending:  # a disk repair also kills the node, which must not happen during the checks
             mending.cancel()
         self.network.mend()
         if self.report.disk_faults:
@@ -250,12 +250,12 @@ class World:
         mains = [self.admin.run]
         for number, place in enumerate(self._places()):
             mains += [
-                Producer(self.scene, f"p{number}{letter}", place).run for letter in "ab"[: self.rng.randint(1, 2)]
+                Producer(self.scene, f"p{number}{suffix}", place).run for suffix in "ab"[: self.rng.randint(1, 2)]
             ]
             mains.append(Consumer(self.scene, f"c{number}", place).run)
         return [asyncio.get_running_loop().create_task(main()) for main in mains]
 
-    # -- judgement
+    # -- checks
 
     async def _judge(self) -> None:
         for place in self._places():
@@ -272,7 +272,7 @@ class World:
         self._problems += await self.admin.verify()
 
     async def _stop(self) -> None:
-        """A clean stop leaves no file open, no connection, and nothing to recover."""
+        """Shut the node down, and check that it leaves no open files, no connections and nothing to recover."""
         node = self.node
         assert node
         task = spawn(self.process, node.stop)
@@ -283,7 +283,7 @@ class World:
 
 
 class _Errors(logging.Handler):
-    """Collects what the server logs as an error: with a whole disk there is nothing to log."""
+    """Collects the server's error logs; there must be none unless a disk fault was injected."""
 
     def __init__(self) -> None:
         super().__init__(logging.ERROR)
@@ -295,8 +295,11 @@ class _Errors(logging.Handler):
         self.lines.append(logging.Formatter().format(record))
 
 
-def run(seed: int, seconds: float = 12, trace: Callable[[str], None] = unheard) -> Report:
-    """Play one world; each line of its trace goes to `trace`. Raises AssertionError, which names the seed."""
+def run(seed: int, seconds: float = 12, trace: Callable[[str], None] = no_trace) -> Report:
+    """Run one single-broker simulation, passing each trace line to `trace`.
+
+    Raises AssertionError, which includes the seed.
+    """
     errors = _Errors()
     logger = logging.getLogger("kcli_server")
     logger.addHandler(errors)

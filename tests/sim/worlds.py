@@ -1,9 +1,10 @@
-"""Every kind of world by name, one way to play it, and the mix in which a seed alone says what is played.
+"""The registry of simulation kinds, a common way to run them, and the mix that maps a seed to a kind.
 
-    tally = play(7)                     # the world that the mix has for seed 7
-    tally = play(7, "quorum")           # a kind of one's choice
+    tally = play(7)                     # the kind that the mix assigns to seed 7
+    tally = play(7, "quorum")           # a specific kind
 
-A world raises when it finds an anomaly; a Tally says how much happened in it, so that an idle one cannot pass for good.
+A simulation raises when it finds an anomaly. The Tally counts its activity, so that an idle run does not pass as a
+success.
 """
 
 from collections.abc import Callable
@@ -23,7 +24,7 @@ from tests.sim import (
     updated_world,
     world,
 )
-from tests.sim.story import unheard
+from tests.sim.story import no_trace
 from tests.sim.tally import Tally
 
 Trace = Callable[[str], None]
@@ -125,8 +126,8 @@ KINDS: dict[str, Callable[[int, float, Trace], Tally]] = {
     "slow": _slow,
     "update": _update,
 }
-# Eighteen seeds in a row. Whole nodes cost ten times what a bare core costs, and see what only whole nodes have: more
-# than nine tenths of the time are theirs.
+# The kinds for 18 consecutive seeds. Simulations of complete nodes cost ten times as much as those of a bare core, but
+# find bugs that only complete nodes have; they take over 90% of the time.
 MIX = (
     *("replica", "replicated", "raft", "replica", "reassign", "quorum", "group"),
     *("beside", "replica", "replicated", "txn", "replica", "raft", "broker"),
@@ -135,10 +136,10 @@ MIX = (
 
 
 def kind_of(seed: int) -> str:
-    """What the mix plays for this seed."""
+    """Return the simulation kind that the mix assigns to this seed."""
     return MIX[seed % len(MIX)]
 
 
-def play(seed: int, kind: str | None = None, trace: Trace = unheard, seconds: float = SECONDS) -> Tally:
-    """Play one world, with troubles for about `seconds` if it has a clock. What it raises names the anomaly."""
+def play(seed: int, kind: str | None = None, trace: Trace = no_trace, seconds: float = SECONDS) -> Tally:
+    """Run one simulation, injecting faults for about `seconds` if it is time-based. Raises if it finds an anomaly."""
     return KINDS[kind or kind_of(seed)](seed, seconds, trace)

@@ -2,7 +2,7 @@
 
 with Asking(broker.bootstrap) as client:
     client.ask(HeartbeatRequest("g", 1, "nobody"))       # the newest version that is served
-    client.send(JoinGroupRequest(...)) ; client.hear()   # an answer that may have to wait for others
+    client.send(JoinGroupRequest(...)) ; client.hear()   # a response that may have to wait for others
 """
 
 import socket
@@ -16,13 +16,13 @@ WAIT_S = 30.0
 KEYS = {module: key for key, (module, *_) in ALL.items()}
 
 
-class Asking:
+class RawClient:
     def __init__(self, bootstrap: str, client_id: str = "tests", wait_s: float = WAIT_S) -> None:
         host, _, port = bootstrap.rpartition(":")
         self._socket = socket.create_connection((host, int(port)), wait_s)
         self._client_id = client_id
         self._correlation_id = 0
-        self._sent: list[tuple[int, int, int]] = []  # correlation id, API and version of what is not answered yet
+        self._sent: list[tuple[int, int, int]] = []  # correlation ID, API and version of each request in flight
 
     def send(self, request: Any, version: int | None = None) -> None:
         key = KEYS[type(request).__module__.rpartition(".")[2]]
@@ -33,7 +33,7 @@ class Asking:
         self._sent.append((self._correlation_id, key, version))
 
     def hear(self) -> Any:
-        """The response to the oldest unanswered request. Raises TimeoutError, ConnectionError."""
+        """Return the response to the oldest request in flight. Raises TimeoutError, ConnectionError."""
         frame = self._exactly(frames.frame_size(self._exactly(frames.SIZE_BYTES)))
         sent, key, version = self._sent.pop(0)
         correlation_id, at = frames.decode_response_header(frame, api.header_versions(key, version)[1])

@@ -20,7 +20,7 @@ CLIENT, SECRET, KEY_ID = "kcli", "a: secret", "1"
 class AuthorizationServer:
     """
     troubles  HTTP statuses of the next responses, before it issues tokens again
-    lasts     expires_in of its answers
+    lasts     expires_in of its responses
     """
 
     def __init__(self) -> None:
@@ -50,18 +50,18 @@ class AuthorizationServer:
 
 @contextmanager
 def authorization_server(key_store: str | None = None) -> Iterator[AuthorizationServer]:
-    """key_store: a PEM file, for https."""
+    """Run an authorization server. With `key_store` (a PEM file), it serves HTTPS."""
     running = AuthorizationServer()
 
     class Handler(BaseHTTPRequestHandler):
         def do_GET(self) -> None:
-            self._tell(200, running.keys())
+            self._respond(200, running.keys())
 
         def do_POST(self) -> None:
             form = dict(parse_qsl(self.rfile.read(int(self.headers["Content-Length"])).decode()))
-            self._tell(*running.answer(form, self.headers.get("Authorization", "")))
+            self._respond(*running.answer(form, self.headers.get("Authorization", "")))
 
-        def _tell(self, status: int, body: bytes) -> None:
+        def _respond(self, status: int, body: bytes) -> None:
             self.send_response(status)
             self.send_header("Content-Length", str(len(body)))
             self.end_headers()

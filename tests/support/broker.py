@@ -47,7 +47,7 @@ class Broker(Node):
 
 
 class RunningKcli:
-    """kcli as a process beside the test, forked if there is a fork server. The end of a `with` block kills it."""
+    """kcli as a background process, forked if there is a fork server. The end of a `with` block kills it."""
 
     def __init__(self, *args: str, stdin: bytes = b"", cwd: Path | None = None, **environment: str) -> None:
         self._args = args
@@ -62,7 +62,7 @@ class RunningKcli:
 
     @property
     def stdout(self) -> bytes:
-        """What it has printed so far."""
+        """The standard output of the process so far."""
         return self._out.read_bytes()
 
     @property
@@ -70,7 +70,7 @@ class RunningKcli:
         return self._err.read_bytes()
 
     def wait(self, seconds: float = 60) -> subprocess.CompletedProcess[bytes]:
-        """Wait for its end. Raises subprocess.TimeoutExpired, with what it has printed."""
+        """Wait for the process to exit. Raises subprocess.TimeoutExpired, with the output so far."""
         try:
             code = self.process.wait(seconds)
         except subprocess.TimeoutExpired:

@@ -55,7 +55,7 @@ class World:
             PartitionHost(
                 self.clock,
                 self.writes,
-                lambda partition, wanted: self.proposals.append(wanted),
+                lambda partition, proposal: self.proposals.append(proposal),
                 lambda partition, error: self.failures.append(error),
             ),
             hw=hw,

@@ -10,7 +10,7 @@ from playwright.sync_api import Browser, Page, expect, sync_playwright
 
 NAMES = ("chromium", "chromium-browser", "google-chrome")
 WAIT_MS = 45_000
-# It looks for nothing but the page: no updates, no accounts, no services of its maker.
+# The browser contacts nothing but the page: no updates, no accounts, no vendor services.
 ALONE = (
     *("--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"),
     *("--disable-quic", "--disable-default-apps", "--disable-extensions"),
@@ -19,7 +19,7 @@ ALONE = (
 
 @contextmanager
 def launch() -> Iterator[Browser]:
-    """Skips the test if there is no browser. Meanwhile this thread has an event loop, so asyncio.run fails."""
+    """Launch Chromium, or skip the test if there is none. While it runs, asyncio.run fails in this thread."""
     path = next(filter(None, map(shutil.which, NAMES)), None)
     if path is None:
         pytest.skip("There is no chromium here")
@@ -30,7 +30,7 @@ def launch() -> Iterator[Browser]:
 
 @contextmanager
 def open_tab(browser: Browser, url: str, **context_options: Any) -> Iterator[Page]:
-    """A tab with storage of its own. It must end without errors of scripts, and without requests to other origins."""
+    """Open a tab with separate storage. On exit, assert that it had no script errors and no cross-origin requests."""
     origin = "/".join(url.split("/")[:3])
     complaints: list[str] = []
     with browser.new_context(permissions=["clipboard-read", "clipboard-write"], **context_options) as context:

@@ -1,4 +1,4 @@
-"""Runs kcli as a process, many times. All these calls write their journals to one folder."""
+"""Runs kcli as a process, many times. All these calls write their journals to one directory."""
 
 import subprocess
 import tempfile

@@ -32,11 +32,11 @@ def librdkafka_admin(bootstrap: str) -> Any:
 
 
 def create_topic(bootstrap: str, name: str = "", partitions: int = 1, replicas: int = 1, **config: str) -> str:
-    """Make a topic, by default with a name of its own; config names with `_` for `.`. Returns its name."""
+    """Create a topic, by default with a random name, and return its name. Config names use `_` for `.`."""
     name = name or f"t-{uuid4().hex[:12]}"
     settings = {key.replace("_", "."): value for key, value in config.items()}
     topic = rdkafka.NewTopic(name, num_partitions=partitions, replication_factor=replicas, config=settings)
-    admin = librdkafka_admin(bootstrap)  # kept: without it the client is gone before its answer is there
+    admin = librdkafka_admin(bootstrap)  # keep a reference, or the client is destroyed before its response arrives
     for future in admin.create_topics([topic]).values():
         future.result(WAIT_S)
     return name
@@ -57,9 +57,9 @@ def produce(
     *,
     partition: int = 0,
     config: Mapping[str, Any] | None = None,
-    **each: Any,
+    **fields: Any,
 ) -> Sent:
-    """Send with librdkafka and wait for all responses. each: fields of every record (key, headers, timestamp)."""
+    """Produce with librdkafka and wait for all responses. `fields` (key, headers, timestamp) apply to every record."""
     sent = Sent({}, {})
 
     def delivered(error: Any, message: Any) -> None:
@@ -70,7 +70,7 @@ def produce(
 
     producer = confluent_kafka.Producer({"bootstrap.servers": bootstrap, "linger.ms": 5, **(config or {})})
     for value in values:
-        producer.produce(topic, value, partition=partition, on_delivery=delivered, **each)
+        producer.produce(topic, value, partition=partition, on_delivery=delivered, **fields)
     unsent = producer.flush(WAIT_S)
     assert not unsent, f"{unsent} of {len(values)} records have no answer"
     return sent
@@ -95,7 +95,7 @@ def librdkafka_consumer(bootstrap: str, config: Mapping[str, Any] | None = None)
 
 def consume(bootstrap: str, topic: str, *, partition: int = 0, start: int = 0) -> list[Record]:
     """Read a partition with librdkafka from `start` up to its end."""
-    got: list[Record] = []
+    records: list[Record] = []
     deadline = monotonic() + WAIT_S
     # librdkafka reports the end of a partition only after a fetch that has waited in vain.
     with librdkafka_consumer(bootstrap, {"fetch.wait.max.ms": 20}) as consumer:
@@ -106,9 +106,9 @@ def consume(bootstrap: str, topic: str, *, partition: int = 0, start: int = 0) -
                 continue
             error = message.error()
             if error and error.code() == confluent_kafka.KafkaError._PARTITION_EOF:
-                return got
+                return records
             assert not error, f"{error}"
-            got.append(
+            records.append(
                 Record(
                     message.offset(),
                     message.value(),
@@ -117,12 +117,12 @@ def consume(bootstrap: str, topic: str, *, partition: int = 0, start: int = 0) -
                     message.timestamp()[1],
                 )
             )
-    raise TimeoutError(f"{len(got)} records of {topic}-{partition} came, and no end")
+    raise TimeoutError(f"{len(records)} records of {topic}-{partition} came, and no end")
 
 
 def consume_with_kafka_python(bootstrap: str, topic: str, *, partition: int = 0, start: int = 0) -> list[Record]:
     """Read a partition with kafka-python from `start` to its present end."""
-    got: list[Record] = []
+    records: list[Record] = []
     deadline = monotonic() + WAIT_S
     where = kafka.TopicPartition(topic, partition)
     with closing(kafka.KafkaConsumer(bootstrap_servers=bootstrap, group_id=None)) as consumer:
@@ -130,20 +130,20 @@ def consume_with_kafka_python(bootstrap: str, topic: str, *, partition: int = 0,
         consumer.seek(where, start)
         end = consumer.end_offsets([where])[where]
         while consumer.position(where) < end:
-            assert monotonic() < deadline, f"{len(got)} records of {topic}-{partition} came, and the end is {end}"
-            for rows in consumer.poll(timeout_ms=1000).values():
-                got += [Record(r.offset, r.value, r.key, tuple(r.headers), r.timestamp) for r in rows]
-    return got
+            assert monotonic() < deadline, f"{len(records)} records of {topic}-{partition} came, and the end is {end}"
+            for polled in consumer.poll(timeout_ms=1000).values():
+                records += [Record(r.offset, r.value, r.key, tuple(r.headers), r.timestamp) for r in polled]
+    return records
 
 
 def log_start(consumer: Any, topic: str, partition: int) -> int:
-    """The log start offset of a partition, as soon as its leader answers."""
+    """Return the log start offset of a partition, as soon as its leader responds."""
 
-    def ask() -> int | None:
+    def query() -> int | None:
         try:
             low, _ = consumer.get_watermark_offsets(confluent_kafka.TopicPartition(topic, partition), timeout=5)
         except confluent_kafka.KafkaException:
             return None
-        return int(low) + 1  # never 0: `until` asks again for what is not true
+        return int(low) + 1  # shifted by 1, since `until` retries while the result is 0
 
-    return (until(ask, WAIT_S, f"a leader of {topic}-{partition}") or 0) - 1
+    return (until(query, WAIT_S, f"a leader of {topic}-{partition}") or 0) - 1

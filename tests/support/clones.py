@@ -72,15 +72,23 @@ class RandomTopics:
         with admin_of(self.bootstrap) as admin:
             until(lambda: ends(admin, self.keys, committed=True) == ends(admin, self.keys), WAIT_S, "the markers")
             starts, offsets = ends(admin, self.keys, EARLIEST), {}
-            for key, (end, _, epoch) in sorted(admin.list_offsets(dict.fromkeys(self.keys, LATEST)).items()):
-                offsets[key] = CommittedOffset(self.rng.randint(starts[key], end), epoch, f"note {self.rng.random()}")
+            for partition, (end, _, epoch) in sorted(admin.list_offsets(dict.fromkeys(self.keys, LATEST)).items()):
+                offsets[partition] = CommittedOffset(
+                    self.rng.randint(starts[partition], end), epoch, f"note {self.rng.random()}"
+                )
             assert not any(admin.alter_group_offsets(self.group, offsets).values())
 
     def delete_some(self) -> None:
-        """Move the start of some partitions, mostly into a batch."""
+        """Advance the log start offset of some partitions, usually into the middle of a batch."""
         with admin_of(self.bootstrap) as admin:
-            keys = [key for key in self.keys if key[0] != self.names["compacted"] and self.rng.random() < 0.6]
-            admin.delete_records({key: self.rng.randint(0, end // 2) for key, end in sorted(ends(admin, keys).items())})
+            partitions = [
+                partition
+                for partition in self.keys
+                if partition[0] != self.names["compacted"] and self.rng.random() < 0.6
+            ]
+            admin.delete_records(
+                {partition: self.rng.randint(0, end // 2) for partition, end in sorted(ends(admin, partitions).items())}
+            )
 
     def _producer(self, settings: Mapping[str, object]) -> confluent_kafka.Producer:
         common = {"bootstrap.servers": self.bootstrap, "compression.type": self.rng.choice(CODECS), "linger.ms": 50}
@@ -123,17 +131,17 @@ class RandomTopics:
         for _ in range(3):
             self._produce(producer, name, 30)
         self._clock_ms += 2 * DAY_MS
-        keys = [TopicPartition(name, index) for index in range(self.partitions[name])]
-        for _, index in keys:
+        partitions = [TopicPartition(name, index) for index in range(self.partitions[name])]
+        for _, index in partitions:
             producer.produce(name, b"", b"next segment", index, timestamp=self._clock_ms)
         assert producer.flush(WAIT_S) == 0
 
-        def is_compacted(key: Key) -> bool:
-            record_keys = [stored.record.key for stored in stored_records(admin, key)]
+        def is_compacted(partition: Key) -> bool:
+            record_keys = [stored.record.key for stored in stored_records(admin, partition)]
             return len(record_keys) == len(set(record_keys))
 
         with admin_of(self.bootstrap) as admin:
-            until(lambda: all(map(is_compacted, keys)), WAIT_S, f"the compaction of {name}")
+            until(lambda: all(map(is_compacted, partitions)), WAIT_S, f"the compaction of {name}")
 
 
 class Stored(NamedTuple):
@@ -144,9 +152,9 @@ class Stored(NamedTuple):
     data: bytes
 
 
-def ends(admin: Admin, keys: Iterable[Key], time: int = LATEST, *, committed: bool = False) -> dict[Key, int]:
-    positions = admin.list_offsets(dict.fromkeys(keys, time), committed_only=committed)
-    return {key: position.offset for key, position in positions.items()}
+def ends(admin: Admin, partitions: Iterable[Key], time: int = LATEST, *, committed: bool = False) -> dict[Key, int]:
+    positions = admin.list_offsets(dict.fromkeys(partitions, time), committed_only=committed)
+    return {partition: position.offset for partition, position in positions.items()}
 
 
 def _fetched(data: bytes, offset: int) -> list[Stored]:
@@ -155,34 +163,36 @@ def _fetched(data: bytes, offset: int) -> list[Stored]:
     return [stored for stored in records if stored.record.offset >= offset]
 
 
-def stored_records(admin: Admin, key: Key) -> list[Stored]:
-    """Everything that fetches return, whatever its transaction."""
-    offset, end, records = ends(admin, [key], EARLIEST)[key], ends(admin, [key])[key], []
+def stored_records(admin: Admin, partition: Key) -> list[Stored]:
+    """Return all records and markers stored in a partition, including aborted records."""
+    offset, end, records = ends(admin, [partition], EARLIEST)[partition], ends(admin, [partition])[partition], []
     while offset < end:
-        data = admin.read_records([(key, offset)])[key, offset]
+        data = admin.read_records([(partition, offset)])[partition, offset]
         records += _fetched(data, offset)
         offset = max(head.next_offset for _, head in batch.headers(data))
     return records
 
 
-def consumed(bootstrap: str, keys: Sequence[Key], isolation_level: str) -> dict[Key, list[tuple]]:
-    """What librdkafka reads of each partition, up to its end."""
+def consumed(bootstrap: str, partitions: Sequence[Key], isolation_level: str) -> dict[Key, list[tuple]]:
+    """Read each partition to its end with librdkafka, and return the records by partition."""
     settings = {"bootstrap.servers": bootstrap, "group.id": "nobody", "enable.auto.commit": False, "log_level": 2}
     reading = {"enable.partition.eof": True, "check.crcs": True, "fetch.wait.max.ms": 10}
     consumer = confluent_kafka.Consumer(settings | reading | {"isolation.level": isolation_level})
-    records, unfinished = {key: [] for key in keys}, set(keys)
+    records, unfinished = {partition: [] for partition in partitions}, set(partitions)
     try:
-        consumer.assign([confluent_kafka.TopicPartition(*key, confluent_kafka.OFFSET_BEGINNING) for key in keys])
+        consumer.assign(
+            [confluent_kafka.TopicPartition(*partition, confluent_kafka.OFFSET_BEGINNING) for partition in partitions]
+        )
         while unfinished:
             message = consumer.poll(WAIT_S)
             assert message is not None, f"no end of {unfinished}"
-            key = message.topic(), message.partition()
+            partition = message.topic(), message.partition()
             if message.error():
                 assert message.error().code() == confluent_kafka.KafkaError._PARTITION_EOF, message.error()
-                unfinished.discard(key)
+                unfinished.discard(partition)
             else:
                 content = message.timestamp(), message.key(), message.value(), message.headers()
-                records[key].append((message.offset(), message.leader_epoch(), *content))
+                records[partition].append((message.offset(), message.leader_epoch(), *content))
     finally:
         consumer.close()
     return records
@@ -191,28 +201,32 @@ def consumed(bootstrap: str, keys: Sequence[Key], isolation_level: str) -> dict[
 def assert_same(
     topics: RandomTopics, clone: str, starts: Mapping[Key, int], end_offsets: Mapping[Key, int], isolation_level: str
 ) -> int:
-    """The clone at this address answers as the source does between these offsets. Returns its number of records."""
-    keys = topics.keys
+    """Assert that the clone behaves like the source between these offsets. Returns the clone's record count."""
+    partitions = topics.keys
     for level in ("read_committed", "read_uncommitted"):
         source_level = "read_committed" if "read_committed" in (level, isolation_level) else level
         expected = {
-            key: [record for record in records if starts[key] <= record[0] < end_offsets[key]]
-            for key, records in consumed(topics.bootstrap, keys, source_level).items()
+            partition: [record for record in records if starts[partition] <= record[0] < end_offsets[partition]]
+            for partition, records in consumed(topics.bootstrap, partitions, source_level).items()
         }
-        assert consumed(clone, keys, level) == expected, level
+        assert consumed(clone, partitions, level) == expected, level
     with admin_of(topics.bootstrap) as source, admin_of(clone) as local:
-        assert (ends(local, keys, EARLIEST), ends(local, keys)) == (starts, end_offsets)
+        assert (ends(local, partitions, EARLIEST), ends(local, partitions)) == (starts, end_offsets)
         assert local.list_group_offsets([topics.group]) == source.list_group_offsets([topics.group])
-        for key in keys:
+        for partition in partitions:
             originals = [
-                stored for stored in stored_records(source, key) if starts[key] <= stored[0].offset < end_offsets[key]
+                stored
+                for stored in stored_records(source, partition)
+                if starts[partition] <= stored[0].offset < end_offsets[partition]
             ]
             if isolation_level == "read_committed":
-                offsets = {record[0] for record in expected[key]}
+                offsets = {record[0] for record in expected[partition]}
                 originals = [stored for stored in originals if stored.record.offset in offsets]
-            _assert_same_batches(originals, stored_records(local, key), isolation_level)
-            _assert_same_fetches(local, key, originals, range(starts[key], end_offsets[key]), topics.rng)
-            _assert_same_times(source, local, key, originals, topics.rng)
+            _assert_same_batches(originals, stored_records(local, partition), isolation_level)
+            _assert_same_fetches(
+                local, partition, originals, range(starts[partition], end_offsets[partition]), topics.rng
+            )
+            _assert_same_times(source, local, partition, originals, topics.rng)
     return sum(map(len, expected.values()))
 
 
@@ -228,22 +242,24 @@ def _assert_same_batches(originals: Sequence[Stored], copies: Sequence[Stored], 
             assert copy.data[first:] == original.data[first:]
 
 
-def _assert_same_fetches(local: Admin, key: Key, originals: Sequence[Stored], offsets: range, rng: Random) -> None:
-    """A fetch from any offset, also of a gap, begins with the next record."""
-    for (_, offset), data in local.read_records([(key, offset) for offset in _some(offsets, rng)]).items():
+def _assert_same_fetches(
+    local: Admin, partition: Key, originals: Sequence[Stored], offsets: range, rng: Random
+) -> None:
+    """Assert that a fetch from any offset, even in a gap, begins with the next record."""
+    for (_, offset), data in local.read_records([(partition, offset) for offset in _some(offsets, rng)]).items():
         expected = next((stored.record for stored in originals if stored.record.offset >= offset), None)
-        assert next((stored.record for stored in _fetched(data, offset)), None) == expected, (key, offset)
+        assert next((stored.record for stored in _fetched(data, offset)), None) == expected, (partition, offset)
 
 
-def _assert_same_times(source: Admin, local: Admin, key: Key, originals: Sequence[Stored], rng: Random) -> None:
-    """A lookup by time finds the first copied record of that time; the source's answer, if that was copied."""
+def _assert_same_times(source: Admin, local: Admin, partition: Key, originals: Sequence[Stored], rng: Random) -> None:
+    """Assert that a timestamp lookup finds the first copied record, and agrees with the source if that was copied."""
     offsets = {stored.record.offset for stored in originals}
     for timestamp in _some(sorted({stored.record.timestamp + step for stored in originals for step in (0, 1)}), rng):
         expected = next((stored.record.offset for stored in originals if stored.record.timestamp >= timestamp), -1)
-        ours, theirs = (admin.list_offsets({key: timestamp})[key] for admin in (local, source))
-        assert ours.offset == expected, (key, timestamp)
-        assert ours == theirs or theirs.offset not in offsets, (key, timestamp)
+        ours, theirs = (admin.list_offsets({partition: timestamp})[partition] for admin in (local, source))
+        assert ours.offset == expected, (partition, timestamp)
+        assert ours == theirs or theirs.offset not in offsets, (partition, timestamp)
 
 
-def _some(values: Sequence[int], rng: Random, most: int = 40) -> Sequence[int]:
-    return values if len(values) <= most else [values[0], values[-1], *rng.sample(values, most)]
+def _some(values: Sequence[int], rng: Random, limit: int = 40) -> Sequence[int]:
+    return values if len(values) <= limit else [values[0], values[-1], *rng.sample(values, limit)]

@@ -1,6 +1,6 @@
 """A cluster of real processes on 127.0.0.1: combined nodes, or separate brokers and controllers.
 
-with Cluster(folder, brokers=3) as cluster:          # controllers=3: separate ones
+with Cluster(directory, brokers=3) as cluster:          # controllers=3: separate ones
     cluster.view()                                   # the leaders, according to a live node
     cluster.nodes[0].kill()
 """
@@ -19,7 +19,7 @@ from kcli.errors import Failure
 from tests.support.broker import Broker
 from tests.support.nodes import HOST, Node
 
-ASK_MS = 2_000
+REQUEST_TIMEOUT_MS = 2_000
 Make = Callable[..., Node]
 
 
@@ -31,12 +31,12 @@ class View:
     topics: tuple[Topic, ...]
 
     def leaders(self, topic: str) -> dict[int, int]:
-        """The leader of each partition; -1 for none."""
+        """Return the leader of each partition of a topic; -1 if it has none."""
         return {
             partition.id: -1 if partition.leader is None else partition.leader
-            for each in self.topics
-            if each.name == topic
-            for partition in each.partitions
+            for described in self.topics
+            if described.name == topic
+            for partition in described.partitions
         }
 
     @property
@@ -60,9 +60,9 @@ class Cluster:
         properties: Mapping[str, str] | None = None,
         make: Make = Broker,
     ) -> None:
-        """controllers: the number of separate controllers, whose ids follow those of the brokers; 0: combined nodes."""
+        """`controllers` is the number of separate controllers, with ids after the brokers'; 0 means combined nodes."""
         roles = ["broker" if controllers else "broker,controller"] * brokers + ["controller"] * controllers
-        self.nodes = [make(folder / f"node-{n}", node_id=n, roles=each) for n, each in enumerate(roles)]
+        self.nodes = [make(folder / f"node-{n}", node_id=n, roles=node_roles) for n, node_roles in enumerate(roles)]
         self.brokers = self.nodes[:brokers]
         self.controllers = [node for node in self.nodes if "controller" in node.roles]
         voters = ",".join(f"{node.node_id}@{HOST}:{node.controller_port}" for node in self.controllers)
@@ -84,11 +84,14 @@ class Cluster:
             code = node.stop()
             assert code == 0, f"node {node.node_id} stopped with {code}:\n{node.log[-2000:]}"
 
-    def view(self, ask: Node | None = None) -> View | None:
-        """The view of a node, by default of the first broker that answers; None: no broker answers."""
-        nodes = [ask] if ask else [node for node in self.brokers if node.process and not node.ended]
+    def view(self, via: Node | None = None) -> View | None:
+        """Return the metadata of the given node, by default of the first broker that responds, or None if none does."""
+        nodes = [via] if via else [node for node in self.brokers if node.process and not node.ended]
         for node in nodes:
-            settings = {"request.timeout.ms": str(ASK_MS), "default.api.timeout.ms": str(ASK_MS)}
+            settings = {
+                "request.timeout.ms": str(REQUEST_TIMEOUT_MS),
+                "default.api.timeout.ms": str(REQUEST_TIMEOUT_MS),
+            }
             with suppress(Failure), connect(Connection(((HOST, node.port),), settings)) as admin:
                 return View(admin.describe_quorum().leader, admin.describe_topics())
         return None

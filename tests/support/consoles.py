@@ -21,13 +21,13 @@ END_MARK = b"(end)"
 
 
 class Kcli:
-    """Calls of kcli against `cluster`."""
+    """Runs kcli commands against `cluster`."""
 
     def __init__(self, calls: Calls, cluster: LogCluster, work: Path) -> None:
         self._calls, self.cluster, self._work = calls, cluster, work
 
     def __call__(self, line: str, stdin: bytes = b"", *more: str) -> tuple[bytes, str, int]:
-        """Standard output, standard error, exit code."""
+        """Run a kcli command, and return its standard output, standard error and exit code."""
         args = [*line.split(), *more, "--bootstrap-server", self.cluster.bootstrap]
         result = self._calls.kcli(args, stdin, self._work, seconds=SECONDS)
         return result.stdout, result.stderr.decode(), result.returncode
@@ -39,7 +39,10 @@ class Kcli:
         return self(f"console-consumer --topic t {options}", b"", *more)
 
     def on_terminal(self, line: str, until_shown: bytes | None = None) -> tuple[list[str], int]:
-        """The lines that a terminal of 80 columns shows, and the exit code. Ctrl-C follows `until_shown`."""
+        """Run kcli on an 80-column terminal; return its lines and exit code.
+
+        Sends Ctrl-C once `until_shown` appears.
+        """
         with closing(Terminal()) as terminal, os.fdopen(terminal.theirs, "wb") as screen:
             with self.running(line, XTERM, stdin=subprocess.DEVNULL, stdout=screen, stderr=screen) as process:
                 if until_shown is not None:
@@ -67,14 +70,14 @@ class Kcli:
 
 def fill(
     cluster: LogCluster,
-    *rows: tuple[bytes | None, bytes | None],
+    *records: tuple[bytes | None, bytes | None],
     topic: str = "t",
     partition: int = 0,
     first_ms: int = 1000,
 ) -> None:
     """Append one batch; the timestamps of its records count from `first_ms`."""
     batch = OpenBatch(first_ms)
-    for index, (key, value) in enumerate(rows):
+    for index, (key, value) in enumerate(records):
         batch.add(key, value, (), first_ms + index)
     cluster.logs[topic, partition].append(b"".join(batch.close(0).pieces()))
 

@@ -20,7 +20,10 @@ def damaged(
     codec: int = batch.NONE,
     **header: Any,
 ) -> bytes:
-    """A batch with other bytes at places behind its header, `cut` bytes less at the end, or `more`; then compressed.
+    """Return a corrupt copy of a batch, with a valid length and CRC.
+
+    `put` overwrites bytes of the records by position, `cut` removes bytes from the end, and `more` is appended. The
+    result is then compressed with `codec`.
 
     header  header fields to change
     """
@@ -33,7 +36,7 @@ def damaged(
 
 
 def with_linked_lz4_blocks(data: bytes | bytearray) -> bytes:
-    """An uncompressed batch, compressed as Python's `lz4.frame` does by default."""
+    """Compress an uncompressed batch with linked LZ4 blocks, as Python's `lz4.frame` does by default."""
     compressor = cramjam.lz4.Compressor(content_checksum=False, block_linked=True)
     compressor.compress(bytes(data[batch.HEADER_SIZE :]))
     head = batch.header(data)

@@ -3,7 +3,7 @@
 plane = DataPlane(MemoryDisk(), SimClock(), SimRng(Random(0)), orders=3)
 plane.broker            # what handlers receive
 plane.publish(record)   # as if the quorum had committed it
-plane.ask(request, 9)   # what the handler of that request's API answers
+plane.ask(request, 9)   # the response of the handler of that request's API
 """
 
 import asyncio
@@ -62,7 +62,7 @@ def topic_id(name: str) -> TopicId:
 class LoneController:
     """Replaces the controller: it assigns producer ids and creates topics, and supports nothing else.
 
-    make: a topic of this name, with so many partitions; there is one broker for their replicas
+    make: a callback that creates a topic with this name and partition count, on the only broker
     """
 
     active, kraft_version = True, 0
@@ -76,18 +76,18 @@ class LoneController:
         return AllocateProducerIdsResponse(producer_id_start=self._next - 1000, producer_id_len=1000)
 
     async def _create(self, request: CreateTopicsRequest) -> CreateTopicsResponse:
-        rows = []
+        results = []
         for topic in request.topics:
             fits = topic.replication_factor in (-1, 1)
             if fits:
                 self._make(topic.name, topic.num_partitions)
             code = ErrorCode.NONE if fits else ErrorCode.INVALID_REPLICATION_FACTOR
-            rows.append(CreatableTopicResult(topic.name, error_code=code, error_message=None))
-        return CreateTopicsResponse(topics=rows)
+            results.append(CreatableTopicResult(topic.name, error_code=code, error_message=None))
+        return CreateTopicsResponse(topics=results)
 
 
-class Hands:
-    """The Workers port, whose implementation tests can replace."""
+class ReplaceableWorkers:
+    """A proxy for the Workers port, whose implementation tests can replace."""
 
     def __init__(self, workers: Workers) -> None:
         self.workers = workers
@@ -108,25 +108,25 @@ class DataPlane:
         workers: Workers | None = None,
         **topics: int,
     ) -> None:
-        """topics: name -> number of partitions, led by this broker, with no other replica."""
+        """`topics` maps names to partition counts; this broker is the leader and only replica of each partition."""
         self.disk, self.clock = disk, clock
         paths = tuple(dirs)
         self.config = config.load(PROPERTIES, "test.properties", {"log.dirs": ",".join(paths)} | (properties or {}))
         for number, path in enumerate(paths):
             self._format(path, DirectoryId(UUID(int=1000 + number)))
-        hands = Hands(InlineWorkers(disk))  # who loads logs here waits for nobody
-        self.logs = LogManager(disk, clock, rng, paths, workers=hands)
+        worker_proxy = ReplaceableWorkers(InlineWorkers(disk))  # logs are loaded inline, without waiting for a thread
+        self.logs = LogManager(disk, clock, rng, paths, workers=worker_proxy)
         self.logs.claim(US)
-        nobody = MemoryNetwork(Random(0)).host("host1")
+        network = MemoryNetwork(Random(0)).host("host1")
         controller = LoneController(self.create)
-        security = ListenerSecurity(self.config, nobody)
+        security = ListenerSecurity(self.config, network)
         self.broker = Broker(
             BrokerEnvironment(
                 self.config, CLUSTER, self.logs, MetadataCache(Image(), LISTENER), clock, security.between_brokers
             ),
             cast(ActiveController, controller),
             cast(BrokerHeartbeatManager, controller),
-            dispatch.answer_forwarded,
+            dispatch.handle_forwarded,
             rng,
             listener_security=security,
             fast_path_hooks=enabled_hooks(self.config),
@@ -140,7 +140,7 @@ class DataPlane:
         for name, count in topics.items():
             self.create(name, count)
         self.logs.load(self.broker.log_settings)
-        hands.workers = workers or hands.workers
+        worker_proxy.workers = workers or worker_proxy.workers
         deque(self.broker.open_replicas(), 0)
 
     def _format(self, path: str, directory_id: DirectoryId) -> None:
@@ -158,7 +158,7 @@ class DataPlane:
         self.broker.publish(delta, delta.image(image.offset + len(records), 1, self.clock.timestamp_ms()))
 
     def create(self, name: str, partitions: int = 1, **configs: str) -> None:
-        """Make a topic; configs with underscores for dots."""
+        """Create a topic; underscores in config names stand for dots."""
         self.publish(
             r.TopicRecord(name, topic_id(name)),
             *(r.ConfigRecord(2, name, key.replace("_", "."), value) for key, value in configs.items()),
@@ -220,5 +220,5 @@ class DataPlane:
         return response
 
     def connect(self, plane: int = apis.BROKER) -> Service:
-        """A connection as a listener would create it."""
+        """Return the service of a new connection, as a listener would create it."""
         return authentication.service(self.broker, ConnectionPeer("10.0.0.9", 5555), LISTENER, plane)

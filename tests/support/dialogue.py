@@ -1,16 +1,16 @@
-"""Group members that send the requests of a text to a broker, and print the responses.
+"""Group members that send the requests of a test script to a broker, and print the responses.
 
-    a joins                      JoinGroup; a second time, where it is told its id first
-    a asks to join ; a hears     the same, when the answer has to wait for others
-    a syncs a=0,1 b=2            SyncGroup, with the partitions that it deals out as the leader
+    a joins                      JoinGroup; sent twice if the member first has to get its member id
+    a asks to join ; a hears     the same, when the response has to wait for others
+    a syncs a=0,1 b=2            SyncGroup, with the partitions that it assigns as the leader
     a beats ; a leaves           Heartbeat, LeaveGroup
     x enters ; x reports ; x exits   ConsumerGroupHeartbeat: with epoch 0, with its epoch and what it has, with -1
-    a commits 5 ; a fetches      OffsetCommit and OffsetFetch of partition 0, as the member that it is
+    a commits 5 ; a fetches      OffsetCommit and OffsetFetch of partition 0, with the member's id and epoch
     list ; describe ; owners     the groups; one of them, and what each member has; whether each partition has one owner
     delete ; forget              DeleteGroups; OffsetDelete of partition 0
 
-Words behind are fields: `group=g topics=t,u id=... epoch=... version=...`; `''` is an empty text. Member ids are
-printed as the names of their members, partitions as their number, since coordinators choose those as they like.
+Further words set fields: `group=g topics=t,u id=... epoch=... version=...`; `''` is an empty string. Member ids are
+printed as member names, and partitions as a count, because coordinators are free to choose both.
 """
 
 from collections.abc import Callable, Mapping
@@ -42,11 +42,11 @@ from kcli_protocol.messages.offset_delete import (
 )
 from kcli_protocol.messages.offset_fetch import OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopics
 from kcli_protocol.messages.sync_group import SyncGroupRequest, SyncGroupRequestAssignment
-from tests.support.asking import WAIT_S, Asking
+from tests.support.asking import WAIT_S, RawClient
 from tests.support.waiting import until
 
 WAITS = "it waits"
-NEWEST_BY_NAME = 9  # of OffsetCommit and OffsetFetch: later versions name topics by id
+NEWEST_BY_NAME = 9  # of OffsetCommit and OffsetFetch: later versions identify topics by id
 Words = Mapping[str, str]
 Place = tuple[str, int]
 
@@ -54,7 +54,7 @@ Place = tuple[str, int]
 @dataclass
 class Member:
     name: str
-    client: Asking
+    client: RawClient
     member_id: str = ""
     epoch: int = -1  # or generation
     owned: frozenset[Place] = frozenset()
@@ -63,20 +63,20 @@ class Member:
 
 
 class Dialogue:
-    """One text with one broker. topics: name -> partitions, which are there."""
+    """Runs one test script against one broker. `topics` maps the existing topics to their partition counts."""
 
     def __init__(self, bootstrap: str, topics: Mapping[str, int], prefix: str = "") -> None:
-        """prefix: of the groups' names, so that several dialogues may share a broker."""
+        """`prefix` is prepended to group ids, so that several dialogues can share a broker."""
         self._bootstrap, self._topics, self._prefix = bootstrap, topics, prefix
         self._members: dict[str, Member] = {}
-        self._anybody = Asking(bootstrap)
+        self._anybody = RawClient(bootstrap)
         self._ids: dict[UUID, str] = {}
         until(self._coordinated, WAIT_S, "a coordinator of groups")
 
     def _coordinated(self) -> bool:
         self._anybody.ask(FindCoordinatorRequest(coordinator_keys=[self._prefix]))
-        (row,) = self._anybody.ask(DescribeGroupsRequest([self._prefix])).groups
-        return row.error_code not in (ErrorCode.NOT_COORDINATOR, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
+        (group,) = self._anybody.ask(DescribeGroupsRequest([self._prefix])).groups
+        return group.error_code not in (ErrorCode.NOT_COORDINATOR, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
 
     def close(self) -> None:
         for member in self._members.values():
@@ -88,7 +88,7 @@ class Dialogue:
 
     def _say(self, line: str) -> str:
         words = line.split()
-        given = {name: "" if value == "''" else value for name, _, value in (w.partition("=") for w in words[1:])}
+        options = {name: "" if value == "''" else value for name, _, value in (w.partition("=") for w in words[1:])}
         tools: Mapping[str, Callable[[Words], str]] = {
             "list": self._list,
             "describe": self._describe,
@@ -97,210 +97,218 @@ class Dialogue:
             "forget": self._forget,
         }
         if words[0] in tools:
-            return tools[words[0]](given)
+            return tools[words[0]](options)
         member = self._members.get(words[0])
         if member is None:
-            member = self._members[words[0]] = Member(words[0], Asking(self._bootstrap, words[0]))
+            member = self._members[words[0]] = Member(words[0], RawClient(self._bootstrap, words[0]))
         verb: Callable[[Member, Words], str] = getattr(self, f"_{words[1]}")
-        return verb(member, given)
+        return verb(member, options)
 
-    # what members of the classic protocol say
+    # requests of classic protocol members
 
-    def _joins(self, member: Member, given: Words) -> str:
-        return self._ask(member, given) or self._hears(member, given)
+    def _joins(self, member: Member, options: Words) -> str:
+        return self._ask(member, options) or self._hears(member, options)
 
-    def _asks(self, member: Member, given: Words) -> str:
-        refused = self._ask(member, given)
-        if not refused and "once" not in given:
-            until(lambda: self._rebalances(given), WAIT_S, f"the group of {member.name} to rebalance")
+    def _asks(self, member: Member, options: Words) -> str:
+        refused = self._ask(member, options)
+        if not refused and "once" not in options:
+            until(lambda: self._rebalances(options), WAIT_S, f"the group of {member.name} to rebalance")
         return refused or WAITS
 
-    def _rebalances(self, given: Words) -> bool:
-        (row,) = self._anybody.ask(DescribeGroupsRequest([self._group(given)])).groups
-        return bool(row.group_state in ("PreparingRebalance", "CompletingRebalance"))
+    def _rebalances(self, options: Words) -> bool:
+        (group,) = self._anybody.ask(DescribeGroupsRequest([self._group(options)])).groups
+        return bool(group.group_state in ("PreparingRebalance", "CompletingRebalance"))
 
-    def _ask(self, member: Member, given: Words) -> str:
-        """Send JoinGroup; a new member first gets its member id. Returns the error if the request is refused at
+    def _ask(self, member: Member, options: Words) -> str:
+        """Send JoinGroup; a new member first gets its member id. Returns the error if the request is rejected at
         once.
         """
         protocols = []
-        for number, name in enumerate(given.get("with", "range").split(",")):
-            owned = _rows(member.owned) if name.startswith("cooperative") else ()
-            topics = [topic for topic in given.get("topics", "t").split(",") if topic]
+        for number, name in enumerate(options.get("with", "range").split(",")):
+            owned = _by_topic(member.owned) if name.startswith("cooperative") else ()
+            topics = [topic for topic in options.get("topics", "t").split(",") if topic]
             subscription = embedded.Subscription(topics, owned_partitions=owned, generation_id=member.epoch)
-            data = embedded.encode(subscription, 3 - number) if "garbage" not in given else b"\x00"
+            data = embedded.encode(subscription, 3 - number) if "garbage" not in options else b"\x00"
             protocols.append(JoinGroupRequestProtocol(name, data))
         member.joining = JoinGroupRequest(
-            self._group(given),
-            int(given.get("session", "45000")),
-            int(given.get("rebalance", "60000")),
-            given.get("id", member.member_id),
-            given.get("instance"),
-            given.get("type", "consumer"),
+            self._group(options),
+            int(options.get("session", "45000")),
+            int(options.get("rebalance", "60000")),
+            options.get("id", member.member_id),
+            options.get("instance"),
+            options.get("type", "consumer"),
             protocols,
         )
-        version = int(given.get("version", "9"))
+        version = int(options.get("version", "9"))
         member.client.send(member.joining, version)
-        if not member.joining.member_id and "instance" not in given and version > 3 and "once" not in given:
+        if not member.joining.member_id and "instance" not in options and version > 3 and "once" not in options:
             first = member.client.hear()
             if first.error_code != ErrorCode.MEMBER_ID_REQUIRED:
-                return _word(first.error_code)
+                return _error_name(first.error_code)
             member.joining.member_id = member.member_id = first.member_id
             member.client.send(member.joining, version)
         return ""
 
-    def _hears(self, member: Member, given: Words) -> str:
-        """The response that the member waits for."""
-        answer = member.client.hear()
-        if not hasattr(answer, "members"):
-            return self._synced(member, answer)
-        if answer.error_code:
-            return f"{_word(answer.error_code)}, member id {'given' if answer.member_id else 'empty'}"
-        member.member_id, member.epoch = answer.member_id, answer.generation_id
-        leads = f"leads {len(answer.members)}" if answer.members else f"leader {self._name(answer.leader)}"
-        return f"generation {answer.generation_id}, {answer.protocol_type} {answer.protocol_name}, {leads}"
+    def _hears(self, member: Member, options: Words) -> str:
+        """Wait for the member's pending JoinGroup or SyncGroup response, and describe it."""
+        response = member.client.hear()
+        if not hasattr(response, "members"):
+            return self._synced(member, response)
+        if response.error_code:
+            return f"{_error_name(response.error_code)}, member id {'given' if response.member_id else 'empty'}"
+        member.member_id, member.epoch = response.member_id, response.generation_id
+        leads = f"leads {len(response.members)}" if response.members else f"leader {self._name(response.leader)}"
+        return f"generation {response.generation_id}, {response.protocol_type} {response.protocol_name}, {leads}"
 
-    def _syncs(self, member: Member, given: Words) -> str:
+    def _syncs(self, member: Member, options: Words) -> str:
         dealt = [
-            SyncGroupRequestAssignment(self._members[name].member_id, _dealt(places))
-            for name, places in given.items()
+            SyncGroupRequestAssignment(self._members[name].member_id, _encode_assignment(places))
+            for name, places in options.items()
             if name in self._members
         ]
         request = SyncGroupRequest(
-            self._group(given),
-            int(given.get("epoch", member.epoch)),
-            given.get("id", member.member_id),
-            given.get("instance"),
-            given.get("type", "consumer"),
-            given.get("with", "range"),
+            self._group(options),
+            int(options.get("epoch", member.epoch)),
+            options.get("id", member.member_id),
+            options.get("instance"),
+            options.get("type", "consumer"),
+            options.get("with", "range"),
             dealt,
         )
         member.client.send(request)
-        return WAITS if "wait" in given else self._synced(member, member.client.hear())
+        return WAITS if "wait" in options else self._synced(member, member.client.hear())
 
-    def _synced(self, member: Member, answer: Any) -> str:
-        if answer.error_code:
-            return _word(answer.error_code)
-        rows = embedded.read_assignment(answer.assignment).assigned_partitions
-        member.owned = frozenset((row.topic, index) for row in rows for index in row.partitions)
-        return f"{answer.protocol_type} {answer.protocol_name}, {_count(member.owned)}"
+    def _synced(self, member: Member, response: Any) -> str:
+        if response.error_code:
+            return _error_name(response.error_code)
+        topics = embedded.read_assignment(response.assignment).assigned_partitions
+        member.owned = frozenset((topic.topic, index) for topic in topics for index in topic.partitions)
+        return f"{response.protocol_type} {response.protocol_name}, {_count(member.owned)}"
 
-    def _beats(self, member: Member, given: Words) -> str:
-        epoch, id_ = int(given.get("epoch", member.epoch)), given.get("id", member.member_id)
-        code = member.client.ask(HeartbeatRequest(self._group(given), epoch, id_, given.get("instance"))).error_code
+    def _beats(self, member: Member, options: Words) -> str:
+        epoch, id_ = int(options.get("epoch", member.epoch)), options.get("id", member.member_id)
+        code = member.client.ask(HeartbeatRequest(self._group(options), epoch, id_, options.get("instance"))).error_code
         if code in (ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.FENCED_INSTANCE_ID):
             member.owned = frozenset()
-        return _word(code)
+        return _error_name(code)
 
-    def _leaves(self, member: Member, given: Words) -> str:
-        row = MemberIdentity(given.get("id", member.member_id), given.get("instance"))
-        answer = member.client.ask(LeaveGroupRequest(self._group(given), members=[row]))
+    def _leaves(self, member: Member, options: Words) -> str:
+        identity = MemberIdentity(options.get("id", member.member_id), options.get("instance"))
+        response = member.client.ask(LeaveGroupRequest(self._group(options), members=[identity]))
         member.owned = frozenset()
-        return ", ".join([_word(answer.error_code), *(_word(row.error_code) for row in answer.members)])
+        return ", ".join(
+            [_error_name(response.error_code), *(_error_name(result.error_code) for result in response.members)]
+        )
 
-    # what members of the new protocol say
+    # requests of consumer protocol members (KIP-848)
 
-    def _enters(self, member: Member, given: Words) -> str:
+    def _enters(self, member: Member, options: Words) -> str:
         member.member_id, member.epoch, member.owned = member.name, 0, frozenset()
-        return self._report(member, given, 0, full=True)
+        return self._report(member, options, 0, full=True)
 
-    def _reports(self, member: Member, given: Words) -> str:
-        return self._report(member, given, int(given.get("epoch", member.epoch)), full="full" in given)
+    def _reports(self, member: Member, options: Words) -> str:
+        return self._report(member, options, int(options.get("epoch", member.epoch)), full="full" in options)
 
-    def _exits(self, member: Member, given: Words) -> str:
-        report = self._report(member, given, -2 if "instance" in given else -1, full=False)
+    def _exits(self, member: Member, options: Words) -> str:
+        report = self._report(member, options, -2 if "instance" in options else -1, full=False)
         member.owned = frozenset()
         return report
 
-    def _report(self, member: Member, given: Words, epoch: int, *, full: bool) -> str:
+    def _report(self, member: Member, options: Words, epoch: int, *, full: bool) -> str:
         ids = {name: id_ for id_, name in self._names().items()}
-        owned = [modern.TopicPartitions(ids[row.topic], row.partitions) for row in _rows(member.owned)]
-        topics = [topic for topic in given.get("topics", "t").split(",") if topic]
+        owned = [modern.TopicPartitions(ids[entry.topic], entry.partitions) for entry in _by_topic(member.owned)]
+        topics = [topic for topic in options.get("topics", "t").split(",") if topic]
         request = modern.ConsumerGroupHeartbeatRequest(
-            self._group(given),
-            given.get("id", member.name),
+            self._group(options),
+            options.get("id", member.name),
             epoch,
-            given.get("instance"),
+            options.get("instance"),
             rebalance_timeout_ms=60_000 if full else -1,
-            subscribed_topic_names=topics if full or "topics" in given else None,
-            subscribed_topic_regex=given.get("regex"),
-            server_assignor=given.get("assignor"),
+            subscribed_topic_names=topics if full or "topics" in options else None,
+            subscribed_topic_regex=options.get("regex"),
+            server_assignor=options.get("assignor"),
             topic_partitions=owned if epoch >= 0 else None,
         )
-        answer = member.client.ask(request)
-        if answer.error_code:
+        response = member.client.ask(request)
+        if response.error_code:
             member.owned = frozenset()
-            return f"{_word(answer.error_code)}: {answer.error_message}"
-        member.epoch = answer.member_epoch
-        if answer.assignment is not None:
+            return f"{_error_name(response.error_code)}: {response.error_message}"
+        member.epoch = response.member_epoch
+        if response.assignment is not None:
             names = self._names()
-            rows = answer.assignment.topic_partitions
-            member.owned = frozenset((names[row.topic_id], index) for row in rows for index in row.partitions)
-        return f"epoch {answer.member_epoch}, {_count(member.owned)}"
+            assigned = response.assignment.topic_partitions
+            member.owned = frozenset((names[entry.topic_id], index) for entry in assigned for index in entry.partitions)
+        return f"epoch {response.member_epoch}, {_count(member.owned)}"
 
     # offsets
 
-    def _commits(self, member: Member, given: Words) -> str:
-        offset = next(int(word) for word in given if word.isdigit())
-        rows = [OffsetCommitRequestPartition(0, offset)]
+    def _commits(self, member: Member, options: Words) -> str:
+        offset = next(int(word) for word in options if word.isdigit())
+        partitions = [OffsetCommitRequestPartition(0, offset)]
         request = OffsetCommitRequest(
-            self._group(given),
-            int(given.get("epoch", member.epoch)),
-            given.get("id", member.member_id),
-            group_instance_id=given.get("instance"),
-            topics=[OffsetCommitRequestTopic("t", partitions=rows)],
+            self._group(options),
+            int(options.get("epoch", member.epoch)),
+            options.get("id", member.member_id),
+            group_instance_id=options.get("instance"),
+            topics=[OffsetCommitRequestTopic("t", partitions=partitions)],
         )
-        answer = member.client.ask(request, int(given.get("version", NEWEST_BY_NAME)))
-        return _word(answer.topics[0].partitions[0].error_code)
+        response = member.client.ask(request, int(options.get("version", NEWEST_BY_NAME)))
+        return _error_name(response.topics[0].partitions[0].error_code)
 
-    def _fetches(self, member: Member, given: Words) -> str:
-        id_, epoch = given.get("id", member.member_id) or None, int(given.get("epoch", member.epoch))
+    def _fetches(self, member: Member, options: Words) -> str:
+        id_, epoch = options.get("id", member.member_id) or None, int(options.get("epoch", member.epoch))
         topics = [OffsetFetchRequestTopics("t", partition_indexes=[0])]
-        group_request = OffsetFetchRequestGroup(self._group(given), id_, epoch, topics)
-        answer = member.client.ask(OffsetFetchRequest(groups=[group_request]), NEWEST_BY_NAME).groups[0]
-        return _word(answer.error_code) if answer.error_code else str(answer.topics[0].partitions[0].committed_offset)
+        group_request = OffsetFetchRequestGroup(self._group(options), id_, epoch, topics)
+        result = member.client.ask(OffsetFetchRequest(groups=[group_request]), NEWEST_BY_NAME).groups[0]
+        return (
+            _error_name(result.error_code)
+            if result.error_code
+            else str(result.topics[0].partitions[0].committed_offset)
+        )
 
-    # what tools ask
+    # requests of admin tools
 
-    def _list(self, given: Words) -> str:
-        rows = self._anybody.ask(ListGroupsRequest()).groups
-        mine = [row for row in rows if row.group_id.startswith(self._prefix)]
+    def _list(self, options: Words) -> str:
+        groups = self._anybody.ask(ListGroupsRequest()).groups
+        mine = [group for group in groups if group.group_id.startswith(self._prefix)]
         descriptions = (
-            f"{row.group_id.removeprefix(self._prefix)}: {row.group_type} {row.group_state}, {row.protocol_type!r}"
-            for row in mine
+            f"{group.group_id.removeprefix(self._prefix)}: {group.group_type} {group.group_state}, {group.protocol_type!r}"
+            for group in mine
         )
         return "\n".join(sorted(descriptions))
 
-    def _describe(self, given: Words) -> str:
-        group = self._group(given)
+    def _describe(self, options: Words) -> str:
+        group = self._group(options)
         (classic,) = self._anybody.ask(DescribeGroupsRequest([group])).groups
         if not classic.error_code:
-            members = sorted(f"{self._name(row.member_id)}: {row.client_id}" for row in classic.members)
+            members = sorted(f"{self._name(member.member_id)}: {member.client_id}" for member in classic.members)
             head = f"classic {classic.group_state} {classic.protocol_type} {classic.protocol_data}".rstrip()
             return "\n".join([head, *members])
-        (row,) = self._anybody.ask(ConsumerGroupDescribeRequest([group])).groups
-        if row.error_code:
-            errors = [f"{_word(each.error_code)}: {each.error_message}" for each in (classic, row)]
+        (described,) = self._anybody.ask(ConsumerGroupDescribeRequest([group])).groups
+        if described.error_code:
+            errors = [f"{_error_name(result.error_code)}: {result.error_message}" for result in (classic, described)]
             return "\n".join(errors).replace(group, group.removeprefix(self._prefix))
-        head = f"consumer {row.group_state}, epoch {row.group_epoch}, assignment {row.assignment_epoch}"
+        head = (
+            f"consumer {described.group_state}, epoch {described.group_epoch}, assignment {described.assignment_epoch}"
+        )
         members = sorted(
             f"{self._name(member.member_id)}: type {member.member_type}, epoch {member.member_epoch}, subscribed to"
             f" {','.join(member.subscribed_topic_names)}, has {_parts(member.assignment)}, shall have"
             f" {_parts(member.target_assignment)}"
-            for member in row.members
+            for member in described.members
         )
         return "\n".join([head, *members])
 
-    def _delete(self, given: Words) -> str:
-        (row,) = self._anybody.ask(DeleteGroupsRequest([self._group(given)])).results
-        return _word(row.error_code)
+    def _delete(self, options: Words) -> str:
+        (result,) = self._anybody.ask(DeleteGroupsRequest([self._group(options)])).results
+        return _error_name(result.error_code)
 
-    def _forget(self, given: Words) -> str:
-        topic = OffsetDeleteRequestTopic(given.get("topics", "t"), [OffsetDeleteRequestPartition(0)])
-        answer = self._anybody.ask(OffsetDeleteRequest(self._group(given), [topic]))
-        return _word(answer.error_code or answer.topics[0].partitions[0].error_code)
+    def _forget(self, options: Words) -> str:
+        topic = OffsetDeleteRequestTopic(options.get("topics", "t"), [OffsetDeleteRequestPartition(0)])
+        response = self._anybody.ask(OffsetDeleteRequest(self._group(options), [topic]))
+        return _error_name(response.error_code or response.topics[0].partitions[0].error_code)
 
-    def _owners(self, given: Words) -> str:
+    def _owners(self, options: Words) -> str:
         owned = [place for member in self._members.values() for place in member.owned]
         twice = {place for place in owned if owned.count(place) > 1}
         everything = {(topic, index) for topic, count in self._topics.items() for index in range(count)}
@@ -309,12 +317,12 @@ class Dialogue:
     def _names(self) -> dict[UUID, str]:
         if not self._ids:
             topics = [MetadataRequestTopic(name=name) for name in self._topics]
-            rows = self._anybody.ask(MetadataRequest(topics)).topics
-            self._ids = {row.topic_id: row.name for row in rows}
+            described = self._anybody.ask(MetadataRequest(topics)).topics
+            self._ids = {topic.topic_id: topic.name for topic in described}
         return self._ids
 
-    def _group(self, given: Words) -> str:
-        name = given.get("group", "g")
+    def _group(self, options: Words) -> str:
+        name = options.get("group", "g")
         return f"{self._prefix}{name}" if name.strip() else name
 
     def _name(self, member_id: str) -> str:
@@ -322,19 +330,19 @@ class Dialogue:
         return names.get(member_id, "nobody" if not member_id else "somebody")
 
 
-def _word(code: int) -> str:
+def _error_name(code: int) -> str:
     return ErrorCode(code).name
 
 
-def _rows(places: frozenset[Place]) -> list[embedded.TopicPartition]:
+def _by_topic(places: frozenset[Place]) -> list[embedded.TopicPartition]:
     topics = sorted({topic for topic, _ in places})
     return [embedded.TopicPartition(topic, sorted(i for name, i in places if name == topic)) for topic in topics]
 
 
-def _dealt(places: str) -> bytes:
-    """Of t: `0,1`."""
-    rows = [embedded.TopicPartition("t", [int(index) for index in places.split(",") if index])]
-    return embedded.encode(embedded.Assignment(rows), 3)
+def _encode_assignment(places: str) -> bytes:
+    """Encode an assignment of partitions of topic t, given like `0,1`."""
+    topics = [embedded.TopicPartition("t", [int(index) for index in places.split(",") if index])]
+    return embedded.encode(embedded.Assignment(topics), 3)
 
 
 def _count(places: frozenset[Place]) -> str:
@@ -342,4 +350,4 @@ def _count(places: frozenset[Place]) -> str:
 
 
 def _parts(assignment: Any) -> int:
-    return sum(len(row.partitions) for row in assignment.topic_partitions)
+    return sum(len(topic.partitions) for topic in assignment.topic_partitions)

@@ -12,10 +12,10 @@ PAUSE_S = 0.01
 
 
 @contextmanager
-def dripping(begin: bytes, *answers: bytes) -> Iterator[int]:
-    """The port of a server that sends `begin` and then endless zeros.
+def dripping(begin: bytes, *responses: bytes) -> Iterator[int]:
+    """Run a server that sends `begin` and then endless zeros, and yield its port.
 
-    answers  bodies of complete responses to the first requests
+    responses  bodies of complete responses to the first requests
     """
     listener, over = socket.create_server(("127.0.0.1", 0)), threading.Event()
 
@@ -23,16 +23,16 @@ def dripping(begin: bytes, *answers: bytes) -> Iterator[int]:
         try:
             connection, _ = listener.accept()
             with connection:
-                for answer in answers:
+                for response in responses:
                     (size,) = struct.unpack(">i", receive(connection, 4, Deadline(60)))
                     request = receive(connection, size, Deadline(60))
-                    connection.sendall(struct.pack(">i", len(answer) + 4) + request[4:8] + answer)
+                    connection.sendall(struct.pack(">i", len(response) + 4) + request[4:8] + response)
                 connection.recv(1)
                 connection.sendall(begin)
                 while not over.wait(PAUSE_S):
                     connection.sendall(b"\0")
         except OSError:
-            return  # the client has had enough
+            return  # the client has disconnected
 
     thread = threading.Thread(target=serve)
     thread.start()

@@ -1,10 +1,10 @@
-"""Unusual machines and containers of users, for tests.
+"""Simulations of the unusual machines and containers that users have.
 
     done = Surrounding(tmp_path).few_processes(3).kcli("cluster", "up")
     done = Surrounding(tmp_path).mac().run("$KCLI cluster up && $KCLI cluster down")
 
-What is run gets a home of its own below `folder`, and of our environment only PATH. Where the machine does not let us
-make what it takes, the test is skipped.
+The command gets a separate home directory under `folder`, and only PATH from our environment. If this machine cannot
+provide the simulated condition, the test is skipped.
 """
 
 import functools
@@ -19,11 +19,12 @@ import pytest
 
 ROOT = Path(__file__).parents[2]
 SECONDS = 110.0
-NOBODY = 40_000 + os.getpid() % 20_000  # a user without a name; limits count what all tests run as the same one
+# A user without a name; it differs per test process, since limits are counted per user.
+NOBODY = 40_000 + os.getpid() % 20_000
 ODD_NAME = "with blank Jürgen 雪 a=b#c!d back\\slash $HOME 'quoted\""
 IMPOSSIBLE_NAMES = ("a,b", "two\nlines", os.fsdecode(b"bad\xff"))
 
-# What Linux alone has, as far as Python shows it, is taken away, and a Mac's own is there.
+# Removes the Linux-only features that Python exposes, and adds those of macOS.
 MAC = """
 import builtins, errno, fcntl, io, os, select, signal, socket, sys, sysconfig, types
 
@@ -73,7 +74,7 @@ socket.getaddrinfo = getaddrinfo
 
 
 class Surrounding:
-    """One machine, container or job. Each method changes it and returns it."""
+    """The environment of one machine, container or job. Each method changes the environment and returns it."""
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
@@ -92,45 +93,45 @@ class Surrounding:
         return self
 
     def without_home(self) -> Self:
-        """A container whose user has only a number: no name, no HOME."""
+        """Simulate a container whose user has only a uid: no name, no HOME."""
         if os.getuid() != 0:
             pytest.skip("only root can become a user who has no entry in /etc/passwd")
         del self.environment["HOME"]
         return self.another_user()
 
     def another_user(self) -> Self:
-        """An ordinary user, to whom limits apply. If the tests do not run as root, this is their own user."""
+        """Run as an ordinary user, to whom limits apply. If the tests do not run as root, that is the current user."""
         if os.getuid() == 0:
             self.folder.chmod(0o777)
             (self.folder / "home").chmod(0o777)
             self._prefix += ["setpriv", "--reuid", str(NOBODY), "--regid", str(NOBODY), "--clear-groups"]
-            # A checkout or a Python below root's home folder, or one made with umask 077, is closed to others.
+            # A checkout or a Python below root's home directory, or one made with umask 077, is closed to others.
             probe = 'test -r "$1" && "$2" -c "import click"'
-            if not _may(*self._prefix, "sh", "-c", probe, "sh", __file__, sys.executable):
+            if not _succeeds(*self._prefix, "sh", "-c", probe, "sh", __file__, sys.executable):
                 pytest.skip("another user may not read this checkout or its Python")
         return self
 
-    def few_processes(self, most: int) -> Self:
-        """A limit of processes and threads, as by ulimit -u or a container's pids limit."""
+    def few_processes(self, limit: int) -> Self:
+        """Limit the number of processes and threads, like ulimit -u or a container's pids limit."""
         if os.getuid() != 0:
             pytest.skip("the limit would count all that we run")
         self.another_user()
-        self._prefix += ["prlimit", f"--nproc={most}"]
+        self._prefix += ["prlimit", f"--nproc={limit}"]
         return self
 
     def small_disk(self, megabytes: int) -> Self:
-        """A disk of that size at $DISK."""
+        """Mount a disk of that size at $DISK."""
         disk = self.folder / "disk"
         disk.mkdir()
         mount = f"mount -t tmpfs -o size={megabytes}m tmpfs {shlex.quote(str(disk))}"
-        if not _may("unshare", "-rm", "sh", "-c", f"mount -t tmpfs tmpfs {shlex.quote(str(disk))}"):
+        if not _succeeds("unshare", "-rm", "sh", "-c", f"mount -t tmpfs tmpfs {shlex.quote(str(disk))}"):
             pytest.skip("no mounts here")
         self._prefix += ["unshare", "-rm", "sh", "-c", f'{mount}; exec "$@"', "sh"]
         return self.set(DISK=str(disk))
 
     def containers(self) -> Self:
-        """`$CONTAINER COMMAND` runs it as the first process of a container, with processes of its own."""
-        if not _may("unshare", "-rmpf", "--mount-proc", "true"):
+        """Let `$CONTAINER COMMAND` run a command as the first process of a separate pid namespace."""
+        if not _succeeds("unshare", "-rmpf", "--mount-proc", "true"):
             pytest.skip("no containers here")
         return self.set(CONTAINER="unshare -rmpf --mount-proc")
 
@@ -139,7 +140,7 @@ class Surrounding:
         return self._patched(MAC)
 
     def without_localhost(self) -> Self:
-        """No or an empty /etc/hosts."""
+        """Make localhost unresolvable, as with a missing or empty /etc/hosts."""
         return self._patched(WITHOUT_LOCALHOST)
 
     def with_package(self, name: str, text: str = "") -> Self:
@@ -161,7 +162,7 @@ class Surrounding:
         return self.run(f"$KCLI {shlex.join(line)}")
 
     def run(self, script: str) -> "subprocess.CompletedProcess[str]":
-        """Run a shell's script, in which $KCLI is kcli; it ends within SECONDS."""
+        """Run a shell script, in which $KCLI is kcli, with a timeout of SECONDS."""
         return subprocess.run(
             [*self._prefix, "sh", "-c", script],
             cwd=self.folder,
@@ -175,7 +176,7 @@ class Surrounding:
 
 
 @functools.cache
-def _may(*command: str) -> bool:
+def _succeeds(*command: str) -> bool:
     try:
         return subprocess.run(command, capture_output=True, check=False).returncode == 0
     except FileNotFoundError:

@@ -1,6 +1,6 @@
-"""Where the errors of a response stand, and requests of every client API and version to try that with.
+"""Which fields of a response carry its error codes, and sample requests of every client API and version.
 
-`python -m tests.support.error_places` writes where Apache Kafka's getErrorResponse puts them for these requests.
+`python -m tests.support.error_places` records where Apache Kafka's getErrorResponse puts the errors of these requests.
 """
 
 import subprocess
@@ -30,7 +30,7 @@ def main() -> None:
     cases = [(name, key, version) for name, key in CLIENT_APIS.items() for version in versions(key)]
     cases = [case for case in cases if case[0] != ONLY_IN_KCLI]
     lines = "".join(
-        f"{key} {version} {api.encode_request(key, version, two_row_request(key, version)).hex()}\n"
+        f"{key} {version} {api.encode_request(key, version, two_element_request(key, version)).hex()}\n"
         for _, key, version in cases
     )
     output = subprocess.run(kafka.java(str(PROGRAM)), input=lines, capture_output=True, text=True, check=True).stdout
@@ -41,9 +41,9 @@ def main() -> None:
 
 
 def kafka_places() -> dict[tuple[str, int], str]:
-    """What `error_places` gives for Apache Kafka's responses, by API and version."""
-    rows = (line.replace(":", "").split(" ", 2) for line in KAFKA_PLACES.read_text().splitlines())
-    return {(name, int(version)): places for name, version, places in rows}
+    """Return the recorded `error_places` of Apache Kafka's responses, by API and version."""
+    lines = (line.replace(":", "").split(" ", 2) for line in KAFKA_PLACES.read_text().splitlines())
+    return {(name, int(version)): places for name, version, places in lines}
 
 
 def versions(key: int) -> range:
@@ -51,12 +51,12 @@ def versions(key: int) -> range:
     return range(oldest, newest + 1)
 
 
-def two_row_request(key: int, version: int) -> Any:
-    """A request in which each array has two rows: one with the name "a" and the number 0, and one with "b" and 1."""
-    return _row(api.request_struct(key, version), 0)
+def two_element_request(key: int, version: int) -> Any:
+    """Return a request in which each array has two elements: one with name "a" and number 0, one with "b" and 1."""
+    return _element(api.request_struct(key, version), 0)
 
 
-def _row(struct: Struct, number: int) -> Any:
+def _element(struct: Struct, number: int) -> Any:
     values = {
         field.name: [_value(field, 0), _value(field, 1)] if field.array else _value(field, number)
         for field in struct.fields
@@ -66,25 +66,25 @@ def _row(struct: Struct, number: int) -> Any:
 
 def _value(field: Field, number: int) -> Any:
     if isinstance(field.type, Struct):
-        return _row(field.type, number)
+        return _element(field.type, number)
     values = {"string": NAMES[number], "uuid": [*TOPIC_NAMES][number], "bytes": b"", "records": b"", "bool": False}
     return values.get(field.type, NUMBERS.get(field.name, number))
 
 
 def error_places(key: int, version: int, response: Any) -> str:
-    """The fields that have an error, and how often: "error_code x1, topics.error_code x2"."""
+    """Return the fields that have an error, with counts, like "error_code x1, topics.error_code x2"."""
     counts = Counter(_places(api.response_struct(key, version), response, ""))
     return ", ".join(f"{place} x{count}" for place, count in sorted(counts.items())) or "nowhere"
 
 
-def _places(struct: Struct, row: Any, path: str) -> Iterator[str]:
+def _places(struct: Struct, message: Any, path: str) -> Iterator[str]:
     for field in struct.fields:
-        value = getattr(row, field.name)
+        value = getattr(message, field.name)
         if field.name.endswith("error_code") and value:
             yield path + field.name
         elif field.array and isinstance(field.type, Struct):
-            for inner_row in value or ():
-                yield from _places(field.type, inner_row, f"{path}{field.name}.")
+            for element in value or ():
+                yield from _places(field.type, element, f"{path}{field.name}.")
 
 
 if __name__ == "__main__":

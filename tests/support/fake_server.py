@@ -1,7 +1,7 @@
-"""A process that can be started and stopped like a server, and answers ApiVersions.
+"""A process that can be started and stopped like a server, and responds to ApiVersions.
 
-`python -m tests.support.fake_server PORT [die|abort|deaf|mute] [--ready FD]`: `die` says why and ends with 1, `abort`
-ends by SIGABRT, `deaf` leaves SIGTERM unheard, `mute` never says that it serves.
+`python -m tests.support.fake_server PORT [die|abort|deaf|mute] [--ready FD]`: `die` prints a reason and exits with 1,
+`abort` ends by SIGABRT, `deaf` ignores SIGTERM, and `mute` never reports that it is ready.
 """
 
 import os
@@ -10,7 +10,7 @@ import socket
 import struct
 import sys
 
-ANSWER = struct.pack(">iihi", 10, 0, 0, 0)
+RESPONSE = struct.pack(">iihi", 10, 0, 0, 0)
 
 
 def main() -> int:
@@ -31,7 +31,7 @@ def main() -> int:
             connection, _ = listening.accept()
             with connection:
                 if connection.recv(14):
-                    connection.sendall(ANSWER)
+                    connection.sendall(RESPONSE)
 
 
 if __name__ == "__main__":

@@ -28,20 +28,20 @@ def request(*topics: FetchTopic, min_bytes: int = 1, wait_ms: int = 500, **field
     return FetchRequest(topics=topics, min_bytes=min_bytes, max_wait_ms=wait_ms, **fields)
 
 
-def rows(response: FetchResponse) -> list[PartitionData]:
-    return [row for topic in response.responses for row in topic.partitions]
+def partitions_of(response: FetchResponse) -> list[PartitionData]:
+    return [partition for topic in response.responses for partition in topic.partitions]
 
 
-def row(response: FetchResponse) -> PartitionData:
-    (only,) = rows(response)
+def only_partition(response: FetchResponse) -> PartitionData:
+    (only,) = partitions_of(response)
     return only
 
 
-def bases(row: PartitionData) -> list[int]:
-    """The base offsets of the received batches."""
-    assert isinstance(row.records, bytes | memoryview)
-    sizes = list(frames(row.records))
-    assert sum(size for _, size, _ in sizes) == len(row.records), "whole batches only"
+def bases(partition: PartitionData) -> list[int]:
+    """Return the base offsets of the fetched batches."""
+    assert isinstance(partition.records, bytes | memoryview)
+    sizes = list(frames(partition.records))
+    assert sum(size for _, size, _ in sizes) == len(partition.records), "whole batches only"
     return [base for _, _, base in sizes]
 
 

@@ -1,6 +1,6 @@
-"""Asks a fork server (`forks.py`) for a process. It imports little, because a shell may start it for each command.
+"""Requests a process from a fork server (`forks.py`). It imports little, as a shell may start it for each command.
 
-`python fork_client.py SOCKET ARGUMENT...` starts the server's program with its own folder, environment and standard
+`python fork_client.py SOCKET ARGUMENT...` starts the server's program with its own directory, environment and standard
 streams, and ends with that program's exit code. It does not pass signals on.
 """
 

@@ -2,7 +2,7 @@
 
 `python -m tests.support.forks PROGRAM DESCRIPTOR` imports a program, and forks a child for each connection to the
 listening socket with this descriptor. From there on, the child is what `python -m PROGRAM` is: it has its own
-arguments, folder, environment, standard streams, signals and exit code. The server ends with its standard input.
+arguments, directory, environment, standard streams, signals and exit code. The server ends with its standard input.
 """
 
 import gc
@@ -68,7 +68,7 @@ class ForkServer:
         self._cleanup.close()
 
     def _running_server(self) -> str:
-        """The address of the server, which the first call starts."""
+        """Return the address of the fork server, and start the server on the first call."""
         with self._lock, ExitStack() as cleanup:
             if self._address is None:
                 listener = cleanup.enter_context(listening_socket())
@@ -112,7 +112,10 @@ class ForkedProcess:
         self.send_signal(signal.SIGKILL)
 
     def _has_ended(self, seconds: float | None) -> bool:
-        """The server closes the connection after the exit code, so it stays readable for all threads that wait."""
+        """Wait for the exit code.
+
+        The server then closes the connection, so it stays readable for all waiting threads.
+        """
         readable = select.poll()
         readable.register(self._connection, select.POLLIN)
         return bool(readable.poll(None if seconds is None else seconds * 1000))
@@ -193,7 +196,7 @@ def _run(program: str, connection: socket.socket, other_sockets: Sequence[socket
 
 
 def _take_over_start(connection: socket.socket) -> list[str]:
-    """Give this process the streams, folder and environment that the client sends. Return the arguments."""
+    """Give this process the streams, directory and environment that the client sends. Return the arguments."""
     with connection, connection.makefile("rb") as request:
         _, streams, _, _ = socket.recv_fds(connection, 1, 3)
         args, cwd, environment = marshal.load(request)

@@ -1,6 +1,6 @@
 """Makes the server's values frozen dataclasses, so that an assignment that mypy cannot see fails a test.
 
-A node does without that, to start sooner. Import this module before any module of the server.
+A production node does not freeze them, to start faster. Import this module before any module of the server.
 """
 
 import sys
@@ -10,7 +10,9 @@ from kcli_protocol import values
 
 
 def frozen_value_class(cls):
-    """Its instances are pickled like those that are not frozen, because worker processes exchange them with tests."""
+    """Return a frozen dataclass that pickles like the unfrozen one, as tests exchange instances with worker
+    processes.
+    """
     frozen = dataclass(cls, frozen=True, slots=True)
     del frozen.__getstate__
     frozen.__setstate__ = _restore_slots

@@ -1,7 +1,7 @@
 """Generates kcli_protocol/messages from Apache Kafka's schemas: `python -m tests.support.generate_messages`.
 
-The classes have the fields of all versions, so that the newest version's names serve every handler; SCHEMA says which
-version has which, and `kcli_protocol.api` builds its Structs from that.
+The classes have the fields of all versions, so that every handler can use the newest version's names. SCHEMA lists
+which versions have which fields, and `kcli_protocol.api` builds its Structs from that.
 """
 
 import textwrap
@@ -14,7 +14,7 @@ from tests.support import kafka
 from tests.support.message_schemas import FieldSchema, MessageSchema, Structs, read_schemas, snake_case
 
 TARGET = Path(__file__).parent.parent.parent / "server" / "kcli_protocol" / "messages"
-WIDTH = 112  # of a line of rows, without its indentation
+WIDTH = 112  # of a line of SCHEMA entries, without its indentation
 PYTHON_TYPES = {"string": "str", "bytes": "bytes", "bool": "bool", "float64": "float", "uuid": "UUID"}
 PYTHON_ZEROS = {"string": '""', "bytes": 'b""', "bool": "False", "float64": "0.0", "uuid": "ZERO_UUID"}
 
@@ -25,7 +25,7 @@ def main() -> None:
 
 
 def files() -> dict[Path, str]:
-    """Every generated file of messages and its text. Raises kafka.Unavailable."""
+    """Return the path and content of every generated file. Raises kafka.Unavailable."""
     schemas = read_schemas(kafka.clients_jar())
     requests = sorted((s for s in schemas.values() if s.name.endswith("Request")), key=lambda schema: schema.key)
     modules = {
@@ -99,7 +99,7 @@ def _module(request: MessageSchema, response: MessageSchema) -> str:
 
 
 def _joined(request: Structs, response: Structs) -> tuple[Structs, set[str]]:
-    """The structs of both messages in one module, and the names of the request's.
+    """Return the structs of both messages for one module, and the names of the request's structs.
 
     Equal structs of the same name are written once; different ones begin with Request or Response.
     """
@@ -125,7 +125,7 @@ def _is_struct(field: FieldSchema) -> bool:
 
 
 def _class(name: str, fields: list[FieldSchema], request: MessageSchema, in_request: bool, frozen: bool) -> str:
-    # One default serves all, so it must not change. Such fields are seldom set in the rows of hot messages.
+    # A default struct is shared by all instances, so it must be frozen. Hot messages seldom set such fields.
     lines = ["", "", "@message(frozen=True)" if frozen else "@message", f"class {name}:"]
     first = min((field.first for field in fields), default=request.first)
     last = max((field.last for field in fields), default=request.last)
@@ -142,7 +142,7 @@ def _span(first: int, last: int) -> str:
 
 def _annotation(field: FieldSchema, in_request: bool) -> str:
     if field.kind == "records":
-        # Those of a request are a view of the received bytes; those of a response may come from several places.
+        # A request's records are a view of the received bytes; a response's may come from several buffers.
         annotation = "Buffer" if in_request else "Buffer | list[Buffer]"
     else:
         annotation = PYTHON_TYPES.get(field.kind, "int" if field.kind in FORMATS else field.kind)
@@ -171,14 +171,14 @@ def _default(field: FieldSchema) -> str:
 
 
 def _schema(structs: Structs) -> str:
-    """The rows of each struct, as many in a line as fit."""
+    """Return the source of SCHEMA, with as many field entries per line as fit."""
     lines = ["", "", "SCHEMA: Rows = {"]
     for name, fields in structs.items():
-        rows = []
+        entries = []
         for field in fields:
             kind = ("[]" if field.is_array else "") + field.kind
-            rows.append(f'("{field.name}", "{kind}", {field.first}, {field.last}, {field.null_from}, {field.tag}),')
-        text = textwrap.fill(" ".join(row.replace(" ", "\0") for row in rows), WIDTH, break_long_words=False)
+            entries.append(f'("{field.name}", "{kind}", {field.first}, {field.last}, {field.null_from}, {field.tag}),')
+        text = textwrap.fill(" ".join(entry.replace(" ", "\0") for entry in entries), WIDTH, break_long_words=False)
         if len(text) + len(name) < WIDTH - 11:
             lines.append(f'    "{name}": ({text}),')
         else:

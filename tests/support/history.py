@@ -1,22 +1,22 @@
 """Checks whether a cluster kept its promises, from the events that clients recorded.
 
-An event is one JSON object. Clients write `invoke` before they ask, and afterwards `ok` only when the server
-acknowledged, `fail` only when it certainly did not happen, and `info` when nobody knows (a time-out, a lost
-connection). A value is written once, by one send, so that it tells where it is found again. Operations:
+An event is one JSON object. Clients write `invoke` before a request. Afterwards they write `ok` only if the server
+acknowledged it, `fail` only if it certainly had no effect, and `info` if the outcome is unknown (a timeout, a lost
+connection). Each value is sent only once, so it identifies its send. Operations:
 
     send        value, and with `ok` its offset            (client, partition)
-    poll        with `ok` rows: (offset, value) in the order in which they came; `start`: the offset asked for
-    end         with `ok` offset: the partition's end, exclusive, as ListOffsets tells it
+    poll        with `ok` rows: (offset, value) in the order of arrival; `start`: the requested offset
+    end         with `ok` offset: the partition's end offset, exclusive, from ListOffsets
     power-cut   `info` by the world: what was acknowledged before may be gone, except in `durable` partitions
 
-The same checker judges simulated worlds and real processes. A complete poll from the log's start by the client FINAL,
-when all is quiet, is what the history is held against.
+The same checker is used for simulations and for real processes. The history is compared with a complete poll from the
+log start by the client FINAL, after all activity has stopped.
 
-Anomalies, in Jepsen's words: lost-write (acknowledged, and a later record was read, but not this one), unseen
-(acknowledged, and nothing at its offset or behind it was read), duplicate, inconsistent-offsets (one offset, two
-values, or an acknowledged offset where another value is), aborted-read (a failed send was read), unwritten-read
-(nobody sent it), nonmonotonic-send (one client's sends of one partition, out of order), nonmonotonic-poll, poll-skip,
-end-offset-regression, and hole (a power cut lost a record and kept one behind it).
+Anomalies, in Jepsen's terms: lost-write (acknowledged, and a later record was read, but not this one), unseen
+(acknowledged, and nothing at or after its offset was read), duplicate, inconsistent-offsets (one offset with two
+values, or an acknowledged offset that has another value), aborted-read (a failed send was read), unwritten-read (no
+client sent the value), nonmonotonic-send (one client's sends to one partition, out of order), nonmonotonic-poll,
+poll-skip, end-offset-regression, and hole (a power cut lost a record and kept a later one).
 """
 
 import json
@@ -26,7 +26,7 @@ from dataclasses import asdict, dataclass, field
 from typing import Literal
 
 FINAL = "final"
-FOUND_AT = r"\(at (\d+\.\d+) s\)"  # in an anomaly's words: when what it is about was seen or promised
+FOUND_AT = r"\(at (\d+\.\d+) s\)"  # matches the time in an anomaly's message
 Partition = str
 Row = tuple[int, str]
 
@@ -54,7 +54,7 @@ class Event:
 
 @dataclass(frozen=True, slots=True, order=True)
 class Anomaly:
-    """time_ns: the time of the event that shows the anomaly, or of the broken promise."""
+    """A violation found in a history. `time_ns` is the time of the event that shows it, or of the broken promise."""
 
     name: str
     partition: Partition
@@ -72,11 +72,11 @@ class _Seen:
 
     at: dict[int, str] = field(default_factory=dict)  # offset -> value, as acknowledged or read
     acknowledged: dict[int, str] = field(default_factory=dict)
-    times: dict[int, int] = field(default_factory=dict)  # offset -> when it was known first
+    times: dict[int, int] = field(default_factory=dict)  # offset -> when it was first seen
 
 
 def check(events: Sequence[Event], durable: frozenset[Partition] = frozenset()) -> list[Anomaly]:
-    """Every anomaly in a history, ordered by time. `durable`: partitions that sync before they acknowledge."""
+    """Return every anomaly in a history. `durable` lists the partitions that sync before they acknowledge."""
     events = sorted(events, key=lambda event: event.time_ns)
     anomalies: set[Anomaly] = set()
     partitions = sorted({event.partition for event in events if event.partition})
@@ -90,7 +90,7 @@ def check(events: Sequence[Event], durable: frozenset[Partition] = frozenset()) 
 
 
 def short(value: str) -> str:
-    """A value without its padding of dots."""
+    """Return a value's repr without its padding of dots."""
     return repr(value.rstrip("."))
 
 
@@ -99,7 +99,7 @@ def acknowledged(events: Iterable[Event]) -> int:
 
 
 def _eras(events: list[Event]) -> list[_Seen]:
-    """The knowledge of each era. A poll belongs to the era in which it ended."""
+    """Return the acknowledged records of each era between power cuts. A poll belongs to the era in which it ended."""
     eras = [_Seen()]
     for event in events:
         if event.operation == "power-cut":
@@ -115,8 +115,8 @@ def _check_offsets(partition: Partition, events: list[Event], *, survives: bool)
     for event in events:
         if event.operation == "power-cut":
             era += 1
-        rows = ((event.offset, event.value),) if event.operation == "send" else event.rows
-        for offset, value in rows if event.kind == "ok" else ():
+        records = ((event.offset, event.value),) if event.operation == "send" else event.rows
+        for offset, value in records if event.kind == "ok" else ():
             before = eras[era].at.setdefault(offset, value)
             eras[era].times.setdefault(offset, event.time_ns)
             if before != value:
@@ -133,7 +133,7 @@ def _check_offsets(partition: Partition, events: list[Event], *, survives: bool)
 def _check_kept(
     partition: Partition, seen: _Seen, final: dict[int, str], start: int, *, must: bool
 ) -> Iterator[Anomaly]:
-    """Hold an era's knowledge against the end. `must`: all that was acknowledged has to be there; else a prefix."""
+    """Compare an era's records with the final log: with `must` all have to be there, otherwise only a prefix."""
     end = max(final, default=-1) + 1
     lost_from: int | None = None
     for offset, value in sorted({**seen.at, **seen.acknowledged}.items()):
@@ -154,10 +154,10 @@ def _check_kept(
 
 
 def _final(events: Iterable[Event]) -> tuple[dict[int, str], int | None]:
-    """The final contents of the partition and its log start offset; (empty, None) if no client read it."""
+    """Return the final records of the partition and its log start offset; (empty, None) if no client read it."""
     polls = [event for event in events if event.client == FINAL and event.operation == "poll" and event.kind == "ok"]
-    rows = {offset: value for poll in polls for offset, value in poll.rows}
-    return rows, polls[0].start if polls else None
+    records = {offset: value for poll in polls for offset, value in poll.rows}
+    return records, polls[0].start if polls else None
 
 
 def _check_values(partition: Partition, events: list[Event]) -> Iterator[Anomaly]:
@@ -181,10 +181,10 @@ def _check_values(partition: Partition, events: list[Event]) -> Iterator[Anomaly
 
 
 def _check_order(partition: Partition, events: list[Event]) -> Iterator[Anomaly]:
-    """Sends of one client are numbered by their invocation; polls of one client follow each other, unless it seeks."""
+    """Check that each client's sends get offsets in invocation order, and its polls are contiguous unless it seeks."""
     sent: dict[str, int] = {}
     highest: dict[str, tuple[int, int, str]] = {}
-    acknowledged = {row[0] for event in events if event.kind == "ok" for row in (*event.rows, (event.offset, ""))}
+    acknowledged = {record[0] for event in events if event.kind == "ok" for record in (*event.rows, (event.offset, ""))}
     expected: dict[str, int] = {}
     for number, event in enumerate(events):
         if event.operation == "power-cut":
@@ -217,10 +217,10 @@ def _check_poll(event: Event, expected: dict[str, int], known: set[int]) -> Iter
 
 
 def _check_ends(partition: Partition, events: list[Event], *, survives: bool) -> Iterator[Anomaly]:
-    """An end that a client asks for after it knew something to be below it must be above that.
+    """Check that an end offset is never below what the same client knew before it sent the request.
 
-    What other clients know does not count: a leader that was deposed and has not heard of it may answer with an end
-    of its own time. A client that goes by leader epochs never turns back to such a leader, so its own ends only grow.
+    What other clients know does not count: a leader that does not know yet that it was deposed may return a stale end
+    offset. A client that tracks leader epochs never goes back to such a leader, so its own end offsets only grow.
     """
     floors: dict[str, int] = defaultdict(int)
     sent: dict[str, int] = {}

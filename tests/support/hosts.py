@@ -5,7 +5,7 @@
         hosts["h2"].pause()
 
 They are Linux namespaces, which disappear with their first process. Changes to files stay in memory. The hosts see
-neither the sources of kcli nor the home folder. `admin` is the machine from which the others are reached by ssh; it
+neither the sources of kcli nor the home directory. `admin` is the machine from which the others are reached by ssh; it
 sees the sources. The network is not connected to any other. Without the necessary privileges, tests are skipped.
 """
 
@@ -23,13 +23,13 @@ import pytest
 from tests.support.waiting import until
 
 ROOT = Path(__file__).parents[2]
-TOP = f"/{ROOT.parts[1]}"  # the top folder that contains the sources
+TOP = f"/{ROOT.parts[1]}"  # the top directory that contains the sources
 SSHD = "/usr/sbin/sshd"
 NETWORK = "10.231.7"
 SECONDS = 110.0
 SOON_S = 20.0
 
-# Runs in the namespaces of a new host as its first process. $1: folder; $2: name; $3: the command that replaces it
+# Runs in the namespaces of a new host as its first process. $1: directory; $2: name; $3: the command that replaces it
 BEGIN = f"""
 set -e
 mount --make-rprivate /
@@ -69,7 +69,7 @@ class Host:
 
     @property
     def pid(self) -> int:
-        """The pid of its first process on this machine."""
+        """The PID of the host's first process, as seen from this machine."""
         return int(until(lambda: _children(self._process.pid), SOON_S, f"{self.name} to begin")[0])
 
     def popen(self, script: str, **rest: object) -> "subprocess.Popen[str]":
@@ -121,7 +121,7 @@ class Host:
         os.kill(self.pid, signal.SIGCONT)
 
     def end(self) -> None:
-        """Kill all its processes."""
+        """Kill all of the host's processes."""
         self._process.kill()
         self._process.wait()
 
@@ -172,7 +172,7 @@ def _connect(hosts: Network) -> None:
 
 
 def _within(host: Host) -> list[str]:
-    """The start of a command that runs in the network of a host, but with the pids of this machine."""
+    """Return a command prefix that runs in a host's network namespace, but in this machine's PID namespace."""
     return ["nsenter", "-t", str(host.pid), "-n"]
 
 

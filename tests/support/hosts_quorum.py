@@ -1,4 +1,4 @@
-"""Reads the controllers of a cluster from one of the hosts."""
+"""Reads a cluster's controller quorum from one of the simulated hosts."""
 
 import json
 
@@ -6,6 +6,6 @@ from tests.support.hosts import Host
 
 
 def voters(admin: Host, at: str) -> set[int]:
-    """The ids of the controllers; empty if the cluster does not answer at the moment."""
+    """Return the IDs of the current voters, or an empty set if the cluster does not respond."""
     result = admin.run(f"kcli metadata-quorum --bootstrap-server {at} describe --status --output json")
     return set() if result.returncode else {voter["id"] for voter in json.loads(result.stdout)["currentVoters"]}

@@ -12,7 +12,7 @@ BROKERS = "h1:9092,h2:9092,h3:9092"
 
 
 def status(admin: Host, field: str) -> dict[str, object]:
-    """One field of `kcli hosts status`, by host."""
+    """Return one field of `kcli hosts status`, by host name."""
     output = json.loads(admin.run("kcli hosts status --output json").stdout)
     validate(output, SCHEMA)
     return {host["name"]: host[field] for host in output["hosts"]}

@@ -5,9 +5,9 @@
         kafka = docker.run("kafka", {"KAFKA_NUM_PARTITIONS": "3"})
         until(lambda: "Kafka Server started" in kafka.log, 60, "the node")
 
-Each line of the Dockerfile is carried out in a root folder. What stands for the base image is this machine's root, with
-its Python where python:3 has it. Containers reach each other by name, over a bridge without a way out; nothing of them
-is left when their first processes have ended. Where we may not make them the test is skipped.
+Each Dockerfile instruction is executed in a root directory. This machine's root file system stands in for the base
+image, with its Python where python:3 has it. Containers reach each other by name over an isolated bridge, and leave
+nothing behind when their first processes end. Without the necessary privileges, the test is skipped.
 """
 
 import contextlib
@@ -28,14 +28,14 @@ from tests.support.waiting import until
 ROOT = Path(__file__).parents[2]
 NETWORK = "10.231.8"
 SECONDS, BUILD_SECONDS = 110.0, 600.0
-FIRST_PORT = 20000  # of those that nobody chose, below those of connections
+FIRST_PORT = 20000  # first automatically assigned published port, below the ephemeral range
 ALL_NAMESPACES = ["-m", "-u", "-n", "-p", "-i", "-r", "-w"]  # as nsenter names them
 SYSTEM_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 NO_INDEX = re.compile(
     r"No matching distribution|Could not find a version|Connection|Temporary failure|Unable to locate"
 )
 
-# $1: the folder of an engine, in memory.
+# $1: the engine's directory, which is kept in memory.
 ENGINE = """
 set -e
 mount --make-rprivate /
@@ -47,7 +47,7 @@ ip link add lan type bridge; ip addr add "$2/24" dev lan; ip link set lan up
 echo ready
 exec sleep infinity
 """
-# $1: a new stage's folder; what is taken away is not in the base image.
+# $1: a new stage's directory. The script removes files that the base image does not have.
 STAGE = """
 mkdir "$1" "$1/upper" "$1/work" "$1/root"
 mount -t overlay overlay -o "lowerdir=/,upperdir=$1/upper,workdir=$1/work" "$1/root"
@@ -58,8 +58,8 @@ rm -rf opt/kcli opt/kafka etc/kafka etc/confluent usr/local/bin/*
 ln -s "$2" usr/local/bin/python
 sed -i '/^[^:]*:[^:]*:1000:/d' etc/passwd etc/group
 """
-# $1: a new container's folder; $2: its image; $3: its name; $4: the folder at the top that holds our sources;
-# $5: its volumes, as NAME:PATH, or FOLDER:PATH for one of the machine. A volume begins with what the image has there.
+# $1: a new container's directory; $2: its image; $3: its name; $4: the top-level directory that holds the sources; $5:
+# its volumes, as NAME:PATH, or FOLDER:PATH for a bind mount. A volume starts with the image's content at PATH.
 CONTAINER = """
 set -e
 mkdir "$1" "$1/upper" "$1/work" "$1/root"
@@ -79,7 +79,7 @@ done
 hostname "$name"
 exec chroot . "$@"
 """
-# Passes connections on: port, host, port.
+# Forwards TCP connections. Arguments: local port, target host, target port.
 PUBLISH = """
 import asyncio, sys
 
@@ -116,11 +116,11 @@ class Container:
 
     @property
     def log(self) -> str:
-        """Its output so far, from both streams."""
+        """The container's stdout and stderr so far."""
         return self._log.read_text()
 
     def sh(self, script: str) -> str:
-        """The output of a script in the container, which must succeed, as by docker exec."""
+        """Run a script in the container, as docker exec does, and return its output. The script must succeed."""
         result = self._exec(["sh", "-c", script])
         assert result.returncode == 0, f"{script}\n{result.stdout}{result.stderr}\n{self.log}"
         return result.stdout
@@ -133,7 +133,7 @@ class Container:
         return subprocess.run(enter, capture_output=True, text=True, timeout=SECONDS, check=False)
 
     def _first(self) -> int:
-        """The pid of its first process on this machine, as soon as that has its own root folder."""
+        """Wait until the container's first process has its own root directory, and return its PID on this machine."""
         pid = int(until(self._children.read_text, SECONDS, "the container"))
         until(lambda: not os.path.samefile(f"/proc/{pid}/root", "/"), SECONDS, "the container's root folder")
         return pid
@@ -187,7 +187,7 @@ class Engine:
                 case "CMD":
                     self._command = json.loads(rest)
                 case "EXPOSE" | "VOLUME":
-                    pass  # every port can be reached, and every folder be mounted
+                    pass  # every port can be reached, and every directory be mounted
                 case _:
                     raise ValueError(f"the Dockerfile has a line that is not followed here: {word}")
         self._sh('umount -R "$1/root"', self._stage)
@@ -198,12 +198,13 @@ class Engine:
             folder, source, target = f"{self._files}/{source.removeprefix('--from=')}/root", target, of
         else:
             folder = str(sources)
-        # With a slash at the end, or for a folder, it is what lies in it that is copied.
+        # For a directory, the contents are copied, not the directory itself.
         script = 'mkdir -p "$3" && tar -C "$1/$2" --exclude-from="$4" -c . | tar -C "$3" --no-same-owner -x'
         self._sh(script, folder, source, f"{self._stage}/root/{target}", str(sources / ".dockerignore"))
 
     def _run(self, script: str) -> None:
-        enter = ["nsenter", "-t", str(self._process.pid), "-m"]  # in the machine's network: there is the package index
+        # Use the machine's network, which can reach the package index.
+        enter = ["nsenter", "-t", str(self._process.pid), "-m"]
         within = ["env", f"PATH={SYSTEM_PATH}", "HOME=/root", "chroot", f"{self._stage}/root"]
         words = [*enter, *within, "sh", "-c", script]
         result = subprocess.run(words, capture_output=True, text=True, timeout=BUILD_SECONDS, check=False)
@@ -217,11 +218,11 @@ class Engine:
     ) -> Container:
         """Start a container, as by docker run, in a network where others can resolve its name.
 
-        volumes  NAME:PATH, or FOLDER:PATH for one of the machine
+        volumes  NAME:PATH, or FOLDER:PATH for a bind mount from this machine
         """
         number = str(len(self._containers) + 2)
         self._names[name] = address = f"{NETWORK}.{number}"
-        hosts = "\n".join([Path("/etc/hosts").read_text(), *(f"{at} {each}" for each, at in self._names.items())])
+        hosts = "\n".join([Path("/etc/hosts").read_text(), *(f"{at} {host}" for host, at in self._names.items())])
         self._sh(
             'ip netns add "$1"; ip link add "to-$1" type veth peer eth0 netns "$1"; ip link set "to-$1" master lan up; '
             'ip -n "$1" addr add "$2/24" dev eth0; ip -n "$1" link set eth0 up; ip -n "$1" link set lo up; '
@@ -229,7 +230,7 @@ class Engine:
             number, address, hosts, str(self._files),
         )  # fmt: skip
         environment = [f"PATH={SYSTEM_PATH}", f"HOME=/home/{self._user}", f"HOSTNAME={name}"]
-        environment += [f"{each}={value}" for each, value in variables.items()]
+        environment += [f"{variable}={value}" for variable, value in variables.items()]
         user = ["setpriv", f"--reuid={self._user}", f"--regid={self._user}", "--init-groups"]
         within = [*user, "env", "-i", *environment]
         namespaces = ["--mount", "--uts", "--pid", "--ipc", "--fork", "--kill-child"]
@@ -253,7 +254,7 @@ class Engine:
         return port
 
     def sh(self, script: str) -> str:
-        """The output of a script on the machine, with the checkout's `kcli`."""
+        """Run a script on this machine, with the checkout's `kcli` on the PATH, and return its output."""
         return self._sh(f"export PATH={shlex.quote(os.path.dirname(sys.executable))}:$PATH\n{script}")
 
     def _enter(self) -> list[str]:

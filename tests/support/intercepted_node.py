@@ -1,4 +1,4 @@
-"""A simulated node with fault rules and recordings, whose files are in a real folder."""
+"""A simulated node with fault rules and recordings, whose files are in a real directory."""
 
 from pathlib import Path
 from typing import Any
@@ -19,7 +19,7 @@ from tests.support.share_node import ShareNode
 
 
 class InterceptedNode(ShareNode):
-    """A node with the topics `orders` and `users`, which has two partitions. It has a port for logins, too."""
+    """A node with the topics `orders` and `users` (two partitions), and an additional SASL listener."""
 
     def __init__(self, folder: Path) -> None:
         super().__init__(login_node.PROPERTIES)
@@ -37,7 +37,7 @@ class InterceptedNode(ShareNode):
         self.interceptor.close()
 
     async def intercept(self, release: str | None = None) -> None:
-        """Begin to follow the folder, as a node does at its start, and connect."""
+        """Start applying the fault rules in the cluster directory, as a node does at startup, and connect."""
         self.interceptor = Interceptor(self.cluster.path, self.node.broker, release)
         self.node.intercept_clients(self.interceptor.intercept)
         self.interceptor.reload()
@@ -65,12 +65,12 @@ class InterceptedNode(ShareNode):
         return recording
 
     def send(self, request: Any, version: int | None = None) -> Any:
-        """A future of the response."""
+        """Send a request, and return a future of the response."""
         key = KEYS[type(request).__module__.rpartition(".")[2]]
         return self.connection.send(key, api.served_versions(key)[1] if version is None else version, request)
 
     def produce_request(self, *partitions: tuple[str, int], acks: int = -1, **batch: Any) -> ProduceRequest:
-        """One record for each partition; by default for orders-0."""
+        """Build a Produce request with one record for each partition; by default for orders-0."""
         records = build([Record(0, 1000, b"key", b"contents")], **batch)
         topics = [
             TopicProduceData(topic, self.topic_id(topic), [PartitionProduceData(index, records)])

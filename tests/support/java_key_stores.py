@@ -1,4 +1,4 @@
-"""Key stores in Java's own formats, in Base64."""
+"""Keystores in Java's own formats, in Base64."""
 
 # keytool -genkeypair -keyalg EC -dname CN=localhost -storetype JKS -storepass pencil1 -keypass pencil2
 KEY_JKS = """\

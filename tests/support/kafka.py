@@ -1,7 +1,7 @@
 """Apache Kafka itself, for comparison: its jars from Maven, its broker as a process, its tools by their names.
 
-The jars lie in .cache/ of this checkout (or in $XDG_CACHE_HOME); the first use fetches about 90 of them. It needs
-`java` (17 or newer) and `mvn` on the PATH; without them it raises Unavailable, which says what is missing.
+The jars are cached in .cache/ of this checkout (or in $XDG_CACHE_HOME); the first use downloads about 90 of them. This
+needs `java` (17 or newer) and `mvn` on the PATH; otherwise it raises Unavailable, which says what is missing.
 """
 
 import functools
@@ -77,13 +77,13 @@ class Unavailable(Exception):
 
 
 def cache() -> Path:
-    """The folder for downloads of the tests."""
+    """The directory for downloads of the tests."""
     return Path(os.environ["XDG_CACHE_HOME"]) / "kcli" if os.environ.get("XDG_CACHE_HOME") else ROOT / ".cache"
 
 
 @functools.cache
 def libs(version: str = VERSION) -> Path:
-    """The folder of a release's jars, fetched at the first call. Raises Unavailable."""
+    """The directory of a release's jars, fetched at the first call. Raises Unavailable."""
     folder = cache() / f"kafka-{version}"
     names = ("kafka_2.13", "kafka-tools", "kafka-shell")
     coordinates = [
@@ -118,7 +118,7 @@ def clients_jar(version: str = VERSION) -> Path:
 
 @functools.cache
 def streams_libs() -> Path:
-    """The folder of the jars of Kafka Streams, fetched at the first call. Raises Unavailable."""
+    """The directory of the jars of Kafka Streams, fetched at the first call. Raises Unavailable."""
     folder = cache() / f"kafka-streams-{VERSION}"
     if not (folder / "complete").exists():
         _fetch(folder / "libs", STREAMS)
@@ -128,7 +128,7 @@ def streams_libs() -> Path:
 
 @functools.cache
 def spring_libs() -> Path:
-    """The folder of the jars of Spring for Apache Kafka, fetched at the first call. Raises Unavailable."""
+    """The directory of the jars of Spring for Apache Kafka, fetched at the first call. Raises Unavailable."""
     folder = cache() / "spring-kafka"
     if not (folder / "complete").exists():
         _fetch(folder / "libs", SPRING)
@@ -140,13 +140,13 @@ def _fetch(folder: Path, *coordinates: str) -> None:
     maven = shutil.which("mvn")
     if not maven:
         raise Unavailable(f"Apache Kafka {VERSION} is fetched with Maven, and there is no `mvn` on the PATH")
-    rows = "".join(map(_dependency, coordinates))
+    dependencies = "".join(map(_dependency, coordinates))
     with tempfile.TemporaryDirectory() as work:
         pom = Path(work) / "pom.xml"
         pom.write_text(
             '<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion>'
             "<groupId>kcli.tests</groupId><artifactId>kafka</artifactId><version>1</version>"
-            f"<dependencies>{rows}</dependencies></project>"
+            f"<dependencies>{dependencies}</dependencies></project>"
         )
         goal = ["dependency:copy-dependencies", "-DincludeScope=runtime", f"-DoutputDirectory={folder}"]
         result = subprocess.run([maven, "-q", "-B", "-f", str(pom), *goal], capture_output=True, text=True, check=False)
@@ -160,7 +160,7 @@ def _dependency(coordinate: str) -> str:
 
 
 def java(name: str, *options: str, also: Sequence[Path] = (), version: str = VERSION) -> list[str]:
-    """The command that runs a class or a source file; `also`: where further classes are. Raises Unavailable."""
+    """Return the command that runs a Java class or source file; `also` extends the class path. Raises Unavailable."""
     home = os.environ.get("JAVA_HOME")
     program = str(Path(home) / "bin" / "java") if home else shutil.which("java")
     if not program:
@@ -194,6 +194,6 @@ class KafkaBroker(Node):
 
 
 class FormerKafkaBroker(KafkaBroker):
-    """The release before, for clusters that are updated."""
+    """A broker of the previous Apache Kafka release, for upgrade tests."""
 
     version = FORMER_VERSION

@@ -88,7 +88,7 @@ class ReleaseCluster:
     def __init__(
         self, version: str, directory: Path, *, brokers: int = 3, properties: Mapping[str, str] | None = None
     ) -> None:
-        """properties: the configs of every broker and of the KRaft controller."""
+        """Create the nodes; `properties` are added to the configs of every broker and of the KRaft controller."""
         self.version = version
         self.controller: Node
         self.brokers: list[Node]

@@ -1,7 +1,7 @@
-"""python -m tests.support.kafka_settings: write what Apache Kafka defines as settings, and how it judges some values.
+"""python -m tests.support.kafka_settings: record Apache Kafka's config definitions, and its verdicts on sample values.
 
-The files belong to tests/unit/server/model/test_settings.py. To have another value judged, add a line with the setting
-and the value to kafka_says.txt, with anything as its verdict, and run this again.
+tests/unit/server/model/test_settings.py uses the files. To get a verdict on another value, add a line with the config,
+the value and any placeholder verdict to kafka_says.txt, and run this again.
 """
 
 import subprocess

@@ -1,4 +1,4 @@
-"""A Kerberos realm on the loopback, where MIT's krb5kdc is installed: a KDC, and key files for its principals."""
+"""A Kerberos realm on the loopback interface, if MIT's krb5kdc is installed: a KDC, and keytabs for its principals."""
 
 import os
 import shutil
@@ -74,7 +74,7 @@ def program(name: str) -> str:
 
 @contextmanager
 def realm(folder: Path) -> Iterator[Realm]:
-    """Raises Missing."""
+    """Create a realm and run its KDC while the context is active. Raises Missing."""
     program("krb5kdc")
     program("kadmin.local")
     realm = Realm(folder)
@@ -84,14 +84,14 @@ def realm(folder: Path) -> Iterator[Realm]:
         env=os.environ | realm.environment, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
     )  # fmt: skip
     try:
-        until(lambda: _answers(realm.port), 30, "the KDC to listen")
+        until(lambda: _is_listening(realm.port), 30, "the KDC to listen")
         yield realm
     finally:
         process.terminate()
         process.wait(10)
 
 
-def _answers(port: int) -> bool:
+def _is_listening(port: int) -> bool:
     import socket
 
     try:

@@ -30,7 +30,7 @@ class KioField:
 
 
 def versions(api: str) -> list[int]:
-    """The versions that kio knows; none if the API is newer than kio."""
+    """Return the API's versions that kio knows; empty if the API is newer than kio."""
     return sorted(int(version) for version in schema_name_map.get(api, ()))
 
 
@@ -41,7 +41,10 @@ def message_class(api: str, version: int, direction: Direction) -> type[Any]:
 
 
 def kafka_name(name: str, kafka_type: str) -> str:
-    """Kafka's own name, snake-cased. kio cuts the unit off durations and times, keeps off `id`, and splits KRaft."""
+    """Convert kio's field name to Kafka's, in snake case.
+
+    kio drops the unit of durations and times, appends `_` to `id`, and splits KRaft.
+    """
     name = name.rstrip("_")
     if kafka_type.startswith(("timedelta", "datetime")):
         name += "_ms"
@@ -76,7 +79,10 @@ def _fields_of(entity: type[Any]) -> Iterator[KioField]:
 
 
 def _nullable(field: "Field[Any]", kafka_type: str, array: bool) -> bool:
-    """kio has None for a zero id and for time -1 too, which are no nulls on the wire."""
+    """Return whether a field is nullable on the wire.
+
+    kio also uses None for a zero UUID and for time -1, which are not nulls.
+    """
     if array:
         return get_origin(field.type) is not tuple
     return kafka_type not in ("uuid", "datetime_i64") and is_optional(field)

@@ -1,15 +1,15 @@
 """A small cluster for tests of clients: real sockets, partitions in memory, and faults on request.
 
-Each node is a ScriptedBroker; all share the partitions, so that any of them can become a leader. `troubles` are taken
-one for each Produce request, in order; each says what happens to it:
+Each node is a ScriptedBroker; all share the partitions, so any node can become a leader. Each Produce request takes the
+next entry of `troubles`, which says what happens to the request:
 
-    None            nothing: it is answered
-    an error code   every batch is refused with it
+    None            no fault: it is handled normally
+    an error code   every batch is rejected with it
     DROP            the connection ends before anything is appended
     LOSE            the batches are appended, then the connection ends
     MOVE            another node has become the leader: NOT_LEADER_OR_FOLLOWER
-    FORGET          the broker has forgotten all producers, then goes on
-    STALL           nothing comes back, although the connection stands
+    FORGET          the broker drops all producer state, then handles the request
+    STALL           no response is sent, but the connection stays open
 """
 
 import threading
@@ -63,7 +63,7 @@ FENCED_LEADER_EPOCH, REBOOTSTRAP_REQUIRED = 74, 129
 
 
 class LogCluster:
-    """Use as a context manager. `topics`: name -> number of partitions."""
+    """An in-memory cluster, used as a context manager. `topics` maps each topic name to its number of partitions."""
 
     def __init__(
         self,
@@ -82,24 +82,25 @@ class LogCluster:
         self.lock = threading.Lock()
         self.ids = {name: UUID(int=number + 1) for number, name in enumerate(topics)}
         self.logs = {(name, index): PartitionLog() for name, count in topics.items() for index in range(count)}
-        self.leaders = {key: number % nodes for number, key in enumerate(self.logs)}
+        self.leaders = {tp: number % nodes for number, tp in enumerate(self.logs)}
         self.epochs = dict.fromkeys(self.logs, 0)
         self.log_start = dict.fromkeys(self.logs, 0)
-        self.ends: dict[tuple[str, int], int] = {}  # told in place of the real end
+        self.ends: dict[tuple[str, int], int] = {}  # reported instead of the real end offset
         self.stable: dict[tuple[str, int], int] = {}  # where an open transaction begins
         self.aborted: dict[tuple[str, int], tuple[Any, ...]] = {}
         self.troubles = list(troubles)
         self.produce_requests = 0
         self._producer_ids = count(7)
         self.fetch_error: dict[tuple[str, int], list[int]] = {}
-        self.near: dict[tuple[str, int], int] = {}  # a follower that readers with a rack are sent to (KIP-392)
+        # The follower that consumers with a rack are redirected to (KIP-392).
+        self.near: dict[tuple[str, int], int] = {}
         self._max_message_bytes, self._auto_create = max_message_bytes, auto_create
-        self.throttle_ms = throttle_ms  # what every answer says
-        self.session_ms = session_ms  # how long a login holds; whoever says anything may log in
-        self._checks_clients = checks_clients  # whether it answers ApiVersions 5, as Kafka 4.4 does
-        self.moved = False  # whether clients are sent away, to where they first asked
-        self.nodes = [ScriptedBroker(self._answers(node), versions, slack_s=slack_s) for node in range(nodes)]
-        self.advertised = [node.address for node in self.nodes]  # what metadata says of them
+        self.throttle_ms = throttle_ms  # reported in every response
+        self.session_ms = session_ms  # the SASL session lifetime; any credentials are accepted
+        self._checks_clients = checks_clients  # whether it serves ApiVersions v5, as Kafka 4.4 does
+        self.moved = False  # whether Metadata returns REBOOTSTRAP_REQUIRED
+        self.nodes = [ScriptedBroker(self._handlers(node), versions, slack_s=slack_s) for node in range(nodes)]
+        self.advertised = [node.address for node in self.nodes]  # the addresses reported in Metadata
         self.cluster_id = "c"
         self.racks: dict[int, str] = {}
         self._open = ExitStack()
@@ -123,16 +124,16 @@ class LogCluster:
 
     def move(self) -> None:
         """Move the leader of every partition to the next node."""
-        for key in self.leaders:
-            self.leaders[key] = (self.leaders[key] + 1) % len(self.nodes)
-            self.epochs[key] += 1
+        for tp in self.leaders:
+            self.leaders[tp] = (self.leaders[tp] + 1) % len(self.nodes)
+            self.epochs[tp] += 1
 
-    def elect_unclean(self, key: tuple[str, int], end: int, batches: Iterable[bytes] = ()) -> None:
-        """Let the next node lead a partition with the records before `end`, and append batches there."""
+    def elect_unclean(self, tp: tuple[str, int], end: int, batches: Iterable[bytes] = ()) -> None:
+        """Make the next node the partition's leader with only the records before `end`, and append `batches` there."""
         with self.lock:
-            log = self.logs[key]
-            self.leaders[key] = (self.leaders[key] + 1) % len(self.nodes)
-            self.epochs[key] = log.epoch = self.epochs[key] + 1
+            log = self.logs[tp]
+            self.leaders[tp] = (self.leaders[tp] + 1) % len(self.nodes)
+            self.epochs[tp] = log.epoch = self.epochs[tp] + 1
             log.truncate(end)
             for data in batches:
                 log.append(data)
@@ -143,7 +144,7 @@ class LogCluster:
             self.logs[name, index], self.leaders[name, index] = PartitionLog(), 0
             self.epochs[name, index] = self.log_start[name, index] = 0
 
-    def _answers(self, node: int) -> dict[str, Any]:
+    def _handlers(self, node: int) -> dict[str, Any]:
         handlers = {
             "Metadata": self._metadata,
             "CreateTopics": self._create_topics,
@@ -165,10 +166,10 @@ class LogCluster:
         def locked(handler: Any) -> Any:
             def handle(request: Any) -> Any:
                 with self.lock:
-                    answer = handler(request)
-                if self.throttle_ms and hasattr(answer, "throttle_time_ms"):
-                    answer.throttle_time_ms = self.throttle_ms
-                return answer
+                    response = handler(request)
+                if self.throttle_ms and hasattr(response, "throttle_time_ms"):
+                    response.throttle_time_ms = self.throttle_ms
+                return response
 
             return handle
 
@@ -182,21 +183,21 @@ class LogCluster:
             for name in set(names) - set(self.ids):
                 if " " not in name:
                     self.add_topic(name, 1)
-        rows = []
+        topics = []
         for name in names:
             partitions = tuple(
-                MetadataResponsePartition(0, index, self.leaders[key], self.epochs[key], (0,), (0,))
-                for key in self.logs
-                for index in (key[1],)
-                if key[0] == name
+                MetadataResponsePartition(0, index, self.leaders[tp], self.epochs[tp], (0,), (0,))
+                for tp in self.logs
+                for index in (tp[1],)
+                if tp[0] == name
             )
             error = 0 if partitions else INVALID_TOPIC if " " in name else UNKNOWN_TOPIC
             internal = name.startswith("__")
-            rows.append(MetadataResponseTopic(error, name, self.ids.get(name, UUID(int=0)), internal, partitions))
+            topics.append(MetadataResponseTopic(error, name, self.ids.get(name, UUID(int=0)), internal, partitions))
         brokers = tuple(
             MetadataResponseBroker(number, *at, self.racks.get(number)) for number, at in enumerate(self.advertised)
         )
-        return MetadataResponse(brokers=brokers, cluster_id=self.cluster_id, controller_id=0, topics=tuple(rows))
+        return MetadataResponse(brokers=brokers, cluster_id=self.cluster_id, controller_id=0, topics=tuple(topics))
 
     def _create_topics(self, request: CreateTopicsRequest) -> CreateTopicsResponse:
         for topic in request.topics:
@@ -221,83 +222,89 @@ class LogCluster:
         topics = []
         for topic in request.topic_data:
             name = self._topic(topic.name, topic.topic_id)
-            rows = []
-            for row in topic.partition_data:
-                error, offset = self._append(node, (name, row.index), bytes(row.records or b""), trouble)
-                rows.append(PartitionProduceResponse(row.index, error, offset))
-            topics.append(TopicProduceResponse(topic.name, topic.topic_id, tuple(rows)))
+            results = []
+            for partition in topic.partition_data:
+                error, offset = self._append(node, (name, partition.index), bytes(partition.records or b""), trouble)
+                results.append(PartitionProduceResponse(partition.index, error, offset))
+            topics.append(TopicProduceResponse(topic.name, topic.topic_id, tuple(results)))
         return HANG_UP if trouble == LOSE else ProduceResponse(responses=tuple(topics)) if request.acks else b""
 
-    def _append(self, node: int, key: tuple[str, int], data: bytes, trouble: Any) -> tuple[int, int]:
+    def _append(self, node: int, tp: tuple[str, int], data: bytes, trouble: Any) -> tuple[int, int]:
         if isinstance(trouble, int):
             return trouble, -1
-        if key not in self.logs:
+        if tp not in self.logs:
             return UNKNOWN_TOPIC, -1
-        if self.leaders[key] != node:
+        if self.leaders[tp] != node:
             return NOT_LEADER, -1
         if len(data) > self._max_message_bytes:
             return MESSAGE_TOO_LARGE, -1
-        return self.logs[key].append(data)
+        return self.logs[tp].append(data)
 
     def _fetch(self, node: int, request: FetchRequest) -> FetchResponse:
         topics, room = [], request.max_bytes
         for topic in request.topics:
             name = self._topic(topic.topic, topic.topic_id)
-            rows = []
-            for row in topic.partitions:
-                key = name, row.partition
-                errors = self.fetch_error.get(key, [])
+            results = []
+            for partition in topic.partitions:
+                tp = name, partition.partition
+                errors = self.fetch_error.get(tp, [])
                 error = errors.pop(0) if errors else 0
-                log = self.logs.get(key)
-                near = self.near.get(key)
-                if not error and (log is None or node not in (self.leaders[key], near)):
+                log = self.logs.get(tp)
+                near = self.near.get(tp)
+                if not error and (log is None or node not in (self.leaders[tp], near)):
                     error = NOT_LEADER if log else UNKNOWN_TOPIC
-                if not error and 0 <= row.current_leader_epoch < self.epochs[key]:
+                if not error and 0 <= partition.current_leader_epoch < self.epochs[tp]:
                     error = FENCED_LEADER_EPOCH
-                if not error and log and not self.log_start[key] <= row.fetch_offset <= log.end:
+                if not error and log and not self.log_start[tp] <= partition.fetch_offset <= log.end:
                     error = OUT_OF_RANGE
-                answer = PartitionData(row.partition, error)
+                result = PartitionData(partition.partition, error)
                 if near is not None and near != node and request.rack_id and not error:
-                    answer.preferred_read_replica = near
+                    result.preferred_read_replica = near
                 elif log and not error:
-                    answer.high_watermark = answer.last_stable_offset = log.end
-                    answer.records = log.read(row.fetch_offset, row.partition_max_bytes) if room > 0 else b""
-                    room -= len(answer.records)  # the first one that has data is given whole (KIP-74)
-                    answer.aborted_transactions = self.aborted.get(key, ()) if request.isolation_level else None
-                rows.append(answer)
-            topics.append(FetchableTopicResponse(topic.topic, topic.topic_id, tuple(rows)))
+                    result.high_watermark = result.last_stable_offset = log.end
+                    result.records = (
+                        log.read(partition.fetch_offset, partition.partition_max_bytes) if room > 0 else b""
+                    )
+                    room -= len(result.records)  # the first partition with data is returned in full (KIP-74)
+                    result.aborted_transactions = self.aborted.get(tp, ()) if request.isolation_level else None
+                results.append(result)
+            topics.append(FetchableTopicResponse(topic.topic, topic.topic_id, tuple(results)))
         return FetchResponse(responses=tuple(topics))
 
     def _list_offsets(self, node: int, request: ListOffsetsRequest) -> ListOffsetsResponse:
         topics = []
         for topic in request.topics:
-            rows = []
-            for row in topic.partitions:
-                key = topic.name, row.partition_index
-                if self.leaders.get(key) != node:
-                    rows.append(ListOffsetsPartitionResponse(row.partition_index, NOT_LEADER))
+            results = []
+            for partition in topic.partitions:
+                tp = topic.name, partition.partition_index
+                if self.leaders.get(tp) != node:
+                    results.append(ListOffsetsPartitionResponse(partition.partition_index, NOT_LEADER))
                     continue
-                offset = self._found(key, row.timestamp)
-                if request.isolation_level and row.timestamp == LATEST:
-                    offset = self.stable.get(key, offset)
-                rows.append(ListOffsetsPartitionResponse(row.partition_index, 0, -1, offset))
-            topics.append(ListOffsetsTopicResponse(topic.name, tuple(rows)))
+                offset = self._offset_for_timestamp(tp, partition.timestamp)
+                if request.isolation_level and partition.timestamp == LATEST:
+                    offset = self.stable.get(tp, offset)
+                results.append(ListOffsetsPartitionResponse(partition.partition_index, 0, -1, offset))
+            topics.append(ListOffsetsTopicResponse(topic.name, tuple(results)))
         return ListOffsetsResponse(topics=tuple(topics))
 
     def _epoch_ends(self, request: OffsetForLeaderEpochRequest) -> OffsetForLeaderEpochResponse:
         topics = []
         for topic in request.topics:
-            rows = [
-                EpochEndOffset(0, row.partition, *self.logs[topic.topic, row.partition].end_of_epoch(row.leader_epoch))
-                for row in topic.partitions
+            results = [
+                EpochEndOffset(
+                    0,
+                    partition.partition,
+                    *self.logs[topic.topic, partition.partition].end_of_epoch(partition.leader_epoch),
+                )
+                for partition in topic.partitions
             ]
-            topics.append(OffsetForLeaderTopicResult(topic.topic, rows))
+            topics.append(OffsetForLeaderTopicResult(topic.topic, results))
         return OffsetForLeaderEpochResponse(topics=topics)
 
-    def _found(self, key: tuple[str, int], timestamp: int) -> int:
-        log = self.logs[key]
+    def _offset_for_timestamp(self, tp: tuple[str, int], timestamp: int) -> int:
+        log = self.logs[tp]
         if timestamp in (EARLIEST, LATEST):
-            return self.log_start[key] if timestamp == EARLIEST else self.ends.get(key, log.end)
+            return self.log_start[tp] if timestamp == EARLIEST else self.ends.get(tp, log.end)
         later = (
             record.offset for _, data in log.batches for record in body.of_batch(data) if record.timestamp >= timestamp
         )

@@ -1,4 +1,4 @@
-"""The frames of a login with SASL/PLAIN, and a port that answers with them."""
+"""The frames of a SASL/PLAIN authentication, and a server that responds with them."""
 
 import socket
 import ssl
@@ -18,13 +18,14 @@ def plain(password: str = "pencil") -> dict[str, str]:
 
 @contextmanager
 def broker(
-    *answers: bytes, key: Path | None = None, certificate: Path | None = None, clients: Path | None = None
+    *responses: bytes, key: Path | None = None, certificate: Path | None = None, clients: Path | None = None
 ) -> Iterator[tuple[int, list[bytes]]]:
-    """A port that answers each received frame with the next of these frames; returns the received ones, too.
+    """Serve one connection, replying to each frame with the next response. Yield the port and the list of received
+    frames.
 
-    clients  whose certificates it asks clients for
+    clients  the CA file for client certificates, which are then required
     """
-    got: list[bytes] = []
+    received: list[bytes] = []
     listener = socket.create_server(("127.0.0.1", 0))
 
     def serve() -> None:
@@ -37,17 +38,17 @@ def broker(
                 context.load_verify_locations(clients)
                 context.verify_mode = ssl.CERT_REQUIRED
             with connection, context.wrap_socket(connection, server_side=True) if key else connection as spoken:
-                for answer in answers:
+                for response in responses:
                     (size,) = struct.unpack(">i", receive(spoken, 4, Deadline(60)))
-                    got.append(bytes(receive(spoken, size, Deadline(60))))
-                    spoken.sendall(struct.pack(">i", len(answer) + 4) + got[-1][4:8].ljust(4, b"\0") + answer)
+                    received.append(bytes(receive(spoken, size, Deadline(60))))
+                    spoken.sendall(struct.pack(">i", len(response) + 4) + received[-1][4:8].ljust(4, b"\0") + response)
         except OSError:
             return  # the client hung up, which is what some of these tests are about
 
     thread = threading.Thread(target=serve)
     thread.start()
     try:
-        yield listener.getsockname()[1], got
+        yield listener.getsockname()[1], received
     finally:
         listener.shutdown(socket.SHUT_RDWR)
         thread.join()

@@ -1,4 +1,4 @@
-"""A simulated node with a listener that requires a login."""
+"""A simulated node with a listener that requires SASL authentication."""
 
 from typing import Any
 
@@ -30,17 +30,17 @@ class World(OneNode):
     async def log_in(
         self, user: str, password: str, mechanism: str = "PLAIN", connection: Connection | None = None
     ) -> Any:
-        """The last answer to a whole log-in."""
+        """Run a complete SASL authentication, and return the last response."""
         there = connection or await self.connect()
         begun = await there.send(ApiKey.SASL_HANDSHAKE, 1, SaslHandshakeRequest(mechanism))
         assert begun.error_code == ErrorCode.NONE
-        talk = login.conversation(mechanism, {"username": user, "password": password}, {}, "broker")
-        answer, said = None, next(talk)
+        conversation = login.conversation(mechanism, {"username": user, "password": password}, {}, "broker")
+        response, message = None, next(conversation)
         while True:
-            answer = await there.send(ApiKey.SASL_AUTHENTICATE, 2, SaslAuthenticateRequest(said))
-            if answer.error_code:
-                return answer
+            response = await there.send(ApiKey.SASL_AUTHENTICATE, 2, SaslAuthenticateRequest(message))
+            if response.error_code:
+                return response
             try:
-                said = talk.send(answer.auth_bytes)
+                message = conversation.send(response.auth_bytes)
             except StopIteration:
-                return answer
+                return response

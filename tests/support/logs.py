@@ -1,4 +1,4 @@
-"""Logs on a memory disk, and short ways to make batches."""
+"""Logs on an in-memory disk, and helpers that build batches."""
 
 from collections.abc import Callable
 from typing import Any
@@ -33,7 +33,7 @@ class FixedClock:
 
 
 class CountingRng:
-    """Returns 0 as random number, and consecutive ids."""
+    """An RNG that always returns 0 as its random number, and consecutive UUIDs."""
 
     def __init__(self) -> None:
         self._drawn = 1 << 70
@@ -89,33 +89,36 @@ def open_log(
     jitter: Callable[[int], int] = lambda stop: 0,
     **settings: Any,
 ) -> PartitionLog:
-    """Open a log with these topic settings; everything else is as for a first start by default."""
+    """Open a log with these topic configs; everything else is as for a first start by default."""
     context = LogContext(OpenFiles(disk) if files is None else files, owner or NoOwner(), jitter)
     return PartitionLog.open(context, folder, LogSettings(**settings), now_ms, timestamp_ms, topic_id, checkpoint)
 
 
-def reopened(log: PartitionLog, disk: MemoryDisk | OsDisk, *, clean: bool, **given: Any) -> PartitionLog:
-    """The same log in a new process, after a clean stop or a kill."""
+def reopened(log: PartitionLog, disk: MemoryDisk | OsDisk, *, clean: bool, **options: Any) -> PartitionLog:
+    """Reopen the log as a new process would, after a clean shutdown or a kill."""
     if clean:
         log.close()
     return open_log(
         disk,
         log.path,
         checkpoint=LogCheckpoint(log.recovery_point, log.log_start_offset, clean),
-        **given,
+        **options,
     )
 
 
 def records(
-    count: int = 1, *, size: int = 20, at: int = NOW, step: int = 0, key: bytes | None = None, **given: Any
+    count: int = 1, *, size: int = 20, at: int = NOW, step: int = 0, key: bytes | None = None, **options: Any
 ) -> bytearray:
-    """A batch of `count` records of `size` bytes, from time `at` on, `step` ms apart; more as for build."""
+    """Build a batch of `count` records of `size` bytes, with timestamps from `at`, `step` ms apart.
+
+    Other options go to `build`.
+    """
     values = [Record(0, at + step * n, key, bytes([65 + n % 26]) * size) for n in range(count)]
-    return bytearray(build.build(values, **given))
+    return bytearray(build.build(values, **options))
 
 
-def idempotent(producer_id: int, sequence: int, count: int = 1, epoch: int = 0, **given: Any) -> bytearray:
-    return records(count, producer_id=producer_id, producer_epoch=epoch, base_sequence=sequence, **given)
+def idempotent(producer_id: int, sequence: int, count: int = 1, epoch: int = 0, **options: Any) -> bytearray:
+    return records(count, producer_id=producer_id, producer_epoch=epoch, base_sequence=sequence, **options)
 
 
 def marker(producer_id: int, kind: int, epoch: int = 0, coordinator_epoch: int = 0, at: int = NOW) -> bytearray:
@@ -145,9 +148,9 @@ def content(log: PartitionLog) -> bytes:
 def at_time(log: PartitionLog, timestamp: int) -> FoundOffset | None:
     """The first record at `timestamp` or later, as broker/partitions/timestamp_lookup.py finds it."""
     start = log.log_start_offset
-    while (next_one := log.batch_by_timestamp(timestamp, start)) is not None:
-        record = first_since(*next_one, timestamp, start)
+    while (candidate := log.batch_by_timestamp(timestamp, start)) is not None:
+        record = first_since(*candidate, timestamp, start)
         if record is not None:
             return record
-        start = next_one[0].next_offset
+        start = candidate[0].next_offset
     return None

@@ -1,10 +1,10 @@
 """Imitations of services that speak Kafka's protocol, and are not Apache Kafka.
 
     with Imitation(SERVICES["event-hubs"], cluster.brokers) as imitation:
-        imitation.bootstrap        # a proxy on the loopback that makes the cluster answer as the service does
+        imitation.bootstrap        # a local proxy that makes the cluster respond as the service does
 
-The descriptions follow the vendors' documentation and public bug reports, which are named with each. Where those show
-only a part of a list of APIs, the rest has the versions of the Kafka release of that time. No real service was asked.
+The descriptions follow the vendors' documentation and public bug reports, cited with each service. Where those list
+only some APIs, the rest have the versions of the Kafka release of that time. No real service was queried.
 """
 
 import socket
@@ -38,7 +38,7 @@ class Service:
     """How a service differs from Apache Kafka.
 
     apis            the oldest and newest version of each API that it lists; None: all of Apache Kafka
-    forbidden       APIs that it lists, and answers with CLUSTER_AUTHORIZATION_FAILED for every user
+    forbidden       APIs that it lists, but rejects with CLUSTER_AUTHORIZATION_FAILED for every user
     broker_configs  the errors with which it rejects requests for the configs of a broker, by API
     topic_configs   the only configs that its topics have; None: all
     has_bucket      whether it lists the replicas of a broker again, in a log directory that is a bucket
@@ -57,7 +57,7 @@ class Service:
 
 
 def _versions(text: str) -> dict[str, tuple[int, int]]:
-    """Read "Produce:7-9 Fetch:12", where a single number is the newest version."""
+    """Parse API version ranges such as "Produce:7-9 Fetch:12", where a single number is the newest version."""
     ranges = dict(word.split(":") for word in text.split())
     return {name: (int(span.rpartition("-")[0] or 0), int(span.rpartition("-")[2])) for name, span in ranges.items()}
 
@@ -123,7 +123,10 @@ SERVICES = {
 
 
 class Imitation:
-    """A proxy for each broker. Use it as a context manager. `violations` lists requests that it had not offered."""
+    """A proxy for each broker, used as a context manager.
+
+    `violations` lists requests for API versions that it does not offer.
+    """
 
     def __init__(self, service: Service, brokers: Sequence[Node]) -> None:
         self.service = service
@@ -144,7 +147,7 @@ class Imitation:
         self._running.close()
 
     def answer(self, frame: bytes, broker: socket.socket) -> bytes:
-        """The frame of the response to a request. It is empty if there is none. Raises ConnectionError."""
+        """Return the response frame for a request, or empty bytes if it has no response. Raises ConnectionError."""
         header, body_at = frames.decode_request_header(frame)
         key, version, name = header.api_key, header.version, ALL[header.api_key][1]
         oldest, newest = (0, version) if self.service.apis is None else self.service.apis.get(name, (0, -1))
@@ -158,7 +161,7 @@ class Imitation:
         elif name in self.service.broker_configs and _is_about_brokers(request):
             response = error_response(key, version, request, self.service.broker_configs[name])
         elif name in ACL_APIS:
-            return answer_about_acls(self.service, frame, partial(_exchange, broker))
+            return respond_to_acl_request(self.service, frame, partial(_exchange, broker))
         else:
             broker.sendall(_sized(frame))
             if name == "Produce" and request.acks == 0:
@@ -174,13 +177,13 @@ class Imitation:
         if self.service.apis is None:
             return response
         offered = {KEYS[name]: versions for name, versions in self.service.apis.items()}
-        rows = [
-            replace(row, min_version=offered[row.api_key][0], max_version=offered[row.api_key][1])
-            for row in response.api_keys
-            if row.api_key in offered
+        api_keys = [
+            replace(entry, min_version=offered[entry.api_key][0], max_version=offered[entry.api_key][1])
+            for entry in response.api_keys
+            if entry.api_key in offered
         ]
         return replace(
-            response, api_keys=rows, supported_features=(), finalized_features=(), finalized_features_epoch=-1
+            response, api_keys=api_keys, supported_features=(), finalized_features=(), finalized_features_epoch=-1
         )
 
     def _at_proxy(self, node: Any) -> Any:
@@ -190,7 +193,10 @@ class Imitation:
         return replace(response, brokers=[self._at_proxy(broker) for broker in response.brokers])
 
     def _coordinators(self, response: Any) -> Any:
-        return replace(self._at_proxy(response), coordinators=[self._at_proxy(row) for row in response.coordinators])
+        return replace(
+            self._at_proxy(response),
+            coordinators=[self._at_proxy(coordinator) for coordinator in response.coordinators],
+        )
 
     def _metadata(self, response: Any) -> Any:
         return self._topics(self._brokers(response))
@@ -199,7 +205,10 @@ class Imitation:
         topics = [topic for topic in response.topics if self.service.lists_internal_topics or not topic.is_internal]
         if not self.service.reports_replicas:
             topics = [
-                replace(topic, partitions=[replace(row, replica_nodes=(), isr_nodes=()) for row in topic.partitions])
+                replace(
+                    topic,
+                    partitions=[replace(partition, replica_nodes=(), isr_nodes=()) for partition in topic.partitions],
+                )
                 for topic in topics
             ]
         return replace(response, topics=topics)
@@ -208,7 +217,8 @@ class Imitation:
         if (names := self.service.topic_configs) is None:
             return response
         results = [
-            replace(result, configs=[row for row in result.configs if row.name in names]) for result in response.results
+            replace(result, configs=[config for config in result.configs if config.name in names])
+            for result in response.results
         ]
         return replace(response, results=results)
 
@@ -217,7 +227,9 @@ class Imitation:
             return response
         (disk,) = response.results
         topics = [
-            replace(topic, partitions=[replace(row, partition_size=BUCKET_BYTES) for row in topic.partitions])
+            replace(
+                topic, partitions=[replace(partition, partition_size=BUCKET_BYTES) for partition in topic.partitions]
+            )
             for topic in disk.topics
         ]
         return replace(response, results=[replace(disk, log_dir=DISK), replace(disk, log_dir=BUCKET, topics=topics)])
@@ -254,8 +266,11 @@ def _is_about_brokers(request: Any) -> bool:
     return any(resource.resource_type == BROKER_RESOURCE for resource in request.resources)
 
 
-def answer_about_acls(service: Service, frame: bytes, exchange: Callable[[bytes], bytes]) -> bytes:
-    """The service's response to a request about ACLs. `exchange` asks a broker; its frames begin with their size."""
+def respond_to_acl_request(service: Service, frame: bytes, exchange: Callable[[bytes], bytes]) -> bytes:
+    """Return the service's response to an ACL request.
+
+    `exchange` sends a size-prefixed frame to a broker and returns the reply.
+    """
     header, body_at = frames.decode_request_header(frame)
     key, version = header.api_key, header.version
     numbers = {
@@ -280,9 +295,9 @@ def _exchange(broker: socket.socket, frame: bytes) -> bytes:
 
 
 def _with_principals(message: Any, spellings: Mapping[str, str | None]) -> Any:
-    """A message in which principals are replaced, at any depth."""
+    """Return a copy of the message with its principals replaced, at any depth."""
     if isinstance(message, list | tuple):
-        return [_with_principals(row, spellings) for row in message]
+        return [_with_principals(item, spellings) for item in message]
     if not is_dataclass(message):
         return message
     values = {column.name: getattr(message, column.name) for column in fields(message)}

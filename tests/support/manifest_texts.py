@@ -1,4 +1,4 @@
-"""Reads manifests from texts."""
+"""Reads manifests from strings."""
 
 import json
 

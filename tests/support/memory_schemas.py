@@ -7,33 +7,33 @@ from kcli.records.registry import AVRO, LATEST, RegistryRefused, Schema, SchemaV
 
 
 class MemorySchemas:
-    """A SchemaSource. failure: what each request raises; requests: how many there were"""
+    """An in-memory SchemaSource. Each request raises `failure` if it is set, and is counted in `requests`."""
 
     def __init__(self):
         self.versions, self.failure, self.requests = [], None, 0
 
     def add(self, subject, schema, schema_type=AVRO, references=()):
-        """schema: its text, or the JSON value of it"""
+        """Add a new version of a subject; `schema` is its text or its JSON value."""
         text = schema if isinstance(schema, str) else json.dumps(schema)
-        schema_id, version = len(self.versions) + 1, sum(row.subject == subject for row in self.versions) + 1
+        schema_id, version = len(self.versions) + 1, sum(entry.subject == subject for entry in self.versions) + 1
         schema = Schema(schema_type, text, tuple(references))
         self.versions.append(SchemaVersion(subject, version, schema_id, schema, str(uuid.UUID(int=schema_id))))
         return self.versions[-1]
 
     def schema_by_id(self, schema_id, subject=""):
-        return self._last(lambda row: row.id == schema_id).schema
+        return self._last(lambda entry: entry.id == schema_id).schema
 
     def schema_by_guid(self, guid, subject=""):
-        return self._last(lambda row: row.guid == guid).schema
+        return self._last(lambda entry: entry.guid == guid).schema
 
     def version(self, subject, version=LATEST, *, deleted=False):
-        return self._last(lambda row: row.subject == subject and str(version) in (LATEST, str(row.version)))
+        return self._last(lambda entry: entry.subject == subject and str(version) in (LATEST, str(entry.version)))
 
     def _last(self, matches):
         self.requests += 1
         if self.failure:
             raise self.failure
-        for row in reversed(self.versions):
-            if matches(row):
-                return row
+        for entry in reversed(self.versions):
+            if matches(entry):
+                return entry
         raise RegistryRefused(404, 40403, "Schema not found")

@@ -1,4 +1,4 @@
-"""Whether the names, commands and options that a text mentions exist."""
+"""Checks that the names, commands and options that a document mentions exist."""
 
 import re
 from collections.abc import Iterator
@@ -26,7 +26,7 @@ LONG_FORMS = {**SHORT_OPTIONS, JSON: ("--output",)}
 
 
 def without_prose(source: str) -> str:
-    """Python's source without docstrings and comments."""
+    """Return Python source without its docstrings and comments."""
     return PROSE.sub("", source)
 
 
@@ -37,7 +37,7 @@ def sources() -> dict[Path, str]:
 
 @cache
 def _code() -> str:
-    """All that the project runs or reads, except the examples of wrong names in the tests of this module."""
+    """Return all source that the project runs or reads, except test_docs.py, which has examples of wrong names."""
     patterns = ("kcli/monitor/page/**/*.js", "schemas/**/*.json", "docker/**/*", "Makefile", "pyproject.toml")
     other_files = [path.read_text() for pattern in patterns for path in ROOT.glob(pattern) if path.is_file()]
     modules = [f"{path.stem} {without_prose(text)}" for path, text in sources().items() if path.name != "test_docs.py"]
@@ -50,7 +50,7 @@ def _words() -> frozenset[str]:
 
 
 def is_missing_name(text: str) -> bool:
-    """Whether a text in backquotes is the name of a module, class, function or constant that the code does not have."""
+    """Return whether backquoted text looks like a module, class, function or constant that the code does not have."""
     match = NAME.fullmatch(text)
     if match is None or text.endswith(".py"):
         return False
@@ -75,7 +75,7 @@ def module_has(module: Path, names: list[str]) -> bool:
 
 
 def is_missing_target(text: str) -> bool:
-    """Whether a text is a call of make with a target that the Makefile does not have."""
+    """Return whether `text` is a make command whose target the Makefile does not have."""
     call = re.match(r"make ([a-z-]+)", text)
     return call is not None and f"\n{call[1]}:" not in (ROOT / "Makefile").read_text()
 
@@ -104,14 +104,14 @@ def _first_words() -> dict[str, set[str]]:
 
 
 def is_missing_option(option: str) -> bool:
-    """Whether no command has this option, and the code does not name it as one of another program."""
+    """Return whether no kcli command has this option, and the code does not use it for another program either."""
     return not any(option in options for options in _options().values()) and not re.search(
         rf"{option}(?![\w-])", _code()
     )
 
 
 def wrong_command_lines(text: str) -> Iterator[str]:
-    """The lines of kcli in a text that name a command, sub-command or option that does not exist."""
+    """Yield the kcli command lines in `text` that use a command, subcommand or option that does not exist."""
     for line in COMMAND_LINE.findall(QUOTED.sub("TEXT", text.replace("\\\n", " "))):
         if not _is_known(line):
             yield f"kcli {line.strip()}"

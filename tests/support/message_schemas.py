@@ -31,7 +31,7 @@ Structs = dict[str, list[FieldSchema]]
 
 @dataclass(frozen=True)
 class MessageSchema:
-    """structs: inner structs first, the message itself last."""
+    """The schema of one request or response. `structs` has the inner structs first, and the message itself last."""
 
     key: int
     name: str
@@ -69,7 +69,7 @@ def _message(document: dict[str, Any]) -> MessageSchema:
 def _add_struct(
     name: str, fields: list[dict[str, Any]], shared: dict[str, Any], structs: Structs, first: int, last: int
 ) -> None:
-    rows = []
+    schemas = []
     for field in fields:
         kind = field["type"].removeprefix("[]")
         field_first, field_last = _span(field["versions"], first, last)
@@ -81,7 +81,7 @@ def _add_struct(
         nullable = field.get("nullableVersions", "none")
         null_first, null_last = (1, 0) if nullable == "none" else _span(nullable, field_first, field_last)
         null_from = null_first if null_first <= null_last else None
-        rows.append(
+        schemas.append(
             FieldSchema(
                 snake_case(field["name"]),
                 kind,
@@ -94,15 +94,15 @@ def _add_struct(
             )
         )
     if used := structs.get(name):  # a common struct: its fields are in the versions of both places
-        rows = [
-            replace(row, first=min(row.first, other.first), last=max(row.last, other.last))
-            for row, other in zip(rows, used, strict=True)
+        schemas = [
+            replace(field, first=min(field.first, previous.first), last=max(field.last, previous.last))
+            for field, previous in zip(schemas, used, strict=True)
         ]
-    structs[name] = rows
+    structs[name] = schemas
 
 
 def _span(versions: str, first: int, last: int) -> tuple[int, int]:
-    """The versions of a range such as 3+, 0-5 or 2, as far as they lie within first and last."""
+    """Return the first and last version of a range such as 3+, 0-5 or 2, clamped to [first, last]."""
     low, _, high = versions.rstrip("+").partition("-")
     end = last if versions.endswith("+") else int(high or low)
     return max(first, int(low)), min(last, end)

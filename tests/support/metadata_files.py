@@ -1,4 +1,5 @@
-"""python -m tests.support.metadata_files: write files of a metadata log into this folder, with something of each kind.
+"""python -m tests.support.metadata_files: write sample metadata log files, with every kind of record, into this
+directory.
 
 rich.checkpoint, first.log          a snapshot, and a segment from the first record on
 log/__cluster_metadata-0            a whole log: an old snapshot, and two segments that go on from there
@@ -73,13 +74,13 @@ def snapshot(records: Sequence[r.Record] = RECORDS) -> bytes:
 
 
 def written(records: Sequence[r.Record], base_offset: int, *, epoch: int = EPOCH) -> bytes:
-    """A batch of the log."""
-    rows = [batch.Record(0, BEGAN_MS + base_offset, None, encode(record, LATEST)) for record in records]
-    return build.build(rows, base_offset=base_offset, leader_epoch=epoch)
+    """Encode metadata records as one batch of the log."""
+    encoded = [batch.Record(0, BEGAN_MS + base_offset, None, encode(record, LATEST)) for record in records]
+    return build.build(encoded, base_offset=base_offset, leader_epoch=epoch)
 
 
 def first_segment() -> bytes:
-    """A log from its beginning: all records, a transaction that was aborted, and one that ended."""
+    """Build a segment from offset 0: all of RECORDS, an aborted transaction, and a completed transaction."""
     out = control.batch_of([control.LeaderChange(1, (), ())], leader_epoch=1, timestamp_ms=BEGAN_MS)
     offset = 1
     for records in (
@@ -95,7 +96,7 @@ def first_segment() -> bytes:
 
 
 def write_log(folder: Path) -> None:
-    """A snapshot up to offset 100, and what came then: two topics, one of them gone again, and an open transaction."""
+    """Write a snapshot up to offset 100, and segments that create two topics, delete one, and open a transaction."""
     folder.mkdir(parents=True)
     (folder / SnapshotId(100, EPOCH).file_name).write_bytes(snapshot())
     new = [r.TopicRecord("new", TopicId(id_(3))), r.TopicRecord("gone", TopicId(id_(4)))]

@@ -1,4 +1,4 @@
-"""A cluster with a known ceiling, in virtual time, on which `kcli perf max` can search in milliseconds.
+"""A cluster with a known throughput limit, in virtual time, on which `kcli perf max` can search in milliseconds.
 
 Records flow through one queue. Its quota is counted by the server's own code, which has Apache Kafka's results.
 """
@@ -26,14 +26,14 @@ GOAL = Goal(
 
 @dataclass
 class ModelledCluster:
-    """Rates are in records per second.
+    """A queueing model of a cluster. Rates are in records per second.
 
-    per_producer    what one producer sends with a whole processor
+    per_producer    what one producer sends with a whole CPU core
     in_flight_rate  what one producer sends while it waits for responses
-    other_load      the share of the processors that other programs use
+    other_load      the share of the CPUs that other programs use
     fetch_delay_ms  how long each fetch takes
-    pauses_per_min  how often the cluster stands still for `pause_ms`
-    cold_ms         for how long it takes only a hundredth of its capacity at first
+    pauses_per_min  how often the cluster stalls for `pause_ms`
+    cold_ms         for how long after its start the cluster has only a hundredth of its capacity
     """
 
     capacity: float
@@ -101,5 +101,5 @@ class ModelledCluster:
         )
 
     def _unread_ms(self, elapsed_ms: float) -> float:
-        """A response has the records that were there when its fetch began."""
+        """Return the age of the oldest unread record, given that a fetch returns the records present when it began."""
         return min(elapsed_ms, self.fetch_delay_ms + elapsed_ms % self.fetch_delay_ms) if self.fetch_delay_ms else 0.0

@@ -1,4 +1,6 @@
-"""kcli monitor as a process, and its page as a user works with it: by the roles and labels that a screen reader has."""
+"""Runs kcli monitor as a process, and drives its page as a user does: by the roles and labels that a screen reader
+sees.
+"""
 
 import signal
 import subprocess
@@ -13,14 +15,14 @@ from playwright.sync_api import Locator, Page, expect
 
 from tests.support.broker import ROOT
 
-# Text that is harmful if it is taken for HTML, a formula or a terminal's escapes; and how the page shows it.
+# Text that is harmful if it is interpreted as HTML, a formula or terminal escapes; and how the page shows it.
 TRAP = "<img src=x onerror=\"document.title='caught'\">=1+1\u202egnp\x1b[31m"
 SHOWN = "<img src=x onerror=\"document.title='caught'\">=1+1\\u202egnp\\u001b[31m"
 
 
 @contextmanager
 def running_monitor(folder: Path, *options: str) -> Iterator[str]:
-    """The address that it prints. It has to end on Ctrl-C, without a word on standard error."""
+    """Run kcli monitor and yield its URL. On exit, assert that Ctrl-C ends it without output on standard error."""
     environment = {"PYTHONPATH": str(ROOT), "XDG_STATE_HOME": str(folder), "HOME": str(folder), "USER": "operator"}
     line = [sys.executable, "-u", "-m", "kcli", "monitor", "--port", "0", *options]
     with subprocess.Popen(line, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env=environment) as process:
@@ -35,7 +37,7 @@ def running_monitor(folder: Path, *options: str) -> Iterator[str]:
 
 
 def response_text(url: str, endpoint: str) -> str:
-    """Empty while the first poll has not ended."""
+    """Return the body of a monitor API endpoint, or "" on an HTTP error, as before the first poll has finished."""
     try:
         with urllib.request.urlopen(f"{url.partition('#')[0]}api/{endpoint}") as response:
             return response.read().decode()
@@ -65,7 +67,7 @@ class MonitorPage:
         self._scope().get_by_role("button", name=name, exact=True).first.click()
 
     def fill(self, values: dict[str, str | bool]) -> None:
-        """By label; True chooses an option or checks a box."""
+        """Fill in form controls by label; True selects an option or checks a box."""
         for label, value in values.items():
             control = self._scope().get_by_label(label, exact=True)
             if value is True:
@@ -76,7 +78,7 @@ class MonitorPage:
                 control.fill(value)
 
     def preview(self, button: str, values: dict[str, str | bool] | None = None) -> Locator:
-        """Open a change, fill in its form, and wait for its question. Returns the dialog."""
+        """Press `button`, fill in its form, and wait for the confirmation prompt. Returns the dialog."""
         self.press(button)
         expect(self.dialog).to_be_visible()
         if values:
@@ -93,7 +95,7 @@ class MonitorPage:
             expect(self.dialog).to_have_count(0)
 
     def change(self, button: str, values: dict[str, str | bool] | None = None, *, preview: str = "") -> None:
-        """Make a change whose preview has this text."""
+        """Make a change in the page, asserting that its preview contains the text `preview`."""
         expect(self.preview(button, values)).to_contain_text(preview)
         self.confirm()
 

@@ -1,8 +1,8 @@
 """A broker process for tests, which can be started, stopped, killed and restarted.
 
-`tests/support/broker.py` runs this project's server so, `tests/support/kafka.py` Apache Kafka's. By default both are
-one combined node (broker and controller), on free ports of 127.0.0.1, and take the same properties. Several of them
-make a cluster in `tests/support/cluster.py`.
+`tests/support/broker.py` runs this project's server as a Node, and `tests/support/kafka.py` Apache Kafka's. By default
+both are one combined node (broker and controller), on free ports of 127.0.0.1, and take the same properties. Several
+nodes form a cluster in `tests/support/cluster.py`.
 """
 
 import contextlib
@@ -25,7 +25,7 @@ START_S, STOP_S = 180, 60  # on a busy machine, a JVM takes its time
 # Each of the usual 50 partitions is a log that every replica creates, loads and closes.
 SMALL_INTERNAL_TOPICS = {"offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "3"}
 
-# A node that stores ACLs, and lets clients without a login do everything.
+# A node that stores ACLs, and lets unauthenticated clients do everything.
 OPEN_WITH_ACLS = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users": "User:ANONYMOUS",
@@ -33,7 +33,7 @@ OPEN_WITH_ACLS = {
 
 
 class Node:
-    """Use as a context manager: formats and starts on entry, stops on exit."""
+    """A broker or controller process. As a context manager, it formats and starts on entry, and stops on exit."""
 
     def __init__(
         self,
@@ -53,13 +53,13 @@ class Node:
 
     @classmethod
     def in_place_of(cls, other: "Node") -> Self:
-        """The same node, run by another server: its folder, configuration and ports."""
+        """Return a node of this class with the directory, configuration and ports of `other`."""
         node = cls(other.folder, node_id=other.node_id, roles=other.roles)
         node.port, node.controller_port, node.bootstrap = other.port, other.controller_port, other.bootstrap
         node.properties = other.properties
         return node
 
-    # -- what the two kinds differ in
+    # -- implemented by each kind of server
 
     def start_command(self) -> list[str]:
         raise NotImplementedError
@@ -71,13 +71,13 @@ class Node:
         return dict(os.environ)
 
     def spawn(self, command: list[str], log: Path) -> "subprocess.Popen[bytes] | ForkedProcess":
-        """Start a process in the node's folder. Its output is appended to `log`."""
+        """Start a process in the node's directory. Its output is appended to `log`."""
         with log.open("ab") as output:
             return subprocess.Popen(
                 command, cwd=self.folder, env=self.environment(), stdin=subprocess.DEVNULL, stdout=output, stderr=output
             )
 
-    # -- what a test does with one
+    # -- operations for tests
 
     @property
     def config(self) -> Path:
@@ -129,11 +129,11 @@ class Node:
 
     @property
     def ended(self) -> bool:
-        """Whether its process has ended by itself."""
+        """Whether the node's process has exited without being stopped."""
         return self.process is not None and self.process.poll() is not None
 
     def stop(self) -> int:
-        """SIGTERM, and wait for the end. Returns the exit code."""
+        """Send SIGTERM, wait for the process to exit, and return its exit code."""
         return self._end(signal.SIGTERM)
 
     def kill(self) -> None:

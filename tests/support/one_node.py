@@ -73,11 +73,11 @@ class OneNode:
         self.network.restore("node")
 
     async def ask(self, key: int, request: Any, version: int | None = None, *, controller: bool = False) -> Any:
-        """What the handler of this API answers."""
+        """Call the handler of API `key` directly, and return its response."""
         plane = apis.CONTROLLER if controller else apis.BROKER
         handled = apis.route(plane, key, apis.TABLE[key].versions[1] if version is None else version)
         assert handled is not None
         client = ClientConnection("127.0.0.1", 1, "CONTROLLER" if controller else "PLAINTEXT")
         context = RequestContext(handled.version, "test", client, controller, apis.advertised(plane))
-        answer = handled.handle(self.node.broker, context, request)
-        return await answer if asyncio.iscoroutine(answer) else answer
+        response = handled.handle(self.node.broker, context, request)
+        return await response if asyncio.iscoroutine(response) else response

@@ -1,4 +1,4 @@
-"""A person who runs reassignments round by round, on a machine with a journal of its own.
+"""A simulated operator who runs reassignments round by round, on a machine with a separate journal.
 
 The tests own the clock, so several operators can take turns, and a run can be killed between any two requests.
 """
@@ -23,7 +23,7 @@ DEFAULTS = ApplyOptions()
 
 
 class Operator:
-    """`output` has the lines of standard error, and `report` the result of the last run that has ended."""
+    """Runs reassignments step by step. `output` has the stderr lines, and `report` the result of the last ended run."""
 
     def __init__(self, admin, home):
         self.admin = admin
@@ -47,7 +47,7 @@ class Operator:
                 self.output += stderr.getvalue().splitlines()
 
     def apply(self, plan, options=DEFAULTS, task=None, write_rates=None):
-        """Begin a run. Raises Failure: the plan is rejected."""
+        """Begin a reassignment run. Raises Failure if the plan is rejected."""
         self.report = None
         with self.machine():
             self.job = Job(
@@ -68,7 +68,7 @@ class Operator:
             self.run = self.job.run
 
     def step(self, now_ms):
-        """Play a round, if a run is in progress. Returns whether there is none afterwards."""
+        """Run one round, if a run is in progress. Return True if no run is in progress afterwards."""
         if self.run is not None:
             with self.machine():
                 try:

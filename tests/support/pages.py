@@ -31,7 +31,7 @@ def links(text: str) -> list[str]:
 
 
 def quoted(text: str) -> list[str]:
-    """What stands in backquotes, outside of code blocks."""
+    """Return the contents of inline code spans (backquotes), outside of code blocks."""
     return [span.content for span in _spans(text) if span.type == "code_inline"]
 
 

@@ -12,7 +12,7 @@ from kcli import cli
 
 
 class Parsed(NamedTuple):
-    """The command that would run, and the values that it would get. `command` is None if the line is refused."""
+    """The command that would run, and the values that it would get. `command` is None if the line is rejected."""
 
     command: click.Command | None
     values: dict[str, Any]

@@ -1,6 +1,6 @@
 """A simple partition log: appends with the rules for idempotent producers, and reads by offset.
 
-It is written from Kafka's rules and not from the server's code, so that what passes here and there has two witnesses.
+It is written from Kafka's rules and not from the server's code, so that it is an independent reference.
 """
 
 from dataclasses import dataclass, field
@@ -30,10 +30,10 @@ class PartitionLog:
         head = batch_validation.check_batch(data, 1 << 30)
         if head.producer_id >= 0:
             producer = self.producers.get(head.producer_id)
-            rows = (head.base_sequence, head.last_sequence)
+            sequences = (head.base_sequence, head.last_sequence)
             if producer and producer.epoch == head.producer_epoch:
                 for first, last, offset in producer.batches:
-                    if (first, last) == rows:
+                    if (first, last) == sequences:
                         return OK, offset
                 if head.base_sequence != (producer.last + 1) % WRAP:
                     return OUT_OF_ORDER, -1
@@ -44,7 +44,7 @@ class PartitionLog:
             if producer is None or producer.epoch != head.producer_epoch:
                 producer = self.producers[head.producer_id] = _Producer(head.producer_epoch, -1)
             producer.last = head.last_sequence
-            producer.batches = [*producer.batches, (*rows, self.end)][-REMEMBERED:]
+            producer.batches = [*producer.batches, (*sequences, self.end)][-REMEMBERED:]
         stamped = bytearray(data)
         batch.stamp(stamped, 0, self.end, self.epoch)
         self.batches.append((self.end, bytes(stamped)))
@@ -52,7 +52,9 @@ class PartitionLog:
         return OK, self.batches[-1][0]
 
     def read(self, offset: int, max_bytes: int = 1 << 30) -> bytes:
-        """Whole batches from the one that holds `offset`; the first one even if it is larger than `max_bytes`."""
+        """Read whole batches from the batch that holds `offset`; the first is returned even if it exceeds
+        `max_bytes`.
+        """
         batches: list[bytes] = []
         for base, data in self.batches:
             if base + batch.header(data).last_offset_delta >= offset:
@@ -62,12 +64,12 @@ class PartitionLog:
         return b"".join(batches)
 
     def truncate(self, offset: int) -> None:
-        """Remove the batches that begin at `offset` or later; one must begin there."""
+        """Remove the batches that begin at `offset` or later; `offset` must be a batch boundary."""
         self.batches, self.end = [(base, data) for base, data in self.batches if base < offset], offset
         self.producers.clear()
 
     def end_of_epoch(self, epoch: int) -> tuple[int, int]:
-        """The highest leader epoch up to this one that the log has, and the offset after its last record."""
+        """Return the log's highest leader epoch that is at most `epoch`, and the offset after its last record."""
         epochs = [(batch.header(data).partition_leader_epoch, base) for base, data in self.batches]
         highest = max((known for known, _ in epochs if known <= epoch), default=epoch)
         return highest, next((base for known, base in epochs if known > epoch), self.end)

@@ -37,35 +37,35 @@ def move(
     )
     decision = reassignments.alter_reassignments(before, {}, request)
     assert decision.response.allow_replication_factor_change is factor
-    (answer,) = decision.response.responses[0].partitions
-    assert (decision.response.responses[0].name, answer.partition_index) == (topic, index)
-    return list(decision.records), (answer.error_code, answer.error_message)
+    (result,) = decision.response.responses[0].partitions
+    assert (decision.response.responses[0].name, result.partition_index) == (topic, index)
+    return list(decision.records), (result.error_code, result.error_message)
 
 
 def moved(before: Image, *replicas: int) -> Image:
-    records, answer = move(before, replicas)
-    assert answer == DONE
+    records, result = move(before, replicas)
+    assert result == DONE
     return apply_records(before, records)
 
 
 def cancelled(before: Image) -> Image:
-    records, answer = move(before, None)
-    assert answer == DONE
+    records, result = move(before, None)
+    assert result == DONE
     return apply_records(before, records)
 
 
 def synced(before: Image, *members: NodeId) -> list[r.Record]:
-    """The leader proposes an ISR."""
+    """Return the records that the controller writes when the leader proposes `members` as the ISR."""
     now = before.topics[NAME].partitions[0]
-    row = RequestPartitionData(0, now.leader_epoch, members, partition_epoch=now.partition_epoch)
+    partition = RequestPartitionData(0, now.leader_epoch, members, partition_epoch=now.partition_epoch)
     epoch = before.brokers[now.leader].epoch
     return list(
         alter_partition.alter_isr(
-            before, {}, AlterPartitionRequest(now.leader, epoch, [RequestTopicData(TOPIC, [row])])
+            before, {}, AlterPartitionRequest(now.leader, epoch, [RequestTopicData(TOPIC, [partition])])
         ).records
     )
 
 
 def listed(now: Image, *named: tuple[str, list[int]], every: bool = False) -> list[OngoingTopicReassignment]:
-    topics = None if every else [ListPartitionReassignmentsTopics(*row) for row in named]
+    topics = None if every else [ListPartitionReassignmentsTopics(*topic) for topic in named]
     return list(reassignments.list_reassignments(now, ListPartitionReassignmentsRequest(topics=topics)).topics)

@@ -12,7 +12,7 @@ AGAIN, FAILED = Outcome.RETRY, Outcome.FAILED
 def outbox(
     *batches: int, settings: ProducerSettings = SETTINGS, known: bool = True, stock: BufferUse | None = None
 ) -> PartitionQueue:
-    """A log with batches of this many records each, from a producer that the broker knows."""
+    """Return a partition queue that holds batches with these record counts."""
     queue = PartitionQueue("t", 0, settings, stock or BufferUse())
     if settings.idempotence:
         queue.set_producer(ID, 0)

@@ -1,4 +1,4 @@
-"""`make pictures`: the README's pictures of a terminal and of the monitor's page, from a cluster at work."""
+"""`make pictures`: the README's pictures of a terminal and of the monitor's page, from a cluster under load."""
 
 import html
 import json

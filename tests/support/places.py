@@ -1,4 +1,4 @@
-"""The place where a golden record runs: an empty work folder, and a new broker."""
+"""The place where a golden record runs: an empty work directory, and a new broker."""
 
 import re
 import socket
@@ -13,7 +13,7 @@ from tests.support.records import Place
 
 @contextmanager
 def place_for(text: str, kind: type[Node]) -> Iterator[Place]:
-    """The place for the record `text`. It has a broker only if the record uses its address."""
+    """Set up the `Place` for the golden record `text`. It has a broker only if the record uses a node's address."""
     with tempfile.TemporaryDirectory(prefix="kcli-record-") as top, socket.socket() as reserved:
         # A port that is bound, and does not listen, rejects connections, and no other test can take it.
         reserved.bind((HOST, 0))

@@ -1,4 +1,4 @@
-"""Planted bugs: a text of a source file, and the wrong text that replaces it."""
+"""Mutations for mutation testing: a snippet of a source file, and the buggy snippet that replaces it."""
 
 from pathlib import Path
 from typing import Protocol
@@ -18,7 +18,7 @@ class Unplantable(Exception):
 
 
 def mutated(bug: Bug) -> str:
-    """The text of the file with the bug. Raises Unplantable."""
+    """Return the source of the bug's file with the bug applied. Raises Unplantable."""
     text = (ROOT / bug.file).read_text()
     if text.count(bug.old) != 1:
         raise Unplantable(f"{bug.name}: {bug.file} holds {bug.old!r} {text.count(bug.old)} times, not once")

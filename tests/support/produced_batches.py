@@ -22,7 +22,7 @@ CONFIGS: dict[str, dict[str, str]] = {
 
 
 class Producers:
-    """Makes batches that a client may send, some of which a broker must refuse."""
+    """Generates batches that a client may send, some of which a broker must reject."""
 
     def __init__(self, seed: int, now_ms: int) -> None:
         self._now_ms = now_ms
@@ -31,7 +31,7 @@ class Producers:
         self._last = bytes(records(1))
 
     def next(self) -> bytes:
-        """Usually the next valid batch."""
+        """Return the next batch, which is usually valid."""
         rng = self.rng
         odd = ["again", "gap", "old epoch", "new epoch", "transaction", "torn", "flipped", "broken"]
         fate = rng.choice(["good"] * 12 + odd)
@@ -48,7 +48,7 @@ class Producers:
             self._sequences[producer] += count if fate == "good" else 0
         time = self._now_ms + rng.randint(-60, 60)
         key = None if rng.random() < 0.1 else b"key"
-        batch_records = [Record(0, time + each, key, rng.randbytes(rng.randint(0, 90))) for each in range(count)]
+        batch_records = [Record(0, time + index, key, rng.randbytes(rng.randint(0, 90))) for index in range(count)]
         data = bytearray(build.build(batch_records, **options))
         if fate == "torn":
             del data[rng.randrange(len(data)) :]

@@ -7,12 +7,12 @@
     metadata 12 {topics: [{name: t-7}]} | t=topics.0.topic_id
     ----
 
-The request is YAML in the newest version's names. In it, `$v` is the version, so that each can act on something of its
-own, and `$t` what an earlier answer held at the path `topics.0.topic_id`. Records are a list of values, or
-{values: [...], codec: 1, ...} as `kcli_protocol.records.build` takes them. `timestamps` gives each record its own
-timestamp, and `max_timestamp` replaces that of the header.
+The request is YAML, with the field names of the newest version. In it, `$v` is the version, so that each version can
+act on a separate resource, and `$t` is what an earlier response held at the path `topics.0.topic_id`. Records are a
+list of values, or {values: [...], codec: 1, ...} as `kcli_protocol.records.build` takes them. `timestamps` gives each
+record its own timestamp, and `max_timestamp` replaces that of the header.
 
-Told is what differs from a field's default; what no two runs have in common (ports, random ids, times) has a word.
+A response shows only fields that differ from their defaults. Ports, random IDs and times become placeholders.
 """
 
 import re
@@ -31,17 +31,17 @@ from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.by_hand import ALL
 from kcli_protocol.records import batch, body
 from kcli_protocol.records.build import build
-from tests.support.asking import KEYS, WAIT_S, Asking
+from tests.support.asking import KEYS, WAIT_S, RawClient
 from tests.support.damage import damaged
 from tests.support.waiting import until
 
 QUESTION = re.compile(r"(\w+) ([\d-]+) (\{.*\})(?: \| (\w+)=(\S+))?")
 RANDOM = re.compile(r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
-INNARDS = re.compile(r"Request Request\(.*? needs \w+ permission\.?")
+REQUEST_DESCRIPTION = re.compile(r"Request Request\(.*? needs \w+ permission\.?")
 TIME_RANGE = re.compile(r"(?<=should be within )\[-?\d+, -?\d+\]")
 LIKELY_TIMES_MS = range(1_600_000_000_000, 4_000_000_000_000)
-MANY = range(500)  # so many groups, or partitions, have their states in every partition of a coordinator's topic
-COORDINATORS = {  # a question, and what it is answered once somebody coordinates
+MANY = range(500)  # enough groups, or partitions, to have state in every partition of a coordinator's topic
+COORDINATORS = {  # a request, and a string that its response contains once the coordinator is available
     "find_coordinator 4 {key_type: 0, coordinator_keys: [x]}": "<port>",
     "find_coordinator 4 {key_type: 1, coordinator_keys: [x]}": "<port>",
     "find_coordinator 6 {key_type: 2, coordinator_keys: ['x:AAAAAAAAAAAAAAAAAAAAAQ:0']}": "<port>",
@@ -67,37 +67,39 @@ class Asker:
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, at: TracebackType | None) -> None:
         self._client.__exit__(kind, error, at)
 
-    def _connected(self) -> Asking:
-        return Asking(self._bootstrap, "asker")
+    def _connected(self) -> RawClient:
+        return RawClient(self._bootstrap, "asker")
 
     def wait_for_coordinators(self) -> None:
-        for question, answer in COORDINATORS.items():
-            until(partial(self._tells, question, answer), WAIT_S, f"{answer} as the answer to {question}")
+        for request, expected in COORDINATORS.items():
+            until(partial(self._is_ready, request, expected), WAIT_S, f"{expected} as the answer to {request}")
 
-    def _tells(self, question: str, answer: str) -> bool:
-        response = self.ask(question)
-        return answer in response and "COORDINATOR" not in response
+    def _is_ready(self, request: str, expected: str) -> bool:
+        response = self.ask(request)
+        return expected in response and "COORDINATOR" not in response
 
     def ask(self, question: str) -> str:
-        """The responses of all versions; equal responses of neighbouring versions share a line."""
+        """Send a request in each of its versions, and format the responses; equal adjacent responses share a line."""
         match = QUESTION.fullmatch(" ".join(question.split()))
         assert match, f"no question: {question}"
         name, versions, body, keep, path = match.groups()
         lines = []
         for version in _versions(versions):
-            answer = self._answer(KEYS[name], version, body)
-            if keep and answer is not None:
-                self._known[keep] = str(_at(answer, path))
-            lines.append((version, "closes the connection" if answer is None else self._told(answer)))
+            response = self._send(KEYS[name], version, body)
+            if keep and response is not None:
+                self._known[keep] = str(_at(response, path))
+            lines.append((version, "closes the connection" if response is None else self._format_response(response)))
         return "\n".join(_grouped(lines))
 
-    def _answer(self, key: int, version: int, body: str) -> Any:
-        """The response; None if the broker closes the connection. The next request opens a new one."""
+    def _send(self, key: int, version: int, body: str) -> Any:
+        """Send a request and return the response, or None if the broker closes the connection, which is then
+        reopened.
+        """
         text = body.replace("$v", str(version))
         for name, value in self._known.items():
             text = text.replace(f"${name}", value)
         file, stem, *_ = ALL[key]
-        message = _made(import_module(f"kcli_protocol.messages.{file}"), f"{stem}Request", yaml.safe_load(text))
+        message = _build_struct(import_module(f"kcli_protocol.messages.{file}"), f"{stem}Request", yaml.safe_load(text))
         try:
             return self._client.ask(message, version)
         except ConnectionError:
@@ -105,14 +107,14 @@ class Asker:
             self._client = self._connected()
             return None
 
-    def _told(self, answer: Any) -> str:
-        text = TIME_RANGE.sub("<range>", _shown(answer))
+    def _format_response(self, response: Any) -> str:
+        text = TIME_RANGE.sub("<range>", _shown(response))
         return plain(RANDOM.sub("<id>", text).replace(self._port, "<port>"))
 
 
 def plain(text: str) -> str:
-    """An error message without the description of the request that Apache Kafka sometimes adds."""
-    return INNARDS.sub("Cluster authorization failed.", text)
+    """Return an error message without the description of the request that Apache Kafka sometimes adds."""
+    return REQUEST_DESCRIPTION.sub("Cluster authorization failed.", text)
 
 
 def _versions(text: str) -> range:
@@ -126,8 +128,8 @@ def _at(value: Any, path: str) -> Any:
     return value
 
 
-def _grouped(answers: list[tuple[int, str]]) -> Iterator[str]:
-    for text, group in groupby(answers, lambda each: each[1]):
+def _grouped(responses: list[tuple[int, str]]) -> Iterator[str]:
+    for text, group in groupby(responses, lambda entry: entry[1]):
         versions = [version for version, _ in group]
         span = str(versions[0]) if len(versions) == 1 else f"{versions[0]}-{versions[-1]}"
         yield f"{span}: {text}"
@@ -136,17 +138,17 @@ def _grouped(answers: list[tuple[int, str]]) -> Iterator[str]:
 # -- text to messages
 
 
-def _made(module: ModuleType, struct: str, values: dict[str, Any]) -> Any:
-    """A struct of `module`, which has the fields of all versions."""
+def _build_struct(module: ModuleType, struct: str, values: dict[str, Any]) -> Any:
+    """Build a struct of `module`, which has the fields of all versions, from YAML values."""
     kinds = {name: kind for name, kind, *_ in module.SCHEMA[struct]}
 
     def convert(kind: str, value: Any) -> Any:
-        return _made(module, kind, value) if kind in module.SCHEMA else FROM_TEXT.get(kind, _same)(value)
+        return _build_struct(module, kind, value) if kind in module.SCHEMA else FROM_TEXT.get(kind, _same)(value)
 
     def whole(kind: str, value: Any) -> Any:
         if value is None or not kind.startswith("[]"):
             return None if value is None else convert(kind, value)
-        return [convert(kind.removeprefix("[]"), each) for each in value]
+        return [convert(kind.removeprefix("[]"), item) for item in value]
 
     return getattr(module, struct)(**{name: whole(kinds[name], value) for name, value in values.items()})
 
@@ -157,7 +159,7 @@ def _same(value: Any) -> Any:
 
 def _records(value: Any) -> bytes:
     fields = value if isinstance(value, dict) else {"values": value}
-    values, how = fields["values"], {name: each for name, each in fields.items() if name != "values"}
+    values, how = fields["values"], {name: option for name, option in fields.items() if name != "values"}
     at_ms = how.pop("timestamp", 1_500_000_000_000)
     timestamps = how.pop("timestamps", [at_ms] * len(values))
     max_timestamp = how.pop("max_timestamp", max(timestamps))
@@ -178,25 +180,25 @@ FROM_TEXT: dict[str, Callable[[Any], Any]] = {
 
 def _shown(value: Any, name: str = "") -> str:
     if is_dataclass(value) and not isinstance(value, type):
-        rows = []
+        parts = []
         default = type(value)()
         for field in fields(value):
-            own = getattr(value, field.name)
+            actual = getattr(value, field.name)
             usual = getattr(default, field.name)
-            if own != usual and (own or usual or own is None):
-                rows.append(f"{field.name}: {_shown(own, field.name)}")
-        return f"{{{', '.join(rows)}}}"
+            if actual != usual and (actual or usual or actual is None):
+                parts.append(f"{field.name}: {_shown(actual, field.name)}")
+        return f"{{{', '.join(parts)}}}"
     if value is None:
         return "null"
     if name == "records":
         data = b"".join(map(bytes, value)) if isinstance(value, list) else bytes(value)
         return _batches(data)
     if isinstance(value, list | tuple):
-        return f"[{', '.join(_shown(each) for each in value)}]"
+        return f"[{', '.join(_shown(item) for item in value)}]"
     if name.endswith("error_code"):
         return ErrorCode(value).name
     if name == "heartbeat_interval_ms":
-        return "<interval>"  # shorter while there may be news
+        return "<interval>"  # shorter while an assignment may be pending
     if name == "producer_id":
         return "<producer>"
     if isinstance(value, int) and value in LIKELY_TIMES_MS:
@@ -207,11 +209,11 @@ def _shown(value: Any, name: str = "") -> str:
 
 
 def _batches(data: bytes) -> str:
-    rows = []
+    parts = []
     for at, head in batch.headers(data):
         if at + head.size > len(data):
-            rows.append("a part")
+            parts.append("a part")
             break
-        offsets = [f"{each.offset}={(each.value or b'').decode('latin-1')!r}" for each in body.of_batch(data, at)]
-        rows.append(f"({', '.join(offsets)})")
-    return " ".join(rows)
+        offsets = [f"{record.offset}={(record.value or b'').decode('latin-1')!r}" for record in body.of_batch(data, at)]
+        parts.append(f"({', '.join(offsets)})")
+    return " ".join(parts)

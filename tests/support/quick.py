@@ -26,20 +26,20 @@ def pytest_configure(config: pytest.Config) -> None:
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     """Leave out slow tests. Of a test with a parameter `seed`, keep the cases with its first seeds."""
     seeds_by_test: dict[str, list[object]] = {}
-    kept, deselected = [], []
+    selected, deselected = [], []
     for item in items:
         seed = item.callspec.params.get("seed") if hasattr(item, "callspec") else None
         first_seeds = seeds_by_test.setdefault(item.nodeid.partition("[")[0], [])
         if seed not in first_seeds and len(first_seeds) < SEEDS:
             first_seeds.append(seed)
-        (kept if seed in first_seeds and not item.get_closest_marker("slow") else deselected).append(item)
-    items[:] = kept
+        (selected if seed in first_seeds and not item.get_closest_marker("slow") else deselected).append(item)
+    items[:] = selected
     config.hook.pytest_deselected(items=deselected)
 
 
 @pytest.fixture(scope="session", autouse=True)
 def no_processes() -> Iterator[None]:
-    """Skip a test as soon as it starts a process, so that no list of such tests has to be kept."""
+    """Skip a test as soon as it starts a process, so that no list of such tests has to be maintained."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(subprocess.Popen, "__init__", _skipping(subprocess.Popen.__init__))
         patch.setattr(os, "posix_spawn", _skipping(os.posix_spawn))
@@ -48,7 +48,7 @@ def no_processes() -> Iterator[None]:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_call() -> Iterator[None]:
-    """An event loop catches the exception that skips a test, which then fails for lack of its process."""
+    """Skip a test that failed because an event loop swallowed the skip exception raised when it started a process."""
     process_was_refused.clear()
     try:
         return (yield)

@@ -12,14 +12,14 @@ COMMIT = batch_of([EndTxn(commit=True, coordinator_epoch=0)], timestamp_ms=0, pr
 
 
 def fill(log: PartitionLog, rng: random.Random, batches: int) -> None:
-    """Batches of 1 to 5 records, without those that compaction removed, and with transaction markers."""
+    """Append batches of 1 to 5 records, with gaps as left by compaction, and with transaction markers in between."""
     for number in range(batches):
-        records = [Record(0, 0, None, b"%d-%d" % (number, each)) for each in range(rng.randint(1, 5))]
+        records = [Record(0, 0, None, b"%d-%d" % (number, index)) for index in range(rng.randint(1, 5))]
         data = build(records, base_offset=log.end)
         if rng.random() < 0.4:
             data = rebuild(header(data), [record for record in of_batch(data) if rng.random() < 0.5])
-        for each in [data, *rng.choice((0, 0, 1, 30)) * [COMMIT]]:
-            stamped = bytearray(each)
+        for encoded in [data, *rng.choice((0, 0, 1, 30)) * [COMMIT]]:
+            stamped = bytearray(encoded)
             stamp(stamped, 0, log.end, 0)
             log.batches.append((log.end, bytes(stamped)))
-            log.end += header(each).last_offset_delta + 1
+            log.end += header(encoded).last_offset_delta + 1

@@ -25,7 +25,7 @@ def batch(values: list[bytes], start_ms: int = 1000) -> bytes:
 
 
 def filled(cluster: LogCluster, *, topic: str = "t", batches: int = 10, records: int = 5) -> list[bytes]:
-    """Append batches to every partition of a topic; the values are of the first."""
+    """Append batches to every partition of a topic, and return the values that each partition gets."""
     values = [b"%d" % number for number in range(batches * records)]
     for (name, _), log in cluster.logs.items():
         if name == topic:
@@ -46,17 +46,17 @@ class Reader:
         self.fetcher = Fetcher(self.network, FetchSettings.of(connection.settings))
 
     def until_known(self) -> None:
-        """Wait for metadata, and for a link to every node."""
+        """Wait for metadata, and for a connection to every node."""
         network = self.network
         while not network.topology.nodes or not all(network.connection_to(node) for node in network.topology.nodes):
             network.poll(10)
 
-    def until(self, key: TopicPartition, offset: int) -> list[bytes | None]:
-        """Read until `offset` has been passed; the values of the partition."""
-        found: list[FetchedBatch] = []
-        while self.fetcher.position(key) < offset:
-            found += self.fetcher.poll(1000)[0]
-        return [value for block in found if (block.topic, block.partition) == key for value in block.values()]
+    def until(self, partition: TopicPartition, offset: int) -> list[bytes | None]:
+        """Fetch until the partition's position reaches `offset`, and return the values read from it."""
+        batches: list[FetchedBatch] = []
+        while self.fetcher.position(partition) < offset:
+            batches += self.fetcher.poll(1000)[0]
+        return [value for block in batches if (block.topic, block.partition) == partition for value in block.values()]
 
 
 @contextmanager

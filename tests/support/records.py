@@ -1,11 +1,12 @@
 """Golden records: what Apache Kafka's tools printed for a list of calls, and whether kcli prints the same.
 
-A record is one text. Its steps, in the order in which they are played in one empty work folder against one new broker:
+A golden record is one text file. Its steps run in order, in one empty work directory, against one new broker:
 
     === # a comment on the step below
-    === file NAME            the lines below are a file in the work folder
-    === node NAME=VALUE      a setting of the broker, in its server.properties
-    === sh COMMAND           a shell command in the work folder; `"$PY" -m tests.support.NAME` is a program of the tests
+    === file NAME            the lines below are a file in the work directory
+    === node NAME=VALUE      a config of the broker, in its server.properties
+    === sh COMMAND           a shell command in the work directory; `"$PY" -m tests.support.NAME` is a program of the
+                             tests
     === run TOOL ARGS        a call of kafka-TOOL; the lines before `--- out` are its standard input
     --- out                  what Kafka's tool printed on standard output
     --- err                  and on standard error (left out where that was empty)
@@ -15,7 +16,7 @@ A record is one text. Its steps, in the order in which they are played in one em
     --- kcli exit N
 
 `$B` is the broker's address, `$C` the controller's, and at `$N` nothing listens. What differs from run to run is
-replaced: <uuid>, <date>, <ms>, <work> and <top>, the folder above it, <salt and keys>; and what no record is for:
+replaced: <uuid>, <date>, <ms>, <work> and <top>, the directory above it, <salt and keys>; and what no record is for:
 <option list>, <help text>.
 `python -m tests.conformance --record NAME` plays a record with Kafka's tools and writes the Kafka parts anew;
 `pytest tests/golden --rewrite` plays it with kcli and writes the kcli parts.
@@ -49,7 +50,7 @@ EXCEPTION = re.compile(
 )
 # Salts that were drawn, and what follows from them; those that were given are short.
 SCRAM = re.compile(r"salt=\[(?:-?\d+, ){9,}-?\d+\], storedKey=\[[^]]*\], serverKey=\[[^]]*\]")
-# What performance tools measure; what they count stays.
+# Values that performance tools measure, which are masked; the values that they count are kept.
 RATES = r"[\d.]+ records/sec \([\d.]+ MB/sec\), "
 LATENCIES = r"[\d.]+ ms avg latency, [\d.]+ ms max latency, \d+ ms 50th, \d+ ms 95th, \d+ ms 99th, \d+ ms 99\.9th"
 PRODUCED = re.compile(rf"(?:{RATES})?{LATENCIES}")
@@ -58,18 +59,18 @@ CONSUMED = re.compile(rf"^{MOMENT}, {MOMENT}, ([\d.]+), [\d.]+, (\d+), .*", re.M
 SHARE_CONSUMED = re.compile(rf"^{MOMENT}, {MOMENT}, .*", re.MULTILINE)
 METRICS = re.compile(r"^Metric Name .*", re.MULTILINE | re.DOTALL)
 ECHOED = re.compile(r"^(\d+\t)[\d.]+(?:E-?\d+)?$|^(Avg latency: |Percentiles: 50th = ).*", re.MULTILINE)
-# Moments: of the lines of verifiable tools; in tables of transactions, where a duration may follow.
-TOLD_AT, AVERAGE = (
+# Timestamps in the output of verifiable tools, and in tables of transactions, where a duration may follow.
+TIMESTAMP, AVERAGE = (
     re.compile(r'(?<="timestamp":)\d{13}|(?<=\t)\d{13}(?=\t)'),
     re.compile(r'(?<="avg_throughput":)[\d.E-]+'),
 )
-SENT = re.compile(r'("offset":\d+),("topic":"[^"]*"),("partition":\d+)')  # in this order or another, as the JVM likes
+SENT = re.compile(r'("offset":\d+),("topic":"[^"]*"),("partition":\d+)')  # the JVM prints these fields in varying order
 BEGAN = re.compile(r"\t\d{13} +\t\d+ *\t")
 USAGE = re.compile(r"^usage: kafka-producer-perf-test\n(?: .*\n)+", re.MULTILINE)
 HELP = re.compile(r"^(?:Usage: kcli .*|usage: .*?^optional arguments:.*)", re.MULTILINE | re.DOTALL)
 OPTION_LIST = re.compile(r"^Option +(?:\(\* = required\) +)?Description.*", re.MULTILINE | re.DOTALL)
 FEATURES_EPOCH = re.compile(r"^(Feature: .* Epoch: )\d+$", re.MULTILINE)
-# An entry in the log of one of Kafka's clients, with its exception. They repeat some thousands of times.
+# An entry in the log of one of Kafka's clients, with its exception. Such entries repeat thousands of times.
 CLIENT_LOG = re.compile(r"^\[<date>\] \w+ \[\w+ clientId=.*\n(?:org\.apache\.kafka\..*\n)?", re.MULTILINE)
 JAVA_NOTICE = "The consumer rebalance protocol (KIP-848)"
 
@@ -111,8 +112,8 @@ def parse(text: str) -> list[Step]:
         parts: dict[str, list[str]] = {"in": []}
         part = parts["in"]
         for line in lines:
-            if found := PART.match(line):
-                part = parts.setdefault(found[1], [found[2]] if found[2] else [])
+            if match := PART.match(line):
+                part = parts.setdefault(match[1], [match[2]] if match[2] else [])
             else:
                 part.append(line)
         ours, kafka = _printed(parts, "kcli "), _printed(parts, "")
@@ -153,7 +154,7 @@ def _lines(step: Step) -> Iterator[str]:
 
 @dataclass(frozen=True)
 class Place:
-    """The place where a record runs: a work folder, and the addresses for `$N`, `$B` and `$C`."""
+    """The place where a record runs: a work directory, and the addresses for `$N`, `$B` and `$C`."""
 
     work: Path
     bootstrap: str = ""
@@ -171,7 +172,7 @@ class Place:
         )
 
     def normal(self, text: str) -> str:
-        """`text` without what differs from run to run."""
+        """Return `text` with placeholders for everything that differs from run to run."""
         text = text.replace("\r\n", "\n")
         for name, value in (
             ("$N", self.nowhere),
@@ -188,7 +189,7 @@ class Place:
         text = SHARE_CONSUMED.sub("<moment>, <moment>, <rates>", text)
         text = ECHOED.sub(r"\1\2<ms>", text)
         text = USAGE.sub("<usage>\n", METRICS.sub("<metrics>\n", HELP.sub("<help text>\n", text)))
-        text = TOLD_AT.sub("<ms>", AVERAGE.sub("<rate>", text))
+        text = TIMESTAMP.sub("<ms>", AVERAGE.sub("<rate>", text))
         text = REPLICA.sub(r"\1<n>\t\2<ms>\t<ms>\t", text)
         text = SENT.sub(r"\1,\3,\2", BEGAN.sub("\t<ms>\t<ms>\t", text))
         text = FEATURES_EPOCH.sub(r"\1<n>", SCRAM.sub("<salt and keys>", text))
@@ -209,7 +210,7 @@ def _without_repeated_logs(text: str) -> str:
 
 
 def play(steps: Sequence[Step], place: Place, run: Run) -> Iterator[tuple[Step, Printed | None]]:
-    """Run each step; yield it with the normalised output of its call (None if it has no call)."""
+    """Run each step; yield it with the normalized output of its call (None if it has no call)."""
     for step in steps:
         if step.kind == "file":
             (place.work / step.words).write_bytes(step.stdin)
@@ -241,8 +242,8 @@ def message_lines(printed: Printed) -> list[str]:
         if in_log or LOG_LINE.match(line):
             in_log = not LOG_TAIL.search(line)
             continue
-        while found := EXCEPTION.match(line):  # one may hold another
-            line = found[1] or ""
+        while match := EXCEPTION.match(line):  # an exception may wrap another
+            line = match[1] or ""
         if (
             line.strip()
             and line not in output
@@ -254,15 +255,15 @@ def message_lines(printed: Printed) -> list[str]:
 
 
 def complaints(step: Step, got: Printed) -> list[str]:
-    """The differences between kcli's output and the required one; empty if there are none."""
+    """List the differences between kcli's output and the output that the step requires."""
     if step.ours:
         return [] if got == step.ours else ["differs from the kcli part"]
     assert step.kafka, f"nothing is recorded for {step.words}"
     wrong = []
     if got.out != step.kafka.out:
         wrong.append("standard output differs from Kafka's")
-    expected, said = message_lines(step.kafka), got.err.splitlines()
-    if said[: len(expected)] != expected or len(said) > len(expected) + ADVICE_LINES:
+    expected, actual = message_lines(step.kafka), got.err.splitlines()
+    if actual[: len(expected)] != expected or len(actual) > len(expected) + ADVICE_LINES:
         wrong.append(f"standard error has to begin with {expected}")
     if got.exit != step.kafka.exit:
         wrong.append("the exit code differs from Kafka's")
@@ -270,7 +271,7 @@ def complaints(step: Step, got: Printed) -> list[str]:
 
 
 def rewritten(step: Step, got: Printed | None, complaints: Complaints = complaints) -> Step:
-    """This step with kcli's present output, or without it if it equals Kafka's."""
+    """Return the step with kcli's current output, or without a kcli part if that output matches Kafka's."""
     if got is None:
         return step
     plain = replace(step, ours=None)

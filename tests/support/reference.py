@@ -55,7 +55,7 @@ def _index() -> Iterator[str]:
 
 
 def _common_options(helps: Iterable[HelpPage]) -> Iterator[str]:
-    """Each option is described in the words of most commands."""
+    """Yield the blocks of the common options page. Each option gets the description that most commands use."""
     counts = Counter(option for page in helps for option in page.options)
     yield COMMON_OPTIONS_HEAD
     for kind in (Kind.CONNECTION, Kind.GENERAL):
@@ -109,9 +109,9 @@ def _option_table(heading: str, options: Iterable[OptionHelp]) -> str:
 
 
 def _escaped(text: str) -> str:
-    """A text of the help in which Markdown finds no tags, emphasis or borders of cells.
+    """Escape help text so that Markdown finds no tags, emphasis or table cell borders in it.
 
-    GitHub and MkDocs agree on no way to write a bar within backquotes in a table, so it stands between them.
+    GitHub and MkDocs share no way to write a bar within backquotes in a table, so it goes between two code spans.
     """
 
     def escape(match: re.Match[str]) -> str:

@@ -10,7 +10,7 @@ WAIT_S = 30
 QUICK = "--command-property session.timeout.ms=3000 --command-property heartbeat.interval.ms=200"
 STRATEGY = f"{QUICK} --command-property partition.assignment.strategy=org.apache.kafka.clients.consumer."
 PROTOCOLS = {
-    "default": QUICK,  # as Java's consumer: range, and cooperative-sticky for groups that have nothing else
+    "default": QUICK,  # like the Java consumer: range, with cooperative-sticky as the fallback
     "range": f"{STRATEGY}RangeAssignor",
     "roundrobin": f"{STRATEGY}RoundRobinAssignor",
     "sticky": f"{STRATEGY}StickyAssignor",

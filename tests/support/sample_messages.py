@@ -31,12 +31,12 @@ def main() -> None:
     )
     command = kafka.java(str(ENCODE))
     encoded = subprocess.run(command, input=lines, capture_output=True, text=True, check=True).stdout.split()
-    rows = zip(names, encoded, strict=True)
-    KAFKA_BYTES.write_text("".join(f"{name} {version} {data}\n" for (name, version, _), data in rows))
+    pairs = zip(names, encoded, strict=True)
+    KAFKA_BYTES.write_text("".join(f"{name} {version} {data}\n" for (name, version, _), data in pairs))
 
 
 def newer_than_kio() -> Iterator[tuple[str, int, Struct]]:
-    """The messages that kio lacks: name, version and struct."""
+    """Yield the name, version and struct of each message version that kio lacks."""
     for key, (module_name, stem, oldest, newest, _) in APIS.items():
         for version in sorted({*range(oldest, newest + 1)} - {*versions(module_name)}):
             yield f"{stem}Request", version, api.request_struct(key, version)
@@ -44,7 +44,7 @@ def newer_than_kio() -> Iterator[tuple[str, int, Struct]]:
 
 
 def sample_message(struct: Struct) -> Any:
-    """A message in which every array has two elements, and no value is a default."""
+    """Return a message in which every array has two elements, and no field has its default value."""
     return struct.make(**{field.name: _sample(field) for field in struct.fields})
 
 
@@ -54,7 +54,7 @@ def _sample(field: Field) -> Any:
 
 
 def as_json(struct: Struct, message: Any) -> dict[str, Any]:
-    """The JSON from which Kafka's classes read a message."""
+    """Convert a message to the JSON that Kafka's generated classes can read."""
     return {camel_case(field.name): _json_value(field, getattr(message, field.name)) for field in struct.fields}
 
 

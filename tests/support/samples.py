@@ -1,4 +1,4 @@
-"""Makes a message of any API with one row in every list, and `x` for every name."""
+"""Builds a message of any API with one element in every list, and `x` for every string."""
 
 from importlib import import_module
 from typing import Any
@@ -22,7 +22,7 @@ def sample(module: Any, struct: str) -> Any:
         return sample(module, kind) if kind in module.SCHEMA else SAMPLES[kind]
 
     types = module.SCHEMA.keys() | SAMPLES.keys() | {"[]int32"}
-    rows = ((name, kind) for name, kind, *_ in module.SCHEMA[struct])
+    declared = ((name, kind) for name, kind, *_ in module.SCHEMA[struct])
     return getattr(module, struct)(
-        **{name: value(kind) for name, kind in rows if kind in types or kind.removeprefix("[]") in types}
+        **{name: value(kind) for name, kind in declared if kind in types or kind.removeprefix("[]") in types}
     )

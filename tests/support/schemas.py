@@ -10,7 +10,7 @@ WIDTH = 120
 
 
 def validate(document: Any, schema: Any) -> None:
-    """As `jsonschema.validate`, but the schema itself is checked only once, which is most of the work."""
+    """Validate like `jsonschema.validate`, but check the schema itself only once, since that is most of the work."""
     _validator(json.dumps(schema)).validate(document)
 
 
@@ -23,12 +23,12 @@ def _validator(schema_text: str) -> Any:
 
 
 def format_schema(schema: Any) -> str:
-    """A property has a line of its own, and short keywords of a schema share one."""
+    """Format a JSON schema with each property on its own line, and short keywords sharing a line."""
     return _format(schema, 0, 0) + "\n"
 
 
 def _format(value: Any, indent: int, used: int, key: str = "") -> str:
-    """`value`, broken into lines if it does not fit behind the `used` characters that precede it.
+    """Format `value`, breaking it into lines if it does not fit after the `used` characters that precede it.
 
     key  the key whose value this is
     """

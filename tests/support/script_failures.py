@@ -1,4 +1,4 @@
-"""Whether a failure of kcli under a script's name looks to a script as that of Kafka's tool does.
+"""Checks that, to a calling script, a failure of kcli under a Kafka script's name looks like that of Kafka's tool.
 
 - Standard output has Kafka's lines. Once a line names the class of an exception, the rest of it may differ: it is a
   broker's message, or has details of Kafka's client.
@@ -26,7 +26,10 @@ def _is_failure(kafka: Printed) -> bool:
 
 
 def complaints(step: Step, printed: Printed) -> list[str]:
-    """The differences that a script would notice, unless the step has what kcli prints instead on purpose."""
+    """Return the differences that a script would notice.
+
+    If the step records an intended kcli output, compare with that instead.
+    """
     kafka = step.kafka
     assert kafka, f"nothing is recorded for {step.words}"
     if step.ours:
@@ -55,6 +58,6 @@ def _classes(text: str) -> set[str]:
 
 
 def _essence(out: str) -> list[str]:
-    """The lines of standard output without a stack trace's causes, each up to the first class that it names."""
+    """Return the lines of standard output without "Caused by" lines, each cut after its first exception class."""
     lines = [line for line in WRAPPERS.sub("", out).splitlines() if line and not line.startswith("Caused by: ")]
     return [line[: match.end()] if (match := CLASS.search(line)) else line for line in lines]

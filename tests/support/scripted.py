@@ -1,10 +1,10 @@
 """A broker that sends the responses that a test defines: one thread, real sockets, the production codec.
 
-`answers` maps an API's name to what it answers with: a message, a function of the request, or one of SILENCE, HANG_UP
-and raw bytes in place of a frame. ApiVersions is answered by itself, with `versions` or all that the server knows.
+`answers` maps an API's name to its response: a message, a function of the request, SILENCE, HANG_UP, or raw bytes in
+place of a frame. ApiVersions is handled automatically, with `versions` or all versions that the server knows.
 
-As brokers do it, nothing more is read for the throttle_time_ms of an answer, and a connection is closed at the first
-request behind the session_lifetime_ms of one. The next `away` connections are closed at once.
+Like a real broker, it stops reading for a response's throttle_time_ms, and closes a connection at the first request
+after the session_lifetime_ms. The next `away` connections are closed immediately.
 """
 
 import contextlib
@@ -30,14 +30,14 @@ class ScriptedBroker:
     def __init__(
         self, answers: Mapping[str, Any], versions: Mapping[str, tuple[int, int]] | None = None, *, slack_s: float = 0
     ) -> None:
-        """slack_s: how much longer sessions last than the broker reports, for slow machines"""
+        """Start listening. Sessions last `slack_s` longer than the broker reports, to allow for slow machines."""
         self._slack_s = slack_s
-        self._answers = {KEYS[name]: answer for name, answer in answers.items()}
+        self._answers = {KEYS[name]: response for name, response in answers.items()}
         spoken = versions or {name: api.served_versions(KEYS[name]) for name in answers}
         self._versions = {KEYS[name]: range_ for name, range_ in spoken.items()}
         self.asked: list[tuple[str, int, Any]] = []  # name, version, message
         self.away = 0
-        self.connections = 0  # that ever were
+        self.connections = 0  # total accepted so far
         self._listener = socket.create_server(("127.0.0.1", 0))
         self.address: tuple[str, int] = self._listener.getsockname()
         self._threads = [threading.Thread(target=self._accept, daemon=True)]
@@ -51,7 +51,7 @@ class ScriptedBroker:
         """Close all open connections."""
         while self._open:
             connection = self._open.pop()
-            with contextlib.suppress(OSError):  # the client was quicker
+            with contextlib.suppress(OSError):  # the client closed it first
                 connection.shutdown(socket.SHUT_RDWR)
 
     def stop(self) -> None:
@@ -87,51 +87,53 @@ class ScriptedBroker:
         try:
             with connection:
                 end = math.inf
-                while end := self._answered(connection, end):
+                while end := self._serve_request(connection, end):
                     pass
         except OSError:
             return  # the test ended, or the client hung up
 
-    def _answered(self, connection: socket.socket, end: float) -> float:
-        """Answer one request. Returns the end of the session, or 0 if the connection is closed."""
-        size = _whole(connection, 4)
-        frame = _whole(connection, struct.unpack(">i", size)[0]) if len(size) == 4 else b""
+    def _serve_request(self, connection: socket.socket, end: float) -> float:
+        """Serve one request. Return the session's expiry time, or 0 if the connection is to be closed."""
+        size = _receive_exactly(connection, 4)
+        frame = _receive_exactly(connection, struct.unpack(">i", size)[0]) if len(size) == 4 else b""
         if not frame or time.monotonic() > end:
             return 0
         header, at = frames.decode_request_header(frame)
         key, version = header.api_key, header.version
         request = api.decode_request(key, version, frame, at)
         self.asked.append((APIS[key][1], version, request))
-        answer = self._answer(key, request)
-        if answer is HANG_UP:
+        response = self._response_for(key, request)
+        if response is HANG_UP:
             return 0
-        if answer is SILENCE:
-            while connection.recv(1 << 16):  # until the client gives up; it may send further requests before
+        if response is SILENCE:
+            while connection.recv(1 << 16):  # until the client gives up; it may send more requests first
                 pass
             return 0
-        if isinstance(answer, bytes):
-            connection.sendall(answer)
+        if isinstance(response, bytes):
+            connection.sendall(response)
             return end
-        body = api.encode_response(key, version, answer)
+        body = api.encode_response(key, version, response)
         tags = b"\0" if api.header_versions(key, version)[1] else b""
         connection.sendall(struct.pack(">ii", len(body) + len(tags) + 4, header.correlation_id) + tags + body)
-        time.sleep(getattr(answer, "throttle_time_ms", 0) / 1000)
-        lifetime_ms = getattr(answer, "session_lifetime_ms", 0)
+        time.sleep(getattr(response, "throttle_time_ms", 0) / 1000)
+        lifetime_ms = getattr(response, "session_lifetime_ms", 0)
         return time.monotonic() + lifetime_ms / 1000 + self._slack_s if lifetime_ms else end
 
-    def _answer(self, key: int, request: Any) -> Any:
+    def _response_for(self, key: int, request: Any) -> Any:
         if key == ApiKey.API_VERSIONS and key not in self._answers:
-            rows = [
+            api_keys = [
                 ApiVersion(api_key=k, min_version=low, max_version=high) for k, (low, high) in self._versions.items()
             ]
-            return ApiVersionsResponse(api_keys=tuple(rows))
-        answer = self._answers[key]
-        return answer(request) if callable(answer) else answer
+            return ApiVersionsResponse(api_keys=tuple(api_keys))
+        response = self._answers[key]
+        return response(request) if callable(response) else response
 
 
-def _whole(connection: socket.socket, size: int) -> bytes:
-    """Receive this many bytes, or nothing if the client has closed the connection. MSG_WAITALL is not enough, because a
-    paused process gets less."""
+def _receive_exactly(connection: socket.socket, size: int) -> bytes:
+    """Receive `size` bytes, or empty bytes if the client closed the connection.
+
+    MSG_WAITALL is not enough, because a paused process gets a short read.
+    """
     received = b""
     while len(received) < size:
         more = connection.recv(size - len(received), socket.MSG_WAITALL)

@@ -16,7 +16,7 @@ TEXT_ID = "AAAAAAAAAAAAAAAAAAABAg"
 def admin(
     *brokers: ScriptedBroker, settings: Mapping[str, str] = {}, time: Hasty | None = None
 ) -> admin_client.KafkaAdmin:
-    """A client of these brokers that waits for nothing but them."""
+    """Return an admin client for these brokers whose sleeps, such as retry backoffs, take no real time."""
     connection = Connection(tuple(broker.address for broker in brokers), settings)
     return admin_client.KafkaAdmin(connection, (time or Hasty()).ports)
 

@@ -1,4 +1,4 @@
-"""A node with secured listeners: certificates, users, and the settings of each client library."""
+"""A node with secured listeners: certificates, users, and the configs of each client library."""
 
 from collections.abc import Mapping
 from pathlib import Path
@@ -9,30 +9,30 @@ from tests.support.nodes import HOST, Node
 from tests.support.waiting import free_port
 
 JAAS = 'org.apache.kafka.common.security.{}LoginModule required username="{}" password="{}"{};'
-MARK = "hunter"  # is in all passwords, and nowhere else
+MARK = "hunter"  # appears in every password, and nowhere else
 ACCOUNTS = {"admin": f"{MARK}1's", "ann": f"{MARK}2", "bob": f"{MARK}3"}
 MECHANISMS = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")
 
 
 class Secured:
-    """Stores in a folder, and listeners SSL, SASL_SSL and SASL_PLAINTEXT on free ports."""
+    """Keystores and a truststore in a directory, and the listeners SSL, SASL_SSL and SASL_PLAINTEXT on free ports."""
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
         self.ports = {name: free_port() for name in ("SSL", "SASL_SSL", "SASL_PLAINTEXT")}
         ours, others = certificate_authority.create("tests"), certificate_authority.create("others")
-        self.trust = self._kept("trust.pem", ours.certificate)
-        self.key = self._kept("node.pem", certificate_authority.issue(ours, "node", ["localhost", HOST]))
-        self.client = self._kept("client.pem", certificate_authority.issue(ours, "carl"))
-        self.foreign = self._kept("foreign.pem", certificate_authority.issue(others, "carl"))
+        self.trust = self._write_file("trust.pem", ours.certificate)
+        self.key = self._write_file("node.pem", certificate_authority.issue(ours, "node", ["localhost", HOST]))
+        self.client = self._write_file("client.pem", certificate_authority.issue(ours, "carl"))
+        self.foreign = self._write_file("foreign.pem", certificate_authority.issue(others, "carl"))
 
-    def _kept(self, name: str, text: str) -> str:
+    def _write_file(self, name: str, text: str) -> str:
         path = self.folder / name
         path.write_text(text)
         return str(path)
 
     def properties(self, node: Node) -> dict[str, str]:
-        """The settings that add these listeners to `node`."""
+        """The configs that add these listeners to `node`."""
         own = {name: f"{name}://{HOST}:{port}" for name, port in self.ports.items()}
         users = "".join(f' user_{name}="{password}"' for name, password in ACCOUNTS.items())
         return {
@@ -62,7 +62,7 @@ class Secured:
         return f"{HOST}:{self.ports[listener]}"
 
     def kcli(self, listener: str, user: str = "ann", mechanism: str = "PLAIN", **more: str) -> Mapping[str, str]:
-        """A client's settings by Kafka's names, in which `_` may stand for `.`."""
+        """Return client configs under Kafka's names; in `more`, `_` stands for `.`."""
         module = "plain.Plain" if mechanism == "PLAIN" else "scram.Scram"
         settings = {"security.protocol": listener, "ssl.truststore.type": "PEM", "ssl.truststore.location": self.trust}
         if listener.startswith("SASL"):
@@ -71,8 +71,8 @@ class Secured:
         return settings | {name.replace("_", "."): text for name, text in more.items()}
 
     def written(self, name: str, settings: Mapping[str, str]) -> str:
-        """Write these settings to a file; return its path."""
-        return self._kept(name, "".join(f"{key}={text}\n" for key, text in settings.items()))
+        """Write these configs to a file; return its path."""
+        return self._write_file(name, "".join(f"{key}={text}\n" for key, text in settings.items()))
 
     def librdkafka(self, user: str = "ann", mechanism: str = "PLAIN", password: str | None = None) -> dict[str, Any]:
         return {
@@ -85,7 +85,7 @@ class Secured:
         }
 
     def python(self, user: str = "ann", mechanism: str = "PLAIN") -> dict[str, Any]:
-        """The same settings for kafka-python and aiokafka."""
+        """Return SASL_SSL client configs for kafka-python and aiokafka."""
         return {
             "bootstrap_servers": self.bootstrap("SASL_SSL"),
             "security_protocol": "SASL_SSL",

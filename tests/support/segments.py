@@ -1,7 +1,8 @@
-"""Files of partitions for tests of what reads them: `python -m tests.support.segments` writes them where it is called.
+"""Segment files for testing the tools that read them. `python -m tests.support.segments` writes them to the current
+directory.
 
-The same bytes each time, so that what Kafka's tool prints for them can be recorded. Batches that a codec made are kept
-as they were, for another version of a library may make others.
+The bytes are the same each time, so that the output of Kafka's tool can be recorded. Compressed batches are stored
+literally, because another library version may compress differently.
 """
 
 import struct
@@ -31,11 +32,11 @@ COMPRESSED = {
     "ffffffffff0000000328b52ffd20e99d010034029601000000046b30840173686f702d302e00980100d00f02046b3131a01f0404"
     "6b32320500025280ac0af2462143218125",
 }
-# Records of Kafka's own topics as its classes write them: key and value. Of tiered storage only values.
+# Records of Kafka's internal topics as its classes write them: key and value, or only the value for tiered storage.
 GROUPS = (
     ("000100016700017400000003", "0004000000000000000500000002020000018bcfe5680000"),  # an offset
-    ("000100016700017400000003", None),  # and its end
-    ("0063", "0000"),  # a type of the future
+    ("000100016700017400000003", None),  # its tombstone
+    ("0063", "0000"),  # an unknown future record type
     ("00010001", "0004"),  # cut off
 )
 REMOTE = (
@@ -51,10 +52,10 @@ ORDERS = TopicId(uuid_of("6QFBKWpWS1qj-knThZT9ww"))
 
 
 def log(batches: Iterable[bytes], first: int = 0) -> bytes:
-    """A segment of these batches, one behind the other."""
+    """Concatenate these batches into a segment, assigning offsets from `first`."""
     out, offset = bytearray(), first
-    for each in batches:
-        batch = bytearray(each)
+    for encoded in batches:
+        batch = bytearray(encoded)
         stamp(batch, 0, offset, 4)
         offset += struct.unpack_from(">i", batch, 23)[0] + 1
         out += batch
@@ -62,7 +63,7 @@ def log(batches: Iterable[bytes], first: int = 0) -> bytes:
 
 
 def mixed() -> bytes:
-    """What a log of records may have: each codec, nulls, headers, bytes that are no text, sequences that wrap, gaps."""
+    """Return a segment with every codec, nulls, headers, non-UTF-8 bytes, wrapping sequences and offset gaps."""
     odd = [
         Record(0, NOW, None, b"no key"),
         Record(0, NOW + 5, b"no value", None),
@@ -87,8 +88,10 @@ def mixed() -> bytes:
 
 
 def cluster_metadata() -> bytes:
-    """A leader's first record, records of several types and versions, and some that cannot be read."""
-    rows = [
+    """Return a metadata segment: a LeaderChange record, records of several types and versions, and unreadable
+    records.
+    """
+    values = [
         encode_as(metadata.TopicRecord("orders", ORDERS), 0),
         encode_as(metadata.PartitionRecord(0, ORDERS, (1, 2), (1,), leader=1, leader_recovery_state=1), 2),
         encode_as(metadata.PartitionChangeRecord(0, ORDERS, isr=(1, 2), leader=2, directories=(ORDERS,)), 1),
@@ -100,17 +103,17 @@ def cluster_metadata() -> bytes:
         b"",
     ]
     leader = control.batch_of([control.LeaderChange(1, (control.VoterId(1),), (control.VoterId(1),))], timestamp_ms=NOW)
-    return log([leader, build.build([Record(0, NOW, None, value) for value in rows])])
+    return log([leader, build.build([Record(0, NOW, None, value) for value in values])])
 
 
-def of_hex(rows: Iterable[tuple[str | None, str | None]]) -> bytes:
+def of_hex(pairs: Iterable[tuple[str | None, str | None]]) -> bytes:
     """One batch with these keys and values."""
-    fields = [[None if each is None else bytes.fromhex(each) for each in row] for row in rows]
+    fields = [[None if text is None else bytes.fromhex(text) for text in pair] for pair in pairs]
     return log([build.build([Record(0, NOW, key, value) for key, value in fields])])
 
 
 def messages() -> bytes:
-    """Messages of the formats 0 and 1, one of them damaged."""
+    """Messages of the formats 0 and 1, one of them corrupt."""
     broken = bytearray(message_sets.messages(1, 0, 8))
     broken[-1] ^= 1
     return message_sets.messages(0, 0) + message_sets.messages(1, 0, 4) + bytes(broken)

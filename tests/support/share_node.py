@@ -1,4 +1,4 @@
-"""A simulated node with a share group that has a topic for dead letters."""
+"""A simulated node with a share group that has a dead-letter topic."""
 
 import asyncio
 from collections.abc import Awaitable, Sequence
@@ -38,7 +38,7 @@ share.coordinator.state.topic.num.partitions=1
 
 
 class ShareNode(OneNode):
-    """A node with the topic `orders`, and the group `workers`, whose dead letters go to `dlq.orders`."""
+    """A node with the topic `orders`, and the share group `workers`, whose dead-letter records go to `dlq.orders`."""
 
     def __init__(self, properties: str = "") -> None:
         super().__init__(properties=PROPERTIES + properties)
@@ -53,10 +53,10 @@ class ShareNode(OneNode):
         )
 
     async def call(self, request: Any) -> Any:
-        answer = await self.ask(KEYS[type(request).__module__.rpartition(".")[2]], request)
+        response = await self.ask(KEYS[type(request).__module__.rpartition(".")[2]], request)
         self.node.broker.staged_writes.flush()
-        answer = answer.settle() if hasattr(answer, "settle") else answer
-        return await answer if isinstance(answer, Awaitable) else answer
+        response = response.settle() if hasattr(response, "settle") else response
+        return await response if isinstance(response, Awaitable) else response
 
     async def create(self, name: str, settings: dict[str, str] | None = None, partitions: int = 1) -> None:
         configs = [CreatableTopicConfig(*setting) for setting in (settings or {}).items()]
@@ -64,8 +64,8 @@ class ShareNode(OneNode):
         assert not response.topics[0].error_code, response
 
     async def set(self, kind: int, name: str, settings: dict[str, str]) -> None:
-        rows = [AlterableConfig(setting, 0, value) for setting, value in settings.items()]
-        response = await self.call(IncrementalAlterConfigsRequest([AlterConfigsResource(kind, name, rows)]))
+        configs = [AlterableConfig(setting, 0, value) for setting, value in settings.items()]
+        response = await self.call(IncrementalAlterConfigsRequest([AlterConfigsResource(kind, name, configs)]))
         assert not response.responses[0].error_code, response
 
     def topic_id(self, name: str) -> UUID:
@@ -82,22 +82,27 @@ class ShareNode(OneNode):
             epoch = 0
             while True:
                 await self.call(FindCoordinatorRequest(coordinator_keys=["workers"]))  # creates its topic
-                answer = await self.call(ShareGroupHeartbeatRequest("workers", "me", epoch, None, ["orders"]))
-                if answer.assignment is not None and answer.assignment.topic_partitions:
+                response = await self.call(ShareGroupHeartbeatRequest("workers", "me", epoch, None, ["orders"]))
+                if response.assignment is not None and response.assignment.topic_partitions:
                     break
-                epoch = answer.member_epoch
+                epoch = response.member_epoch
                 await asyncio.sleep(0.1)
 
     async def fetch(
         self, epoch: int, count: int, batches: Sequence[AcknowledgementBatch] = ()
     ) -> list[AcquiredRecords]:
         topics = [FetchTopic(self.topic_id("orders"), [FetchPartition(0, batches)])]
-        answer = await self.call(
+        response = await self.call(
             ShareFetchRequest("workers", "me", epoch, 100, 1, 1 << 20, count, count, topics=topics)
         )
-        rows = [row for topic in answer.responses for row in topic.partitions]
-        assert not any((answer.error_code, *(row.error_code or row.acknowledge_error_code for row in rows))), answer
-        return [acquired for row in rows for acquired in row.acquired_records]
+        partitions = [partition for topic in response.responses for partition in topic.partitions]
+        assert not any(
+            (
+                response.error_code,
+                *(partition.error_code or partition.acknowledge_error_code for partition in partitions),
+            )
+        ), response
+        return [acquired for partition in partitions for acquired in partition.acquired_records]
 
     async def take(self, acknowledgement: int, count: int) -> None:
         """Fetch records, and acknowledge all of them."""
@@ -107,7 +112,7 @@ class ShareNode(OneNode):
             while sum(batch.last_offset - batch.first_offset + 1 for batch in acquired) < count:
                 acquired += await self.fetch(epoch, 1)
                 epoch += 1
-        batches = [AcknowledgementBatch(row.first_offset, row.last_offset, [acknowledgement]) for row in acquired]
+        batches = [AcknowledgementBatch(span.first_offset, span.last_offset, [acknowledgement]) for span in acquired]
         await self.fetch(epoch, 0, batches)
 
     async def fetch_once(self) -> None:
@@ -115,7 +120,7 @@ class ShareNode(OneNode):
         await self.fetch(0, 1)
 
     async def letters(self) -> list[Record]:
-        """The records in all partitions of `dlq.orders`, a second later."""
+        """Wait a second, and return the records in all partitions of `dlq.orders`."""
         await asyncio.sleep(1)
         records = []
         for index in self.node.broker.image.topics["dlq.orders"].partitions:

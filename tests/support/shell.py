@@ -1,4 +1,6 @@
-"""A user's shell in which kcli has a folder of its own: its contexts, journals and local cluster end with it."""
+"""A user's shell in which kcli has a private directory, so its contexts, journals and local cluster end with the
+shell.
+"""
 
 import json
 import os

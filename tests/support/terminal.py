@@ -1,4 +1,4 @@
-"""A terminal with a test before it: keys go in, and what is shown can be waited for."""
+"""A pseudo-terminal for tests: type keys, and wait for output."""
 
 import contextlib
 import io
@@ -18,7 +18,7 @@ class TerminalText(io.StringIO):
 
 
 class SlowUser(TerminalText):
-    """A terminal at which something happens before the user answers."""
+    """A terminal stream that runs `meanwhile` before the user's reply is read."""
 
     def __init__(self, answer, meanwhile=lambda: None):
         super().__init__(answer)
@@ -30,7 +30,7 @@ class SlowUser(TerminalText):
 
 
 class Terminal:
-    """What is shown is kept in `shown`."""
+    """A pseudo-terminal whose output accumulates in `shown`."""
 
     def __init__(self) -> None:
         self.ours, self.theirs = pty.openpty()

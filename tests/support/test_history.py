@@ -1,4 +1,4 @@
-"""The checker is silent about a sound history, and names each thing that can go wrong."""
+"""The history checker accepts a valid history, and reports each kind of anomaly."""
 
 from itertools import count
 
@@ -10,7 +10,7 @@ Events = list[Event]
 
 
 class Story:
-    """Events of one partition, told in order."""
+    """A builder for the events of one partition, in order."""
 
     def __init__(self) -> None:
         self.events: Events = []
@@ -49,7 +49,7 @@ class Story:
 A, B, C = (0, "a"), (1, "b"), (2, "c")
 
 
-def test_a_sound_history_has_no_anomaly() -> None:
+def test_consistent_produce_and_poll_history_has_no_anomalies() -> None:
     story = Story().sent("a", 0).asked("b").polled(A, start=0).end(1).sent("c", 2).polled(B, C).end(3).final(A, B, C)
     assert story.anomalies() == []
     assert acknowledged(story.events) == 2
@@ -91,36 +91,38 @@ def test_each_kind_of_anomaly_is_reported(name: str, story: Story) -> None:
 @pytest.mark.parametrize(
     "story",
     [
-        Story().asked("a").sent("b", 1, client="d").add("ok", "send", value="a", offset=0),  # answered late
+        Story().asked("a").sent("b", 1, client="d").add("ok", "send", value="a", offset=0),  # acknowledged late
         Story().sent("b", 1).polled(B, start=1).polled(B, start=1).final(B),  # a seek; the log start moved
-        Story().sent("a", 0).polled((5, "z"), start=5, client="s").asked("z"),  # offsets nobody knows may be no records
-        Story().add("invoke", "end").sent("a", 0).add("ok", "end", offset=0),  # asked before it was acknowledged
+        Story().sent("a", 0).polled((5, "z"), start=5, client="s").asked("z"),  # unknown offsets need not be records
+        # Requested before the write was acknowledged.
+        Story().add("invoke", "end").sent("a", 0).add("ok", "end", offset=0),
         Story().sent("a", 0).sent("b", 1).power_cut().final(A),
         Story().sent("a", 0).end(1).power_cut().end(0).asked("x").final((0, "x")),
         Story().asked("a").add("info", "send", value="a").final(A),
         Story().asked("a").add("info", "send", value="a").final(),
-        Story().asked("a", "b").polled(A, B, client="r").end(1),  # of a deposed leader, which this client still asks
+        # From a deposed leader, which this client still queries.
+        Story().asked("a", "b").polled(A, B, client="r").end(1),
     ],
 )
 def test_a_valid_history_has_no_anomalies(story: Story) -> None:
     assert story.anomalies() == []
 
 
-def test_a_durable_partition_loses_nothing_to_a_power_cut() -> None:
+def test_loss_after_a_power_cut_is_an_anomaly_for_durable_partitions() -> None:
     story = Story().sent("a", 0).sent("b", 1).power_cut().final(A)
     assert story.anomalies(durable=frozenset({"t-0"})) == ["unseen"]
     story = Story().end(2).power_cut().end(0)
     assert story.anomalies(durable=frozenset({"t-0"})) == ["end-offset-regression"]
 
 
-def test_partitions_are_judged_apart() -> None:
+def test_partitions_are_checked_independently() -> None:
     story = Story().sent("a", 0).add("invoke", "send", value="x", partition="t-1")
     story.add("ok", "send", value="x", offset=0, partition="t-1").final(A)
     story.add("ok", "poll", rows=(), start=0, partition="t-1", client=FINAL)
     assert check(story.events) == [Anomaly("unseen", "t-1", "'x', acknowledged or read at offset 0")]
 
 
-def test_events_are_lines_of_json() -> None:
+def test_events_round_trip_through_json() -> None:
     for event in Story().sent("a", 0).polled(A, B).events:
         assert Event.parse(event.json()) == event
 
@@ -131,7 +133,8 @@ def test_events_are_lines_of_json() -> None:
         (
             "lost-write",
             Story().sent("a", 0).sent("b", 1).final(B),
-            Story().sent("b", 1).asked("a").add("info", "send", value="a").final(B),  # nobody promised the other one
+            # The other write was never acknowledged.
+            Story().sent("b", 1).asked("a").add("info", "send", value="a").final(B),
         ),
         ("unseen", Story().sent("a", 0).final(), Story().asked("a").final()),
         ("duplicate", Story().sent("a", 0).final(A, (1, "a")), Story().sent("a", 0).sent("b", 1).final(A, B)),
@@ -143,14 +146,14 @@ def test_events_are_lines_of_json() -> None:
         (
             "aborted-read",
             Story().asked("a").add("fail", "send", value="a").polled(A),
-            Story().asked("a").add("info", "send", value="a").polled(A),  # nobody said that it failed
+            Story().asked("a").add("info", "send", value="a").polled(A),  # the write was not reported as failed
         ),
         ("unwritten-read", Story().polled(A), Story().asked("a").polled(A)),
         ("nonmonotonic-send", Story().sent("b", 1).sent("a", 0), Story().sent("b", 1).sent("a", 0, client="d")),
         (
             "nonmonotonic-poll",
             Story().asked("a", "b").polled(A, B).polled(A),
-            Story().asked("a", "b").polled(A, B).polled(A, start=0),  # it went back on purpose
+            Story().asked("a", "b").polled(A, B).polled(A, start=0),  # the consumer seeked back on purpose
         ),
         (
             "poll-skip",
@@ -161,7 +164,7 @@ def test_events_are_lines_of_json() -> None:
     ],
     ids=lambda value: value if isinstance(value, str) else "",
 )
-def test_an_anomaly_is_distinguished_from_what_looks_like_it(name: str, shows: Story, sound: Story) -> None:
-    """The smallest history of each, and the nearest one that is sound."""
+def test_each_anomaly_is_distinguished_from_a_similar_valid_history(name: str, shows: Story, sound: Story) -> None:
+    """Each case has the smallest history with the anomaly, and the closest valid history."""
     assert name in shows.anomalies()
     assert sound.anomalies() == []

@@ -1,4 +1,4 @@
-"""Golden records are read, written back the same, and compared without what only Java says."""
+"""Golden records are parsed, written back unchanged, and compared without Java-specific output."""
 
 from pathlib import Path
 
@@ -28,7 +28,7 @@ other
 """
 
 
-def test_a_record_is_read_and_written_back_the_same() -> None:
+def test_golden_record_round_trips_through_parse_and_write() -> None:
     steps = parse(TEXT)
     assert write(steps) == TEXT
     assert [step.kind for step in steps] == ["file", "sh", "run", "run"]
@@ -69,11 +69,11 @@ def test_ids_and_addresses_that_differ_between_runs_are_replaced() -> None:
         ("", "[<date>] WARN one (kafka.x.Y)\nProcessed 1\n", ["Processed 1"]),
     ],
 )
-def test_only_messages_are_left_of_what_java_said(out: str, err: str, said: list[str]) -> None:
+def test_message_lines_drops_java_log_and_stack_trace_noise(out: str, err: str, said: list[str]) -> None:
     assert message_lines(Printed(out, err, 1)) == said
 
 
-def test_kcli_has_kafkas_output_and_message_and_exit_code() -> None:
+def test_kcli_must_match_kafkas_output_message_and_exit_code() -> None:
     step = Step((), "run", "topics", kafka=Printed("o\n", "m\njava.lang.AnException: m\n", 1))
     assert complaints(step, Printed("o\n", "m\nadvice\n", 1)) == []
     assert len(complaints(step, Printed("p\n", "advice\nm\n", 2))) == 3

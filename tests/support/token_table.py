@@ -1,7 +1,7 @@
-"""Tokens of many kinds, and whom Apache Kafka 4.4.0 took their clients for.
+"""Many kinds of OAuth tokens, and the principal that Apache Kafka 4.4.0 derived from each.
 
-`tests/unit/server/security/test_token_table.py` puts them to this project's broker,
-`tests/conformance/test_token_table.py` to the classes that Apache Kafka's broker checks them with.
+`tests/unit/server/security/test_token_table.py` checks them against this project's broker, and
+`tests/conformance/test_token_table.py` against the classes that Apache Kafka's broker validates them with.
 """
 
 import functools
@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 import jwt
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 
-DATES = ("exp", "iat", "nbf")  # numbers in a row count from now
+DATES = ("exp", "iat", "nbf")  # numeric values of these claims are relative to now
 CLAIMS = {"sub": "ann", "iat": -10, "exp": 3600}
 SETTING = "sasl.oauthbearer."
 AUDIENCE, ISSUER, SKEW, SUBJECT, SCOPE = (
@@ -20,13 +20,13 @@ AUDIENCE, ISSUER, SKEW, SUBJECT, SCOPE = (
     for name in ("expected.audience", "expected.issuer", "clock.skew.seconds", "sub.claim.name", "scope.claim.name")
 )
 
-# Without these, a broker needs an expected audience and issuer. Those that a row expects are checked all the same.
+# Without these, a broker requires an expected audience and issuer. Those that a row sets are still checked.
 UNVERIFIED = {f"{SETTING}allow.unverified.{claim}": "true" for claim in ("audience", "issuer")}
 
 
 class Row(NamedTuple):
     """
-    owner     whom the client is taken for; None: its token is refused
+    owner     the authenticated principal; None: the token is rejected
     claims    what differs from CLAIMS; None: the claim is missing
     header    what differs from {"alg": ..., "kid": the signer's name}; None: the parameter is missing
     signer    the name of the key that signs
@@ -44,7 +44,7 @@ class Row(NamedTuple):
 
 NO_ID: Mapping[str, Any] = {"kid": None}
 TABLE: Mapping[str, Row] = {
-    # Which key
+    # Key selection
     "plain": Row("ann"),
     "no kid, one key": Row("ann", header=NO_ID),
     "no kid, the key has none either": Row("ann", header=NO_ID, keys={"rsa": {"kid": None}}),
@@ -121,7 +121,7 @@ TABLE: Mapping[str, Row] = {
     "ends when no clock counts any more": Row(None, {"exp": 10**30}),
     "begins after its end": Row(None, {"nbf": 4000}),
     "an nbf that is text": Row(None, {"nbf": "now"}),
-    # Whose
+    # Subject
     "no sub": Row(None, {"sub": None}),
     "an empty sub": Row(None, {"sub": ""}),
     "a blank sub": Row(None, {"sub": " "}),
@@ -201,7 +201,9 @@ ALGORITHMS = {"ec": "ES256", "ec384": "ES384", "ed": "EdDSA", "secret": "HS256",
 
 
 def key_set(keys: Mapping[str, Mapping[str, Any]]) -> str:
-    return json.dumps({"keys": [_given({**_public(name), "kid": name}, changes) for name, changes in keys.items()]})
+    return json.dumps(
+        {"keys": [_with_changes({**_public(name), "kid": name}, changes) for name, changes in keys.items()]}
+    )
 
 
 def _public(name: str) -> dict[str, Any]:
@@ -214,12 +216,12 @@ def _public(name: str) -> dict[str, Any]:
 
 
 def token(row: Row, now_s: float) -> str:
-    claims = _given(CLAIMS, row.claims)
+    claims = _with_changes(CLAIMS, row.claims)
     for name in DATES:
         if isinstance(claims.get(name), (int, float)) and claims[name] is not True:
             claims[name] = int(now_s) + claims[name]
     algorithm = row.header.get("alg") or ALGORITHMS.get(row.signer, "RS256")
-    header = _given({"alg": algorithm, "kid": row.signer}, row.header)
+    header = _with_changes({"alg": algorithm, "kid": row.signer}, row.header)
     parts = ".".join(_encoded(json.dumps(part).encode()) for part in (header, claims))
     return f"{parts}.{_encoded(_signature(row.signer, algorithm, parts.encode()))}"
 
@@ -227,13 +229,14 @@ def token(row: Row, now_s: float) -> str:
 def _signature(signer: str, algorithm: str, text: bytes) -> bytes:
     if signer == "nobody":
         return b""
-    if signer == "public":  # what is public would be the secret, where a broker went by the token's alg alone
+    # Uses the public key as the HMAC secret, which would pass if a broker trusted the token's alg alone.
+    if signer == "public":
         return jwt.get_algorithm_by_name("HS256").sign(text, key_set({"rsa": {}}).encode())
     verifiable = algorithm if algorithm in jwt.algorithms.get_default_algorithms() else "RS256"
     return jwt.get_algorithm_by_name(verifiable).sign(text, _private()[signer])
 
 
-def _given(usual: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]:
+def _with_changes(usual: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]:
     return {name: value for name, value in {**usual, **changes}.items() if value is not None}
 
 

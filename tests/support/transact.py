@@ -1,7 +1,7 @@
-"""Make one transaction with librdkafka, for records of the tools that look at transactions.
+"""Runs one transaction with librdkafka, for the golden records of the tools that inspect transactions.
 
-`python -m tests.support.transact HOST:PORT commit|abort|open ID TOPIC COUNT`: COUNT records in partition 0; `open` ends
-the process and leaves the transaction as it is. It may stay open for ten minutes.
+`python -m tests.support.transact HOST:PORT commit|abort|open ID TOPIC COUNT` writes COUNT records to partition 0.
+`open` exits without ending the transaction, which may stay open for ten minutes.
 """
 
 import os
@@ -26,7 +26,7 @@ def main() -> None:
     elif end == "abort":
         producer.abort_transaction(CALL_S)
     else:
-        os._exit(0)  # nobody says good-bye
+        os._exit(0)  # exit without aborting the transaction
 
 
 if __name__ == "__main__":

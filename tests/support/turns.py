@@ -1,4 +1,4 @@
-"""Measures the longest turn of the event loop in function calls, a number that is the same in each run.
+"""Measures the longest event loop iteration in function calls, a count that is the same in every run.
 
 with busiest_turn() as turns:
     await ...
@@ -14,13 +14,13 @@ from typing import Any
 
 
 class Turns:
-    """longest: calls of one turn of the loop; total: of all of them."""
+    """Function call counts: `longest` in a single event loop iteration, and `total` over all iterations."""
 
     def __init__(self) -> None:
         self.longest = self.total = 0
 
     def count(self, profile: cProfile.Profile) -> None:
-        """Note the calls of a turn that has ended, and let the profile forget them."""
+        """Add the calls of the iteration that just ended, and clear the profile."""
         calls = sum(function.callcount for function in profile.getstats())
         profile.clear()
         self.longest, self.total = max(self.longest, calls), self.total + calls
@@ -38,7 +38,7 @@ def busiest_turn() -> Iterator[Turns]:
         if is_counting:
             profile.enable()
 
-    gc.disable()  # what earlier tests left would be counted where it is found
+    gc.disable()  # otherwise collecting the garbage of earlier tests would be counted
     loop._run_once, is_counting = counted, True
     profile.enable()
     try:

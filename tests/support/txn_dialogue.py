@@ -1,7 +1,7 @@
-"""Transactional producers that send the requests of a text to a broker, and print the responses.
+"""Transactional producers that send the requests of a script to a broker, and print the responses.
 
     a begins                     InitProducerId for the transactional id `a`
-    a begins after=0/1           the same, naming what it has (KIP-360)
+    a begins after=0/1           the same, with its current producer ID and epoch (KIP-360)
     a adds 0/0 t-0 t-1           AddPartitionsToTxn, as that producer and epoch
     a writes 0/0 t-0 sequence=3  Produce, one record
     a takes 0/0 g                AddOffsetsToTxn
@@ -11,8 +11,8 @@
     mark 0/0 t-0 abort           WriteTxnMarkers, as an administrator; coordinator=5: its epoch
     producers t-0 ; read t-0     DescribeProducers; Fetch of committed data: LSO, HW, aborted transactions
 
-`v2` behind a line: as a client of transactions v2. 0/1 is the first producer id that this text has seen, in epoch 1. An
-answer that only says to come again is not printed: one broker needs longer than the other.
+`v2` at the end of a line uses transaction version 2. 0/1 means the first producer ID seen in this script, with epoch 1.
+Retriable errors are not printed, because one broker takes longer than the other.
 """
 
 from collections.abc import Callable
@@ -36,7 +36,7 @@ from kcli_protocol.messages.txn_offset_commit import (
 from kcli_protocol.messages.write_txn_markers import WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest
 from kcli_protocol.records.batch import Record
 from kcli_protocol.records.build import build
-from tests.support.asking import WAIT_S, Asking
+from tests.support.asking import WAIT_S, RawClient
 from tests.support.waiting import until
 
 AGAIN = {
@@ -44,8 +44,8 @@ AGAIN = {
     ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
     ErrorCode.COORDINATOR_NOT_AVAILABLE,
     ErrorCode.NOT_COORDINATOR,
-    ErrorCode.NOT_LEADER_OR_FOLLOWER,  # its topic is quite new
-    ErrorCode.NOT_ENOUGH_REPLICAS,  # what a write is told where the coordinator says to come again
+    ErrorCode.NOT_LEADER_OR_FOLLOWER,  # the topic was just created
+    ErrorCode.NOT_ENOUGH_REPLICAS,  # what Produce returns when the coordinator's error is retriable
 }
 NOBODY = (-1, -1)
 OF_GROUPS, OF_TRANSACTIONS = 0, 1
@@ -54,17 +54,19 @@ Words = list[str]
 
 
 class TxnDialogue:
-    """One text with one broker."""
+    """Runs one script against one broker."""
 
     def __init__(self, bootstrap: str, prefix: str = "") -> None:
-        """prefix: of transactional ids, groups and topics, so that several texts may share a broker."""
-        self._client, self._prefix = Asking(bootstrap), prefix
+        """Connect. `prefix` is added to transactional IDs, groups and topics, so that several scripts can share a
+        broker.
+        """
+        self._client, self._prefix = RawClient(bootstrap), prefix
         self._ids: list[int] = []
         self._options: dict[str, str] = {}
         self._v2 = False
-        for kind in (OF_GROUPS, OF_TRANSACTIONS):  # the first question makes their topics
+        for kind in (OF_GROUPS, OF_TRANSACTIONS):  # the first lookup creates the coordinators' topics
             request = FindCoordinatorRequest(key_type=kind, coordinator_keys=[prefix])
-            self._settled(request, 4, lambda answer: answer.coordinators[0].error_code)
+            self._settled(request, 4, lambda response: response.coordinators[0].error_code)
 
     def close(self) -> None:
         self._client.__exit__(None, None, None)
@@ -87,24 +89,28 @@ class TxnDialogue:
         verb: Callable[[str, Words], str] = getattr(self, f"_{plain[1]}")
         return verb(self._prefix + plain[0] if plain[0] != "''" else "", plain[2:])
 
-    # what producers say
+    # producer requests
 
     def _begins(self, id_: str, words: Words) -> str:
         has = self._producer(self._options["after"]) if "after" in self._options else NOBODY
-        answer = self._settled(
+        response = self._settled(
             InitProducerIdRequest(id_, int(self._options.get("timeout", "60000")), *has), 5, lambda a: a.error_code
         )
-        return _word(answer.error_code) if answer.error_code else self._told(answer)
+        return _word(response.error_code) if response.error_code else self._told(response)
 
     def _adds(self, id_: str, words: Words) -> str:
         topics = [AddPartitionsToTxnTopic(topic, [index]) for topic, index in map(self._place, words[1:])]
 
-        def codes(answer: Any) -> list[int]:
-            rows = answer.results_by_topic_v3_and_below
-            return [each.partition_error_code for row in rows for each in row.results_by_partition]
+        def codes(response: Any) -> list[int]:
+            topic_results = response.results_by_topic_v3_and_below
+            return [
+                partition.partition_error_code
+                for topic_result in topic_results
+                for partition in topic_result.results_by_partition
+            ]
 
         request = AddPartitionsToTxnRequest((), id_, *self._producer(words[0]), topics)
-        return ", ".join(map(_word, codes(self._settled(request, 3, lambda answer: codes(answer)[0]))))
+        return ", ".join(map(_word, codes(self._settled(request, 3, lambda response: codes(response)[0]))))
 
     def _writes(self, id_: str, words: Words) -> str:
         producer_id, epoch = self._producer(words[0])
@@ -117,18 +123,20 @@ class TxnDialogue:
             base_sequence=sequence,
             transactional="plainly" not in words,
         )
-        rows = [TopicProduceData(topic, partition_data=[PartitionProduceData(index, data)])]
-        request = ProduceRequest(id_ or None, -1, 5000, rows)
+        topic_data = [TopicProduceData(topic, partition_data=[PartitionProduceData(index, data)])]
+        request = ProduceRequest(id_ or None, -1, 5000, topic_data)
         return self._code(request, 12 if self._v2 else 11, lambda a: a.responses[0].partition_responses[0].error_code)
 
     def _takes(self, id_: str, words: Words) -> str:
         request = AddOffsetsToTxnRequest(id_, *self._producer(words[0]), self._prefix + words[1])
-        return self._code(request, 3, lambda answer: answer.error_code)
+        return self._code(request, 3, lambda response: response.error_code)
 
     def _reads(self, id_: str, words: Words) -> str:
-        rows = [TxnOffsetCommitRequestTopic(self._place("t-0")[0], partitions=[TxnOffsetCommitRequestPartition(0, 1)])]
-        request = TxnOffsetCommitRequest(id_, self._prefix + words[1], *self._producer(words[0]), topics=rows)
-        return self._code(request, 5 if self._v2 else 3, lambda answer: answer.topics[0].partitions[0].error_code)
+        topics = [
+            TxnOffsetCommitRequestTopic(self._place("t-0")[0], partitions=[TxnOffsetCommitRequestPartition(0, 1)])
+        ]
+        request = TxnOffsetCommitRequest(id_, self._prefix + words[1], *self._producer(words[0]), topics=topics)
+        return self._code(request, 5 if self._v2 else 3, lambda response: response.topics[0].partitions[0].error_code)
 
     def _commits(self, id_: str, words: Words) -> str:
         return self._ends(id_, words, commit=True)
@@ -138,22 +146,24 @@ class TxnDialogue:
 
     def _ends(self, id_: str, words: Words, *, commit: bool) -> str:
         request = EndTxnRequest(id_, *self._producer(words[0]), commit)
-        answer = self._settled(request, 5 if self._v2 else 4, lambda answer: answer.error_code)
-        return self._told(answer) if self._v2 and not answer.error_code else _word(answer.error_code)
+        response = self._settled(request, 5 if self._v2 else 4, lambda response: response.error_code)
+        return self._told(response) if self._v2 and not response.error_code else _word(response.error_code)
 
-    # what administrators ask
+    # admin requests
 
     def _stands(self, id_: str, words: Words, *passing: str) -> str:
-        def code(answer: Any) -> int:
-            row = answer.transaction_states[0]
-            ending = row.transaction_state in ("PrepareCommit", "PrepareAbort", *passing)
-            return ErrorCode.CONCURRENT_TRANSACTIONS if ending else row.error_code
+        def code(response: Any) -> int:
+            state = response.transaction_states[0]
+            ending = state.transaction_state in ("PrepareCommit", "PrepareAbort", *passing)
+            return ErrorCode.CONCURRENT_TRANSACTIONS if ending else state.error_code
 
-        row = self._settled(DescribeTransactionsRequest([id_]), 0, code).transaction_states[0]
-        if row.error_code:
-            return _word(row.error_code)
-        partitions = [f"{topic.topic.removeprefix(self._prefix)}-{i}" for topic in row.topics for i in topic.partitions]
-        return " ".join([row.transaction_state, self._told(row), *sorted(partitions)])
+        state = self._settled(DescribeTransactionsRequest([id_]), 0, code).transaction_states[0]
+        if state.error_code:
+            return _word(state.error_code)
+        partitions = [
+            f"{topic.topic.removeprefix(self._prefix)}-{i}" for topic in state.topics for i in topic.partitions
+        ]
+        return " ".join([state.transaction_state, self._told(state), *sorted(partitions)])
 
     def _overdue(self, id_: str, words: Words) -> str:
         return self._stands(id_, words, "Ongoing")
@@ -164,59 +174,59 @@ class TxnDialogue:
         topics = [WritableTxnMarkerTopic(topic, [index])]
         marker = WritableTxnMarker(*self._producer(words[0]), words[2] == "commit", topics, epoch)
         return self._code(
-            WriteTxnMarkersRequest([marker]), 1, lambda answer: answer.markers[0].topics[0].partitions[0].error_code
+            WriteTxnMarkersRequest([marker]), 1, lambda response: response.markers[0].topics[0].partitions[0].error_code
         )
 
     def _producers(self, words: Words) -> str:
         topic, index = self._place(words[0])
-        answer = self._client.ask(DescribeProducersRequest([TopicRequest(topic, [index])]), 0)
-        row = answer.topics[0].partitions[0]
-        rows = (
+        response = self._client.ask(DescribeProducersRequest([TopicRequest(topic, [index])]), 0)
+        partition = response.topics[0].partitions[0]
+        lines = (
             f"{self._told(producer)}: sequence {producer.last_sequence}, coordinator {producer.coordinator_epoch},"
             f" open from {producer.current_txn_start_offset}"
-            for producer in row.active_producers
+            for producer in partition.active_producers
         )
-        return "\n".join([_word(row.error_code), *sorted(rows)])
+        return "\n".join([_word(partition.error_code), *sorted(lines)])
 
     def _read(self, words: Words) -> str:
         topic, index = self._place(words[0])
         topics = [FetchTopic(topic, partitions=[FetchPartition(index, partition_max_bytes=SOME_BYTES)])]
         request = FetchRequest(max_wait_ms=0, max_bytes=SOME_BYTES, isolation_level=1, topics=topics)
-        row = self._client.ask(request, 12).responses[0].partitions[0]
+        partition = self._client.ask(request, 12).responses[0].partitions[0]
         aborted_transactions = [
             f"{self._ids.index(transaction.producer_id)} from {transaction.first_offset}"
-            for transaction in row.aborted_transactions
+            for transaction in partition.aborted_transactions
         ]
         aborted = ", ".join(aborted_transactions) or "none"
-        return f"stable to {row.last_stable_offset} of {row.high_watermark}, aborted: {aborted}"
+        return f"stable to {partition.last_stable_offset} of {partition.high_watermark}, aborted: {aborted}"
 
-    # how
+    # helpers
 
     def _settled(self, request: Any, version: int, code: Callable[[Any], int]) -> Any:
-        """The first response that does not ask the client to retry."""
-        answers: list[Any] = []
+        """Send a request until the response has no retriable error, and return that response."""
+        responses: list[Any] = []
 
-        def asked() -> bool:
-            answers.append(self._client.ask(request, version))
-            return code(answers[-1]) not in AGAIN
+        def attempt() -> bool:
+            responses.append(self._client.ask(request, version))
+            return code(responses[-1]) not in AGAIN
 
-        until(asked, WAIT_S, "an answer")
-        return answers[-1]
+        until(attempt, WAIT_S, "an answer")
+        return responses[-1]
 
     def _code(self, request: Any, version: int, code: Callable[[Any], int]) -> str:
         return _word(code(self._settled(request, version, code)))
 
-    def _told(self, row: Any) -> str:
-        if row.producer_id not in self._ids:
-            self._ids.append(row.producer_id)
-        return f"{self._ids.index(row.producer_id)}/{row.producer_epoch}"
+    def _told(self, producer: Any) -> str:
+        if producer.producer_id not in self._ids:
+            self._ids.append(producer.producer_id)
+        return f"{self._ids.index(producer.producer_id)}/{producer.producer_epoch}"
 
-    def _producer(self, response: str) -> tuple[int, int]:
-        number, _, epoch = response.partition("/")
+    def _producer(self, label: str) -> tuple[int, int]:
+        number, _, epoch = label.partition("/")
         return self._ids[int(number)] if int(number) < len(self._ids) else 1 << 40, int(epoch)
 
-    def _place(self, response: str) -> tuple[str, int]:
-        topic, _, index = response.rpartition("-")
+    def _place(self, label: str) -> tuple[str, int]:
+        topic, _, index = label.rpartition("-")
         return self._prefix + topic, int(index)
 
 

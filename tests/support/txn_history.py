@@ -1,14 +1,14 @@
-"""Checks whether transactions kept their promises, from what producers did and what consumers of committed data read.
+"""Checks transactional guarantees, from what producers did and what read_committed consumers read.
 
-A copier copies the records of a source in order: one transaction writes the values of some of them, and commits how
-far it has read. Each value says which record it is of, and which attempt wrote it. Anomalies:
+A copier copies the records of a source in order: each transaction writes some of their values, and commits the consumed
+offset. Each value identifies its source record and the attempt that wrote it. Anomalies:
 
-    aborted-read       a value was read whose transaction was aborted, or never asked to be committed
-    precommitted-read  a value was read before its transaction was asked to be committed
+    aborted-read       a value was read whose transaction was aborted, or whose commit was never requested
+    precommitted-read  a value was read before its transaction's commit was requested
     torn-transaction   some values of a transaction are there in the end, and others are not
-    duplicate          a record of the source was copied by two transactions that count
-    lost-write         a record that the group has read for good is not in the copy; or an acknowledged commit is not
-    unread-offset      a record is in the copy, and the group has not read it
+    duplicate          a source record was copied by two committed transactions
+    lost-write         a record below the committed offset, or an acknowledged commit, is missing from the copy
+    unread-offset      a record is in the copy, but the group has not committed its offset
     lost-read          what a reader saw is not there in the end
 """
 
@@ -27,8 +27,8 @@ class Attempt:
     """One transaction, as its copier knows it.
 
     records    of the source: (source, index)
-    commit_ns  when the commit was asked for; None: never
-    outcome    only what is certain; a refusal behind a lost answer is not
+    commit_ns  when the commit was requested; None: never
+    outcome    only what is certain; a rejection after a lost response is not
     """
 
     name: str
@@ -50,7 +50,10 @@ class Read(NamedTuple):
 
 @dataclass
 class TxnHistory:
-    """final: all that the copy holds in the end; positions: how far the group has read each source, exclusive."""
+    """What copiers and consumers observed.
+
+    `final` is the copy's content at the end; `positions` are the committed offsets.
+    """
 
     attempts: dict[str, Attempt] = field(default_factory=dict)
     reads: list[Read] = field(default_factory=list)
@@ -60,7 +63,12 @@ class TxnHistory:
 
 def check(history: TxnHistory) -> list[Anomaly]:
     """All anomalies of a complete history."""
-    return [*_reads(history, [*history.reads, *history.final]), *_whole(history), *_once(history), *_stays(history)]
+    return [
+        *_reads(history, [*history.reads, *history.final]),
+        *_atomicity(history),
+        *_exactly_once(history),
+        *_lost_reads(history),
+    ]
 
 
 def _parsed(value: str) -> tuple[str, int, str]:
@@ -77,7 +85,7 @@ def _reads(history: TxnHistory, reads: Iterable[Read]) -> Iterator[Anomaly]:
             yield Anomaly("precommitted-read", read.place, f"{read.value} at {read.offset}", read.time_ns)
 
 
-def _whole(history: TxnHistory) -> Iterator[Anomaly]:
+def _atomicity(history: TxnHistory) -> Iterator[Anomaly]:
     final_values = {read.value for read in history.final}
     for attempt in history.attempts.values():
         values = {attempt.value(index) for index in attempt.records}
@@ -88,7 +96,7 @@ def _whole(history: TxnHistory) -> Iterator[Anomaly]:
             yield Anomaly("lost-write", attempt.source, f"{attempt.name} was committed, and is not there")
 
 
-def _once(history: TxnHistory) -> Iterator[Anomaly]:
+def _exactly_once(history: TxnHistory) -> Iterator[Anomaly]:
     copies = Counter(_parsed(read.value)[:2] for read in history.final)
     for (source, index), count in sorted(copies.items()):
         if count > 1:
@@ -101,7 +109,7 @@ def _once(history: TxnHistory) -> Iterator[Anomaly]:
             yield Anomaly("lost-write", source, f"records {lost[:10]} of {position}")
 
 
-def _stays(history: TxnHistory) -> Iterator[Anomaly]:
+def _lost_reads(history: TxnHistory) -> Iterator[Anomaly]:
     final_records = {(read.place, read.offset, read.value) for read in history.final}
     for read in history.reads:
         if (read.place, read.offset, read.value) not in final_records:

@@ -1,4 +1,4 @@
-"""Made-up clusters that need balancing, and plain measures of their balance that share no code with the planner."""
+"""Synthetic clusters that need balancing, and simple balance measures that share no code with the planner."""
 
 import math
 from collections import Counter, defaultdict
@@ -22,12 +22,12 @@ def uneven_cluster(
     misplaced: float = 0.0,
     large_disks: int = 0,
 ) -> ReplicaLayout:
-    """Topics of very different sizes and rates, each dealt to the brokers in turn from a random one.
+    """Return a layout with topics of very different sizes and rates, each assigned round-robin from a random broker.
 
-    empty_brokers  the last ones have just been added
-    racks          0: the brokers have none
-    misplaced      the part of the partitions whose replicas were chosen without regard to racks
-    large_disks    the last ones have twice the capacity
+    empty_brokers  how many of the last brokers have just been added
+    racks          the number of racks, or 0 for none
+    misplaced      the fraction of partitions whose replicas were chosen without regard to racks
+    large_disks    how many of the last brokers have twice the capacity
     """
     random, used_brokers = Random(seed), brokers - empty_brokers
     replicas, sizes, rates = {}, {}, {}
@@ -37,15 +37,13 @@ def uneven_cluster(
         rate = 0 if random.random() < 0.3 else 10 ** random.uniform(3, 5.3)
         retention_seconds = 10 ** random.uniform(3.5, 5)
         for partition in range(min(round(2 ** random.uniform(0, 5.5)), partitions - len(replicas))):
-            key, weight = (
+            tp, weight = (
                 TopicPartition(topic, partition),
                 random.uniform(0.9, 1.1) * (3 if random.random() < 0.02 else 1),
             )
             in_turn = [(first_broker + partition + step) % used_brokers for step in range(factor)]
-            replicas[key] = tuple(
-                random.sample(range(used_brokers), factor) if random.random() < misplaced else in_turn
-            )
-            rates[key], sizes[key] = round(rate * weight), round(rate * weight * retention_seconds)
+            replicas[tp] = tuple(random.sample(range(used_brokers), factor) if random.random() < misplaced else in_turn)
+            rates[tp], sizes[tp] = round(rate * weight), round(rate * weight * retention_seconds)
     stored = _sums(range(brokers), replicas, sizes)
     small_disk = math.ceil(max(stored.values()) / FULLEST_DISK) + 10**9
     capacities = {broker: small_disk * (2 if broker >= brokers - large_disks else 1) for broker in range(brokers)}
@@ -75,15 +73,17 @@ def carried_out(layout: ReplicaLayout, moves: Moves) -> ReplicaLayout:
 def with_noise(layout: ReplicaLayout, random: Random) -> ReplicaLayout:
     """The layout as it is measured on another day: sizes differ by up to 2%, and rates by up to 10%."""
     return layout._replace(
-        sizes={key: round(size * random.uniform(0.98, 1.02)) for key, size in layout.sizes.items()},
-        rates={key: round(rate * random.uniform(0.9, 1.1)) for key, rate in layout.rates.items()},
+        sizes={tp: round(size * random.uniform(0.98, 1.02)) for tp, size in layout.sizes.items()},
+        rates={tp: round(rate * random.uniform(0.9, 1.1)) for tp, rate in layout.rates.items()},
     )
 
 
 class Balance(NamedTuple):
-    """The first three are the highest broker over the mean, and the spreads are highest less lowest over the mean.
+    """How balanced a cluster is. The first three fields are the highest broker's load over the mean; the spreads are
+    (highest - lowest) / mean.
 
-    The last two are the worst and the mean topic's highest count less its lowest, beyond what division leaves over.
+    The last two fields are the worst and the mean per-topic difference between brokers' counts, beyond the unavoidable
+    remainder.
     """
 
     disk: float
@@ -112,7 +112,7 @@ MIXED_DISKS_GOAL = GOAL._replace(disk=1.06, traffic=1.09, topic_leaders=(5, 0.20
 
 def balance_of(layout: ReplicaLayout) -> Balance:
     brokers, replicas = list(layout.brokers), layout.partitions
-    leaders, ones = {key: holders[:1] for key, holders in replicas.items()}, dict.fromkeys(replicas, 1)
+    leaders, ones = {tp: holders[:1] for tp, holders in replicas.items()}, dict.fromkeys(replicas, 1)
     racks = {broker.id: broker.rack or broker.id for broker in layout.brokers.values()}
     rack_count, stored = len({*racks.values()}), stored_bytes(layout)
     fullest = max(stored[broker] / layout.disks[broker].capacity for broker in brokers)
@@ -142,16 +142,16 @@ def stored_bytes(layout: ReplicaLayout) -> dict[int, int]:
 
 
 def copied_share(layout: ReplicaLayout, moves: Moves) -> float:
-    """The bytes that moves copy, over all that the brokers store."""
-    copied = sum(layout.sizes[key] for key in moves for broker in moves[key] if broker not in layout.partitions[key])
+    """Return the bytes that the moves copy, as a fraction of all stored bytes."""
+    copied = sum(layout.sizes[tp] for tp in moves for broker in moves[tp] if broker not in layout.partitions[tp])
     return copied / sum(stored_bytes(layout).values())
 
 
 def _sums(brokers, holders: Mapping[TopicPartition, Sequence[int]], weights: Mapping[TopicPartition, int]):
     sums = Counter(dict.fromkeys(brokers, 0))
-    for key, own_brokers in holders.items():
+    for tp, own_brokers in holders.items():
         for broker in own_brokers:
-            sums[broker] += weights.get(key, 0)
+            sums[broker] += weights.get(tp, 0)
     return sums
 
 
@@ -161,6 +161,6 @@ def _topic_differences(brokers: Sequence[int], holders: Mapping[TopicPartition, 
         topics[topic].update(own_brokers)
     differences = []
     for counts in topics.values():
-        row = [counts[broker] for broker in brokers]
-        differences.append(max(row) - min(row) - bool(sum(row) % len(row)))
+        per_broker = [counts[broker] for broker in brokers]
+        differences.append(max(per_broker) - min(per_broker) - bool(sum(per_broker) % len(per_broker)))
     return max(differences), sum(differences) / len(differences)

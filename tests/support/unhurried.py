@@ -1,15 +1,17 @@
-"""A client's network whose time-outs do not depend on the load of the machine."""
+"""A client's network whose timeouts do not depend on the load of the machine."""
 
 from typing import Any
 
 from kcli.client.connection import Connection
 from kcli.client.pipeline.network import FOREVER_MS, Network
 
-TICK_S = 1e-6  # sums of fractions may fall short of a moment that is waited for
+TICK_S = 1e-6  # floating-point sums may fall just short of a deadline
 
 
 class Unhurried(Network):
-    """Its clock stands still while a response may arrive, and skips waits for time alone."""
+    """A Network whose clock is frozen while a response may arrive, and skips ahead when only waiting for time to
+    pass.
+    """
 
     def __init__(self, connection: Connection, **others: Any) -> None:
         self.passed_s = 1.0

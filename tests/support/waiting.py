@@ -18,18 +18,18 @@ API_VERSIONS_V0 = struct.pack(">ihhih", 10, 18, 0, 7, -1)
 
 
 def until(condition: Callable[[], T], seconds: float, what: str, step_s: float = STEP_S) -> T:
-    """Call a function until its result is true, and return the result. Raises TimeoutError, which names `what`."""
+    """Call `condition` until its result is true, and return the result. Raises TimeoutError, which mentions `what`."""
     deadline = monotonic() + seconds
     never = threading.Event()
-    while not (answer := condition()):
+    while not (result := condition()):
         if monotonic() > deadline:
             raise TimeoutError(f"waited {seconds} s for {what}")
         never.wait(step_s)
-    return answer
+    return result
 
 
 def answers(host: str, port: int, seconds: float = 2) -> bool:
-    """Whether a Kafka broker answers ApiVersions at this address."""
+    """Return whether a Kafka broker responds to ApiVersions at this address."""
     try:
         with socket.create_connection((host, port), seconds) as connection:
             connection.sendall(API_VERSIONS_V0)
@@ -43,7 +43,7 @@ _recent_ports = deque[int](maxlen=200)
 
 
 def free_port() -> int:
-    """A port that nothing listens on, and that was not handed out lately: its server may not have started yet."""
+    """Return a free port that was not returned recently, since an earlier caller's server may not have started yet."""
     while True:
         with socket.socket() as probe:
             probe.bind(("127.0.0.1", 0))

@@ -1,8 +1,8 @@
 """Golden records for clusters: each call is repeated until it prints the recorded output.
 
-`=== sh stop-broker N`, `start-broker N`, and `fill TOPIC` with 10 MB, are done to the cluster. A describe, or a look at
-a reassignment, is repeated until it prints what is recorded, since an ISR takes its time; what it prints at the end
-counts. <logdir>/N is the log directory of broker N; <placed> a partition that is as placement makes it.
+`=== sh stop-broker N`, `start-broker N` and `fill TOPIC` (10 MB) act on the cluster. A --describe or --verify is
+repeated until it prints the recorded output, since the ISR takes time to change; only the final output counts.
+<logdir>/N is broker N's log directory; <placed> is a partition as replica placement assigns it.
 """
 
 import re
@@ -26,7 +26,7 @@ Actions = Mapping[str, Callable[[str], object]]
 def play(steps: Sequence[records.Step], place: records.Place, run: records.Run, actions: Actions) -> int:
     """Run a record; return the number of its calls. Raises AssertionError if an output differs.
 
-    actions  what the words of sh lines do, besides fill
+    actions  handlers for the commands of sh lines, besides fill
     """
     calls = 0
     for step in steps:
@@ -59,14 +59,16 @@ def _call(step: records.Step, place: records.Place, run: records.Run) -> None:
         differences = f"{'; '.join(wrong)}\n{got.out}{got.err}" if wrong else ""
         return not wrong or not any(word in step.words for word in REPEATED)
 
-    # The differences say more than the time-out.
+    # The differences say more than the timeout.
     with suppress(TimeoutError):
         until(is_settled, PATIENCE_S, step.words)
     assert not differences, f"{step.words}: {differences}"
 
 
 def unplaced(step: records.Step, got: records.Printed) -> records.Printed:
-    """What was printed, with <placed> for rows that are as placement makes them; only where the record has it so."""
+    """Return the output with <placed> for partitions that have a valid initial placement, if the record uses that
+    placeholder.
+    """
     if not step.kafka or "<placed>" not in step.kafka.out:
         return got
     rows = [(leader, replicas, isr) for leader, replicas, isr in PLACED.findall(got.out)]

@@ -24,7 +24,7 @@ ERROR_CODES = [int(code) for code in ErrorCode]
 
 
 def _number(random: Random, low: int, high: int) -> int:
-    """One of the ends of the range, a small number, or any."""
+    """Return a random number in the range, biased toward its ends and small values."""
     return random.choice((low, high, max(low, random.randint(-1, 1)), random.randint(low, high)))
 
 
@@ -48,7 +48,7 @@ SCALARS: dict[str, Callable[[Random], Any]] = {
 
 
 def our_class(api_key: int, name: str, direction: Direction) -> type[Any]:
-    """The generated class of a struct. A name that two structs share begins with Request or Response."""
+    """Return the generated class of a struct. A name that two structs share is prefixed with Request or Response."""
     module = import_module(f"kcli_protocol.messages.{APIS[api_key][0]}")
     prefixed = direction.name.capitalize() + name
     entity: type[Any] = getattr(module, prefixed) if hasattr(module, prefixed) else getattr(module, name)
@@ -56,7 +56,7 @@ def our_class(api_key: int, name: str, direction: Direction) -> type[Any]:
 
 
 def random_messages(api_key: int, direction: Direction, entity: type[Any]) -> Iterator[Any]:
-    """Messages of ours, with a value in every field that kio's class for one version has; the same in each run."""
+    """Yield deterministic random messages with a value in every field of kio's class for one version."""
     for seed in seeds(3, thorough=30):
         yield _random_struct(Random(f"{entity.__module__} {seed}"), api_key, direction, entity)
 
@@ -117,7 +117,7 @@ def kio_read(data: bytes, entity: type[Any]) -> Any:
 
 
 def as_version(message: Any, api_key: int, direction: Direction, entity: type[Any]) -> Any:
-    """A message of the newest version after it was encoded and decoded in an older one."""
+    """Return what a message of the newest version becomes when encoded and decoded in an older version."""
     known = {field.name: field for field in fields_of(entity)}
     ours = type(message)
     values = {}
@@ -129,8 +129,10 @@ def as_version(message: Any, api_key: int, direction: Direction, entity: type[An
             value = () if old.array else ""
         elif old.entity is not None and value is not None:
             inner = old.entity
-            rows = tuple(as_version(row, api_key, direction, inner) for row in (value if old.array else (value,)))
-            value = rows if old.array else rows[0]
+            elements = tuple(
+                as_version(element, api_key, direction, inner) for element in (value if old.array else (value,))
+            )
+            value = elements if old.array else elements[0]
         values[field.name] = value
     return ours(**values)
 

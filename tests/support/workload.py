@@ -1,8 +1,8 @@
 """Real clients under load while a test causes faults, and the history of their events (tests/support/history.py).
 
-Producers are librdkafka's, idempotent, acks all; each value is sent once and named after its client and number. A
-reader follows all partitions from their start, and asks for their ends. All write events to one list; a value's filler
-is sent and checked, and not written down.
+The producers are librdkafka's, idempotent, with acks=all; each value is sent once and named after its client and
+number. A reader follows all partitions from their start, and requests their end offsets. All clients append events to
+one list. The padding of a value is sent and checked, but not recorded.
 """
 
 import threading
@@ -17,18 +17,18 @@ from tests.support import history
 from tests.support.clients import consume, librdkafka_consumer
 from tests.support.history import FINAL, Event
 
-MAX_UNANSWERED = 500
+MAX_UNACKNOWLEDGED = 500
 FLUSH_S = 60
 PAUSE_S = 0.01
 FILLER = "."
-# What a broker says only when it did not write: everything else may have happened.
+# Errors that a broker returns only if it did not write; after any other error the write may have happened.
 REFUSALS = {"MSG_SIZE_TOO_LARGE", "INVALID_TIMESTAMP", "TOPIC_AUTHORIZATION_FAILED", "INVALID_MSG"}
 LOST_PLACE = (confluent_kafka.KafkaError._AUTO_OFFSET_RESET, confluent_kafka.KafkaError.OFFSET_OUT_OF_RANGE)
 Kind = Literal["invoke", "ok", "fail", "info"]
 
 
 class Workload:
-    """`start`, break things, `stop`; then `judge`."""
+    """A producer and consumer load: call `start`, inject faults, call `stop`, then check the history with `judge`."""
 
     def __init__(
         self,
@@ -39,18 +39,18 @@ class Workload:
         value_bytes: int = 100,
         *,
         rate: float | None = None,
-        max_unanswered: int = MAX_UNANSWERED,
+        max_unanswered: int = MAX_UNACKNOWLEDGED,
         settings: Mapping[str, Any] | None = None,
     ) -> None:
         """
-        rate            records a second of one producer; None: as many as it can
-        max_unanswered  records of one producer that may be on their way
-        settings        of the producers, before those that a history needs
+        rate            records per second of each producer; None: unlimited
+        max_unanswered  the maximum number of unacknowledged records of each producer
+        settings        producer configs; the configs that the history needs override them
         """
         self.events: list[Event] = []  # list.append is atomic: no lock
-        self.last_ok_ns = [0] * partitions  # when each partition acknowledged something last
-        self.fatal: list[str] = []  # what ended a producer: the broker no longer has what it acknowledged
-        self.lost_places: list[str] = []  # where the reader was told that what it had read is not there
+        self.last_ok_ns = [0] * partitions  # the time of each partition's last acknowledgement
+        self.fatal: list[str] = []  # fatal producer errors: the broker has lost records that it acknowledged
+        self.lost_places: list[str] = []  # errors of the reader whose position was out of range
         self._bootstrap, self._topic, self._partitions = bootstrap, topic, partitions
         self._names = [f"{topic}-{partition}" for partition in range(partitions)]
         self._filler = FILLER * value_bytes
@@ -88,11 +88,11 @@ class Workload:
     def judge(self) -> list[history.Anomaly]:
         """Read every partition from its start, and check the history against it."""
         for partition in range(self._partitions):
-            rows = [
+            records = [
                 (r.offset, self._value(r.value or b""))
                 for r in consume(self._bootstrap, self._topic, partition=partition)
             ]
-            self._note("ok", "poll", FINAL, partition, rows=tuple(rows), start=0)
+            self._note("ok", "poll", FINAL, partition, rows=tuple(records), start=0)
         return history.check(self.events)
 
     def _guard(self, main: Any, name: str) -> None:
@@ -110,7 +110,7 @@ class Workload:
         self.events.append(Event(kind, operation, monotonic_ns(), client, self._names[partition], **fields))
 
     def _value(self, data: bytes) -> str:
-        """A value without its padding; the whole value if the padding is damaged."""
+        """Return a value without its padding; if the padding has the wrong length, the size is appended."""
         value = data.decode(errors="replace").rstrip(FILLER)
         return value if len(data) == len(value) + len(self._filler) else f"{value} of {len(data)} bytes"
 
@@ -151,32 +151,32 @@ class Workload:
                 producer.poll(PAUSE_S)
                 began = (
                     monotonic() - number / self._rate if self._rate else began
-                )  # what it missed, it need not catch up
+                )  # the producer need not catch up on missed sends
         unsent = producer.flush(FLUSH_S)
         assert not unsent, f"{name} waited {FLUSH_S} s for {unsent} answers"
 
     def _read(self, name: str) -> None:
         places = [TopicPartition(self._topic, partition, 0) for partition in range(self._partitions)]
-        asked_s = monotonic()
+        requested_s = monotonic()
         with librdkafka_consumer(self._bootstrap, {"enable.partition.eof": False, "log_level": 0}) as consumer:
             consumer.assign(places)
             while not self._stopping.is_set():
                 self._polled(name, consumer.consume(1000, 0.1))
-                if monotonic() - asked_s > 0.5:
-                    asked_s = monotonic()
-                    self._ask_ends(name, consumer, places)
+                if monotonic() - requested_s > 0.5:
+                    requested_s = monotonic()
+                    self._request_end_offsets(name, consumer, places)
 
     def _polled(self, name: str, messages: Sequence[Any]) -> None:
-        rows: dict[int, list[history.Row]] = {}
+        records: dict[int, list[history.Row]] = {}
         for message in messages:
             if not message.error():
-                rows.setdefault(message.partition(), []).append((message.offset(), self._value(message.value())))
+                records.setdefault(message.partition(), []).append((message.offset(), self._value(message.value())))
             elif message.error().code() in LOST_PLACE:
                 self.lost_places.append(f"{self._names[message.partition()]}: {message.error().str()}")
-        for partition, offsets in rows.items():
+        for partition, offsets in records.items():
             self._note("ok", "poll", name, partition, rows=tuple(offsets))
 
-    def _ask_ends(self, name: str, consumer: Any, places: Sequence[TopicPartition]) -> None:
+    def _request_end_offsets(self, name: str, consumer: Any, places: Sequence[TopicPartition]) -> None:
         for place in places:
             self._note("invoke", "end", name, place.partition)
             try:

@@ -1,25 +1,25 @@
-"""A cluster in memory that implements Admin, and the text that describes it, for golden tests of commands.
+"""An in-memory cluster that implements Admin, and the script language that describes it, for golden tests.
 
-broker 1 2 3 4                              these brokers live; `broker 4 gone` takes one away
-cut 1                                       this broker is cut off: the others take it for dead, and it still answers
-mute 2 3                                    these brokers do not answer, and the cluster has not noticed
-topic orders 1:123:123 -:23:2:3:1           partitions as leader:replicas:isr[:elr[:last known elr]]; `-` is nobody
-set orders retention.ms=5                   a setting of the topic, or of a broker; `default KEY=VALUE` is the cluster's
-move orders 0 +4 -1                         a reassignment under way; `finish orders 0` ends it, `finish` all
-lag 2                                       so many moves of replicas to other directories come too early
-lasts 3                                     all reassignments end when they have been listed so often
+broker 1 2 3 4                              these brokers are alive; `broker 4 gone` removes one
+cut 1                                       this broker is cut off: the others consider it dead, but it still responds
+mute 2 3                                    these brokers do not respond, and the cluster has not noticed
+topic orders 1:123:123 -:23:2:3:1           partitions as leader:replicas:isr[:elr[:last known elr]]; `-`: no leader
+set orders retention.ms=5                   a config of the topic, or of a broker; `default KEY=VALUE` is the cluster's
+move orders 0 +4 -1                         a reassignment in progress; `finish orders 0` ends it, `finish` ends all
+lag 2                                       this many moves between log directories get REPLICA_NOT_AVAILABLE
+lasts 3                                     all reassignments end after they have been listed this many times
 rack 1 a                                    the rack of a broker
 dirs 1 /data/a /data/b                      the log directories of a broker; `offline /data/b` is one that failed
 place orders 0 1 /data/b                    the directory of a replica, on a broker; `future`: the one that it moves to
-refuse CODE METHOD                          the broker answers METHOD with this error, once
+refuse CODE METHOD                          the broker responds to METHOD with this error, once
 voter 2 1700000000000                       a controller, and when it was up to date; the first broker leads them
 old                                         brokers that know neither topic ids nor ELRs
-log, group, member, commit                  as tests/support/world_groups.py has them
-share, reader, begin                        as tests/support/world_shares.py has them
-streams, part, thread, node, without        as tests/support/world_streams.py has them
-txn, producer                               as tests/support/world_transactions.py has them
-speaks                                      as tests/support/world_versions.py has it
-acl                                         as tests/support/world_acls.py has it
+log, group, member, commit                  see tests/support/world_groups.py
+share, reader, begin                        see tests/support/world_shares.py
+streams, part, thread, node, without        see tests/support/world_streams.py
+txn, producer                               see tests/support/world_transactions.py
+speaks                                      see tests/support/world_versions.py
+acl                                         see tests/support/world_acls.py
 file NAME TEXT                              a file, where commands find it by the path NAME; \\n in it is a newline
 terminal kcli topics list                   a command whose standard output is a terminal of 80 columns, without colours
 kcli topics --list                          a command; standard error is marked `! `, a failing exit code `exit 1`
@@ -80,7 +80,7 @@ from tests.support.world_versions import SPOKEN, VersionsScript, VersionsWorld
 UNKNOWN_TOPIC, INVALID_TOPIC, EXISTS, BAD_PARTITIONS, BAD_FACTOR, BAD_ASSIGNMENT = 3, 17, 36, 37, 38, 39
 NOT_REGISTERED, NO_ANSWER = 102, 13
 BUILT_IN = {"min.insync.replicas": "1"}
-ENTRY = re.compile(r"\b20[2-9]\d{5}-\d{6}(-\d+)?\b")  # a journal's entry, named after the time
+ENTRY = re.compile(r"\b20[2-9]\d{5}-\d{6}(-\d+)?\b")  # the id of a journal entry, which is its time
 LEGAL = frozenset("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-")
 
 
@@ -117,7 +117,7 @@ class World(
         self.cut_off: set[int] = set()
         self.topics: dict[str, Topic] = {}
         self.settings: dict[str, dict[str, str]] = {}
-        self.in_files: set[tuple[str, str]] = set()  # (broker, setting) of those that server.properties have
+        self.in_files: set[tuple[str, str]] = set()  # (broker, config) of the configs that are set in server.properties
         self.defaults: dict[str, str] = {}
         self.refusals: dict[str, int] = {}
         self.has_denied = False
@@ -135,7 +135,7 @@ class World(
         pass
 
     def connected(self, connection: Connection) -> "World | CutOff":
-        """The cluster as the brokers of this connection report it."""
+        """Return the cluster as the bootstrap brokers of this connection see it."""
         hosts = {host for host, _ in connection.bootstrap}
         return CutOff(self) if hosts and hosts <= {f"host{broker}" for broker in self.cut_off} else self
 
@@ -176,8 +176,8 @@ class World(
         validate_only: bool = False,
     ) -> Mapping[str, Refused | None]:
         self._called("create_partitions")
-        rows = assignments or {}
-        return {name: self._grown(name, count, rows.get(name), validate_only) for name, count in counts.items()}
+        by_topic = assignments or {}
+        return {name: self._grown(name, count, by_topic.get(name), validate_only) for name, count in counts.items()}
 
     def describe_configs(
         self,
@@ -188,31 +188,32 @@ class World(
         synonyms: bool = False,
     ) -> Mapping[ConfigResource, tuple[Setting, ...] | Refused]:
         self._called("describe_configs")
-        found: dict[ConfigResource, tuple[Setting, ...] | Refused] = {}
+        results: dict[ConfigResource, tuple[Setting, ...] | Refused] = {}
         for resource in resources:
             if resource.kind == "broker":
                 away = resource.name and int(resource.name) in self.mute
-                found[resource] = Refused(NO_ANSWER) if away else self._of_broker(resource.name)
+                results[resource] = Refused(NO_ANSWER) if away else self._of_broker(resource.name)
                 continue
             settings = [
                 s for s in self._settings(resource.name) if defaults is None or not s.default or s.name in defaults
             ]
-            found[resource] = tuple(settings) if resource.name in self.topics else Refused(UNKNOWN_TOPIC)
-        return found
+            results[resource] = tuple(settings) if resource.name in self.topics else Refused(UNKNOWN_TOPIC)
+        return results
 
     def incremental_alter_configs(
         self, changes: Mapping[ConfigResource, Sequence[SettingChange]], *, validate_only: bool = False
     ) -> Mapping[ConfigResource, Refused | None]:
         self._called("incremental_alter_configs")
         refused = {change: no for change in changes if (no := self._unable(change))}
-        for resource, wanted in changes.items():
-            new = [row.name for row in wanted if row.operation != "delete"]  # brokers delete what they do not know
+        for resource, config_changes in changes.items():
+            # Brokers accept the deletion of unknown configs.
+            new = [change.name for change in config_changes if change.operation != "delete"]
             if resource.kind == "topic" and (odd := next((name for name in new if name not in TOPIC), None)):
                 refused.setdefault(resource, Refused(ErrorCode.INVALID_CONFIG, f"Unknown topic config name: {odd}"))
             if resource in refused or validate_only:
                 continue
             settings = self.settings.setdefault(resource.name, {})
-            for change in wanted:
+            for change in config_changes:
                 items = [item for item in settings.pop(change.name, "").split(",") if item]
                 if change.operation == "set" and change.value is not None:
                     settings[change.name] = change.value
@@ -234,10 +235,10 @@ class World(
         return None
 
     def pause(self, seconds: float) -> None:
-        """No time passes in this cluster."""
+        """Do nothing: no time passes in this cluster."""
 
     def fail_over_quota(self) -> None:
-        """This cluster never waits."""
+        """Do nothing: this cluster never throttles."""
 
     def cluster_id(self) -> str | None:
         return self.describe_cluster().id
@@ -248,7 +249,7 @@ class World(
         return Cluster("world", min(self.brokers), tuple(broker for _, broker in sorted(seen.items())))
 
     def lacks_cluster_acls(self) -> bool:
-        """A world denies a request only as Apache Kafka does: for want of an ACL."""
+        """Return whether a request was denied; as in Apache Kafka, that happens only for lack of an ACL."""
         return self.has_denied
 
     def unregister_broker(self, broker: int) -> None:
@@ -288,16 +289,16 @@ class World(
             raise Refused(self.refusals.pop(method))
 
     def _seen(self, topic: Topic) -> Topic:
-        rows = [
+        partitions = [
             partition._replace(offline=tuple(replica for replica in partition.replicas if replica not in self.brokers))
             for partition in topic.partitions
         ]
-        topic = topic._replace(partitions=tuple(rows))
+        topic = topic._replace(partitions=tuple(partitions))
         return _without_elr(topic) if self.old else topic
 
     def _of_broker(self, name: str) -> tuple[Setting, ...]:
         own = self.settings.get(name, {})
-        secret = {SUPER_USERS, ALLOW_IF_NO_ACL}  # to brokers these are settings of somebody else: a plugin
+        secret = {SUPER_USERS, ALLOW_IF_NO_ACL}  # brokers hide these configs, because they belong to a plugin
         return tuple(
             Setting(key, None if key in secret else own[key], self._source(name, key), key in secret)
             for key in sorted(own)
@@ -313,25 +314,25 @@ class World(
         levels = [(own, "DYNAMIC_TOPIC_CONFIG"), (self.defaults, "DYNAMIC_DEFAULT_BROKER_CONFIG")]
         levels.append((BUILT_IN, "DEFAULT_CONFIG"))
         names = dict.fromkeys([*BUILT_IN, *sorted(own.keys() | self.defaults)])
-        found = [next((key, level[key], source) for level, source in levels if key in level) for key in names]
-        return tuple(Setting(*row) for row in found)
+        resolved = [next((key, level[key], source) for level, source in levels if key in level) for key in names]
+        return tuple(Setting(*fields) for fields in resolved)
 
-    def _created(self, wanted: NewTopic, validate_only: bool) -> CreatedTopic | Refused:
-        name, rows = wanted.name, wanted.assignment
-        alike = [other for other in self.topics if other.replace(".", "_") == name.replace(".", "_")]
+    def _created(self, new_topic: NewTopic, validate_only: bool) -> CreatedTopic | Refused:
+        name, assignment = new_topic.name, new_topic.assignment
+        alike = [existing for existing in self.topics if existing.replace(".", "_") == name.replace(".", "_")]
         if refused := _illegal(name):
             return refused
         if name in alike:
             return Refused(EXISTS, f"Topic '{name}' already exists.")
         if alike:
             return Refused(INVALID_TOPIC, f"Topic '{name}' collides with existing topic: {alike[0]}")
-        unknown = [broker for row in rows for broker in row if broker not in self.brokers]
+        unknown = [broker for replicas in assignment for broker in replicas if broker not in self.brokers]
         if unknown:
             return Refused(
                 BAD_ASSIGNMENT,
                 f"The manual partition assignment includes broker {unknown[0]}, but no such broker is registered.",
             )
-        factor = wanted.replication_factor or 1
+        factor = new_topic.replication_factor or 1
         if factor > len(self.brokers):
             return Refused(
                 BAD_FACTOR,
@@ -339,15 +340,15 @@ class World(
                 f"be reached because only {len(self.brokers)} broker(s) are registered or some brokers have all their "
                 "log directories cordoned.",
             )
-        rows = rows or tuple(self._placed(index, factor) for index in range(wanted.partitions or 1))
+        assignment = assignment or tuple(self._placed(index, factor) for index in range(new_topic.partitions or 1))
         if validate_only:
-            return CreatedTopic(name, ZERO_ID, len(rows), len(rows[0]))
-        topic = self.add(name, [_healthy(index, row) for index, row in enumerate(rows)])
-        self.settings[name] = dict(wanted.configs)
-        return CreatedTopic(name, topic.id, len(rows), len(rows[0]))
+            return CreatedTopic(name, ZERO_ID, len(assignment), len(assignment[0]))
+        topic = self.add(name, [_healthy(index, replicas) for index, replicas in enumerate(assignment)])
+        self.settings[name] = dict(new_topic.configs)
+        return CreatedTopic(name, topic.id, len(assignment), len(assignment[0]))
 
     def _grown(
-        self, name: str, count: int, rows: Sequence[Sequence[int]] | None, validate_only: bool
+        self, name: str, count: int, assignment: Sequence[Sequence[int]] | None, validate_only: bool
     ) -> Refused | None:
         if name not in self.topics:
             return Refused(UNKNOWN_TOPIC)
@@ -360,15 +361,15 @@ class World(
                 BAD_PARTITIONS,
                 f"The topic {name} currently has {have} partition(s); {count} would not be an increase.",
             )
-        if rows is not None and len(rows) != count - have:
+        if assignment is not None and len(assignment) != count - have:
             return Refused(
                 BAD_ASSIGNMENT,
-                f"Attempted to add {count - have} additional partition(s), but only {len(rows)} assignment(s) "
+                f"Attempted to add {count - have} additional partition(s), but only {len(assignment)} assignment(s) "
                 "were specified.",
             )
         factor = len(topic.partitions[0].replicas)
-        placed = rows or [self._placed(index, factor) for index in range(have, count)]
-        added = [_healthy(have + at, row) for at, row in enumerate(placed)]
+        placed = assignment or [self._placed(index, factor) for index in range(have, count)]
+        added = [_healthy(have + at, replicas) for at, replicas in enumerate(placed)]
         if not validate_only:
             self.topics[name] = topic._replace(partitions=(*topic.partitions, *added))
         return None
@@ -388,7 +389,7 @@ class Script(
     AclsScript,
     TelemetryScript,
 ):
-    """Runs the lines of a golden text on one cluster in memory."""
+    """Runs the lines of a golden test script on one in-memory cluster."""
 
     world: World
 
@@ -422,15 +423,15 @@ class Script(
         self.world.cut_off.add(int(broker))
         self._broker(broker, "gone")
 
-    def _topic(self, name: str, *rows: str) -> None:
-        self.world.add(name, [_partition(index, row) for index, row in enumerate(rows)])
+    def _topic(self, name: str, *specs: str) -> None:
+        self.world.add(name, [_partition(index, spec) for index, spec in enumerate(specs)])
 
     def _set(self, name: str, *pairs: str) -> None:
         self.world.settings.setdefault(name, {}).update(_pairs(pairs))
         self.world.in_files -= {(name, setting) for setting in _pairs(pairs)}
 
     def _properties(self, broker: str, *pairs: str) -> None:
-        """Settings in a broker's server.properties."""
+        """Set configs in a broker's server.properties."""
         self._set(broker, *pairs)
         self.world.in_files.update((broker, name) for name in _pairs(pairs))
 
@@ -443,11 +444,11 @@ class Script(
         self.world.moves[TopicPartition(name, int(index))] = Reassignment(name, int(index), replicas, adding, removing)
 
     def _finish(self, *words: str) -> None:
-        for key in [(words[0], int(words[1]))] if words else list(self.world.moves):
-            self.world.finish(key)
+        for partition in [(words[0], int(words[1]))] if words else list(self.world.moves):
+            self.world.finish(partition)
 
-    def _lasts(self, looks: str) -> None:
-        self.world.lasts = int(looks)
+    def _lasts(self, polls: str) -> None:
+        self.world.lasts = int(polls)
 
     def _lag(self, count: str) -> None:
         self.world.lag = int(count)
@@ -546,8 +547,8 @@ def run(args: Sequence[str], world: Any, home: Path, *, columns: int | None = No
 
 
 def _partition(index: int, text: str) -> Partition:
-    leader, *rows = text.split(":")
-    replicas, isr, elr, known = (*(tuple(map(int, row)) for row in rows), (), ())[:4]
+    leader, *lists = text.split(":")
+    replicas, isr, elr, known = (*(tuple(map(int, digits)) for digits in lists), (), ())[:4]
     return Partition(index, None if leader == "-" else int(leader), replicas, isr, elr, known)
 
 

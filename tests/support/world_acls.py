@@ -1,7 +1,7 @@
 """The ACLs of kcli's Admin port, in memory.
 
 acl TOPIC orders User:ann READ           an ACL for all hosts; `acl TOPIC web. User:ann READ PREFIXED` is for a prefix
-supports metadata.version 30             the highest level of the nodes: these do not match ranges of addresses
+supports metadata.version 30             the highest level that the nodes support; this level has no address ranges
 """
 
 from collections.abc import Collection, Mapping
@@ -20,7 +20,7 @@ class AclsWorld:
     def describe_acls(self, pattern: ResourcePattern | None = None, principal: str | None = None) -> tuple[Acl, ...]:
         self._called("describe_acls")
         acls = (acl for acl in self.acls if principal in (None, acl.entry.principal))
-        return tuple(sorted(acl for acl in acls if pattern is None or _meant(pattern, acl.pattern)))
+        return tuple(sorted(acl for acl in acls if pattern is None or _pattern_matches(pattern, acl.pattern)))
 
     def create_acls(self, acls: Collection[Acl]) -> Mapping[Acl, Refused | None]:
         self._called("create_acls")
@@ -32,20 +32,24 @@ class AclsWorld:
         removed = {}
         for removal in removals:
             matching = {
-                acl for acl in self.acls if _meant(removal.pattern, acl.pattern) and removal.entry in (None, acl.entry)
+                acl
+                for acl in self.acls
+                if _pattern_matches(removal.pattern, acl.pattern) and removal.entry in (None, acl.entry)
             }
             self.acls -= matching
             removed[removal] = tuple(sorted(matching))
         return removed
 
 
-def _meant(wanted: ResourcePattern, there: ResourcePattern) -> bool:
-    """Source: KIP-290."""
-    if wanted.kind != there.kind:
+def _pattern_matches(pattern_filter: ResourcePattern, pattern: ResourcePattern) -> bool:
+    """Return whether a resource pattern matches an ACL filter. Source: KIP-290."""
+    if pattern_filter.kind != pattern.kind:
         return False
-    if wanted.match != "MATCH":
-        return wanted.name == there.name and wanted.match in ("ANY", there.match)
-    return there.name in (EVERY, wanted.name) or (there.match == "PREFIXED" and wanted.name.startswith(there.name))
+    if pattern_filter.match != "MATCH":
+        return pattern_filter.name == pattern.name and pattern_filter.match in ("ANY", pattern.match)
+    return pattern.name in (EVERY, pattern_filter.name) or (
+        pattern.match == "PREFIXED" and pattern_filter.name.startswith(pattern.name)
+    )
 
 
 class AclsScript:

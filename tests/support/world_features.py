@@ -10,8 +10,12 @@ INVALID_UPDATE = 95
 
 class FeaturesWorld:
     def __init__(self) -> None:
-        rows = Feature("metadata.version", 7, 33, 30), Feature("share.version", 0, 1, 1), Feature("x.version", 0, 9, 4)
-        self.features = {row.name: row for row in rows}
+        features = (
+            Feature("metadata.version", 7, 33, 30),
+            Feature("share.version", 0, 1, 1),
+            Feature("x.version", 0, 9, 4),
+        )
+        self.features = {feature.name: feature for feature in features}
         self.features_epoch = 1
 
     def describe_features(self, node: int | None = None) -> Features:

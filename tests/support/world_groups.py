@@ -1,12 +1,12 @@
-"""Offsets and groups of the world in memory (tests/support/world.py): its part of the Admin port, and of its texts.
+"""Offsets and groups of the in-memory cluster (tests/support/world.py): their Admin methods and script lines.
 
-log orders 0 5 20 [2000 10]                 the log of a partition: start, end, and the times of its records: that of
-                                            offset 0, and what each later one adds (ms); without a line: empty
+log orders 0 5 20 [2000 10]                 a partition's log: start, end, and record timestamps: that of
+                                            offset 0, and the step per offset (ms); logs are empty by default
 group g Consumer consumer Stable [range]    a group: type, protocol (- for none), state, assignor
-member g m-1 orders:0,1 [instance-1]        a member of it, what it is assigned (- for nothing), its instance id
-commit g orders 0 12 [3]                    what the group has committed for a partition, and the leader epoch
-away g                                      nobody answers for the group
-now 1700000000000                           the time by the clock on the wall, which stands still
+member g m-1 orders:0,1 [instance-1]        a group member, its assignment (- for none), its instance id
+commit g orders 0 12 [3]                    the group's committed offset for a partition, and the leader epoch
+away g                                      the group's coordinator is not available
+now 1700000000000                           the wall-clock time, which does not advance
 """
 
 import struct
@@ -35,7 +35,7 @@ OUT_OF_RANGE, UNKNOWN_TOPIC, LEADER_NOT_AVAILABLE, NO_COORDINATOR, UNKNOWN_MEMBE
 NON_EMPTY, NOT_FOUND, SUBSCRIBED = 68, 69, 86
 NO_ANSWER = 13
 BATCH, BATCHES, NO_CODEC = 10, 20, 0
-EPOCH = 2  # of all groups that have one
+EPOCH = 2  # of all groups that have an epoch
 
 
 class Log(NamedTuple):
@@ -45,18 +45,18 @@ class Log(NamedTuple):
     step_ms: int = 0
 
     def at(self, time: int) -> LogPosition | Refused:
-        """The answer of ListOffsets."""
+        """Return the ListOffsets result for a timestamp."""
         if time in (EARLIEST, EARLIEST_LOCAL, LATEST):
             return LogPosition(self.end if time == LATEST else self.start)
         if time == MAX_TIMESTAMP:
             return LogPosition(self.end - 1, self.time_of(self.end - 1)) if self.end > self.start else LogPosition(-1)
         if time < 0:
             return Refused(UNSUPPORTED)
-        found = next((each for each in range(self.start, self.end) if self.time_of(each) >= time), -1)
-        return LogPosition(found, self.time_of(found) if found >= 0 else -1)
+        first = next((offset for offset in range(self.start, self.end) if self.time_of(offset) >= time), -1)
+        return LogPosition(first, self.time_of(first) if first >= 0 else -1)
 
     def read(self, offset: int) -> bytes:
-        """A few batches, beginning with the one that contains an offset."""
+        """Return a few batches, beginning with the batch that contains `offset`."""
         places = range(offset // BATCH * BATCH, self.end, BATCH)[:BATCHES]
         return b"".join(self.batch(max(offset, place)) for place in places)
 
@@ -64,8 +64,8 @@ class Log(NamedTuple):
         """The batch that contains an offset. Batches begin at multiples of BATCH."""
         base = max(self.start, offset // BATCH * BATCH)
         open_batch = OpenBatch(self.time_of(base))
-        for each in range(base, min(self.end, base + BATCH)):
-            open_batch.add(None, b"", (), self.time_of(each))
+        for record_offset in range(base, min(self.end, base + BATCH)):
+            open_batch.add(None, b"", (), self.time_of(record_offset))
         header, body = open_batch.close(NO_CODEC).pieces()
         return struct.pack(">q", base) + header[8:] + body if offset < self.end else b""
 
@@ -96,15 +96,15 @@ class GroupsWorld:
         self, times: Mapping[TopicPartition, int], *, committed_only: bool = False
     ) -> Mapping[TopicPartition, LogPosition | Refused]:
         self._called("list_offsets")
-        found = {
+        positions = {
             partition: self._troubled(partition) or self.logs.get(partition, Log()).at(time)
             for partition, time in times.items()
         }
         for partition, time in times.items() if committed_only else ():
-            open_at = [each.start for each in self.producers.get(partition, ()) if each.start is not None]
+            open_at = [producer.start for producer in self.producers.get(partition, ()) if producer.start is not None]
             if open_at and time == LATEST:
-                found[partition] = LogPosition(min(open_at))
-        return found
+                positions[partition] = LogPosition(min(open_at))
+        return positions
 
     def delete_records(self, offsets: Mapping[TopicPartition, int]) -> Mapping[TopicPartition, int | Refused]:
         self._called("delete_records")
@@ -162,19 +162,19 @@ class GroupsWorld:
 
     def delete_groups(self, groups: Collection[str]) -> Mapping[str, Refused | None]:
         self._called("delete_groups")
-        answers: dict[str, Refused | None] = {}
+        results: dict[str, Refused | None] = {}
         for name in groups:
             absent = name not in self.groups
-            answers[name] = Refused(NOT_FOUND) if absent else Refused(NON_EMPTY) if self.members.get(name) else None
-            if answers[name] is None:
+            results[name] = Refused(NOT_FOUND) if absent else Refused(NON_EMPTY) if self.members.get(name) else None
+            if results[name] is None:
                 del self.groups[name]
                 self.committed.pop(name, None)
-        return answers
+        return results
 
     def read_replicas(
         self, broker: int, offsets: Mapping[TopicPartition, int], *, most_bytes: int, wait_ms: int
     ) -> Mapping[TopicPartition, ReplicaData | Refused]:
-        """Readers are always at the end of the log."""
+        """Return no data: readers are always at the end of the log."""
         self._called("read_replicas")
         return {partition: ReplicaData(offset, b"") for partition, offset in offsets.items()}
 
@@ -184,12 +184,16 @@ class GroupsWorld:
         self.members[group] = [member for member in self.members[group] if member.id not in removed_ids]
 
     def _missing(self, missing: dict[FailedItem, Refused] | None, kept_in: str) -> None:
-        """The errors of partitions whose groups cannot be listed."""
+        """Add to `missing` the errors of mute brokers and of leaderless partitions of the internal topic `kept_in`."""
         if missing is not None:
             missing.update({broker: Refused(NO_ANSWER) for broker in self.mute})
-            rows = self.topics[kept_in].partitions if kept_in in self.topics else ()
+            partitions = self.topics[kept_in].partitions if kept_in in self.topics else ()
             missing.update(
-                {TopicPartition(kept_in, row.id): Refused(LEADER_NOT_AVAILABLE) for row in rows if row.leader is None}
+                {
+                    TopicPartition(kept_in, partition.id): Refused(LEADER_NOT_AVAILABLE)
+                    for partition in partitions
+                    if partition.leader is None
+                }
             )
 
     def _group(self, name: str) -> Group | Refused:
@@ -214,14 +218,14 @@ class GroupsWorld:
         return start
 
     def _troubled(self, partition: TopicPartition) -> Refused | None:
-        rows = self.topics[partition[0]].partitions if partition[0] in self.topics else ()
-        if partition[1] >= len(rows):
+        partitions = self.topics[partition[0]].partitions if partition[0] in self.topics else ()
+        if partition[1] >= len(partitions):
             return Refused(UNKNOWN_TOPIC)
-        return Refused(LEADER_NOT_AVAILABLE) if rows[partition[1]].leader is None else None
+        return Refused(LEADER_NOT_AVAILABLE) if partitions[partition[1]].leader is None else None
 
 
 class GroupsScript:
-    """The part of Script for these lines: one method for each first word."""
+    """The part of Script for offsets and groups: one method for each first word of a line."""
 
     world: GroupsWorld
 
@@ -234,10 +238,12 @@ class GroupsScript:
 
     def _member(self, group: str, name: str, assigned: str, instance: str | None = None) -> None:
         topics = [] if assigned == "-" else [text.split(":") for text in assigned.split(";")]
-        rows = tuple(TopicPartition(topic, int(index)) for topic, indexes in topics for index in indexes.split(","))
+        assignment = tuple(
+            TopicPartition(topic, int(index)) for topic, indexes in topics for index in indexes.split(",")
+        )
         modern = self.world.groups[group].type == CONSUMER_TYPE
-        details = (EPOCH, rows, True) if modern else (None, (), None)
-        member = GroupMember(name, instance, f"app-{name}", "/127.0.0.1", rows, *details)
+        details = (EPOCH, assignment, True) if modern else (None, (), None)
+        member = GroupMember(name, instance, f"app-{name}", "/127.0.0.1", assignment, *details)
         self.world.members.setdefault(group, []).append(member)
 
     def _away(self, name: str) -> None:

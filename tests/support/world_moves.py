@@ -1,8 +1,9 @@
 """The part of World for elections, reassignments and log directories.
 
-A move begins at once and ends when the text says so, or all of them after `lasts` looks, or each after `steps` looks
-at it; at some looks other things happen, as `events` say. Each partition has SIZE bytes, of
-which a new replica has a part. A broker has one directory, /data/ID, unless the text gives it others.
+A reassignment begins at once. It ends when the script says so, or with all others after `lasts` polls, or after it has
+been polled `steps` times; a poll is a call of list_partition_reassignments. `events` schedules other changes for
+certain polls. Each partition has SIZE bytes, of which a new replica has a part. A broker has one directory, /data/ID,
+unless the script gives it others.
 """
 
 import shlex
@@ -35,8 +36,8 @@ class Moving:
         self.lag = 0
         self.disks: dict[int, list[str]] = {}
         self.offline: set[str] = set()
-        self.silent = 0  # after so many looks one is in vain
-        self.settle_dirs = False  # moves between directories end with the next look
+        self.silent = 0  # after this many polls, one poll raises Unreachable
+        self.settle_dirs = False  # moves between directories end with the next poll
         self.room: dict[int, tuple[int, int]] = {}
         self.places: dict[tuple[str, int, int], str] = {}
         self.futures: dict[tuple[str, int, int], str] = {}
@@ -51,18 +52,18 @@ class Moving:
         everything = [
             TopicPartition(name, index) for name, topic in self.topics.items() for index in range(len(topic.partitions))
         ]
-        answers = {
+        results = {
             partition: self._elected(kind, *partition)
             for partition in (everything if partitions is None else partitions)
         }
-        return {partition: no for partition, no in answers.items() if partitions or no is None or no.code != NOT_NEEDED}
+        return {partition: no for partition, no in results.items() if partitions or no is None or no.code != NOT_NEEDED}
 
     def _elected(self, kind: str, name: str, index: int) -> Refused | None:
         topic = self.topics.get(name)
         if topic is None or index >= len(topic.partitions):
             return Refused(UNKNOWN_TOPIC, f"No such {'topic' if topic is None else 'partition'} as {name}")
-        rows = list(topic.partitions)
-        partition, preferred = rows[index], rows[index].replicas[0]
+        partitions = list(topic.partitions)
+        partition, preferred = partitions[index], partitions[index].replicas[0]
         if partition.leader == preferred if kind == "PREFERRED" else partition.leader is not None:
             return Refused(NOT_NEEDED)
         able = [
@@ -72,8 +73,8 @@ class Moving:
         ]
         if not able or (kind == "PREFERRED" and able[0] != preferred):
             return Refused(PREFERRED_NOT_AVAILABLE if kind == "PREFERRED" else ELIGIBLE_NOT_AVAILABLE)
-        rows[index] = partition._replace(leader=able[0], isr=partition.isr or (able[0],))
-        self.topics[name] = topic._replace(partitions=tuple(rows))
+        partitions[index] = partition._replace(leader=able[0], isr=partition.isr or (able[0],))
+        self.topics[name] = topic._replace(partitions=tuple(partitions))
         return None
 
     def list_partition_reassignments(self) -> tuple[Reassignment, ...]:
@@ -82,8 +83,8 @@ class Moving:
         if self.lasts is not None:
             self.lasts -= 1
             if self.lasts == 0:
-                for key in list(self.moves):
-                    self.finish(key)
+                for partition in list(self.moves):
+                    self.finish(partition)
         self._looks += 1
         if 0 < self.silent < self._looks:
             self.silent = 0
@@ -94,32 +95,36 @@ class Moving:
         for happens in self.events.pop(self._looks, ()):
             happens()
         self._times.update([*self.moves])
-        for key in [*self.moves]:
-            if self.steps is not None and self._times[key] >= self.steps:
-                self.finish(key)
+        for partition in [*self.moves]:
+            if self.steps is not None and self._times[partition] >= self.steps:
+                self.finish(partition)
         return moves
 
-    def later(self, looks: int, happens: Callable[[], None]) -> None:
-        """Schedule an event for one of the next requests of the state."""
-        self.events.setdefault(self._looks + looks, []).append(happens)
+    def later(self, polls: int, happens: Callable[[], None]) -> None:
+        """Schedule an event for the poll that is `polls` polls from now."""
+        self.events.setdefault(self._looks + polls, []).append(happens)
 
     def alter_partition_reassignments(
         self, targets: Mapping[TopicPartition, Sequence[int] | None], *, allow_factor_change: bool = True
     ) -> Mapping[TopicPartition, Refused | None]:
         self._called("alter_partition_reassignments")
-        return {key: self._altered(key, target, allow_factor_change) for key, target in targets.items()}
+        return {
+            partition: self._altered(partition, target, allow_factor_change) for partition, target in targets.items()
+        }
 
-    def _altered(self, key: TopicPartition, target: Sequence[int] | None, allow_factor_change: bool) -> Refused | None:
-        topic = self.topics.get(key[0])
-        if topic is None or key[1] >= len(topic.partitions):
+    def _altered(
+        self, partition: TopicPartition, target: Sequence[int] | None, allow_factor_change: bool
+    ) -> Refused | None:
+        topic = self.topics.get(partition[0])
+        if topic is None or partition[1] >= len(topic.partitions):
             return Refused(UNKNOWN_TOPIC)
-        move = self.moves.pop(key, None)
+        move = self.moves.pop(partition, None)
         if target is None:
             if move is None:
                 return Refused(NO_MOVE)
-            self._hold(key, tuple(broker for broker in move.replicas if broker not in move.adding))
+            self._hold(partition, tuple(broker for broker in move.replicas if broker not in move.adding))
             return None
-        has = topic.partitions[key[1]].replicas
+        has = topic.partitions[partition[1]].replicas
         if move is not None:
             has = tuple(broker for broker in has if broker not in move.adding)
         if not allow_factor_change and len(target) != len(has):
@@ -127,24 +132,24 @@ class Moving:
         adding = tuple(broker for broker in target if broker not in has)
         removing = tuple(broker for broker in has if broker not in target)
         if adding or removing:
-            self.moves[key] = Reassignment(*key, (*target, *removing), adding, removing)
-        self._hold(key, (*target, *removing), adding)
+            self.moves[partition] = Reassignment(*partition, (*target, *removing), adding, removing)
+        self._hold(partition, (*target, *removing), adding)
         return None
 
-    def finish(self, key: TopicPartition) -> None:
+    def finish(self, partition: TopicPartition) -> None:
         """Complete a reassignment."""
-        move = self.moves.pop(key)
-        del self._times[key]
-        self._hold(key, tuple(broker for broker in move.replicas if broker not in move.removing))
+        move = self.moves.pop(partition)
+        del self._times[partition]
+        self._hold(partition, tuple(broker for broker in move.replicas if broker not in move.removing))
 
-    def _hold(self, key: TopicPartition, replicas: tuple[int, ...], adding: tuple[int, ...] = ()) -> None:
-        topic = self.topics[key[0]]
-        rows = list(topic.partitions)
+    def _hold(self, partition: TopicPartition, replicas: tuple[int, ...], adding: tuple[int, ...] = ()) -> None:
+        topic = self.topics[partition[0]]
+        partitions = list(topic.partitions)
         isr = tuple(broker for broker in replicas if broker not in adding)
-        led = rows[key[1]].leader
+        led = partitions[partition[1]].leader
         leader = led if led in isr else next((broker for broker in isr if broker in self.brokers), None)
-        rows[key[1]] = rows[key[1]]._replace(replicas=replicas, isr=isr, leader=leader)
-        self.topics[key[0]] = topic._replace(partitions=tuple(rows))
+        partitions[partition[1]] = partitions[partition[1]]._replace(replicas=replicas, isr=isr, leader=leader)
+        self.topics[partition[0]] = topic._replace(partitions=tuple(partitions))
 
     def describe_log_dirs(self, broker: int, *, partitions=None, remote: bool = False) -> tuple[LogDirectory, ...]:
         self._called("describe_log_dirs")
@@ -156,7 +161,8 @@ class Moving:
         if partitions is None:
             return directories
         return tuple(
-            row._replace(replicas=tuple(r for r in row.replicas if r[:2] in partitions)) for row in directories
+            directory._replace(replicas=tuple(r for r in directory.replicas if r[:2] in partitions))
+            for directory in directories
         )
 
     def _disks(self, broker: int) -> list[str]:
@@ -165,65 +171,65 @@ class Moving:
     def _directory(self, broker: int, path: str) -> LogDirectory:
         if path in self.offline:
             return LogDirectory(path, 56, ())
-        rows = []
+        replicas = []
         for topic in self.topics.values():
             for partition in topic.partitions:
-                key = (topic.name, partition.id, broker)
-                move = self.moves.get(key[:2])
+                replica_key = (topic.name, partition.id, broker)
+                move = self.moves.get(replica_key[:2])
                 size = COPIED if move and broker in move.adding else SIZE
-                if broker in partition.replicas and self.places.get(key, self._disks(broker)[0]) == path:
-                    rows.append(StoredReplica(topic.name, partition.id, size, 0, False))
-                if self.futures.get(key) == path:
-                    rows.append(StoredReplica(topic.name, partition.id, COPIED, 3, True))
+                if broker in partition.replicas and self.places.get(replica_key, self._disks(broker)[0]) == path:
+                    replicas.append(StoredReplica(topic.name, partition.id, size, 0, False))
+                if self.futures.get(replica_key) == path:
+                    replicas.append(StoredReplica(topic.name, partition.id, COPIED, 3, True))
         cordoned = self.settings.get(str(broker), {}).get("cordoned.log.dirs", "").split(",")
         is_cordoned = "*" in cordoned or path in cordoned
-        return LogDirectory(path, 0, tuple(sorted(rows)), *self.room.get(broker, (-1, -1)), is_cordoned)
+        return LogDirectory(path, 0, tuple(sorted(replicas)), *self.room.get(broker, (-1, -1)), is_cordoned)
 
     def alter_replica_log_dirs(
         self, broker: int, moves: Mapping[TopicPartition, str]
     ) -> Mapping[TopicPartition, Refused | None]:
         self._called("alter_replica_log_dirs")
-        return {key: self._placed_on_disk((*key, broker), path) for key, path in moves.items()}
+        return {partition: self._placed_on_disk((*partition, broker), path) for partition, path in moves.items()}
 
-    def _placed_on_disk(self, key: tuple[str, int, int], path: str) -> Refused | None:
-        if path not in self._disks(key[2]):
+    def _placed_on_disk(self, replica_key: tuple[str, int, int], path: str) -> Refused | None:
+        if path not in self._disks(replica_key[2]):
             return Refused(DIR_NOT_FOUND)
-        if self._directory(key[2], path).is_cordoned:
+        if self._directory(replica_key[2], path).is_cordoned:
             return Refused(BAD_ASSIGNMENT)
         if self.lag:
             self.lag -= 1
             return Refused(REPLICA_NOT_AVAILABLE)
-        if key[2] not in self.topics[key[0]].partitions[key[1]].replicas:
-            self.places[key] = path  # where the broker will create it
+        if replica_key[2] not in self.topics[replica_key[0]].partitions[replica_key[1]].replicas:
+            self.places[replica_key] = path  # where the broker will create it
             return Refused(REPLICA_NOT_AVAILABLE)
-        self.futures.pop(key, None)
-        if self.places.get(key, self._disks(key[2])[0]) != path:
-            self.futures[key] = path
+        self.futures.pop(replica_key, None)
+        if self.places.get(replica_key, self._disks(replica_key[2])[0]) != path:
+            self.futures[replica_key] = path
         return None
 
 
 class MovesScript:
-    """Lines of a golden text about reassignments."""
+    """The part of Script for reassignments: one method for each first word of a line."""
 
     world: Moving
 
     def __call__(self, text: str) -> str:
         raise NotImplementedError
 
-    def _steps(self, looks: str) -> None:
-        self.world.steps = int(looks) if looks != "never" else None
+    def _steps(self, polls: str) -> None:
+        self.world.steps = int(polls) if polls != "never" else None
 
-    def _at(self, looks: str, *line: str) -> None:
+    def _at(self, polls: str, *line: str) -> None:
         def happens() -> None:
             self(shlex.join(line))
 
-        self.world.later(int(looks), happens)
+        self.world.later(int(polls), happens)
 
     def _isr(self, name: str, index: str, *brokers: str) -> None:
         topic = self.world.topics[name]
-        rows = list(topic.partitions)
-        rows[int(index)] = rows[int(index)]._replace(isr=tuple(map(int, brokers)))
-        self.world.topics[name] = topic._replace(partitions=tuple(rows))
+        partitions = list(topic.partitions)
+        partitions[int(index)] = partitions[int(index)]._replace(isr=tuple(map(int, brokers)))
+        self.world.topics[name] = topic._replace(partitions=tuple(partitions))
 
     def _signal(self, name: str) -> None:
         signal.raise_signal(signal.Signals[name])
@@ -232,5 +238,5 @@ class MovesScript:
         self.world.room[int(broker)] = int(total), int(usable)
 
     def _settle(self) -> None:
-        """From now on, moves between log directories end with the next look."""
+        """From now on, let moves between log directories end with the next poll."""
         self.world.settle_dirs = True

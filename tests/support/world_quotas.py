@@ -13,13 +13,15 @@ class QuotasWorld:
         self.quotas: dict[Entity, dict[str, float]] = {}
         self.passwords: dict[str, dict[str, int]] = {}
 
-    def describe_client_quotas(self, wanted: Mapping[str, str | bool | None]) -> Mapping[Entity, Mapping[str, float]]:
+    def describe_client_quotas(
+        self, entity_filter: Mapping[str, str | bool | None]
+    ) -> Mapping[Entity, Mapping[str, float]]:
         return {
             entity: dict(values)
             for entity, values in self.quotas.items()
             if values
-            and {kind for kind, _ in entity} == set(wanted)
-            and all(wanted[kind] is True or wanted[kind] == name for kind, name in entity)
+            and {kind for kind, _ in entity} == set(entity_filter)
+            and all(entity_filter[kind] is True or entity_filter[kind] == name for kind, name in entity)
         }
 
     def alter_client_quotas(
@@ -33,16 +35,16 @@ class QuotasWorld:
         self, users: Collection[str] | None = None
     ) -> Mapping[str, tuple[Scram, ...] | Refused]:
         return {
-            user: tuple(Scram(*row) for row in sorted(rows.items()))
-            for user, rows in self.passwords.items()
+            user: tuple(Scram(*credential) for credential in sorted(credentials.items()))
+            for user, credentials in self.passwords.items()
             if users is None or user in users
         }
 
     def alter_user_scram_credentials(self, user: str, new: Sequence[NewScram], gone: Sequence[str]) -> None:
-        rows = self.passwords.setdefault(user, {})
-        if lost := [mechanism for mechanism in gone if mechanism not in rows]:
+        credentials = self.passwords.setdefault(user, {})
+        if lost := [mechanism for mechanism in gone if mechanism not in credentials]:
             raise Refused(RESOURCE_NOT_FOUND, f"Attempt to delete a user credential that does not exist: {lost[0]}")
-        self.passwords[user] = {name: times for name, times in rows.items() if name not in gone} | {
+        self.passwords[user] = {name: times for name, times in credentials.items() if name not in gone} | {
             credential.mechanism: credential.iterations for credential in new
         }
 

@@ -1,8 +1,8 @@
-"""Share groups of the world in memory (tests/support/world.py): their part of the Admin port, and of its texts.
+"""Share groups of the in-memory cluster (tests/support/world.py): their Admin methods and script lines.
 
 share g Stable              a share group, and its state
-reader g m-1 orders:0,1     a member of it, and what it is assigned (- for nothing)
-begin g orders 0 12 3       where the group is in a partition, and its lag (- for not known); -: nowhere yet
+reader g m-1 orders:0,1     a group member, and its assignment (- for none)
+begin g orders 0 12 3       the group's start offset in a partition (- for none yet), and its lag (- for unknown)
 """
 
 from collections.abc import Collection, Mapping
@@ -55,8 +55,8 @@ class SharesWorld:
         refused = self._absent(group) or (Refused(NON_EMPTY) if self.members.get(group) else None)
         if refused:
             raise refused
-        kept = self.begins.get(group, {})
-        self.begins[group] = {partition: start for partition, start in kept.items() if partition[0] not in topics}
+        starts = self.begins.get(group, {})
+        self.begins[group] = {partition: start for partition, start in starts.items() if partition[0] not in topics}
         return {name: None if name in self.topics else Refused(UNKNOWN_TOPIC) for name in topics}
 
     def delete_groups(self, groups: Collection[str]) -> Mapping[str, Refused | None]:
@@ -78,7 +78,7 @@ class SharesWorld:
 
 
 class SharesScript:
-    """The part of Script for these lines: one method for each first word."""
+    """The part of Script for share groups: one method for each first word of a line."""
 
     world: SharesWorld
 
@@ -87,8 +87,10 @@ class SharesScript:
 
     def _reader(self, group: str, name: str, assigned: str) -> None:
         topics = [] if assigned == "-" else [text.split(":") for text in assigned.split(";")]
-        rows = tuple(TopicPartition(topic, int(index)) for topic, indexes in topics for index in indexes.split(","))
-        member = GroupMember(name, None, f"app-{name}", "/127.0.0.1", rows, EPOCH)
+        assignment = tuple(
+            TopicPartition(topic, int(index)) for topic, indexes in topics for index in indexes.split(",")
+        )
+        member = GroupMember(name, None, f"app-{name}", "/127.0.0.1", assignment, EPOCH)
         self.world.members.setdefault(group, []).append(member)
 
     def _begin(self, group: str, topic: str, index: str, offset: str, lag: str = "-") -> None:

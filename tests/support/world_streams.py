@@ -1,4 +1,4 @@
-"""Groups of Kafka Streams in the world in memory (tests/support/world.py): their part of the Admin port and its texts.
+"""Streams groups of the in-memory cluster (tests/support/world.py): their Admin methods and script lines.
 
 streams g Stable                            a streams group, and its state
 part g 0 words - -                          a subtopology: source, repartition, changelog topics (- for none)
@@ -63,7 +63,7 @@ class StreamsWorld:
             return group._replace(description_status=NOT_STORED)
         stores = nodes.get("global", [])
         description = TopologyDescription(
-            tuple((part, tuple(rows)) for part, rows in nodes.items() if part != "global"),
+            tuple((part, tuple(part_nodes)) for part, part_nodes in nodes.items() if part != "global"),
             tuple(zip(stores[::2], stores[1::2], strict=True)),
         )
         return group._replace(description=description, description_status=AVAILABLE)
@@ -85,7 +85,7 @@ class StreamsWorld:
 
 
 class StreamsScript:
-    """The part of Script for these lines: one method for each first word."""
+    """The part of Script for streams groups: one method for each first word of a line."""
 
     world: StreamsWorld
 
@@ -93,8 +93,8 @@ class StreamsScript:
         self.world.groups[name] = GroupListing(name, STREAMS_TYPE, "streams", state)
 
     def _part(self, group: str, name: str, *topics: str) -> None:
-        rows = [() if text == "-" else tuple(text.split(",")) for text in topics]
-        self.world.topologies.setdefault(group, []).append(Subtopology(name, *rows))
+        topic_lists = [() if text == "-" else tuple(text.split(",")) for text in topics]
+        self.world.topologies.setdefault(group, []).append(Subtopology(name, *topic_lists))
 
     def _without(self, _: str) -> None:
         self.world.keeps_topologies = False
@@ -105,11 +105,11 @@ class StreamsScript:
         self.world.nodes.setdefault(group, {}).setdefault(part, []).append(node)
 
     def _thread(self, group: str, name: str, tasks: str) -> None:
-        rows = tuple(
+        active = tuple(
             (part, tuple(map(int, indexes.split(","))))
             for part, indexes in (text.split(":") for text in tasks.split(";"))
         )
-        current_tasks = StreamsTasks(rows)
+        current_tasks = StreamsTasks(active)
         member = StreamsMember(
             name, f"process-{name}", f"app-{name}", "/127.0.0.1", EPOCH, False, current_tasks, current_tasks
         )

@@ -39,15 +39,15 @@ class TelemetryScript:
 
 
 def metric(text: str) -> bytes:
-    found = METRIC.fullmatch(text)
-    assert found, text
-    is_integer = found["value"].isdigit()
-    number = struct.pack("<q", int(found["value"])) if is_integer else struct.pack("<d", float(found["value"]))
-    tag = field(7, field(1, found["key"].encode()) + field(2, field(1, found["tag"].encode()))) if found["key"] else b""
+    match = METRIC.fullmatch(text)
+    assert match, text
+    is_integer = match["value"].isdigit()
+    number = struct.pack("<q", int(match["value"])) if is_integer else struct.pack("<d", float(match["value"]))
+    tag = field(7, field(1, match["key"].encode()) + field(2, field(1, match["tag"].encode()))) if match["key"] else b""
     point = tag + (b"\x31" if is_integer else b"\x21") + number
-    return field(2, field(1, found["name"].encode()) + field(7 if is_integer else 5, field(1, point)))
+    return field(2, field(1, match["name"].encode()) + field(7 if is_integer else 5, field(1, point)))
 
 
 def field(number: int, value: bytes) -> bytes:
-    """A field of protobuf, of less than 16 KiB."""
+    """Encode a length-delimited protobuf field of less than 16 KiB."""
     return bytes((number << 3 | 2, len(value) & 0x7F | 0x80, len(value) >> 7)) + value

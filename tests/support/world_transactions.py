@@ -1,4 +1,4 @@
-"""Transactions of the world in memory (tests/support/world.py): its part of the Admin port, and of its texts.
+"""Transactions of the in-memory cluster (tests/support/world.py): their Admin methods and script lines.
 
 txn t1 Ongoing 7 1000 orders-0,orders-1     a transactional id: state, producer id, when it began (-: not), partitions
 producer orders 0 7 1 2 5000 12             a producer of a partition: id, epoch, coordinator's epoch, its last time,
@@ -80,17 +80,17 @@ class TransactionsWorld:
 
 
 class TransactionsScript:
-    """The part of Script for these lines: one method for each first word."""
+    """The part of Script for transactions: one method for each first word of a line."""
 
     world: TransactionsWorld
 
     def _txn(self, name: str, state: str, producer: str, start: str, named: str = "") -> None:
-        rows = tuple(
+        partitions = tuple(
             TopicPartition(topic, int(index))
             for topic, _, index in (name.rpartition("-") for name in named.split(",") if name)
         )
         started = None if start == "-" else int(start)
-        self.world.transactions[name] = Transaction(name, 1, int(producer), 0, state, TIMEOUT_MS, started, rows)
+        self.world.transactions[name] = Transaction(name, 1, int(producer), 0, state, TIMEOUT_MS, started, partitions)
 
     def _producer(self, topic: str, index: str, *numbers: str) -> None:
         producer, epoch, coordinator, last_ms = map(int, numbers[:4])

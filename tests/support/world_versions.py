@@ -1,6 +1,6 @@
 """The API versions of the brokers in memory.
 
-speaks 1 1:4:18 3:0:13       a broker takes these requests only, as key:oldest:newest
+speaks 1 1:4:18 3:0:13       a broker supports only these APIs, as key:oldest:newest
 """
 
 from collections.abc import Mapping
@@ -32,6 +32,6 @@ class VersionsWorld:
 class VersionsScript:
     world: VersionsWorld
 
-    def _speaks(self, broker: str, *rows: str) -> None:
-        versions = (tuple(map(int, row.split(":"))) for row in rows)
+    def _speaks(self, broker: str, *specs: str) -> None:
+        versions = (tuple(map(int, spec.split(":"))) for spec in specs)
         self.world.spoken[int(broker)] = {key: (oldest, newest) for key, oldest, newest in versions}

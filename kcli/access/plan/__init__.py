@@ -1,1 +1,1 @@
-"""Decisions about principals, rights and passwords, as pure functions."""
+"""Decisions about principals, permissions and passwords, as pure functions."""

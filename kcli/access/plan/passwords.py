@@ -1,12 +1,12 @@
-"""Passwords that users get: checked before they are salted and hashed."""
+"""Validates new user passwords before they are salted and hashed."""
 
 from kcli.errors import Failure
 
 
 def new_password(text: str) -> bytes:
-    """The bytes of a new password. Raises Failure: it is empty or blank, or cannot be encoded.
+    """Encode a new password as UTF-8. Raises Failure if it is empty or blank, or cannot be encoded.
 
-    Brokers only see salted passwords, so Apache Kafka's brokers accept an empty one.
+    Brokers only see salted passwords, so Apache Kafka's brokers would accept an empty password.
     """
     if not text.strip():
         raise Failure("Password must not be empty", "Check the variable or the file that it comes from.")

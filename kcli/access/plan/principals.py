@@ -4,7 +4,7 @@ from kcli.errors import Failure
 
 
 def parse_principal(text: str) -> str:
-    """A principal without blanks around it. Raises Failure if it has no type."""
+    """Strip whitespace from a principal. Raises Failure if it has no type, such as `User:`."""
     text = text.strip()
     if ":" not in text:
         message = f"expected a string in format principalType:principalName but got {text}"
@@ -13,7 +13,7 @@ def parse_principal(text: str) -> str:
 
 
 def address(host: str) -> str | None:
-    """An address as brokers write it, an IPv6 one in full; None if this is not an address."""
+    """Format an IP address as brokers do, with IPv6 uncompressed. Return None if `host` is not an IP address."""
     from ipaddress import ip_address  # few ACLs are for single hosts
 
     try:

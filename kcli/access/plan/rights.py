@@ -1,8 +1,8 @@
-"""Whether a principal may do something: decided by the ACLs of the resource, as in a broker's authorizer.
+"""Decides from a resource's ACLs whether a principal may perform an operation, as a broker's authorizer does.
 
-A matching DENY forbids it, then a matching ALLOW permits it; without one it is forbidden. But super users may do
-everything, and a cluster may permit access to resources without ACLs. Settings control both, and most brokers do not
-return their values.
+A matching DENY forbids the operation; otherwise a matching ALLOW permits it; without either it is forbidden. But super
+users may do everything, and a cluster may permit access to resources without ACLs. Configs control both exceptions, and
+most brokers do not return their values.
 Source: KIP-11, KIP-801; StandardAuthorizer of Apache Kafka.
 """
 
@@ -30,7 +30,7 @@ OPTIONS = {
     "DELEGATION_TOKEN": "--delegation-token",
     "USER": "--user-principal",
 }
-# Authorizers that decide only by ACLs and the settings above.
+# Authorizers that decide only by ACLs and the configs above.
 STANDARD = (
     "",
     "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -40,9 +40,9 @@ STANDARD = (
 
 
 def authorizer_settings(settings: Mapping[str, str | None] | None) -> AuthorizerSettings:
-    """The authorizer's settings, from those of a broker; a value of None is secret.
+    """Extract the authorizer's configs from a broker's configs, in which a value of None is secret.
 
-    Returns None if the broker returns none.
+    If `settings` is None, because the broker returned no configs, the values in the result are unknown (None).
     """
     if settings is None:
         return AuthorizerSettings(None, None)
@@ -57,15 +57,15 @@ def authorizer_settings(settings: Mapping[str, str | None] | None) -> Authorizer
 def check_access(
     acls: Collection[Acl], question: AccessQuestion, settings: AuthorizerSettings, ignored_hosts: Collection[str] = ()
 ) -> AccessVerdict:
-    """The complete answer, from the ACLs that apply to the resource and the authorizer's settings.
+    """Decide an access question from the ACLs that apply to the resource and from the authorizer's configs.
 
-    ignored_hosts  hosts of ACLs that these brokers match with no client
+    ignored_hosts  ACL hosts that these brokers never match against a client
     """
     if settings.super_users and question.principal in settings.super_users:
         return AccessVerdict(True, None, "a super user may do everything")
     effective_acls = [acl for acl in acls if acl.entry.host not in ignored_hosts]
     verdict = check_acls(effective_acls, question)
-    hosts = _hosts_with_other_answer(effective_acls, question) if question.host == EVERY else {}
+    hosts = _hosts_with_other_verdict(effective_acls, question) if question.host == EVERY else {}
     unknown = [HOST] if hosts else []
     if not verdict.allowed:
         if not acls and settings.allows_if_no_acl and settings.is_standard:
@@ -76,28 +76,30 @@ def check_access(
     return verdict._replace(allowed=None, unknown=tuple(unknown), hosts=hosts) if unknown else verdict
 
 
-def _hosts_with_other_answer(acls: Collection[Acl], question: AccessQuestion) -> dict[str, bool]:
-    """The addresses and ranges in ACLs for which the answer is not the usual one, and the exceptions within them."""
-    usual_answer = check_acls(acls, question).allowed
+def _hosts_with_other_verdict(acls: Collection[Acl], question: AccessQuestion) -> dict[str, bool]:
+    """Return the ACL hosts and ranges whose verdict differs from the default, and the exceptions within those
+    ranges.
+    """
+    usual_verdict = check_acls(acls, question).allowed
     hosts = sorted({acl.entry.host for acl in acls} - {EVERY})
-    answers = {host: bool(check_acls(acls, question._replace(host=host)).allowed) for host in hosts}
-    unusual = [host for host, allowed in answers.items() if allowed != usual_answer]
+    verdicts = {host: bool(check_acls(acls, question._replace(host=host)).allowed) for host in hosts}
+    unusual = [host for host, allowed in verdicts.items() if allowed != usual_verdict]
     ranges = list(filter(is_range, unusual))
     exceptions = [
         host
-        for host, allowed in answers.items()
-        if allowed == usual_answer and any(range_contains(address_range, host) for address_range in ranges)
+        for host, allowed in verdicts.items()
+        if allowed == usual_verdict and any(range_contains(address_range, host) for address_range in ranges)
     ]
-    return {host: answers[host] for host in (*unusual, *exceptions)}
+    return {host: verdicts[host] for host in (*unusual, *exceptions)}
 
 
 def _matches(acl_host: str, host: str) -> bool:
-    """Whether an ACL applies to all clients at `host`: an address, a range, or * for addresses that no ACL names."""
+    """Return whether an ACL applies to all clients at `host`: an address, a range, or * for addresses in no ACL."""
     return acl_host in (EVERY, host) or (is_range(acl_host) and range_contains(acl_host, host))
 
 
 def check_acls(acls: Iterable[Acl], question: AccessQuestion) -> AccessVerdict:
-    """The answer of the ACLs alone, given those that apply to the resource."""
+    """Decide an access question from the resource's ACLs alone, ignoring the authorizer's configs."""
     implied_by = {operation.name for operation in IMPLIED.get(Operation[question.operation], ())}
     sufficient = {question.operation, "ALL", *implied_by}
     allowing_acl = None
@@ -113,7 +115,7 @@ def check_acls(acls: Iterable[Acl], question: AccessQuestion) -> AccessVerdict:
 
 
 def alternative_right(question: AccessQuestion) -> AccessQuestion | None:
-    """Another right that is sufficient: CREATE on the cluster permits creating any topic."""
+    """Return another permission that would suffice, or None. CREATE on the cluster permits creating any topic."""
     if (question.operation, question.kind) != ("CREATE", "TOPIC"):
         return None
     return question._replace(kind="CLUSTER", name=CLUSTER)

@@ -11,7 +11,7 @@ from kcli.report import Report
 
 
 def report_api_versions(admin: Admin, nodes: Iterable[Broker]) -> Report:
-    """What each of these brokers or controllers supports. One that does not answer makes the exit code 1."""
+    """Report the API versions of these brokers or controllers. An unreachable node makes the exit code 1."""
     text, supported, failed = "", dict[Broker, list[Support]](), dict[Broker, Failure]()
     for node in nodes:
         try:

@@ -16,12 +16,12 @@ class Api(NamedTuple):
 
 
 class Support(NamedTuple):
-    """The support of a broker for an API.
+    """A broker's support for one API.
 
     name     None: unknown to Kafka 4.4.0
     offered  the broker's oldest and newest version; None: it does not support the API
     usable   the newest version that both the broker and Kafka's clients support
-    why_not  why there is no such version
+    why_not  why there is no usable version
     """
 
     key: int

@@ -8,7 +8,7 @@ TOO_NEW, TOO_OLD = "node too new", "node too old"
 
 
 def supports(broker_versions: Mapping[int, tuple[int, int]]) -> Iterator[Support]:
-    """All requests that the broker or the clients support, by API key."""
+    """Yield the version support of each API that the broker or Kafka's clients know, ordered by API key."""
     for key in sorted(broker_versions.keys() | {key for key, api in APIS.items() if api.of_clients}):
         api, versions = APIS.get(key), broker_versions.get(key)
         if api is None or versions is None:

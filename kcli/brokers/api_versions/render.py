@@ -33,9 +33,11 @@ def _versions(support: Support) -> str:
 
 
 def data(supported: Mapping[Broker, Sequence[Support]], failed: Mapping[Broker, Failure]) -> dict[str, object]:
-    """For --output json."""
+    """Return the nodes' API versions and failures as data for --output json."""
     return {
-        "brokers": [_address(broker) | {"apis": list(map(_support, rows))} for broker, rows in supported.items()],
+        "brokers": [
+            _address(broker) | {"apis": list(map(_support, supports))} for broker, supports in supported.items()
+        ],
         "failed": [_address(broker) | {"message": failure.message} for broker, failure in failed.items()],
     }
 

@@ -23,10 +23,10 @@ def parse_level(text: str) -> tuple[str, int]:
     return name, int(number)
 
 
-def requested_levels(action: str, rows: Iterable[tuple[str, int]]) -> dict[str, int]:
-    """The levels to set, by feature. Raises Failure: there are none, or a feature is named twice."""
+def requested_levels(action: str, pairs: Iterable[tuple[str, int]]) -> dict[str, int]:
+    """Return the levels to set, by feature. Raises Failure if there are none, or if a feature is specified twice."""
     levels: dict[str, int] = {}
-    for name, level in rows:
+    for name, level in pairs:
         if name in levels:
             raise Failure(f"Feature {name} was specified more than once.")
         levels[name] = level
@@ -38,12 +38,15 @@ def requested_levels(action: str, rows: Iterable[tuple[str, int]]) -> dict[str, 
 
 
 def release_levels(levels: Sequence[FeatureLevel], *, upgrade: bool) -> list[tuple[str, int]]:
-    """The levels of a release to set; an upgrade does not turn features off."""
+    """Return the feature levels to set for a release. An upgrade omits level 0, so it turns no feature off."""
     return [(feature.name, feature.level) for feature in levels if feature.level or not upgrade]
 
 
 def reverse_modes(former: Mapping[str, int], current: Mapping[str, int]) -> dict[str, str]:
-    """Whether an upgrade or a downgrade restores each previous level. Only a downgrade may request level 0."""
+    """Return for each feature whether an upgrade or a downgrade restores its previous level.
+
+    Level 0 needs a downgrade.
+    """
     return {
         name: "downgrade" if level == 0 or level < current.get(name, 0) else "upgrade" for name, level in former.items()
     }

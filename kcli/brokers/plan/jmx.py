@@ -1,4 +1,4 @@
-"""The metrics listener that `kcli jmx` reads: from a JMX URL, as for Kafka's tool, or from a broker's settings."""
+"""The metrics listener that `kcli jmx` reads: from a JMX URL, as for Kafka's tool, or from a broker's configs."""
 
 import re
 from collections.abc import Mapping, Sequence
@@ -37,7 +37,7 @@ def parse_jmx_url(url: str) -> JmxAddress:
 
 
 def choose_broker(brokers: Sequence[Broker], broker_id: int | None) -> Broker:
-    """The broker with this id, or the first one for None. Raises Setup."""
+    """Return the broker with this id, or the first broker if `broker_id` is None. Raises Setup."""
     for broker in brokers:
         if broker_id in (None, broker.id):
             return broker
@@ -46,7 +46,7 @@ def choose_broker(brokers: Sequence[Broker], broker_id: int | None) -> Broker:
 
 
 def metrics_address(broker: Broker, settings: Mapping[str, str | None]) -> JmxAddress:
-    """The address of a broker's metrics listener, from its settings. Raises Failure: it has none."""
+    """Return the address of a broker's metrics listener, from its configs. Raises Failure if it has none."""
     match = _ADDRESS.fullmatch(settings.get(LISTENER) or "")
     if match is None:
         raise Failure(

@@ -14,22 +14,22 @@ LOSES_RECORDS = "loses records"
 REFUSES_WRITES = "refuses acks=all"
 EFFECTS = (LOSES_RECORDS, OFFLINE, REFUSES_WRITES)
 TOPIC_SETTINGS = MIN_ISR, UNCLEAN_ELECTION = "min.insync.replicas", "unclean.leader.election.enable"
-# Controllers fetch twice a second. After a longer silence than these, one is taken for lost, or cannot be relied on.
+# Controllers fetch twice a second. After a longer silence than these limits, a voter counts as lost or unreliable.
 LOST_VOTER_MS = 30_000
 UNRELIABLE_VOTER_MS = 3_000
-# The leader may record a waiting fetch once more after its sender has died. Only a second one shows that it is alive.
+# The leader may record a waiting fetch once more after its sender has died. Only a second fetch proves liveness.
 FETCHES_OF_A_LIVE_VOTER = 2
 
 
 class TopicRules(NamedTuple):
-    """The settings that decide what a topic does when replicas are missing."""
+    """The configs that decide what a topic does when replicas are missing."""
 
     min_isr: int = 1
     elects_unclean: bool = False
 
 
 class AffectedPartition(NamedTuple):
-    """A partition that would not work as it should.
+    """A partition that would go offline, lose records or reject writes if the nodes stopped.
 
     min_isr   how many replicas must be in sync for writes with acks=all
     in_sync   the replicas that would stay in sync
@@ -46,12 +46,14 @@ class AffectedPartition(NamedTuple):
 
     @property
     def can_recover(self) -> bool:
-        """Whether it could do without the stopped brokers once its other replicas have caught up."""
+        """Whether the partition could do without the stopped brokers once its other replicas have caught up."""
         return len(self.in_sync) + len(self.awaited) >= self.min_isr
 
 
 class RemainingQuorum(NamedTuple):
-    """The controllers: those that would go on voting, and those that are not stopped, but down or behind."""
+    """The quorum after the nodes stop: `in_sync` voters keep voting; `awaited` voters are not stopped, but down or
+    behind.
+    """
 
     voters: tuple[int, ...]
     in_sync: tuple[int, ...]
@@ -88,12 +90,14 @@ class Outage(NamedTuple):
 
     @property
     def can_recover(self) -> bool:
-        """Whether waiting can make it harmless. If not, the cluster needs more replicas or controllers."""
-        return all(row.can_recover for row in self.partitions) and (self.quorum is None or self.quorum.can_recover)
+        """Whether waiting can make the outage harmless. If not, the cluster needs more replicas or controllers."""
+        return all(partition.can_recover for partition in self.partitions) and (
+            self.quorum is None or self.quorum.can_recover
+        )
 
     def awaits_any_of(self, nodes: Set[int]) -> bool:
-        """Whether the harm would be less if these nodes had caught up, or had elected a controller."""
-        awaited = {broker for row in self.partitions for broker in row.awaited}
+        """Return whether the outage would do less harm once these nodes have caught up, or a controller is elected."""
+        awaited = {broker for partition in self.partitions for broker in partition.awaited}
         if self.quorum and not self.quorum.survives:
             awaited.update(self.quorum.awaited)
         return not self.has_controller or not awaited.isdisjoint(nodes)
@@ -102,20 +106,20 @@ class Outage(NamedTuple):
 def predict_outage(
     stopped: Set[int], down: Set[int], topics: Iterable[Topic], rules: Mapping[str, TopicRules], quorum: Quorum | None
 ) -> Outage:
-    """The effects of stopping these brokers and controllers together.
+    """Predict the effects of stopping these brokers and controllers together.
 
-    down  the nodes that are not alive or do not answer. One that has just died is still listed as in sync
-    A partition counts as well if it is in trouble already, and one of the stopped brokers is about to mend that.
+    down  the nodes that are dead or unresponsive. A node that has just died is still listed as in sync
+    A partition that is already in trouble also counts, if one of the stopped brokers was about to fix that.
     """
     running = stopped - down
     affected = [
-        row
+        impact
         for topic in topics
         for partition in topic.partitions
         if not running.isdisjoint(partition.replicas)
-        and (row := _affected(topic.name, partition, rules[topic.name], stopped, down))
+        and (impact := _affected(topic.name, partition, rules[topic.name], stopped, down))
     ]
-    affected.sort(key=lambda row: (EFFECTS.index(row.effect), row.topic, row.partition))
+    affected.sort(key=lambda impact: (EFFECTS.index(impact.effect), impact.topic, impact.partition))
     if quorum is None or quorum.leader < 0:
         return Outage(tuple(sorted(stopped)), tuple(affected), None, has_controller=quorum is None)
     return Outage(tuple(sorted(stopped)), tuple(affected), _remaining_quorum(quorum, stopped, down))
@@ -158,7 +162,7 @@ def _remaining_quorum(quorum: Quorum, stopped: Set[int], down: Set[int]) -> Rema
 
 
 def silent_voters(quorums: Sequence[Quorum]) -> set[int]:
-    """The voters that these successive descriptions of a quorum do not show to be alive.
+    """Return the voters that these successive DescribeQuorum results do not prove to be alive.
 
     The time of the last fetch is no proof by itself: it is just as recent for a controller that has just died.
     """
@@ -174,8 +178,8 @@ def silent_voters(quorums: Sequence[Quorum]) -> set[int]:
 
 
 def late_voters(quorum: Quorum, max_silence_ms: int) -> list[int]:
-    """Voters that have not been up to date for so long, or never since the present leader was elected."""
-    # For itself the leader reports the present time by its own clock; before Kafka 3.3 it reports no times.
+    """Return the voters that have not caught up for `max_silence_ms`, or never under the current leader."""
+    # For itself the leader reports the current time by its own clock; before Kafka 3.3 it reports no times.
     leader_ms = next((voter.last_caught_up_timestamp_ms for voter in quorum.voters if voter.id == quorum.leader), -1)
 
     def is_late(voter: QuorumReplica) -> bool:
@@ -187,5 +191,5 @@ def late_voters(quorum: Quorum, max_silence_ms: int) -> list[int]:
 
 
 def rules_from_settings(settings: Mapping[str, str | None]) -> TopicRules:
-    """The rules of a topic with these effective settings."""
+    """The rules of a topic with these effective configs."""
     return TopicRules(int(settings.get(MIN_ISR) or 1), settings.get(UNCLEAN_ELECTION) == "true")

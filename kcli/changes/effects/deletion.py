@@ -1,4 +1,4 @@
-"""What the deletion of whole topics loses."""
+"""Previews which records the deletion of whole topics would lose."""
 
 from collections.abc import Sequence
 from typing import NamedTuple
@@ -13,14 +13,17 @@ from kcli_protocol.special_timestamps import LATEST
 
 
 class DeletionPreview(NamedTuple):
-    """The lines about lost records and their consumers, which are empty only if all topics are known to be empty."""
+    """The lines about lost records and their consumers, and the empty topics.
+
+    No lines means that all topics are empty.
+    """
 
     lines: Sequence[str] = ()
     empty_topics: Sequence[str] = ()
 
     def require_still_empty(self, admin: Admin) -> None:
-        """After a prompt, check the topics whose deletion the user has seen without a word about records."""
-        if prompts.was_answered():
+        """After a prompt, raise Setup unless the topics that the preview treated as empty are still empty."""
+        if prompts.was_confirmed():
             for name, count in count_records(admin, dict.fromkeys(self.empty_topics, LATEST)).items():
                 if count != 0:
                     raise _no_longer_empty(name, count)

@@ -10,7 +10,7 @@ POLICY = "cleanup.policy"
 RETENTION_MS = "retention.ms"
 RETENTION_BYTES = "retention.bytes"
 RETENTION = (POLICY, RETENTION_MS, RETENTION_BYTES)
-# The configs of brokers that stand in for RETENTION, each with its unit. The first one that is set counts.
+# The broker configs that supply the defaults for RETENTION, each with its unit. The first that is set applies.
 BROKER_CONFIGS = {
     "log.cleanup.policy": (POLICY, 1),
     "log.retention.ms": (RETENTION_MS, 1),
@@ -21,7 +21,7 @@ BROKER_CONFIGS = {
 TOPIC_LEVEL = "DYNAMIC_TOPIC_CONFIG"
 BROKER_LEVEL = "DYNAMIC_BROKER_CONFIG"
 CLUSTER_LEVEL = "DYNAMIC_DEFAULT_BROKER_CONFIG"
-# The first of these levels that has a value counts.
+# The first of these levels that has a value applies.
 BROKER_LEVELS = (BROKER_LEVEL, CLUSTER_LEVEL, "STATIC_BROKER_CONFIG", "DEFAULT_CONFIG")
 # Values by the name of their config. In a change, None deletes the config.
 Configs = Mapping[str, object]
@@ -36,7 +36,7 @@ class Effect(Enum):
 
     @staticmethod
     def on_records(count: int | None) -> "Effect":
-        """The effect of deleting so many records; None is a number that could not be read."""
+        """Return the effect of deleting `count` records; None means that the count could not be read."""
         return Effect.UNKNOWN if count is None else Effect.SOME if count else Effect.NONE
 
     @staticmethod
@@ -53,10 +53,10 @@ class RetentionLimits(NamedTuple):
 
 
 class RetentionChange(NamedTuple):
-    """How a topic keeps less after a change.
+    """How a config change reduces what a topic retains.
 
     limits      the limits that are lower than before
-    is_unknown  whether a config that decides could not be read
+    is_unknown  whether a relevant config could not be read
     """
 
     limits: RetentionLimits = RetentionLimits()
@@ -68,9 +68,9 @@ KEEPS_ALL = RetentionChange()
 
 
 class TopicLoss(NamedTuple):
-    """A topic that keeps less, with the numbers of its records. A number is None if it is unknown.
+    """A topic whose retention is reduced, with its record counts. A count is None if it is unknown.
 
-    expired  the records that are older than a lower limit of age
+    expired  the records that are older than the reduced retention.ms
     records  all records; they are counted for compaction, and if a config is unknown
     """
 
@@ -92,7 +92,7 @@ class TopicLoss(NamedTuple):
 
     @property
     def lost_records(self) -> int | None:
-        """How many records are lost at once. Only a limit of age tells that."""
+        """How many records are lost immediately; None if unknown. It is known only if just retention.ms is reduced."""
         if self.effect is Effect.NONE:
             return 0
         return self.expired if self.change == RetentionChange(RetentionLimits(self.change.limits.ms)) else None
@@ -119,7 +119,7 @@ class Losses(NamedTuple):
 
     @property
     def expired_by_age(self) -> dict[int, int | None]:
-        """The number of older records for each lower limit of age, in milliseconds."""
+        """The number of expired records for each reduced retention.ms value."""
         counts = dict[int, list[int | None]]()
         for loss in self.topics.values():
             if loss.change.limits.ms is not None:
@@ -128,7 +128,7 @@ class Losses(NamedTuple):
 
     @property
     def size_limits(self) -> list[int]:
-        """The lower limits of a partition's size, in bytes."""
+        """The reduced retention.bytes values, sorted."""
         return sorted({size for loss in self.topics.values() if (size := loss.change.limits.bytes) is not None})
 
     def exceeds(self, shown: "Losses") -> bool:
@@ -144,7 +144,10 @@ class Losses(NamedTuple):
 
 
 class Defaults(NamedTuple):
-    """The values for RETENTION that topics take from a broker. Both are empty if the broker could not be read."""
+    """A broker's default retention configs for topics, before and after a change.
+
+    Empty if the broker was unreadable.
+    """
 
     before: Configs
     after: Configs
@@ -155,7 +158,7 @@ class Defaults(NamedTuple):
 
     @property
     def may_lose_records(self) -> bool:
-        """Whether any topic could keep less, whatever its own cleanup policy is."""
+        """Whether the change could reduce any topic's retention, whatever that topic's cleanup policy is."""
         limits = ({**side, POLICY: "delete"} for side in self)
         return POLICY in self.changed or shorter_limits(*limits) != RetentionLimits()
 
@@ -174,17 +177,19 @@ def total(counts: Iterable[int | None]) -> int | None:
 
 
 def deciding_configs(resource: ConfigResource, new: Configs) -> Configs:
-    """The part of a change that decides which records are kept. Lifting a broker's limit never deletes any."""
+    """Return the configs in `new` that affect retention. Removing a broker's limit (-1) never deletes records."""
     if resource.kind == "broker":
         return {name: value for name, value in new.items() if name in BROKER_CONFIGS and value != "-1"}
     return {name: value for name, value in new.items() if name in RETENTION and resource.kind == "topic"}
 
 
 def defaults_of(broker: str, configs: Iterable[Setting], changes: Mapping[ConfigResource, Configs]) -> Defaults:
-    """The defaults at a broker with these configs. `changes` may have configs for that broker and for all brokers."""
+    """Return a broker's retention defaults before and after `changes`, which may be for that broker or all brokers."""
     levels = dict[str, dict[str, object]]()
     for config in configs:
-        synonyms: dict[str, object] = {row.source: row.value for row in config.synonyms if row.name == config.name}
+        synonyms: dict[str, object] = {
+            synonym.source: synonym.value for synonym in config.synonyms if synonym.name == config.name
+        }
         levels[config.name] = synonyms or {config.source: config.value}
     before = of_broker(_values_in_effect(levels))
     for entity, level in (("", CLUSTER_LEVEL), (broker, BROKER_LEVEL)):
@@ -201,7 +206,7 @@ def _values_in_effect(levels: Mapping[str, Configs]) -> Configs:
 
 
 def change_of_topic(configs: Iterable[Setting], new: Configs, defaults: Defaults) -> RetentionChange:
-    """How a topic with these configs keeps less when it gets the `new` ones, and the brokers' defaults change."""
+    """Return how a topic's retention is reduced by its `new` configs and by changes to the brokers' defaults."""
     before = dict[str, object]()
     overrides = dict[str, object]()
     inherited = dict(defaults.before)
@@ -209,7 +214,7 @@ def change_of_topic(configs: Iterable[Setting], new: Configs, defaults: Defaults
         before[config.name] = config.value
         if config.source == TOPIC_LEVEL:
             overrides[config.name] = config.value
-            inherited |= of_broker({row.name: row.value for row in reversed(config.synonyms)})
+            inherited |= of_broker({synonym.name: synonym.value for synonym in reversed(config.synonyms)})
         else:
             inherited[config.name] = config.value
     overrides = {name: value for name, value in {**overrides, **new}.items() if value is not None}
@@ -220,13 +225,13 @@ def change_of_topic(configs: Iterable[Setting], new: Configs, defaults: Defaults
 
 
 def change_of_unread_topic(new: Configs) -> RetentionChange:
-    """As `change_of_topic`, for a topic whose configs could not be read: until now it may keep all records."""
+    """Return how `new` reduces the retention of a topic with unreadable configs, assuming it has kept all records."""
     is_unknown = None in new.values() or (POLICY in new and _deletes_segments(new))
     return RetentionChange(shorter_limits({}, new), starts_compaction({}, new), is_unknown)
 
 
 def shorter_limits(before: Configs, after: Configs) -> RetentionLimits:
-    """The limits that are lower than before. Both arguments have the values in effect for RETENTION."""
+    """Return the retention limits that are lower in `after` than in `before`, which both hold effective configs."""
     return RetentionLimits(
         *(
             new if new is not None and (old is None or new < old) else None
@@ -250,7 +255,7 @@ def of_broker(configs: Configs) -> Configs:
 
 
 def _deletes_segments(configs: Configs) -> bool:
-    """An empty policy keeps all records."""
+    """Return whether cleanup.policy is unset or includes "delete". An empty policy keeps all records."""
     policy = configs.get(POLICY)
     return policy is None or "delete" in str(policy)
 
@@ -262,6 +267,6 @@ def _retention_limits(configs: Configs) -> RetentionLimits:
 
 
 def _limit(value: object) -> int | None:
-    """A number as brokers parse it; None if it is negative or no number."""
+    """Parse a retention limit as brokers do; return None if it is negative or not a number."""
     digits = str(value).strip().removeprefix("+")
     return int(digits) if digits.isdecimal() else None

@@ -10,7 +10,7 @@ from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 
 def count_records(admin: Admin, times_ms: Mapping[str, int]) -> dict[str, int | None]:
-    """The number of offsets of each topic before its time, or before LATEST.
+    """Return, for each topic, the number of offsets before its timestamp in `times_ms`, which may be LATEST.
 
     The number is None if the topic is not reported, or if a leader does not respond in time.
     """

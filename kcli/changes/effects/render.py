@@ -46,7 +46,7 @@ def _present_records(counts: Iterable[int | None]) -> str:
 
 
 def lost_records(counts: Mapping[str, int | None]) -> list[str]:
-    """What the deletion of topics with these numbers of records loses."""
+    """Return the preview lines for deleting topics with these record counts."""
     known = sum(count for count in counts.values() if count is not None)
     lines = [f"This permanently deletes {count_of(known, 'record')}."] if known else []
     if uncounted := [name for name, count in counts.items() if count is None]:
@@ -63,7 +63,7 @@ def consumers(groups: Collection[str], *, is_complete: bool) -> list[str]:
 
 
 def moved_keys(effects: Mapping[str, Effect]) -> list[str]:
-    """The warning for topics that get more partitions, if their records have keys or may have."""
+    """Return the warning that adding partitions remaps keys, for topics whose records have or may have keys."""
     facts = []
     if keyed := [name for name, effect in effects.items() if effect is Effect.SOME]:
         facts.append(f"the records in {few_of(keyed, most=MAX_NAMED)} have keys")

@@ -18,9 +18,9 @@ ConfigChanges = Mapping[ConfigResource, Configs]
 
 
 def find_losses(admin: Admin, changes: ConfigChanges) -> dict[ConfigResource, Losses]:
-    """The losses for each topic or broker whose new configs decide which records are kept.
+    """Return the record losses for each topic or broker whose new configs affect retention or compaction.
 
-    A topic that has a change of its own is left out of the losses of brokers: its own include the new defaults.
+    A topic whose own configs change is omitted from the brokers' losses: its losses already reflect the new defaults.
     """
     deciding = {
         resource: configs for resource, new in changes.items() if (configs := plan.deciding_configs(resource, new))
@@ -29,14 +29,14 @@ def find_losses(admin: Admin, changes: ConfigChanges) -> dict[ConfigResource, Lo
     brokers = [resource for resource in deciding if resource.kind == "broker"]
     needs_defaults = brokers or any(None in deciding[topic].values() for topic in topics)
     defaults = _read_defaults(admin, {"", *(broker.name for broker in brokers)}, changes) if needs_defaults else {}
-    losses = _of_topics(admin, {topic: deciding[topic] for topic in topics}, defaults.get("", NO_DEFAULTS))
-    losses |= _of_brokers(admin, {broker: defaults[broker.name] for broker in brokers}, topics)
+    losses = _topic_losses(admin, {topic: deciding[topic] for topic in topics}, defaults.get("", NO_DEFAULTS))
+    losses |= _broker_losses(admin, {broker: defaults[broker.name] for broker in brokers}, topics)
     return _with_counts(admin, losses)
 
 
 def require_same_losses(admin: Admin, changes: ConfigChanges, shown: Mapping[ConfigResource, Losses]) -> None:
     """After a prompt, check that the change loses no more than the user has seen. Raises Setup."""
-    if prompts.was_answered():
+    if prompts.was_confirmed():
         for resource, losses in find_losses(admin, changes).items():
             if losses.exceeds(shown.get(resource, Losses())):
                 subject = f"topic {resource.name}" if resource.kind == "topic" else "the topics"
@@ -44,20 +44,23 @@ def require_same_losses(admin: Admin, changes: ConfigChanges, shown: Mapping[Con
 
 
 def _read_defaults(admin: Admin, entities: set[str], changes: ConfigChanges) -> dict[str, Defaults]:
-    """The defaults at each broker. The first broker of the cluster stands in for the entity "", which means all."""
+    """Return each broker's retention defaults.
+
+    The cluster's first broker stands in for "", the cluster-wide default.
+    """
     cluster = if_available(admin, admin.describe_cluster)
     if isinstance(cluster, Unknown) or not cluster.brokers:
         return dict.fromkeys(entities, NO_DEFAULTS)
     brokers = {entity: ConfigResource("broker", entity or str(cluster.brokers[0].id)) for entity in entities}
     configs = _describe(admin, sorted({*brokers.values()}), tuple(plan.BROKER_CONFIGS))
     return {
-        entity: NO_DEFAULTS if isinstance(rows, Unknown) else plan.defaults_of(broker.name, rows, changes)
+        entity: NO_DEFAULTS if isinstance(entries, Unknown) else plan.defaults_of(broker.name, entries, changes)
         for entity, broker in brokers.items()
-        for rows in [configs[broker]]
+        for entries in [configs[broker]]
     }
 
 
-def _of_topics(admin: Admin, changes: ConfigChanges, defaults: Defaults) -> dict[ConfigResource, Losses]:
+def _topic_losses(admin: Admin, changes: ConfigChanges, defaults: Defaults) -> dict[ConfigResource, Losses]:
     losses = {}
     for topic, configs in _describe(admin, [*changes], plan.RETENTION).items():
         if not isinstance(configs, Unknown):
@@ -68,7 +71,7 @@ def _of_topics(admin: Admin, changes: ConfigChanges, defaults: Defaults) -> dict
     return losses
 
 
-def _of_brokers(
+def _broker_losses(
     admin: Admin, defaults: Mapping[ConfigResource, Defaults], excluded: Sequence[ConfigResource]
 ) -> dict[ConfigResource, Losses]:
     losses = {broker: Losses(has_unseen_topics=not sides.before) for broker, sides in defaults.items()}
@@ -80,13 +83,13 @@ def _of_brokers(
         return losses | dict.fromkeys(lowered, Losses(has_unseen_topics=True))
     topics = sorted({ConfigResource("topic", topic.name) for topic in listed} - {*excluded})
     configs = _describe(admin, topics, plan.RETENTION)
-    is_any_unread = any(isinstance(rows, Unknown) and not _is_missing(rows) for rows in configs.values())
+    is_any_unread = any(isinstance(entries, Unknown) and not _is_missing(entries) for entries in configs.values())
     has_unseen = is_any_unread or may_hide_topics(admin)
     for broker, sides in lowered.items():
         changes = {
-            topic.name: plan.change_of_topic(rows, {}, sides)
-            for topic, rows in configs.items()
-            if not isinstance(rows, Unknown)
+            topic.name: plan.change_of_topic(entries, {}, sides)
+            for topic, entries in configs.items()
+            if not isinstance(entries, Unknown)
         }
         losses[broker] = _losses(changes)._replace(has_unseen_topics=has_unseen)
     return losses
@@ -97,7 +100,7 @@ def _losses(changes: Mapping[str, RetentionChange]) -> Losses:
 
 
 def _with_counts(admin: Admin, losses: Mapping[ConfigResource, Losses]) -> dict[ConfigResource, Losses]:
-    """If several brokers lower the limit of a topic, its records are counted for the lowest one."""
+    """Add record counts to the losses. If several brokers lower a topic's retention, the lowest limit is used."""
     now_ms = wall_clock_ms()
     cutoffs_ms = dict[str, int]()
     whole_topics = dict[str, int]()
@@ -127,7 +130,10 @@ def _describe(
     )
     if isinstance(responses, Unknown):
         return dict.fromkeys(resources, responses)
-    return {resource: Unknown(rows) if isinstance(rows, Refused) else rows for resource, rows in responses.items()}
+    return {
+        resource: Unknown(entries) if isinstance(entries, Refused) else entries
+        for resource, entries in responses.items()
+    }
 
 
 def _is_missing(configs: Unknown) -> bool:

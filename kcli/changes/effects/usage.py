@@ -11,12 +11,12 @@ from kcli.client.model.groups import SHARE_TYPE
 from kcli.errors import Refused
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
-# The newest batches of so many partitions show whether a topic has keys.
+# The number of partitions whose newest batches are sampled to see whether a topic has keys.
 SAMPLED_PARTITIONS = 3
 
 
 def consumer_lines(admin: Admin, topics: Collection[str]) -> list[str]:
-    """The sentences about the groups that have offsets in these topics; none if it is known that no group has."""
+    """Return the lines about the groups that have committed offsets for these topics; empty if no group has any."""
     lines = if_available(admin, lambda: _read_consumers(admin, topics) if topics else [])
     return ["Could not determine which groups consume these records."] if isinstance(lines, Unknown) else lines
 
@@ -35,12 +35,12 @@ def _read_consumers(admin: Admin, topics: Collection[str]) -> list[str]:
 
 
 def lists_all_groups(admin: Admin) -> bool:
-    """Without the permission to describe the cluster, brokers list only the groups that the user may describe."""
+    """Whether ListGroups is complete. Without Describe on the cluster, it has only the groups the user may describe."""
     return not admin.lacks_cluster_acls()
 
 
 def effects_on_keys(admin: Admin, topics: Sequence[Topic]) -> dict[str, Effect]:
-    """For each topic, whether more partitions would move keys: whether its newest records have any."""
+    """Return, for each topic, whether adding partitions would remap keys, judged by its newest records."""
     effects = if_available(admin, lambda: _sample_keys(admin, topics) if topics else {})
     return {topic.name: Effect.UNKNOWN for topic in topics} if isinstance(effects, Unknown) else effects
 
@@ -53,7 +53,7 @@ def _sample_keys(admin: Admin, topics: Sequence[Topic]) -> dict[str, Effect]:
         {partition: LATEST for partition in partitions if not isinstance(starts[partition], Refused)}
     )
     effects = {topic.name: list[Effect]() for topic in topics}
-    places = {topic.name: list[tuple[TopicPartition, int]]() for topic in topics}
+    fetch_positions = {topic.name: list[tuple[TopicPartition, int]]() for topic in topics}
     for partition in partitions:
         start = starts[partition]
         end = ends.get(partition, start)
@@ -61,15 +61,15 @@ def _sample_keys(admin: Admin, topics: Sequence[Topic]) -> dict[str, Effect]:
             effects[partition.topic].append(Effect.UNKNOWN)
         elif start.offset < end.offset:
             # The last offset may be the marker of a transaction.
-            places[partition.topic].append((partition, max(start.offset, end.offset - 2)))
-    sampled = [place for places_of_topic in places.values() for place in places_of_topic[:SAMPLED_PARTITIONS]]
+            fetch_positions[partition.topic].append((partition, max(start.offset, end.offset - 2)))
+    sampled = [position for positions in fetch_positions.values() for position in positions[:SAMPLED_PARTITIONS]]
     for (partition, _), data in (admin.read_records(sampled, whole=True) if sampled else {}).items():
         effects[partition.topic].append(Effect.UNKNOWN if isinstance(data, Refused) else _effect_on_keys(data))
     return {topic: Effect.combined(effects[topic]) for topic in effects}
 
 
 def _effect_on_keys(data: bytes) -> Effect:
-    # Most changes of topics read no records.
+    # Imported late: most topic changes read no records.
     from kcli.client.pipeline.decoding import FetchedBatch, split_batches
 
     has_keys = any(

@@ -1,4 +1,4 @@
-"""ACLs: the calls of the Admin port about them. Source: KIP-140, KIP-290."""
+"""The Admin calls that describe, create and delete ACLs. Source: KIP-140, KIP-290."""
 
 from collections.abc import Collection, Mapping
 from typing import Any
@@ -27,7 +27,7 @@ def describe_acls(
 ) -> tuple[Acl, ...]:
     response = kafka.request(DescribeAclsRequest(**_filter(pattern, None) | {"principal_filter": principal}))
     response_values.raise_error(response)
-    return tuple(sorted(_acl(resource, row) for resource in response.resources for row in resource.acls))
+    return tuple(sorted(_acl(resource, acl) for resource in response.resources for acl in resource.acls))
 
 
 def create_acls(kafka: Routing, acls: Collection[Acl]) -> Mapping[Acl, Refused | None]:
@@ -36,7 +36,7 @@ def create_acls(kafka: Routing, acls: Collection[Acl]) -> Mapping[Acl, Refused |
         return dict(zip(acls_to_create, map(_creation_error, response.results), strict=True))
 
     def find_results(acls_to_create: Collection[Acl]) -> dict[Acl, None]:
-        """The ACLs that exist already: a request whose response was lost has created them."""
+        """Return the ACLs that already exist, because a request whose response was lost created them."""
         return dict.fromkeys({*acls_to_create}.intersection(describe_acls(kafka)))
 
     return kafka.at_controller(acls, send, find_results=find_results)
@@ -47,37 +47,44 @@ def delete_acls(kafka: Routing, removals: Collection[AclRemoval]) -> Mapping[Acl
         filters = [DeleteAclsFilter(**_filter(removal.pattern, removal.entry)) for removal in removals_to_send]
         response = kafka.change_at(broker, DeleteAclsRequest(filters=filters))
         return {
-            removal: response_values.error_of(row) or _removed_acls(row)
-            for removal, row in zip(removals_to_send, response.filter_results, strict=True)
+            removal: response_values.error_of(result) or _removed_acls(result)
+            for removal, result in zip(removals_to_send, response.filter_results, strict=True)
         }
 
     return kafka.at_controller(removals, send)
 
 
-def _creation_error(row: Any) -> Refused | None:
-    refused = response_values.error_of(row)
+def _creation_error(result: Any) -> Refused | None:
+    refused = response_values.error_of(result)
     if refused and refused.name == "UNSUPPORTED_VERSION":  # a range of addresses before metadata.version 4.4-IV1
         advise_on_upgrade(refused)
     return refused
 
 
-def _removed_acls(row: Any) -> tuple[Acl, ...] | Refused:
-    """The ACLs that a filter has removed, or why one of them is still there."""
-    errors = (response_values.error_of(acl) for acl in row.matching_acls)
-    return next(filter(None, errors), tuple(_acl(acl, acl) for acl in row.matching_acls))
+def _removed_acls(result: Any) -> tuple[Acl, ...] | Refused:
+    """Return the ACLs that a DeleteAcls filter removed, or the first error of an ACL that was not removed."""
+    errors = (response_values.error_of(acl) for acl in result.matching_acls)
+    return next(filter(None, errors), tuple(_acl(acl, acl) for acl in result.matching_acls))
 
 
 def _name(names: tuple[str, ...], code: int) -> str:
     return names[code] if 0 <= code < len(names) else names[0]
 
 
-def _acl(resource: Any, row: Any) -> Acl:
+def _acl(resource: Any, description: Any) -> Acl:
     kind = _name(KINDS, resource.resource_type)
-    return Acl(ResourcePattern(kind, resource.resource_name, _name(MATCHES, resource.pattern_type)), _entry(row))
+    return Acl(
+        ResourcePattern(kind, resource.resource_name, _name(MATCHES, resource.pattern_type)), _entry(description)
+    )
 
 
-def _entry(row: Any) -> AclEntry:
-    return AclEntry(row.principal, row.host, _name(OPERATIONS, row.operation), _name(PERMISSIONS, row.permission_type))
+def _entry(description: Any) -> AclEntry:
+    return AclEntry(
+        description.principal,
+        description.host,
+        _name(OPERATIONS, description.operation),
+        _name(PERMISSIONS, description.permission_type),
+    )
 
 
 def _creation(acl: Acl) -> AclCreation:

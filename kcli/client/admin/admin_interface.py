@@ -1,4 +1,4 @@
-"""The interface of commands to a cluster, in values of kcli.client.model. Tests use an implementation in memory.
+"""The interface through which commands use a cluster, in kcli.client.model values. Tests implement it in memory.
 
 Methods about several things return a result for each: a value, or the broker's error as a Refused (not raised). If the
 only broker that knows a result does not respond, it is Refused(NETWORK_EXCEPTION). All other failures are raised:
@@ -52,25 +52,25 @@ class Admin(Protocol):
     ) -> None: ...
 
     def within(self, timeout_ms: int) -> AbstractContextManager[None]:
-        """Limit the time of all calls in this block, whatever the user's time-outs are."""
+        """Limit the time of all calls in this block, whatever the user's timeouts are."""
 
     def pause(self, seconds: float) -> None:
         """Wait between two calls, by the clock of this client."""
 
     def fail_over_quota(self) -> None:
-        """From now on, refuse changes at once that exceed the client's controller_mutation_rate, instead of waiting."""
+        """From now on, fail changes that exceed the client's controller_mutation_rate at once, instead of waiting."""
 
     def list_topics(self) -> tuple[TopicListing, ...]:
-        """All topics that this user may see, by name."""
+        """List all topics that this user may see, sorted by name."""
 
     def describe_topics(self, names: Sequence[str] | None = None, *, page: int = PAGE) -> tuple[Topic, ...]:
-        """The existing topics among these names, or all topics for None, by name."""
+        """Describe the existing topics among `names`, or all topics if that is None, sorted by name."""
 
     def describe_topics_at(self, broker: int, names: Sequence[str] | None = None) -> tuple[Topic, ...]:
         """Like `describe_topics`, from the metadata of one broker, and without the ELR. Raises Unreachable."""
 
     def describe_topics_by_id(self, ids: Sequence[str]) -> tuple[Topic, ...]:
-        """The existing topics among these ids, by name."""
+        """Describe the existing topics among these topic ids, sorted by name."""
 
     def create_topics(
         self, topics: Sequence[NewTopic], *, validate_only: bool = False
@@ -87,7 +87,7 @@ class Admin(Protocol):
         *,
         validate_only: bool = False,
     ) -> Mapping[str, Refused | None]:
-        """Add partitions up to `counts`; `assignments` has the brokers of the new ones."""
+        """Add partitions up to `counts`. `assignments` has the replicas of the new partitions."""
 
     def describe_configs(
         self,
@@ -97,27 +97,27 @@ class Admin(Protocol):
         defaults: Collection[str] | None = None,
         synonyms: bool = False,
     ) -> Mapping[ConfigResource, tuple[Setting, ...] | Refused]:
-        """The settings of each resource, in the broker's order.
+        """The configs of each resource, in the broker's order.
 
-        names     only these settings
-        defaults  of the settings with default values, only these: a thousand topics have 35,000 settings
+        names     only these configs
+        defaults  among configs that have their default value, only these: a thousand topics have 35,000 configs
         """
 
     def incremental_alter_configs(
         self, changes: Mapping[ConfigResource, Sequence[SettingChange]], *, validate_only: bool = False
     ) -> Mapping[ConfigResource, Refused | None]:
-        """Change settings."""
+        """Change configs."""
 
     def cluster_id(self) -> str | None:
-        """The pinned id of the cluster, which is requested only if it is not known yet; None if it reports none.
+        """Return the pinned cluster id, requesting it only if it is not known yet; None if the cluster reports none.
 
-        Any call raises ClusterChanged if another cluster answers.
+        Any call raises ClusterChanged if a different cluster responds.
         """
 
     def describe_cluster(self, *, controllers: bool = False, fenced: bool = False) -> Cluster:
-        """The live brokers, by id.
+        """Describe the cluster and its live brokers, sorted by id.
 
-        fenced       also those that are not alive
+        fenced       include fenced brokers
         controllers  the controllers instead, if the connection leads to controllers
         """
 
@@ -144,7 +144,7 @@ class Admin(Protocol):
     def alter_partition_reassignments(
         self, targets: Mapping[TopicPartition, Sequence[int] | None], *, allow_factor_change: bool = True
     ) -> Mapping[TopicPartition, Refused | None]:
-        """Move partitions, each to its list of replicas. None in its place cancels the reassignment in progress."""
+        """Reassign each partition to its list of replicas. None instead of a list cancels the ongoing reassignment."""
 
     def describe_log_dirs(
         self, broker: int, *, partitions: Collection[TopicPartition] | None = None, remote: bool = False
@@ -152,7 +152,7 @@ class Admin(Protocol):
         """The log directories of one broker with their contents, from that broker. Raises Unreachable.
 
         partitions  the only replicas to list; None: all
-        remote      also those that are URLs: Redpanda lists tiered partitions again, in the directory remote://BUCKET
+        remote      include directories that are URLs: Redpanda lists tiered partitions again, in remote://BUCKET
         """
 
     def alter_replica_log_dirs(
@@ -185,9 +185,9 @@ class Admin(Protocol):
         """Delete the records before these offsets (-1: up to the high watermark); returns the new low watermarks."""
 
     def read_records(self, places: Collection[Place], *, whole: bool = False) -> Mapping[Place, bytes | Refused]:
-        """A few record batches from each of these offsets on; the last one may be incomplete.
+        """Fetch a few record batches from each of these partition offsets. The last batch may be incomplete.
 
-        whole  whether the first one is complete, however large it is
+        whole  whether the first batch must be complete, however large it is
         """
 
     def list_groups(self, missing: dict[FailedItem, Refused] | None = None) -> tuple[GroupListing, ...]:
@@ -262,9 +262,9 @@ class Admin(Protocol):
         """The transactional ids of all coordinators, by id.
 
         missing         as for `list_groups`
-        longer_than_ms  only those whose transaction has been open for longer; negative: all
+        longer_than_ms  only ids whose transaction has been open for longer; negative: all
         pattern         only ids that match this regular expression (RE2)
-        producers       only those with one of these producer ids; empty: all
+        producers       only ids with one of these producer ids; empty: all
         """
 
     def describe_transactions(self, ids: Collection[str]) -> Mapping[str, Transaction | Refused]:
@@ -283,8 +283,13 @@ class Admin(Protocol):
     def fence_producers(self, transactional_id: str) -> None:
         """Abort the transaction of a transactional id, and fence its producer. Raises Refused."""
 
-    def describe_client_quotas(self, wanted: Mapping[str, str | bool | None]) -> Mapping[Entity, Mapping[str, float]]:
-        """The quotas of entities with exactly these parts. Each is a name, None for the default, or True for any."""
+    def describe_client_quotas(
+        self, entity_filter: Mapping[str, str | bool | None]
+    ) -> Mapping[Entity, Mapping[str, float]]:
+        """Return the quotas of entities with exactly the filter's types.
+
+        Each value is a name, None (default) or True (any).
+        """
 
     def alter_client_quotas(
         self, entity: Entity, changes: Mapping[str, float | None], *, validate_only: bool = False
@@ -294,13 +299,15 @@ class Admin(Protocol):
     def describe_user_scram_credentials(
         self, users: Collection[str] | None = None
     ) -> Mapping[str, tuple[Scram, ...] | Refused]:
-        """The SCRAM credentials of those of these users that have any, or of all users for None."""
+        """Return the SCRAM credentials of these users, omitting users without any, or of all users if `users` is
+        None.
+        """
 
     def alter_user_scram_credentials(self, user: str, new: Sequence[NewScram], gone: Sequence[str]) -> None:
         """Set a user's SCRAM credentials, and delete those of the mechanisms in `gone`. Raises Refused."""
 
     def list_config_resources(self, kind: str) -> tuple[str, ...]:
-        """The names of the resources of a kind that have settings of their own. Raises Refused: too old."""
+        """List the resources of a kind that have config overrides. Raises Refused if the cluster is too old."""
 
     def api_versions(self, broker: int) -> Mapping[int, tuple[int, int]]:
         """The oldest and newest version of each request that a node supports, by API key. Raises Unreachable."""
@@ -315,10 +322,10 @@ class Admin(Protocol):
         """
 
     def create_acls(self, acls: Collection[Acl]) -> Mapping[Acl, Refused | None]:
-        """Add ACLs. Adding one that exists is no error."""
+        """Create ACLs. Creating an ACL that already exists is not an error."""
 
     def delete_acls(self, removals: Collection[AclRemoval]) -> Mapping[AclRemoval, tuple[Acl, ...] | Refused]:
-        """Remove ACLs; returns those that each filter has removed."""
+        """Delete ACLs, and return the ACLs that each filter removed."""
 
     def create_delegation_token(
         self, owner: str | None, renewers: Collection[str], lifetime_ms: int
@@ -337,14 +344,14 @@ class Admin(Protocol):
     def read_replicas(
         self, broker: int, offsets: Mapping[TopicPartition, int], *, most_bytes: int, wait_ms: int
     ) -> Mapping[TopicPartition, ReplicaData | Refused]:
-        """What the replicas of one broker contain from these offsets on; the last batch of each may be incomplete.
+        """Fetch from one broker's replicas at these offsets. Each partition's last batch may be incomplete.
 
-        most_bytes  the limit for each partition
-        wait_ms     how long the broker may wait if there are no records
+        max_bytes  the limit for each partition
+        wait_ms    how long the broker may wait if there are no records
         """
 
     def describe_features(self, node: int | None = None) -> Features:
-        """The features that this node reports, or any node for None."""
+        """Return the features that this node reports, or that any node reports if `node` is None."""
 
     def update_features(
         self, levels: Mapping[str, int], way: str, *, validate_only: bool = False

@@ -1,7 +1,7 @@
 """One blocking connection to one broker; every request has a deadline.
 
 The broker's API versions are requested first. Each request is then sent in the newest version that both sides support.
-Source: KIP-35 (ApiVersions), KIP-219 (quotas), KIP-368 (sessions that end).
+Source: KIP-35 (ApiVersions), KIP-219 (quotas), KIP-368 (SASL session expiry).
 """
 
 import math
@@ -21,19 +21,19 @@ from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import ErrorCode, Rejected
 
-MAX_ANSWER_BYTES = 512 * 1024 * 1024
+MAX_RESPONSE_BYTES = 512 * 1024 * 1024
 # Load balancers and firewalls drop unused connections silently, some after a minute; brokers close them after ten.
-# Users whose network is quicker set connections.max.idle.ms.
+# Users whose network drops connections sooner set connections.max.idle.ms.
 IDLE_S = 60.0
 SHORTEST_IDLE_S = 1.0
-RENEWED = 0.85  # of the lifetime of a login: brokers close the connection when it ends
-# ReadTelemetry: kcli's broker lists it only for a client that names itself, which the first request does not.
+RENEWED = 0.85  # the usable share of a SASL session's lifetime: brokers close the connection when it ends
+# ReadTelemetry: kcli's broker lists it only for a client that sends its software name, as the first request does not.
 UNLISTED_VERSIONS = {10714: (0, 0)}
 Clock = Callable[[], float]
 
 
 class NoResponse(Unreachable):
-    """The broker accepted a request and did not answer in time."""
+    """The broker accepted a request and did not respond in time."""
 
 
 class ConnectionBroken(Unreachable):
@@ -67,10 +67,10 @@ class BlockingConnection:
         self._client_id = sockets.client_id(settings)
         self._correlation = 0
         self.is_identified = False  # the broker has shown that it belongs to the pinned cluster
-        # Only until the broker has answered another request than ApiVersions.
-        self._login_advice = sockets.login_advice(settings)
+        # Set only until the broker has responded to a request other than ApiVersions.
+        self._authentication_advice = sockets.sasl_advice(settings)
         self._socket, lifetime_ms = sockets.open_session(address, settings, connect_s)
-        self._login_ends_s = self._clock() + RENEWED * lifetime_ms / 1000 if lifetime_ms else math.inf
+        self._session_ends_s = self._clock() + RENEWED * lifetime_ms / 1000 if lifetime_ms else math.inf
         try:
             self.versions = self._request_versions(timeout_s)
         except BaseException:
@@ -87,7 +87,7 @@ class BlockingConnection:
         except BaseException:
             self.close()
             raise
-        self._login_advice = None
+        self._authentication_advice = None
 
     def close(self) -> None:
         self._socket.close()
@@ -95,7 +95,7 @@ class BlockingConnection:
     def is_usable(self) -> bool:
         """Whether the next request may use this connection: it is open, and not idle for too long."""
         now = self._clock()
-        if now - self._last_used_s >= self._idle_s or now >= self._login_ends_s:
+        if now - self._last_used_s >= self._idle_s or now >= self._session_ends_s:
             return False
         try:
             self._socket.settimeout(0)
@@ -196,17 +196,17 @@ class BlockingConnection:
             if key == ApiKey.API_VERSIONS:
                 raise sockets.early_end(self.address, error, name) from error
             raise error_class(
-                f"The broker at {self.named} closed the connection during {name}", self._login_advice
+                f"The broker at {self.named} closed the connection during {name}", self._authentication_advice
             ) from error
         if key != ApiKey.API_VERSIONS:
-            self._login_advice = None
+            self._authentication_advice = None
         self._last_used_s = self._clock()
         return responses
 
     def _read_response(self, expected_id: int, header_version: int, deadline: Deadline) -> memoryview:
-        """The body of the next frame, which must be the response to this request."""
+        """Read the next frame, check that it has the expected correlation id, and return its body."""
         size = frames.frame_size(receive(self._socket, frames.SIZE_BYTES, deadline))
-        if not frames.SIZE_BYTES <= size <= MAX_ANSWER_BYTES:
+        if not frames.SIZE_BYTES <= size <= MAX_RESPONSE_BYTES:
             raise self._not_kafka()
         response = memoryview(receive(self._socket, size, deadline))
         try:
@@ -229,7 +229,10 @@ class BlockingConnection:
 
 
 def _idle_s(settings: Mapping[str, str]) -> float:
-    """For how long an unused connection is trusted. For Kafka's clients a negative number means for ever."""
+    """Return how long an idle connection may be reused, in seconds.
+
+    For Kafka's clients a negative config means forever.
+    """
     name = "connections.max.idle.ms"
     try:
         ms = int(settings.get(name, "-1"))

@@ -1,12 +1,12 @@
 """Blocking connections to the brokers of a cluster, opened when they are needed.
 
-The addresses that the user gave are for the first contact; later any broker in the metadata may be used. Requests that
-any broker can answer go to the one that answered first, until its connection ends or a response is late. Requests that
-only one broker can answer go to that broker, at the address in the metadata. If another broker answers there, the
-metadata is requested again from the addresses of the user.
+The bootstrap addresses are used for the first connection; later any broker in the metadata may be used. Requests that
+any broker can handle go to the broker that responded first, until its connection ends or a response is late. Requests
+for a specific broker go to that broker's address in the metadata. If a different broker responds there, the metadata is
+requested again from the bootstrap addresses.
 
-Every connection reports its cluster's id before it carries any other request. Another id than the pinned one raises
-ClusterChanged.
+Every connection is checked for its cluster id before it carries any other request. An id that differs from the pinned
+id raises ClusterChanged.
 
 A connection that was closed, or has been unused for long, is replaced before the next request. A request that was never
 sent completely is sent again. A query without a response is repeated; a change is not repeated here, since it may have
@@ -42,11 +42,11 @@ from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopi
 
 DEFAULT_REQUEST_TIMEOUT_MS = 30_000
 DEFAULT_CONNECT_TIMEOUT_MS = 10_000
-ANY = -1  # instead of a broker's id: the broker that answers first
+ANY = -1  # instead of a broker's id: the broker that responds first
 PORTS = Ports()
-MAX_TRIES = 5  # of a query, at this number of brokers
-RETURN_S = 10.0  # how long a cluster that was connected is retried: a broker takes this long to restart
-HANG_UP_S = 3.0  # the same if the first connection was closed: a load balancer may have no broker for a moment
+MAX_TRIES = 5  # a query is tried on at most this many brokers
+RETURN_S = 10.0  # how long to retry a cluster that was reachable before: a broker takes this long to restart
+HANG_UP_S = 3.0  # how long to retry if the first connection was closed: a load balancer may briefly have no broker
 PAUSE_S = 0.25  # between two attempts
 # The endpoint types of DescribeCluster.
 BROKERS = 1
@@ -74,8 +74,8 @@ class BrokerConnections:
         self._connections: dict[int, BlockingConnection] = {}  # by broker id, or ANY
         self._broker_addresses: dict[int, Address] = {}  # the listeners of the brokers
         self._metadata_source = ""  # the address of the broker whose metadata this is
-        self._unreachable_brokers: set[int] = set()  # brokers that did not answer at their addresses
-        self._reached_addresses: set[Address] = set()  # addresses at which a broker has answered
+        self._unreachable_brokers: set[int] = set()  # brokers that did not respond at their addresses
+        self._reached_addresses: set[Address] = set()  # addresses at which a broker has responded
         self._failed_at: dict[Address, float] = {}  # when a connection there last failed
         self._silence_reported = False
         self._checks_brokers = cluster_check.is_enabled(connection.settings)
@@ -113,14 +113,14 @@ class BrokerConnections:
     # -- metadata
 
     def metadata(self, topics: Sequence[MetadataRequestTopic] | None) -> MetadataResponse:
-        """The Metadata response for these topics (None: all); errors of single topics are in it."""
+        """Request the metadata of these topics (None: all). Per-topic errors are left in the response, not raised."""
         response: MetadataResponse = self.request(MetadataRequest(topics, allow_auto_topic_creation=False))
         response_values.raise_error(response)
-        self._remember_addresses({row.node_id: (row.host, row.port) for row in response.brokers})
+        self._remember_addresses({broker.node_id: (broker.host, broker.port) for broker in response.brokers})
         return response
 
     def cluster_and_topics(self, topics: Sequence[MetadataRequestTopic] | None) -> ClusterAndTopics:
-        """The cluster, and those of these topics that exist (None: all). Raises Refused: the error of a topic."""
+        """Return the cluster and the requested topics that exist (None: all). Raises Refused for a topic's error."""
         response = self.metadata(topics)
         return ClusterAndTopics(response_values.cluster(response), response_values.topics(response.topics))
 
@@ -148,9 +148,9 @@ class BrokerConnections:
         return self.request_from(ANY, request)
 
     def request_from(self, broker: int, request: Any) -> Any:
-        """Send a query to one broker. Repeat it if the connection breaks; use another broker if any will do (ANY).
+        """Send a query to a broker. Retry if the connection breaks, on another broker if `broker` is ANY.
 
-        Raises Unreachable, also if the metadata has no such broker.
+        Raises Unreachable, even if the cause is that the metadata has no such broker.
         """
         return self.request_all_from(broker, [request])[0]
 
@@ -201,7 +201,7 @@ class BrokerConnections:
         return responses
 
     def _identify(self, connection: BlockingConnection, deadline: float) -> None:
-        """Ask a node for its cluster's id, once for each connection. Raises ClusterChanged, Unreachable."""
+        """Request a node's cluster id, once per connection. Raises ClusterChanged, Unreachable."""
         if connection.is_identified:
             return
         request: Any = MetadataRequest([], allow_auto_topic_creation=False)
@@ -217,7 +217,10 @@ class BrokerConnections:
             raise RequestNotSent(error.message, error.advice) from error
 
     def _approve(self, requests: Sequence[Any]) -> None:
-        """Ask the guard, before a deadline begins: it may wait for the user. Raises ChangeRefused."""
+        """Get the guard's approval before any deadline starts, since the guard may prompt the user.
+
+        Raises ChangeRefused.
+        """
         for request in requests:
             request_kinds.approve_request(self._connection, codec_of(request).name, request)
 
@@ -238,14 +241,14 @@ class BrokerConnections:
         return max(0.001, min(self.request_ms / 1000, deadline - self.clock()))
 
     def _deadline_after(self, timeout_ms: int) -> float:
-        """The deadline of a call. It begins when the cluster has been waited for."""
+        """Wait for the cluster if the command does so, then return the deadline of a call that starts now."""
         self._wait_for_cluster()
         return self.clock() + timeout_ms / 1000
 
     # -- connections
 
     def _wait_for_cluster(self) -> None:
-        """Open the first connection, if the command waits for it. Raises Unreachable."""
+        """Wait for the first connection if the command is set to wait for the cluster. Raises Unreachable."""
         wait = self._connection.wait
         if wait and not wait.is_over:
             with Wait(f"a connection to {self._connection.named}"):
@@ -296,14 +299,14 @@ class BrokerConnections:
         return self._broker_addresses[broker]
 
     def _return_to_bootstrap(self) -> None:
-        """Let the next request to any broker try the addresses of the user first."""
+        """Make the next request to any broker try the bootstrap addresses first."""
         self._needs_bootstrap = False
         self._failed_at.clear()
         if ANY in self._connections:
             self._connections.pop(ANY).close()
 
     def _open(self, address: Address, deadline: float, broker: int | None) -> BlockingConnection:
-        """Open a connection to the `broker` that the metadata has at this address; None for an address of the user."""
+        """Connect to an address. `broker` is the id that the metadata lists there, or None for a bootstrap address."""
         timeout = max(0.001, min(self._connect_ms / 1000, deadline - self.clock()))
         connection = BlockingConnection(
             address, self._connection.settings, timeout, self._request_timeout_s(deadline), self.ports
@@ -321,12 +324,12 @@ class BrokerConnections:
         return connection
 
     def _addresses(self) -> list[Address]:
-        """The addresses at which any broker may answer: those of the user first, those that failed last at the end."""
+        """Return all known broker addresses: bootstrap addresses first, the most recently failed last."""
         known = dict.fromkeys((*self._connection.bootstrap, *self._broker_addresses.values()))
         return sorted(known, key=lambda address: self._failed_at.get(address, float("-inf")))
 
     def _open_to_any(self, deadline: float) -> BlockingConnection:
-        """Open a connection to the broker that answers first."""
+        """Open a connection to the broker that responds first."""
         start_s = self.clock()
         was_connected = bool(self._broker_addresses)
         brokers = {
@@ -340,7 +343,7 @@ class BrokerConnections:
             opened = parallel.first_success(attempts, self._report_silence)
             if isinstance(opened, BlockingConnection):
                 return opened
-            # Attempts that the deadline has cut short say less about the cause than those before them.
+            # Attempts cut short by the deadline say less about the cause than earlier attempts.
             if not failures or self.clock() < deadline:
                 failures = opened
             hung_up = any(isinstance(failure, HungUp) for failure in opened)
@@ -354,7 +357,7 @@ class BrokerConnections:
         raise NoSuchBroker(f"No broker answers at {self._connection.named}", NO_BROKER) from cause
 
     def _report_silence(self) -> None:
-        """Tell the user that no broker has answered yet: it may be busy, or this is another kind of server."""
+        """Notify the user once that no broker has responded yet: it may be busy, or not be a Kafka broker."""
         if not self._silence_reported:
             self._silence_reported = True
             message = f"No response from {self._connection.named} yet. Is this the address of a Kafka broker?"

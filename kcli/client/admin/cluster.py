@@ -35,7 +35,7 @@ def describe_cluster(kafka: Routing, *, controllers: bool = False, fenced: bool 
 
 
 def lacks_cluster_acls(kafka: Routing) -> bool:
-    """Source: KIP-430, KIP-700."""
+    """Return whether the client lacks Describe or DescribeConfigs on the cluster. Source: KIP-430, KIP-700."""
     from kcli_protocol.messages.describe_cluster import DescribeClusterRequest
 
     if kafka.supports("DescribeCluster"):
@@ -63,7 +63,7 @@ def unregister_broker(kafka: Routing, broker: int) -> None:
         """Whether the broker is gone. Older brokers do not list fenced brokers."""
         fenced_are_listed = kafka.version_at(ANY, "DescribeCluster") >= FENCED_SINCE
         is_registered = not fenced_are_listed or any(
-            each_broker.id == broker for each_broker in describe_cluster(kafka, fenced=True).brokers
+            registered.id == broker for registered in describe_cluster(kafka, fenced=True).brokers
         )
         return {} if is_registered else dict.fromkeys(keys)
 
@@ -128,33 +128,33 @@ def add_raft_voter(kafka: Routing, node: int, directory_id: str, endpoints: Sequ
 
     listeners = [Listener(name, host, port) for name, host, port in endpoints]
     request = AddRaftVoterRequest(None, kafka.request_ms, node, uuid_of(directory_id), listeners)
-    _change_voters(kafka, request, lambda: _votes(kafka, node, directory_id))
+    _change_voters(kafka, request, lambda: _is_voter(kafka, node, directory_id))
 
 
 def remove_raft_voter(kafka: Routing, node: int, directory_id: str) -> None:
     from kcli_protocol.messages.remove_raft_voter import RemoveRaftVoterRequest
 
     request = RemoveRaftVoterRequest(None, node, uuid_of(directory_id))
-    _change_voters(kafka, request, lambda: not _votes(kafka, node, directory_id))
+    _change_voters(kafka, request, lambda: not _is_voter(kafka, node, directory_id))
 
 
-def _votes(kafka: Routing, node: int, directory_id: str) -> bool:
+def _is_voter(kafka: Routing, node: int, directory_id: str) -> bool:
     return any((voter.id, voter.directory_id) == (node, directory_id) for voter in describe_quorum(kafka).voters)
 
 
 def _change_voters(kafka: Routing, request: Any, is_changed: Callable[[], bool]) -> None:
-    """Send a change of the voters. `is_changed` tells whether a request without a response was carried out."""
+    """Send a voter change. `is_changed` checks whether a request that got no response took effect."""
     kafka.request_at_controller(
         lambda node: response_values.raise_error(kafka.change_at(node, request)),
-        lambda here: dict.fromkeys(here) if is_changed() else {},
+        lambda keys: dict.fromkeys(keys) if is_changed() else {},
     )
 
 
-def _replica(row: Any) -> QuorumReplica:
+def _replica(replica: Any) -> QuorumReplica:
     return QuorumReplica(
-        row.replica_id,
-        uuid_text(row.replica_directory_id),
-        row.log_end_offset,
-        row.last_fetch_timestamp,
-        row.last_caught_up_timestamp,
+        replica.replica_id,
+        uuid_text(replica.replica_directory_id),
+        replica.log_end_offset,
+        replica.last_fetch_timestamp,
+        replica.last_caught_up_timestamp,
     )

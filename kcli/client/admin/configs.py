@@ -1,4 +1,4 @@
-"""Admin calls about the settings of topics, brokers, groups and other resources."""
+"""Admin calls about the configs of topics, brokers, groups and other resources."""
 
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any
@@ -45,29 +45,31 @@ def describe_configs(
     def send(
         broker: int, resources_to_describe: list[ConfigResource]
     ) -> dict[ConfigResource, tuple[Setting, ...] | Refused]:
-        rows = [
+        request_resources = [
             DescribeConfigsResource(KINDS[resource.kind], resource.name, names) for resource in resources_to_describe
         ]
-        response: DescribeConfigsResponse = kafka.request_from(broker, DescribeConfigsRequest(rows, synonyms))
+        response: DescribeConfigsResponse = kafka.request_from(
+            broker, DescribeConfigsRequest(request_resources, synonyms)
+        )
         settings = {
-            (row.resource_type, row.resource_name): _describe_error(row)
+            (result.resource_type, result.resource_name): _describe_error(result)
             or tuple(
                 _setting(config)
-                for config in row.configs
+                for config in result.configs
                 if defaults is None or config.config_source != DEFAULT_SOURCE or config.name in defaults
             )
-            for row in response.results
+            for result in response.results
         }
         return {resource: settings[KINDS[resource.kind], resource.name] for resource in resources_to_describe}
 
     return _at_owners(kafka, resources, send, OF_BROKERS)
 
 
-def _describe_error(row: Any) -> Refused | None:
-    """The error of a resource. For brokers, Event Hubs and MSK Serverless give errors that mean something else."""
-    error = response_values.error_of(row)
+def _describe_error(result: Any) -> Refused | None:
+    """Return a resource's error, or None. Replaces the misleading broker errors of Event Hubs and MSK Serverless."""
+    error = response_values.error_of(result)
     is_vague = error and error.code in NO_BROKER_CONFIGS and error.message == error_message(error.code)
-    if is_vague and row.resource_type == KINDS["broker"]:
+    if is_vague and result.resource_type == KINDS["broker"]:
         return Refused(ErrorCode.INVALID_REQUEST, "This cluster does not report the configs of its brokers.")
     return error
 
@@ -82,19 +84,22 @@ def incremental_alter_configs(
         IncrementalAlterConfigsResponse,
     )
 
-    def row(resource: ConfigResource) -> AlterConfigsResource:
+    def request_resource(resource: ConfigResource) -> AlterConfigsResource:
         configs = [
             AlterableConfig(change.name, OPERATIONS[change.operation], change.value) for change in changes[resource]
         ]
         return AlterConfigsResource(KINDS[resource.kind], resource.name, configs)
 
     def send(broker: int, resources_to_change: list[ConfigResource]) -> dict[ConfigResource, Refused | None]:
-        request = IncrementalAlterConfigsRequest([*map(row, resources_to_change)], validate_only)
+        request = IncrementalAlterConfigsRequest([*map(request_resource, resources_to_change)], validate_only)
         response: IncrementalAlterConfigsResponse = kafka.change_at(broker, request)
-        errors = {(row.resource_type, row.resource_name): response_values.error_of(row) for row in response.responses}
+        errors = {
+            (result.resource_type, result.resource_name): response_values.error_of(result)
+            for result in response.responses
+        }
         return {resource: errors[KINDS[resource.kind], resource.name] for resource in resources_to_change}
 
-    # The active controller changes the settings of all nodes, but each node changes its own loggers.
+    # The active controller changes the configs of all nodes, but each node changes its own loggers.
     own_kinds = OF_BROKERS if kafka.supports("Metadata") else ("broker-logger",)
     return _at_owners(kafka, changes, send, own_kinds, lambda resource: len(changes[resource]))
 
@@ -107,7 +112,7 @@ def list_config_resources(kafka: Routing, kind: str) -> tuple[str, ...]:
         raise Refused(ErrorCode.UNSUPPORTED_VERSION, f"The brokers cannot list the {kind}s that have dynamic configs.")
     response: ListConfigResourcesResponse = kafka.request(ListConfigResourcesRequest([KINDS[kind]]))
     response_values.raise_error(response)
-    return tuple(sorted(row.resource_name for row in response.config_resources))
+    return tuple(sorted(resource.resource_name for resource in response.config_resources))
 
 
 def _at_owners(
@@ -117,9 +122,9 @@ def _at_owners(
     own_kinds: Collection[str],
     size: Callable[[ConfigResource], float] = lambda _: 1,
 ) -> dict[ConfigResource, Answer | Refused]:
-    """Send requests about a node's own resources, those of `own_kinds`, to that node, and others to any.
+    """Send requests about resources of `own_kinds` to the node that owns them, and other requests to any node.
 
-    A client that is connected to controllers reaches no broker: it sends those about brokers to any controller.
+    A client that is connected to controllers cannot reach brokers: it sends requests about brokers to any controller.
     """
     owners = {
         resource: int(resource.name) for resource in resources if resource.kind in own_kinds and resource.name.isdigit()
@@ -132,18 +137,23 @@ def _at_owners(
         return {resource: owners.get(resource, ANY) for resource in resources_to_find}
 
     return kafka.request_each(
-        resources, find, send, CONTROLLER_ERRORS, lambda here: chunks(here, MAX_CHANGES, size), unreachable_s=ELECTION_S
+        resources,
+        find,
+        send,
+        CONTROLLER_ERRORS,
+        lambda node_resources: chunks(node_resources, MAX_CHANGES, size),
+        unreachable_s=ELECTION_S,
     )
 
 
-def _setting(row: Any) -> Setting:
+def _setting(config: Any) -> Setting:
     return Setting(
-        name=row.name,
-        value=row.value,
-        source=SOURCES.get(row.config_source, "UNKNOWN"),
-        sensitive=row.is_sensitive,
-        read_only=row.read_only,
+        name=config.name,
+        value=config.value,
+        source=SOURCES.get(config.config_source, "UNKNOWN"),
+        sensitive=config.is_sensitive,
+        read_only=config.read_only,
         synonyms=tuple(
-            Synonym(synonym.name, synonym.value, SOURCES.get(synonym.source, "UNKNOWN")) for synonym in row.synonyms
+            Synonym(synonym.name, synonym.value, SOURCES.get(synonym.source, "UNKNOWN")) for synonym in config.synonyms
         ),
     )

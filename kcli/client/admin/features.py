@@ -55,8 +55,8 @@ def update_features(
         request = UpdateFeaturesRequest(kafka.request_ms, updates, validate_only)
         response: UpdateFeaturesResponse = kafka.change_at(broker, request)
         response_values.raise_error(response)
-        rows = {row.feature: response_values.error_of(row) for row in response.results}
-        return {name: rows.get(name) for name in levels}
+        errors = {result.feature: response_values.error_of(result) for result in response.results}
+        return {name: errors.get(name) for name in levels}
 
     try:
         return kafka.request_at_controller(send)
@@ -65,6 +65,6 @@ def update_features(
 
 
 def advise_on_upgrade(refused: Refused) -> None:
-    """Add the advice for nodes of Kafka 4.4 that refuse something new, since their cluster has an older level."""
+    """Add advice for a Kafka 4.4 node that rejects a new feature because the cluster's metadata.version is older."""
     refused.advice = "The cluster's metadata.version is older than its nodes. To raise it, which cannot be undone:"
     refused.command = ("features", "upgrade", "--release-version", "4.4")

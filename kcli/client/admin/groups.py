@@ -1,7 +1,7 @@
 """Admin calls about consumer groups. They go to the groups' coordinators.
 
-Groups of the consumer protocol (KIP-848) have their own describe request. If the broker does not know the group or the
-request, it is asked for a classic group.
+Groups of the consumer protocol (KIP-848) have a separate describe request. If the broker does not know the group or
+that request, the group is described as a classic group.
 """
 
 from collections.abc import Callable, Collection, Iterable, Mapping
@@ -30,7 +30,7 @@ DEAD = "Dead"
 SEVERAL_LEAVE = 3  # the version of LeaveGroup that can remove other members
 SEVERAL_FETCH = 8  # the version of OffsetFetch that takes several groups
 TYPED_SINCE = 5  # the version of ListGroups that returns group types
-# Offsets that are committed, or forgotten, together are one batch in the log of offsets, which takes 1 MB by default.
+# Offsets that are committed or deleted together form one batch in __consumer_offsets, limited to 1 MB by default.
 MAX_BATCH_BYTES = 500_000
 RECORD_BYTES = 64
 MEMBER_KINDS = {0: False, 1: True}
@@ -45,15 +45,17 @@ def list_groups(kafka: Routing, missing: dict[FailedItem, Refused] | None = None
         typed = kafka.version_at(broker, "ListGroups") >= TYPED_SINCE
         return response_values.error_of(response) or [
             GroupListing(
-                row.group_id,
-                _type(row.group_type) if typed else CLASSIC_TYPE,
-                row.protocol_type,
-                row.group_state or UNKNOWN,
+                group.group_id,
+                _type(group.group_type) if typed else CLASSIC_TYPE,
+                group.protocol_type,
+                group.group_state or UNKNOWN,
             )
-            for row in response.groups
+            for group in response.groups
         ]
 
-    groups_by_id = {row.id: row for rows in kafka.at_all_brokers(send, GROUP, missing).values() for row in rows}
+    groups_by_id = {
+        group.id: group for groups in kafka.at_all_brokers(send, GROUP, missing).values() for group in groups
+    }
     return tuple(groups_by_id[name] for name in sorted(groups_by_id))
 
 
@@ -72,8 +74,8 @@ def describe_groups(kafka: Routing, groups: Collection[str]) -> Mapping[str, Gro
                 broker, ConsumerGroupDescribeRequest(group_ids)
             )
             groups_by_id = {
-                row.group_id: response_values.error_of(row) or _consumer_group(row, coordinator)
-                for row in new_response.groups
+                group.group_id: response_values.error_of(group) or _consumer_group(group, coordinator)
+                for group in new_response.groups
             }
         remaining = [
             group_id
@@ -82,8 +84,8 @@ def describe_groups(kafka: Routing, groups: Collection[str]) -> Mapping[str, Gro
         ]
         if remaining:
             classic_response: DescribeGroupsResponse = kafka.request_from(broker, DescribeGroupsRequest(remaining))
-            classic_groups = {row.group_id: _classic_group(row, coordinator) for row in classic_response.groups}
-            # If neither request finds the group, keep the first error: it says that this is no consumer group.
+            classic_groups = {group.group_id: _classic_group(group, coordinator) for group in classic_response.groups}
+            # If neither request finds the group, keep the first error: it says that the group is not a consumer group.
             groups_by_id |= {
                 group_id: group
                 for group_id, group in classic_groups.items()
@@ -101,14 +103,14 @@ def list_group_offsets(
 
     def send(broker: int, group_ids: list[str]) -> dict[str, dict[TopicPartition, CommittedOffset] | Refused]:
         if kafka.version_at(broker, "OffsetFetch") < SEVERAL_FETCH:
-            answers: dict[str, Any] = {
+            results: dict[str, Any] = {
                 group_id: kafka.request_from(broker, OffsetFetchRequest(group_id, None)) for group_id in group_ids
             }
         else:
-            rows = [OffsetFetchRequestGroup(group_id, topics=None) for group_id in group_ids]
-            response: OffsetFetchResponse = kafka.request_from(broker, OffsetFetchRequest(groups=rows))
-            answers = {row.group_id: row for row in response.groups}
-        return {group: response_values.error_of(row) or _offsets(row.topics) for group, row in answers.items()}
+            request_groups = [OffsetFetchRequestGroup(group_id, topics=None) for group_id in group_ids]
+            response: OffsetFetchResponse = kafka.request_from(broker, OffsetFetchRequest(groups=request_groups))
+            results = {result.group_id: result for result in response.groups}
+        return {group: response_values.error_of(result) or _offsets(result.topics) for group, result in results.items()}
 
     return kafka.query_coordinators(groups, send, lambda group: {})
 
@@ -120,21 +122,21 @@ def alter_group_offsets(kafka: Routing, group: str, offsets: Mapping[TopicPartit
         OffsetCommitRequestTopic,
     )
 
-    def row(name: str, index: int) -> OffsetCommitRequestPartition:
+    def request_partition(name: str, index: int) -> OffsetCommitRequestPartition:
         offset = offsets[TopicPartition(name, index)]
         return OffsetCommitRequestPartition(index, offset.offset, offset.leader_epoch, offset.metadata)
 
     def send(broker: int, partitions_to_commit: list[TopicPartition]) -> Answers | Refused:
         topics = [
-            OffsetCommitRequestTopic(name, partitions=[row(name, index) for index in rows])
-            for name, rows in partitions_by_topic(partitions_to_commit).items()
+            OffsetCommitRequestTopic(name, partitions=[request_partition(name, index) for index in indexes])
+            for name, indexes in partitions_by_topic(partitions_to_commit).items()
         ]
         return _common_error(_by_partition(kafka.change_at(broker, OffsetCommitRequest(group, topics=topics))))
 
     def size(partition: TopicPartition) -> int:
         return RECORD_BYTES + len(group) + len(partition.topic) + len(offsets[partition].metadata)
 
-    return _of_group(kafka, group, chunks(offsets, MAX_BATCH_BYTES, size), send)
+    return _send_to_coordinator(kafka, group, chunks(offsets, MAX_BATCH_BYTES, size), send)
 
 
 def delete_group_offsets(kafka: Routing, group: str, partitions: Collection[TopicPartition]) -> Answers:
@@ -146,8 +148,8 @@ def delete_group_offsets(kafka: Routing, group: str, partitions: Collection[Topi
 
     def send(broker: int, partitions_to_delete: list[TopicPartition]) -> Answers | Refused:
         topics = [
-            OffsetDeleteRequestTopic(name, [*map(OffsetDeleteRequestPartition, rows)])
-            for name, rows in partitions_by_topic(partitions_to_delete).items()
+            OffsetDeleteRequestTopic(name, [*map(OffsetDeleteRequestPartition, indexes)])
+            for name, indexes in partitions_by_topic(partitions_to_delete).items()
         ]
         response = kafka.change_at(broker, OffsetDeleteRequest(group, topics))
         return response_values.error_of(response) or _by_partition(response)
@@ -155,7 +157,7 @@ def delete_group_offsets(kafka: Routing, group: str, partitions: Collection[Topi
     def size(partition: TopicPartition) -> int:
         return RECORD_BYTES + len(group) + len(partition.topic)
 
-    return _of_group(kafka, group, chunks(partitions, MAX_BATCH_BYTES, size), send)
+    return _send_to_coordinator(kafka, group, chunks(partitions, MAX_BATCH_BYTES, size), send)
 
 
 def delete_groups(kafka: Routing, groups: Collection[str]) -> Mapping[str, Refused | None]:
@@ -165,12 +167,12 @@ def delete_groups(kafka: Routing, groups: Collection[str]) -> Mapping[str, Refus
 def delete_groups_of_kind(
     kafka: Routing, groups: Collection[str], describe: Callable[[Routing, list[str]], Mapping[str, Any]]
 ) -> dict[str, Refused | None]:
-    """Delete groups of the kind that `describe` knows."""
+    """Delete groups. `describe` is the describe call for their type, used to check deletions without a response."""
     from kcli_protocol.messages.delete_groups import DeleteGroupsRequest, DeleteGroupsResponse
 
     def send(broker: int, group_ids: list[str]) -> dict[str, Refused | None]:
         response: DeleteGroupsResponse = kafka.change_at(broker, DeleteGroupsRequest(group_ids))
-        return {row.group_id: response_values.error_of(row) for row in response.results}
+        return {result.group_id: response_values.error_of(result) for result in response.results}
 
     def find_results(group_ids: list[str]) -> dict[str, None]:
         return {group: None for group, response in describe(kafka, group_ids).items() if _is_unknown(response)}
@@ -182,13 +184,16 @@ def remove_group_members(kafka: Routing, group: str, members: Collection[tuple[s
     from kcli_protocol.messages.leave_group import LeaveGroupRequest, LeaveGroupResponse, MemberIdentity
 
     request = LeaveGroupRequest(group, members=[MemberIdentity(*member) for member in members])
-    has_left = ErrorCode.UNKNOWN_MEMBER_ID  # it has left meanwhile
+    has_left = ErrorCode.UNKNOWN_MEMBER_ID  # the member has already left
 
     def send(broker: int, group_ids: list[str]) -> dict[str, Refused | None]:
         if kafka.version_at(broker, "LeaveGroup") < SEVERAL_LEAVE:
             raise Refused(ErrorCode.UNSUPPORTED_VERSION, f"Broker {broker} is too old to remove members")
         response: LeaveGroupResponse = kafka.change_at(broker, request)
-        codes = (response.error_code, *(row.error_code for row in response.members if row.error_code != has_left))
+        codes = (
+            response.error_code,
+            *(member.error_code for member in response.members if member.error_code != has_left),
+        )
         return {group: next((Refused(code) for code in codes if code), None)}
 
     response = kafka.change_at_coordinators([group], send)[group]
@@ -196,13 +201,13 @@ def remove_group_members(kafka: Routing, group: str, members: Collection[tuple[s
         raise response
 
 
-def _of_group(
+def _send_to_coordinator(
     kafka: Routing,
     group: str,
     requests: Iterable[list[TopicPartition]],
     send: Callable[[int, list[TopicPartition]], Answers | Refused],
 ) -> Answers:
-    """Send several requests about one group, and merge their results. Raises the error of the first one."""
+    """Send several requests about one group and merge their results. Raises if the first request fails as a whole."""
     results: Answers = {}
 
     def send_one(partitions: list[TopicPartition], broker: int, _: list[str]) -> dict[str, Any]:
@@ -222,7 +227,7 @@ def _of_group(
 
 
 def _type(text: str) -> str:
-    """The type as tools write it: brokers send it in lower case."""
+    """Capitalize a group type as Kafka's tools print it; brokers send it in lowercase."""
     return text[:1].upper() + text[1:] if text else UNKNOWN
 
 
@@ -231,11 +236,11 @@ def _may_be_classic(response: Group | Refused) -> bool:
     return isinstance(response, Refused) and response.code in codes
 
 
-def _is_unknown(*answers: Group | Refused) -> bool:
-    return all(isinstance(group, Refused) and group.code == ErrorCode.GROUP_ID_NOT_FOUND for group in answers)
+def _is_unknown(*results: Group | Refused) -> bool:
+    return all(isinstance(group, Refused) and group.code == ErrorCode.GROUP_ID_NOT_FOUND for group in results)
 
 
-def _consumer_group(row: Any, coordinator: Broker) -> Group:
+def _consumer_group(group: Any, coordinator: Broker) -> Group:
     members = tuple(
         GroupMember(
             id=member.member_id,
@@ -249,18 +254,18 @@ def _consumer_group(row: Any, coordinator: Broker) -> Group:
             subscribed_topics=tuple(member.subscribed_topic_names),
             subscribed_regex=member.subscribed_topic_regex or None,
         )
-        for member in row.members
+        for member in group.members
     )
-    epochs = (row.group_epoch, row.assignment_epoch)
-    return Group(row.group_id, CONSUMER_TYPE, row.group_state, row.assignor_name, members, coordinator, *epochs)
+    epochs = (group.group_epoch, group.assignment_epoch)
+    return Group(group.group_id, CONSUMER_TYPE, group.group_state, group.assignor_name, members, coordinator, *epochs)
 
 
-def _classic_group(row: Any, coordinator: Broker) -> Group | Refused:
-    if error := response_values.error_of(row):
+def _classic_group(group: Any, coordinator: Broker) -> Group | Refused:
+    if error := response_values.error_of(group):
         return error
-    if row.group_state == DEAD:  # before version 6, brokers answer this for unknown groups
-        return unknown_group(row.group_id)
-    consumers = row.protocol_type == CONSUMER_PROTOCOL
+    if group.group_state == DEAD:  # before version 6, brokers report this state for unknown groups
+        return unknown_group(group.group_id)
+    consumers = group.protocol_type == CONSUMER_PROTOCOL
     members = tuple(
         GroupMember(
             member.member_id,
@@ -270,13 +275,13 @@ def _classic_group(row: Any, coordinator: Broker) -> Group | Refused:
             read_classic_assignment(member.member_assignment) if consumers else (),
             subscribed_topics=_classic_subscription(member.member_metadata) if consumers else (),
         )
-        for member in row.members
+        for member in group.members
     )
     return Group(
-        id=row.group_id,
+        id=group.group_id,
         type=CLASSIC_TYPE,
-        state=row.group_state,
-        assignor=row.protocol_data,
+        state=group.group_state,
+        assignor=group.protocol_data,
         members=members,
         coordinator=coordinator,
     )
@@ -317,25 +322,25 @@ def _classic_subscription(data: bytes) -> tuple[str, ...]:
 def _offsets(topics: Iterable[Any]) -> dict[TopicPartition, CommittedOffset]:
     """The committed offsets. Partitions with an error or without an offset are left out."""
     return {
-        TopicPartition(topic.name, row.partition_index): CommittedOffset(
-            row.committed_offset, row.committed_leader_epoch, row.metadata or ""
+        TopicPartition(topic.name, partition.partition_index): CommittedOffset(
+            partition.committed_offset, partition.committed_leader_epoch, partition.metadata or ""
         )
         for topic in topics
-        for row in topic.partitions
-        if not row.error_code and row.committed_offset >= 0
+        for partition in topic.partitions
+        if not partition.error_code and partition.committed_offset >= 0
     }
 
 
 def _by_partition(response: Any) -> Answers:
     return {
-        TopicPartition(topic.name, row.partition_index): response_values.error_of(row)
+        TopicPartition(topic.name, partition.partition_index): response_values.error_of(partition)
         for topic in response.topics
-        for row in topic.partitions
+        for partition in topic.partitions
     }
 
 
-def _common_error(rows: Answers) -> Answers | Refused:
-    """The error that all partitions have: it is one of the whole group, for example a moved coordinator."""
-    codes = {0 if error is None else error.code for error in rows.values()}
-    first = next(iter(rows.values()), None)
-    return first if first is not None and len(codes) == 1 else rows
+def _common_error(errors: Answers) -> Answers | Refused:
+    """Return the error that all partitions share (a group error, such as a moved coordinator), else all results."""
+    codes = {0 if error is None else error.code for error in errors.values()}
+    first = next(iter(errors.values()), None)
+    return first if first is not None and len(codes) == 1 else errors

@@ -16,15 +16,18 @@ Beans = Sequence[Mapping[str, object]]
 
 
 class NoMetrics(Failure):
-    """No metrics listener answers at this address."""
+    """No metrics listener responds at this address."""
 
 
 def beans(host: str, port: int, patterns: Sequence[str]) -> Beans:
-    """The JMX objects that match, with their attributes. Raises Unreachable, NoMetrics; Failure: an invalid pattern."""
+    """Fetch the matching JMX objects with their attributes.
+
+    Raises Unreachable, NoMetrics, or Failure for an invalid pattern.
+    """
     import orjson
 
     address = f"{host}:{port}"
-    with _answer(host, port, f"/jmx?{urlencode([('qry', pattern) for pattern in patterns])}", TIMEOUT_S) as response:
+    with _http_get(host, port, f"/jmx?{urlencode([('qry', pattern) for pattern in patterns])}", TIMEOUT_S) as response:
         body = response.read(MAX_BYTES + 1)
     if response.status == 400:
         raise Failure(body.decode(errors="replace").strip(), "Object names are like kafka.server:type=ReplicaManager,*")
@@ -40,21 +43,21 @@ def beans(host: str, port: int, patterns: Sequence[str]) -> Beans:
 def samples(host: str, port: int, names: tuple[str, ...], timeout_s: float) -> str:
     """The lines of /metrics that begin with one of these names. Raises Unreachable, NoMetrics.
 
-    A page may have 100,000 other lines, so it is read in portions.
+    A page may have 100,000 other lines, so it is read in chunks.
     """
     prefixes = tuple(name.encode() for name in names)
     lines_found, rest = list[bytes](), b""
-    with _answer(host, port, "/metrics", timeout_s) as response:
+    with _http_get(host, port, "/metrics", timeout_s) as response:
         if response.status != 200:
             raise NoMetrics(f"{host}:{port} has no metrics: HTTP status {response.status}")
-        while portion := response.read1(PORTION):
-            *lines, rest = (rest + portion).split(b"\n")
+        while chunk := response.read1(PORTION):
+            *lines, rest = (rest + chunk).split(b"\n")
             lines_found += [line for line in lines if line.startswith(prefixes)]
     return b"".join(line + b"\n" for line in lines_found).decode(errors="replace")
 
 
 @contextmanager
-def _answer(host: str, port: int, target: str, timeout_s: float) -> Iterator[http.client.HTTPResponse]:
+def _http_get(host: str, port: int, target: str, timeout_s: float) -> Iterator[http.client.HTTPResponse]:
     """The response to a GET, which must be read within `timeout_s`. Raises Unreachable, NoMetrics."""
     connection, deadline = http.client.HTTPConnection(host, port), Deadline(timeout_s)
     try:

@@ -23,15 +23,18 @@ def elect_leaders(
         request = ElectLeadersRequest(ELECTIONS[kind], topics, kafka.request_ms)
         response: ElectLeadersResponse = kafka.change_at(broker, request)
         response_values.raise_error(response)
-        rows = [(topic.topic, row) for topic in response.replica_election_results for row in topic.partition_result]
-        # This error is in a partition's row, but it concerns the whole request.
-        if any(row.error_code == ErrorCode.NOT_CONTROLLER for _, row in rows):
+        results = [
+            (topic.topic, result) for topic in response.replica_election_results for result in topic.partition_result
+        ]
+        # This error is reported per partition, but it concerns the whole request.
+        if any(result.error_code == ErrorCode.NOT_CONTROLLER for _, result in results):
             raise Refused(ErrorCode.NOT_CONTROLLER)
-        return {TopicPartition(name, row.partition_id): response_values.error_of(row) for name, row in rows}
+        return {TopicPartition(name, result.partition_id): response_values.error_of(result) for name, result in results}
 
     def send(broker: int, partitions_to_elect: list[TopicPartition]) -> dict[TopicPartition, Refused | None]:
         return send_election(
-            broker, [TopicPartitions(name, rows) for name, rows in partitions_by_topic(partitions_to_elect).items()]
+            broker,
+            [TopicPartitions(name, indexes) for name, indexes in partitions_by_topic(partitions_to_elect).items()],
         )
 
     if partitions is not None:
@@ -39,11 +42,15 @@ def elect_leaders(
     try:
         return kafka.request_at_controller(lambda broker: send_election(broker, None))
     except Refused as refused:
-        # The controller rejects a request that would change more than 10,000 leaders. Named ones go in portions.
+        # The controller rejects a request that would change more than 10,000 leaders, so list the partitions in chunks.
         if refused.code != ErrorCode.POLICY_VIOLATION:
             raise
     results = kafka.at_controller(_partitions_to_elect(kafka, kind), send)
-    return {key: error for key, error in results.items() if not error or error.code != ErrorCode.ELECTION_NOT_NEEDED}
+    return {
+        partition: error
+        for partition, error in results.items()
+        if not error or error.code != ErrorCode.ELECTION_NOT_NEEDED
+    }
 
 
 def _partitions_to_elect(kafka: Routing, kind: str) -> list[TopicPartition]:
@@ -69,13 +76,13 @@ def list_partition_reassignments(kafka: Routing) -> tuple[Reassignment, ...]:
             sorted(
                 Reassignment(
                     topic.name,
-                    row.partition_index,
-                    tuple(row.replicas),
-                    tuple(row.adding_replicas),
-                    tuple(row.removing_replicas),
+                    partition.partition_index,
+                    tuple(partition.replicas),
+                    tuple(partition.adding_replicas),
+                    tuple(partition.removing_replicas),
                 )
                 for topic in response.topics
-                for row in topic.partitions
+                for partition in topic.partitions
             )
         )
 
@@ -95,24 +102,24 @@ def alter_partition_reassignments(
     def send(broker: int, partitions: list[TopicPartition]) -> Mapping[TopicPartition, Refused | None]:
         topics = [
             ReassignableTopic(
-                name, [ReassignablePartition(index, targets[TopicPartition(name, index)]) for index in rows]
+                name, [ReassignablePartition(index, targets[TopicPartition(name, index)]) for index in indexes]
             )
-            for name, rows in partitions_by_topic(partitions).items()
+            for name, indexes in partitions_by_topic(partitions).items()
         ]
-        # Version 0 always allows another factor.
+        # Version 0 always allows a change of the replication factor.
         request = AlterPartitionReassignmentsRequest(kafka.request_ms, allow_factor_change, topics)
         response: AlterPartitionReassignmentsResponse = kafka.change_at(broker, request)
         response_values.raise_error(response)
         return {
-            TopicPartition(topic.name, row.partition_index): response_values.error_of(row)
+            TopicPartition(topic.name, partition.partition_index): response_values.error_of(partition)
             for topic in response.responses
-            for row in topic.partitions
+            for partition in topic.partitions
         }
 
     def find_results(partitions: list[TopicPartition]) -> dict[TopicPartition, None]:
-        """The moves that are already cancelled: the broker would refuse to cancel them again."""
+        """Find the reassignments that are already canceled: the broker would reject a second cancellation."""
         moving = {reassignment.key for reassignment in list_partition_reassignments(kafka)}
-        return {key: None for key in partitions if targets[key] is None and key not in moving}
+        return {partition: None for partition in partitions if targets[partition] is None and partition not in moving}
 
     return kafka.at_controller(targets, send, find_results=find_results)
 
@@ -128,7 +135,7 @@ def describe_log_dirs(
 
     topics = None
     if partitions is not None:
-        topics = [DescribableLogDirTopic(*row) for row in partitions_by_topic(partitions).items()]
+        topics = [DescribableLogDirTopic(*topic) for topic in partitions_by_topic(partitions).items()]
     response: DescribeLogDirsResponse = kafka.request_from(broker, DescribeLogDirsRequest(topics))
     response_values.raise_error(response)
     return tuple(
@@ -177,14 +184,14 @@ def alter_replica_log_dirs(
             by_path.setdefault(moves[partition], []).append(partition)
         directories = [
             AlterReplicaLogDir(
-                path, [AlterReplicaLogDirTopic(*row) for row in partitions_by_topic(by_path[path]).items()]
+                path, [AlterReplicaLogDirTopic(*topic) for topic in partitions_by_topic(by_path[path]).items()]
             )
             for path in sorted(by_path)
         ]
         response: AlterReplicaLogDirsResponse = kafka.change_at(broker, AlterReplicaLogDirsRequest(directories))
         errors |= {
-            TopicPartition(topic.topic_name, row.partition_index): response_values.error_of(row)
+            TopicPartition(topic.topic_name, partition.partition_index): response_values.error_of(partition)
             for topic in response.results
-            for row in topic.partitions
+            for partition in topic.partitions
         }
     return errors

@@ -1,4 +1,4 @@
-"""Settings that are new in Apache Kafka 4.4, for advice where an older cluster does not know them."""
+"""Configs that are new in Apache Kafka 4.4, for advice where an older cluster does not know them."""
 
 NEEDED_RELEASE = "Apache Kafka 4.4 or newer is needed for this config."
 _OF_GROUPS_AND_BROKERS = (
@@ -22,7 +22,7 @@ OF_BROKERS = (
 
 
 def advice_on_refusal(message: str) -> str | None:
-    """The advice for a broker's message about an invalid setting; None if it is not about a new one."""
+    """Return advice for a broker's invalid-config message, or None unless the config is new in Kafka 4.4."""
     problem, _, name = message.partition(": ")
     new_names = {"Unknown topic config name": OF_TOPICS, "Unknown group config name": OF_GROUPS}
     return NEEDED_RELEASE if name in new_names.get(problem, ()) else None

@@ -23,17 +23,17 @@ from kcli_protocol.special_timestamps import (
     MAX_TIMESTAMP,
 )
 
-# The version of ListOffsets from which brokers know each of these.
+# The first version of ListOffsets that supports each special timestamp.
 SINCE = {MAX_TIMESTAMP: 7, EARLIEST_LOCAL: 8, LATEST_TIERED: 9, EARLIEST_PENDING_UPLOAD: 11}
-# A broker looks up times in tiered logs with a pool of threads that consumers need, too. What does not fit into its
-# queue of 100 fails with UNKNOWN_SERVER_ERROR. So a request has at most so many, and those that fail are repeated.
+# A broker looks up timestamps in tiered logs with a thread pool that consumers also need. Lookups that overflow its
+# queue of 100 fail with UNKNOWN_SERVER_ERROR. So the lookups per request are limited, and failed lookups are retried.
 MAX_TIME_LOOKUPS = 50
 TIME_LOOKUP_ATTEMPTS = 3
 ALL = -1  # instead of an offset: up to the high watermark
-SAMPLE_BYTES = 64 * 1024  # read from each place: enough for most batches
-SAMPLES = 100  # the number of places in one request
+SAMPLE_BYTES = 64 * 1024  # read at each sampled offset: enough for most batches
+SAMPLES = 100  # the number of sampled offsets in one request
 CONSUMER = -1  # the replica id of consumers
-DEBUGGING = -2  # the replica id for debugging: followers also answer, up to their log end offsets
+DEBUGGING = -2  # the replica id for debugging: followers also respond, up to their log end offsets
 MAX_BYTES = 64 << 20  # the limit of one response
 
 
@@ -58,35 +58,39 @@ def list_offsets(
             return positions
         topics = [
             ListOffsetsTopic(
-                name, [ListOffsetsPartition(index, timestamp=times[TopicPartition(name, index)]) for index in rows]
+                name, [ListOffsetsPartition(index, timestamp=times[TopicPartition(name, index)]) for index in indexes]
             )
-            for name, rows in partitions_by_topic(supported).items()
+            for name, indexes in partitions_by_topic(supported).items()
         ]
         request = ListOffsetsRequest(CONSUMER, int(committed_only), topics, kafka.request_ms)
         response: ListOffsetsResponse = kafka.request_from(broker, request)
         positions |= {
-            TopicPartition(topic.name, row.partition_index): response_values.error_of(row)
-            or LogPosition(row.offset, row.timestamp, row.leader_epoch)
+            TopicPartition(topic.name, partition.partition_index): response_values.error_of(partition)
+            or LogPosition(partition.offset, partition.timestamp, partition.leader_epoch)
             for topic in response.topics
-            for row in topic.partitions
+            for partition in topic.partitions
         }
         return positions
 
     def is_by_time(partition: TopicPartition) -> bool:
         return times[partition] >= 0 or times[partition] == MAX_TIMESTAMP
 
-    def send_in_portions(broker: int, partitions: list[TopicPartition]) -> dict[TopicPartition, LogPosition | Refused]:
+    def send_in_chunks(broker: int, partitions: list[TopicPartition]) -> dict[TopicPartition, LogPosition | Refused]:
         positions = dict[TopicPartition, LogPosition | Refused]()
-        for portion in chunks(partitions, MAX_TIME_LOOKUPS, is_by_time):
-            pending = portion
+        for chunk in chunks(partitions, MAX_TIME_LOOKUPS, is_by_time):
+            pending = chunk
             for _ in range(TIME_LOOKUP_ATTEMPTS):
                 positions |= send(broker, pending)
-                pending = [key for key in pending if is_by_time(key) and _is_server_error(positions.get(key))]
+                pending = [
+                    partition
+                    for partition in pending
+                    if is_by_time(partition) and _is_server_error(positions.get(partition))
+                ]
                 if not pending:
                     break
         return positions
 
-    return kafka.at_leaders(times, send_in_portions)
+    return kafka.at_leaders(times, send_in_chunks)
 
 
 def _is_server_error(position: LogPosition | Refused | None) -> bool:
@@ -109,15 +113,16 @@ def delete_records(kafka: Routing, offsets: Mapping[TopicPartition, int]) -> Map
     def send(broker: int, partitions: list[TopicPartition]) -> dict[TopicPartition, int | Refused]:
         topics = [
             DeleteRecordsTopic(
-                name, [DeleteRecordsPartition(index, before[TopicPartition(name, index)]) for index in rows]
+                name, [DeleteRecordsPartition(index, before[TopicPartition(name, index)]) for index in indexes]
             )
-            for name, rows in partitions_by_topic(partitions).items()
+            for name, indexes in partitions_by_topic(partitions).items()
         ]
         response: DeleteRecordsResponse = kafka.change_at(broker, DeleteRecordsRequest(topics, kafka.request_ms))
         return {
-            TopicPartition(topic.name, row.partition_index): response_values.error_of(row) or row.low_watermark
+            TopicPartition(topic.name, partition.partition_index): response_values.error_of(partition)
+            or partition.low_watermark
             for topic in response.topics
-            for row in topic.partitions
+            for partition in topic.partitions
         }
 
     return refused | kafka.at_leaders([partition for partition in offsets if partition not in refused], send)
@@ -138,7 +143,7 @@ def read_records(kafka: Routing, places: Collection[Place], *, whole: bool = Fal
         return {place: leaders[place[0]] for place in places_to_find}
 
     def send(broker: int, places_to_read: list[Place]) -> dict[Place, bytes | Refused]:
-        requests: list[dict[TopicPartition, int]] = []  # a request can read from one place in each partition
+        requests: list[dict[TopicPartition, int]] = []  # a request can read from only one offset per partition
         requests_with: Counter[TopicPartition] = Counter()
         for partition, offset in places_to_read:
             if requests_with[partition] == len(requests):
@@ -146,32 +151,32 @@ def read_records(kafka: Routing, places: Collection[Place], *, whole: bool = Fal
             requests[requests_with[partition]][partition] = offset
             requests_with[partition] += 1
         batches = _samples(kafka, broker, requests, limit)
-        # A batch larger than its share of the response is returned only alone.
+        # A batch larger than its share of the response is returned only if it is fetched alone.
         empty = [{partition: offset} for (partition, offset), data in batches.items() if is_missing(data)]
         return batches | _samples(kafka, broker, empty, limit) if empty and len(batches) > 1 else batches
 
-    return kafka.request_each(places, find, send, LEADER_ERRORS, lambda here: chunks(here, SAMPLES))
+    return kafka.request_each(places, find, send, LEADER_ERRORS, lambda broker_places: chunks(broker_places, SAMPLES))
 
 
 def read_replicas(
     kafka: Routing, broker: int, offsets: Mapping[TopicPartition, int], *, most_bytes: int, wait_ms: int
 ) -> Mapping[TopicPartition, ReplicaData | Refused]:
-    (data,) = _fetched(kafka, broker, [offsets], most_bytes, reader=DEBUGGING, wait_ms=wait_ms)
+    (data,) = _fetch(kafka, broker, [offsets], most_bytes, reader=DEBUGGING, wait_ms=wait_ms)
     return data
 
 
 def _samples(
     kafka: Routing, broker: int, requests: Sequence[Mapping[TopicPartition, int]], limit: int | None
 ) -> dict[Place, bytes | Refused]:
-    answers = _fetched(kafka, broker, requests, SAMPLE_BYTES)
+    responses = _fetch(kafka, broker, requests, SAMPLE_BYTES)
     return {
-        (partition, request[partition]): copy if isinstance(copy, Refused) else copy.data[:limit]
-        for request, response in zip(requests, answers, strict=True)
-        for partition, copy in response.items()
+        (partition, request[partition]): replica if isinstance(replica, Refused) else replica.data[:limit]
+        for request, response in zip(requests, responses, strict=True)
+        for partition, replica in response.items()
     }
 
 
-def _fetched(
+def _fetch(
     kafka: Routing,
     broker: int,
     positions: Sequence[Mapping[TopicPartition, int]],
@@ -200,24 +205,25 @@ def _fetched(
                         FetchPartition(
                             index, fetch_offset=offsets[TopicPartition(name, index)], partition_max_bytes=most_bytes
                         )
-                        for index in rows
+                        for index in indexes
                     ],
                 )
-                for name, rows in partitions_by_topic(offsets).items()
+                for name, indexes in partitions_by_topic(offsets).items()
             ],
         )
         for offsets in positions
     ]
-    answers: list[FetchResponse] = kafka.request_all_from(broker, requests)
+    responses: list[FetchResponse] = kafka.request_all_from(broker, requests)
     return [
         {
-            TopicPartition(topic.topic, row.partition_index): response_values.error_of(row) or _copy(row)
+            TopicPartition(topic.topic, partition.partition_index): response_values.error_of(partition)
+            or _replica_data(partition)
             for topic in response.responses
-            for row in topic.partitions
+            for partition in topic.partitions
         }
-        for response in answers
+        for response in responses
     ]
 
 
-def _copy(row: Any) -> ReplicaData:
-    return ReplicaData(row.high_watermark, bytes(row.records or b""))
+def _replica_data(partition: Any) -> ReplicaData:
+    return ReplicaData(partition.high_watermark, bytes(partition.records or b""))

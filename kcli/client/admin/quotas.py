@@ -28,16 +28,16 @@ NUMBERS = {name: number for number, name in MECHANISMS.items()}
 
 
 def describe_client_quotas(
-    kafka: Routing, wanted: Mapping[str, str | bool | None]
+    kafka: Routing, filters: Mapping[str, str | bool | None]
 ) -> Mapping[Entity, Mapping[str, float]]:
-    components = [_component(kind, name) for kind, name in wanted.items()]
+    components = [_component(kind, name) for kind, name in filters.items()]
     response = kafka.request(DescribeClientQuotasRequest(components=components, strict=True))
     response_values.raise_error(response)
-    return {_entity(row.entity): {part.key: part.value for part in row.values} for row in response.entries or ()}
+    return {_entity(entry.entity): {part.key: part.value for part in entry.values} for entry in response.entries or ()}
 
 
 def _entity(parts: Iterable[Any]) -> Entity:
-    """The user comes first, whatever the order in the response: Apache Kafka's is that of a hash map."""
+    """Build a quota entity with the user first. Apache Kafka returns the parts in hash map order."""
     return tuple(sorted(((part.entity_type, part.entity_name) for part in parts), key=lambda part: part[0] != USER))
 
 
@@ -51,8 +51,8 @@ def alter_client_quotas(
 
     def send(node: int) -> None:
         response = kafka.change_at(node, AlterClientQuotasRequest(entries=[entry], validate_only=validate_only))
-        for row in response.entries:
-            response_values.raise_error(row)
+        for result in response.entries:
+            response_values.raise_error(result)
 
     kafka.request_at_controller(send)
 
@@ -64,13 +64,13 @@ def describe_user_scram_credentials(
     response = kafka.request(DescribeUserScramCredentialsRequest(users=requested_users))
     response_values.raise_error(response)
     return {
-        row.user: response_values.error_of(row)
+        result.user: response_values.error_of(result)
         or tuple(
             Scram(MECHANISMS.get(credential.mechanism, "UNKNOWN"), credential.iterations)
-            for credential in sorted(row.credential_infos, key=lambda credential: int(credential.mechanism))
+            for credential in sorted(result.credential_infos, key=lambda credential: int(credential.mechanism))
         )
-        for row in response.results
-        if row.error_code != ErrorCode.RESOURCE_NOT_FOUND
+        for result in response.results
+        if result.error_code != ErrorCode.RESOURCE_NOT_FOUND
     }
 
 
@@ -91,8 +91,8 @@ def alter_user_scram_credentials(kafka: Routing, user: str, new: Sequence[NewScr
 
     def send(node: int) -> None:
         response = kafka.change_at(node, request)
-        for row in response.results:
-            response_values.raise_error(row)
+        for result in response.results:
+            response_values.raise_error(result)
 
     kafka.request_at_controller(send)
 

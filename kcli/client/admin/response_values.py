@@ -16,16 +16,16 @@ if TYPE_CHECKING:
 UNKNOWN_TOPIC = (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.UNKNOWN_TOPIC_ID)
 
 
-def error_of(row: Any) -> Refused | None:
-    """The error of a response or of a row in it, if it has one. Some rows have no message."""
-    if not row.error_code:
+def error_of(result: Any) -> Refused | None:
+    """Return the error of a response or of one of its entries, or None. Some entries have no error message."""
+    if not result.error_code:
         return None
-    refused = Refused(row.error_code, getattr(row, "error_message", None))
-    if row.error_code == ErrorCode.INVALID_CONFIG:
-        from kcli.client.admin import new_settings  # only for a refusal
+    refused = Refused(result.error_code, getattr(result, "error_message", None))
+    if result.error_code == ErrorCode.INVALID_CONFIG:
+        from kcli.client.admin import new_settings  # only for a rejection
 
         refused.advice = new_settings.advice_on_refusal(refused.message)
-    elif row.error_code == ErrorCode.THROTTLING_QUOTA_EXCEEDED:
+    elif result.error_code == ErrorCode.THROTTLING_QUOTA_EXCEEDED:
         refused.advice = (
             "The controller_mutation_rate quota is exceeded; dry runs also count against it. Try again later."
         )
@@ -39,61 +39,63 @@ def raise_error(response: Any) -> None:
 
 
 def cluster(response: MetadataResponse) -> Cluster:
-    brokers = sorted(Broker(row.node_id, row.host, row.port, row.rack) for row in response.brokers)
+    brokers = sorted(Broker(broker.node_id, broker.host, broker.port, broker.rack) for broker in response.brokers)
     return Cluster(response.cluster_id, response.controller_id if response.controller_id >= 0 else None, tuple(brokers))
 
 
 def described_cluster(response: "DescribeClusterResponse") -> Cluster:
-    brokers = sorted(Broker(row.broker_id, row.host, row.port, row.rack, row.is_fenced) for row in response.brokers)
+    brokers = sorted(
+        Broker(broker.broker_id, broker.host, broker.port, broker.rack, broker.is_fenced) for broker in response.brokers
+    )
     return Cluster(response.cluster_id, response.controller_id if response.controller_id >= 0 else None, tuple(brokers))
 
 
-def topics(rows: Iterable[MetadataResponseTopic]) -> tuple[Topic, ...]:
+def topics(entries: Iterable[MetadataResponseTopic]) -> tuple[Topic, ...]:
     """The topics in a Metadata response, by name. Unknown topics are left out; other errors are raised."""
-    return _topics(rows, _partitions)
+    return _topics(entries, _partitions)
 
 
-def described_topics(rows: "Iterable[DescribeTopicPartitionsResponseTopic]") -> tuple[Topic, ...]:
+def described_topics(entries: "Iterable[DescribeTopicPartitionsResponseTopic]") -> tuple[Topic, ...]:
     """As `topics`, for DescribeTopicPartitions, which also returns eligible leader replicas."""
-    return _topics(rows, _described_partitions)
+    return _topics(entries, _described_partitions)
 
 
-def _topics(rows: Iterable[Any], partitions: Callable[[Iterable[Any]], list[Partition]]) -> tuple[Topic, ...]:
+def _topics(entries: Iterable[Any], partitions: Callable[[Iterable[Any]], list[Partition]]) -> tuple[Topic, ...]:
     topics = []
-    for row in rows:
-        if row.error_code in UNKNOWN_TOPIC:
+    for topic in entries:
+        if topic.error_code in UNKNOWN_TOPIC:
             continue
-        if row.error_code == ErrorCode.INVALID_TOPIC_EXCEPTION:
-            raise Refused(row.error_code, advice=f"'{row.name}' is not the name of a topic.")
-        raise_error(row)
-        partitions_of_topic = partitions(row.partitions)
+        if topic.error_code == ErrorCode.INVALID_TOPIC_EXCEPTION:
+            raise Refused(topic.error_code, advice=f"'{topic.name}' is not the name of a topic.")
+        raise_error(topic)
+        partitions_of_topic = partitions(topic.partitions)
         partitions_of_topic.sort()
-        topics.append(Topic(row.name or "", uuid_text(row.topic_id), tuple(partitions_of_topic), row.is_internal))
+        topics.append(Topic(topic.name or "", uuid_text(topic.topic_id), tuple(partitions_of_topic), topic.is_internal))
     topics.sort()
     return tuple(topics)
 
 
-# Twice as fast as Partition(...), which counts with thousands of partitions and replicas.
+# Twice as fast as Partition(...), which matters with thousands of partitions and replicas.
 make_tuple: Callable[[type, tuple[object, ...]], Any] = tuple.__new__
 
 
 # fmt: off
-def _partitions(rows: Iterable[Any]) -> list[Partition]:
+def _partitions(entries: Iterable[Any]) -> list[Partition]:
     return [
         make_tuple(Partition, (
-            row.partition_index, row.leader_id if row.leader_id >= 0 else None, row.replica_nodes, row.isr_nodes,
-            None, None, row.leader_epoch, row.offline_replicas,
+            entry.partition_index, entry.leader_id if entry.leader_id >= 0 else None, entry.replica_nodes, entry.isr_nodes,
+            None, None, entry.leader_epoch, entry.offline_replicas,
         ))
-        for row in rows
+        for entry in entries
     ]
 
 
-def _described_partitions(rows: Iterable[Any]) -> list[Partition]:
+def _described_partitions(entries: Iterable[Any]) -> list[Partition]:
     return [
         make_tuple(Partition, (
-            row.partition_index, row.leader_id if row.leader_id >= 0 else None, row.replica_nodes, row.isr_nodes,
-            row.eligible_leader_replicas or (), row.last_known_elr or (), row.leader_epoch, row.offline_replicas,
+            entry.partition_index, entry.leader_id if entry.leader_id >= 0 else None, entry.replica_nodes, entry.isr_nodes,
+            entry.eligible_leader_replicas or (), entry.last_known_elr or (), entry.leader_epoch, entry.offline_replicas,
         ))
-        for row in rows
+        for entry in entries
     ]
 # fmt: on

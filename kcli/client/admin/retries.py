@@ -1,11 +1,11 @@
 """Requests about many keys (topics, partitions, groups) to several brokers in parallel, in rounds with retries.
 
-Each key has its own result: a key without a leader, or with a broker that does not respond, does not keep results from
-the others. Keys that do not fit into one request are split into several.
+Each key has a separate result: a key without a leader, or whose broker does not respond, does not block the results of
+other keys. Keys that do not fit into one request are split across several.
 
 A change that timed out or lost its response may have been made. It is sent again, as Kafka's admin client does: each
-request names the wanted state, so repeating it does no harm. Where the second request would fail because the first was
-carried out (a topic exists by then, or is deleted), `find_results` looks at the cluster first.
+request specifies the desired state, so repeating it is harmless. Where the second request would fail because the first
+succeeded (a topic already exists, or is deleted), `find_results` checks the cluster first.
 Source: KafkaAdminClient (Call.fail), AdminApiDriver.
 """
 
@@ -33,9 +33,9 @@ RetryTimes = Mapping[int, float | None]
 # The backoff before the third and later rounds; the second follows at once.
 SHORTEST_PAUSE_S = 0.05
 LONGEST_PAUSE_S = 1.0
-# An election takes less than a second. After that no replica can lead.
+# An election takes less than a second. If there is no leader after this time, no replica can lead.
 ELECTION_S = 2.0
-# A crashed broker is fenced after 9 s (broker.session.timeout.ms); then others lead.
+# A crashed broker is fenced after 9 s (broker.session.timeout.ms); then other brokers take over its partitions.
 FAILOVER_S = 10.0
 
 
@@ -60,13 +60,13 @@ class RetryingRequests(BrokerConnections):
         find_results: FindResults[Key, Answer] | None = None,
         unreachable_s: float = FAILOVER_S,
     ) -> dict[Key, Answer | Refused]:
-        """Send requests about keys to the brokers that `find_brokers` names, and retry what may succeed later.
+        """Send requests about keys to the brokers that `find_brokers` returns, and retry what may succeed later.
 
         retry_times    error codes that are retried, and for how long
         split          distributes the keys of one broker over several requests
-        find_results   the results of changes that may have been made, as the cluster shows them; others are repeated
+        find_results   looks up in the cluster which changes without a response took effect; the rest are repeated
         unreachable_s  how long to wait for a broker that cannot be reached, or for another one that takes its place
-        raises         Refused: a whole request. Unreachable: none of the brokers can be reached
+        raises         Refused if a whole request fails; Unreachable if none of the brokers can be reached
         """
         results: dict[Key, Answer | Refused | Unreachable] = {}
         without_response: dict[Key, None] = {}  # keys whose change may have been made
@@ -96,7 +96,7 @@ class RetryingRequests(BrokerConnections):
         return self._final_results(results, retry_times)
 
     def _report_quota(self, results: Iterable[object]) -> None:
-        """Tell the user once that changes wait for the client's quota."""
+        """Notify the user once that changes are throttled by the client's controller_mutation_rate quota."""
         if not self._quota_reported and any(map(_is_over_quota, results)):
             self._quota_reported = True
             message = "This client has exceeded its controller_mutation_rate quota."
@@ -138,7 +138,7 @@ class RetryingRequests(BrokerConnections):
         keys: Iterable[Key],
         results: dict[Key, Answer | Refused | Unreachable],
     ) -> bool:
-        """Look up the results of changes without a response. Returns False if no broker can be asked."""
+        """Look up the results of changes that got no response. Returns False if no broker is reachable."""
         failed_keys = [key for key in keys if isinstance(results[key], Refused | Unreachable)]
         try:
             results.update(find_results(failed_keys) if failed_keys else {})
@@ -154,7 +154,7 @@ class RetryingRequests(BrokerConnections):
         if isinstance(result, Refused):
             retry_s = retry_times.get(result.code, 0.0)
         elif isinstance(result, Unreachable) and not isinstance(result, NoSuchBroker):
-            # No broker can replace an only one, and one that is alive but unreachable will stay so.
+            # The only broker cannot be replaced, and a broker that is alive but unreachable will stay so.
             is_only_broker = len(self._broker_addresses) == 1 and not isinstance(result, ConnectionBroken)
             retry_s = ELECTION_S if is_only_broker else unreachable_s
         call_s = self.call_ms / 1000
@@ -165,7 +165,7 @@ class RetryingRequests(BrokerConnections):
     def _final_results(
         self, results: Mapping[Key, Answer | Refused | Unreachable], retry_times: RetryTimes
     ) -> dict[Key, Answer | Refused]:
-        """Keys without any response get an error, too. Raises Unreachable: that is true of all keys."""
+        """Turn missing responses into NETWORK_EXCEPTION errors. Raises Unreachable if no key got a response."""
         unreachable = {key: result for key, result in results.items() if isinstance(result, Unreachable)}
         if unreachable and len(unreachable) == len(results):
             raise next(iter(unreachable.values()))
@@ -185,7 +185,7 @@ def _is_over_quota(result: object) -> bool:
 
 
 def chunks(items: Iterable[Key], limit: float, size: Callable[[Key], float] = lambda _: 1) -> Iterator[list[Key]]:
-    """Lists of items whose sizes add up to at most `limit` each. A larger item has a list of its own."""
+    """Split items into lists whose total size is at most `limit`. An item above the limit gets a separate list."""
     chunk: list[Key] = []
     chunk_size = 0.0
     for item in items:
@@ -203,7 +203,7 @@ def chunks(items: Iterable[Key], limit: float, size: Callable[[Key], float] = la
 def _request_from_broker(
     send: RequestKeys[Key, Answer], broker: int, requests: Iterable[list[Key]], retry_times: RetryTimes
 ) -> tuple[dict[Key, Answer | Refused | Unreachable], list[Key]]:
-    """The results of one broker, and the keys whose request may have been carried out without a clear answer."""
+    """Send one broker its requests. Return the results, and the keys whose change may or may not have been made."""
     results: dict[Key, Answer | Refused | Unreachable] = {}
     without_response: list[Key] = []
     lost_connection: Unreachable | None = None

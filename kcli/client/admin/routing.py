@@ -1,7 +1,7 @@
 """Requests to the right broker: the controller, partition leaders, coordinators of groups and transactional ids.
 
-All of them can move. A response that says so is not returned: the request is sent again to the new place until it
-succeeds or its retry time ends; then the last response counts.
+All of these roles can move. A response that reports a move is not returned: the request is retried at the new broker
+until it succeeds or its retry time ends; then the last response counts.
 Source: KafkaAdminClient (ControllerNodeProvider), its AdminApiHandlers; KIP-699 (several keys).
 """
 
@@ -46,7 +46,7 @@ LEADER_ERRORS: RetryTimes = {
     ErrorCode.OFFSET_NOT_AVAILABLE: FAILOVER_S,
     ErrorCode.REQUEST_TIMED_OUT: None,
 }
-# The leaders of their partitions are the coordinators.
+# The leaders of these topics' partitions are the coordinators.
 COORDINATOR_TOPICS = {GROUP: "__consumer_offsets", TRANSACTION: "__transaction_state"}
 COORDINATOR_ERRORS: RetryTimes = {
     ErrorCode.LEADER_NOT_AVAILABLE: ELECTION_S,
@@ -71,12 +71,12 @@ NO_CONTROLLER_ERRORS = (ErrorCode.NOT_CONTROLLER, ErrorCode.REQUEST_TIMED_OUT)
 MAX_GROUPS = 500  # groups or transactional ids in one request: brokers handle them one by one
 MAX_PARTITIONS = 5_000  # in one request to a leader
 MAX_NAMES = 10_000  # topic names in one Metadata request: 1 MB
-# Controllers refuse an operation of more than 10,000 records, and older ones write each change to ZooKeeper.
+# Controllers reject an operation of more than 10,000 records, and older ones write each change to ZooKeeper.
 MAX_CHANGES = 2_000
 
 
 class Routing(RetryingRequests):
-    """Requests to the controller, to leaders, to coordinators and to all brokers all use `request_each`."""
+    """Routes requests to the controller, leaders, coordinators or all brokers, with the retries of `request_each`."""
 
     _controller: int | None = ANY  # ANY: brokers forward requests; None: the controller has to be looked up
     _kinds_to_look_up: frozenset[int] = frozenset()  # of coordinators
@@ -89,7 +89,8 @@ class Routing(RetryingRequests):
         find_results: FindResults[Key, Answer] | None = None,
         size: Callable[[Key], float] = lambda _: 1,
     ) -> dict[Key, Answer | Refused]:
-        """Send requests to the controller. KRaft brokers forward them; with ZooKeeper others answer NOT_CONTROLLER.
+        """Send requests to the controller. KRaft brokers forward them; with ZooKeeper, other brokers return
+        NOT_CONTROLLER.
 
         size  the number of changes for a key
         """
@@ -159,8 +160,9 @@ class Routing(RetryingRequests):
     ) -> dict[str, Answer | Refused]:
         """Send queries to the coordinator of each group or transactional id.
 
-        The first look-up of a coordinator creates the coordinators' topic. For a user who has marked a cluster, a query
-        must not do that: without the topic there is nothing to find, and `if_unknown` gives the result for each key.
+        The first coordinator lookup creates the coordinators' topic. If the user has marked any cluster as read-only or
+        protected, a query must not do that: without the topic there is nothing to find, and `if_unknown` gives the
+        result for each key.
         """
         if self._must_not_look_up(kind):
             return {key: if_unknown(key) for key in keys}
@@ -206,10 +208,10 @@ class Routing(RetryingRequests):
     def at_all_brokers(
         self, send: Callable[[int], Answer | Refused], kind: int, missing: "dict[FailedItem, Refused] | None"
     ) -> dict[int, Answer]:
-        """Request from all live brokers what they coordinate.
+        """Query every live broker for the groups or transactions that it coordinates.
 
-        missing  gets the errors of brokers, and of partitions of the coordinators' topic that have no leader
-        raises   Refused: a broker does not respond and there is no `missing`, or none of them responds
+        missing  receives the errors of brokers, and of leaderless partitions of the coordinators' topic
+        raises   Refused if a broker fails and `missing` is None, or if all brokers fail
         """
 
         def find(brokers: list[int]) -> Mapping[int, int | Refused]:
@@ -225,12 +227,12 @@ class Routing(RetryingRequests):
             results = self.request_each(
                 first_look[0],
                 find,
-                lambda partition, _: {partition: send(partition)},
+                lambda broker, _: {broker: send(broker)},
                 COORDINATOR_ERRORS,
                 lambda here: [here],
             )
             refusals = [response for response in results.values() if isinstance(response, Refused)]
-            # A broker that left may have handed its groups to one that has already answered: ask all again.
+            # A broker that left may have handed its groups to a broker that has already responded: query all again.
             has_left = any(refusal.code == ErrorCode.BROKER_NOT_AVAILABLE for refusal in refusals)
             if not has_left or self.clock() >= deadline:
                 break
@@ -259,16 +261,16 @@ class Routing(RetryingRequests):
         return response_values.described_cluster(response)
 
     def find_controllers(self) -> frozenset[int]:
-        """The ids of the registered controllers, to which requests can be sent from now on. Only controllers tell."""
+        """Return the ids of the registered controllers, and remember their addresses. Only controllers report them."""
         cluster = self.described_cluster(CONTROLLERS)
         self.remember_cluster(cluster)
         return frozenset(node.id for node in cluster.brokers)
 
     def _live_brokers(self) -> frozenset[int]:
-        return frozenset(row.node_id for row in self.metadata([]).brokers)
+        return frozenset(broker.node_id for broker in self.metadata([]).brokers)
 
     def named_controller(self) -> int | None:
-        """The id of the controller as any broker or controller reports it; None if there is none now."""
+        """Return the controller id that any broker or controller reports, or None if there is no controller now."""
         if self.supports("Metadata"):
             cluster = self.cluster_and_topics([]).cluster
         else:
@@ -285,31 +287,37 @@ class Routing(RetryingRequests):
         unrecoverable = set[TopicPartition]()
         for names in chunks(sorted({topic for topic, _ in requested}), MAX_NAMES):
             metadata = self.metadata([MetadataRequestTopic(name=name) for name in names])
-            topic_errors |= {row.name or "": Refused(row.error_code) for row in metadata.topics if row.error_code}
+            topic_errors |= {
+                topic.name or "": Refused(topic.error_code) for topic in metadata.topics if topic.error_code
+            }
             for topic in metadata.topics:
-                for row in topic.partitions:
-                    has_leader = row.leader_id >= 0 and row.leader_id in self._broker_addresses
-                    leader = row.leader_id if has_leader else Refused(ErrorCode.LEADER_NOT_AVAILABLE)
-                    leaders[TopicPartition(topic.name or "", row.partition_index)] = leader
+                for partition in topic.partitions:
+                    has_leader = partition.leader_id >= 0 and partition.leader_id in self._broker_addresses
+                    leader = partition.leader_id if has_leader else Refused(ErrorCode.LEADER_NOT_AVAILABLE)
+                    leaders[TopicPartition(topic.name or "", partition.partition_index)] = leader
                     if (
                         not has_leader
                         and metadata.brokers
-                        and row.replica_nodes
-                        and {*row.replica_nodes} == {*row.offline_replicas}
+                        and partition.replica_nodes
+                        and {*partition.replica_nodes} == {*partition.offline_replicas}
                     ):
-                        unrecoverable.add(TopicPartition(topic.name or "", row.partition_index))
+                        unrecoverable.add(TopicPartition(topic.name or "", partition.partition_index))
         self._given_up |= unrecoverable
         unknown = Refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-        return {key: topic_errors.get(key.topic) or leaders.get(key, unknown) for key in requested}
+        return {tp: topic_errors.get(tp.topic) or leaders.get(tp, unknown) for tp in requested}
 
     def _leaderless_partitions(self, kind: int) -> list[int]:
         """The partitions of the coordinators' topic that have no leader, if this user may see them."""
         metadata = self.metadata([MetadataRequestTopic(name=COORDINATOR_TOPICS[kind])])
-        rows = [row for topic in metadata.topics for row in topic.partitions]
-        return [row.partition_index for row in rows if row.leader_id not in self._broker_addresses]
+        partitions = [partition for topic in metadata.topics for partition in topic.partitions]
+        return [
+            partition.partition_index for partition in partitions if partition.leader_id not in self._broker_addresses
+        ]
 
     def _must_not_look_up(self, kind: int) -> bool:
-        """Whether the user has marks, and the cluster has never had a coordinator of this kind."""
+        """Return whether a coordinator lookup must be skipped: the user has protected clusters, and this one has no
+        such topic.
+        """
         from kcli.client.connection import marks
 
         if kind in self._kinds_to_look_up:
@@ -323,7 +331,10 @@ class Routing(RetryingRequests):
         return False
 
     def _coordinates_nothing(self, kind: int) -> bool:
-        """Whether all brokers confirm it: other implementations of Kafka hide the coordinators' topic, or have none."""
+        """Return whether no broker lists any group or transaction.
+
+        Other Kafka implementations may hide the internal topic.
+        """
         from kcli_protocol.messages.list_groups import ListGroupsRequest
         from kcli_protocol.messages.list_transactions import ListTransactionsRequest
 
@@ -344,24 +355,24 @@ class Routing(RetryingRequests):
             response: FindCoordinatorResponse = self.request(
                 FindCoordinatorRequest(key_type=kind, coordinator_keys=some_keys)
             )
-            coordinators |= {row.key: self._coordinator(row) for row in response.coordinators}
+            coordinators |= {coordinator.key: self._coordinator(coordinator) for coordinator in response.coordinators}
         return coordinators
 
-    def _coordinator(self, row: "Coordinator | FindCoordinatorResponse") -> int | Refused:
-        if row.error_code:
-            return Refused(row.error_code, row.error_message)
-        self.remember_address(row.node_id, (row.host, row.port))
-        return row.node_id
+    def _coordinator(self, coordinator: "Coordinator | FindCoordinatorResponse") -> int | Refused:
+        if coordinator.error_code:
+            return Refused(coordinator.error_code, coordinator.error_message)
+        self.remember_address(coordinator.node_id, (coordinator.host, coordinator.port))
+        return coordinator.node_id
 
 
 def unknown_group(group: str) -> Refused:
-    """What coordinators answer about a group that does not exist."""
+    """Return the GROUP_ID_NOT_FOUND error that coordinators give for a group that does not exist."""
     return Refused(ErrorCode.GROUP_ID_NOT_FOUND, f"Group {group} not found.")
 
 
 def partitions_by_topic(partitions: Iterable[TopicPartition]) -> dict[str, list[int]]:
     """The partition indexes of each topic, as requests need them."""
-    rows: dict[str, list[int]] = {}
+    by_topic: dict[str, list[int]] = {}
     for topic, index in partitions:
-        rows.setdefault(topic, []).append(index)
-    return rows
+        by_topic.setdefault(topic, []).append(index)
+    return by_topic

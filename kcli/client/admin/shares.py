@@ -1,4 +1,4 @@
-"""Admin calls about share groups. They are listed as other groups are.
+"""Admin calls about share groups. Listing them works as for other groups.
 
 Source: KIP-932, KIP-1226 (lag).
 """
@@ -25,9 +25,9 @@ def describe_share_groups(kafka: Routing, groups: Collection[str]) -> Mapping[st
     from kcli_protocol.messages.share_group_describe import ShareGroupDescribeRequest, ShareGroupDescribeResponse
 
     def send(broker: int, group_ids: list[str]) -> dict[str, Group | Refused]:
-        place = Broker(broker, *kafka.address_of(broker))
+        coordinator = Broker(broker, *kafka.address_of(broker))
         response: ShareGroupDescribeResponse = kafka.request_from(broker, ShareGroupDescribeRequest(group_ids))
-        return {row.group_id: error_of(row) or _group(row, place) for row in response.groups}
+        return {group.group_id: error_of(group) or _group(group, coordinator) for group in response.groups}
 
     return kafka.query_coordinators(groups, send, unknown_group)
 
@@ -40,9 +40,11 @@ def list_share_group_offsets(kafka: Routing, groups: Collection[str]) -> Mapping
     )
 
     def send(broker: int, group_ids: list[str]) -> dict[str, Starts | Refused]:
-        rows = [DescribeShareGroupOffsetsRequestGroup(group_id, None) for group_id in group_ids]
-        response: DescribeShareGroupOffsetsResponse = kafka.request_from(broker, DescribeShareGroupOffsetsRequest(rows))
-        return {row.group_id: error_of(row) or _starts(row) for row in response.groups}
+        request_groups = [DescribeShareGroupOffsetsRequestGroup(group_id, None) for group_id in group_ids]
+        response: DescribeShareGroupOffsetsResponse = kafka.request_from(
+            broker, DescribeShareGroupOffsetsRequest(request_groups)
+        )
+        return {group.group_id: error_of(group) or _starts(group) for group in response.groups}
 
     return kafka.query_coordinators(groups, send, lambda group: {})
 
@@ -60,19 +62,19 @@ def alter_share_group_offsets(
     topics = [
         AlterShareGroupOffsetsRequestTopic(
             name,
-            [AlterShareGroupOffsetsRequestPartition(index, offsets[TopicPartition(name, index)]) for index in rows],
+            [AlterShareGroupOffsetsRequestPartition(index, offsets[TopicPartition(name, index)]) for index in indexes],
         )
-        for name, rows in partitions_by_topic(offsets).items()
+        for name, indexes in partitions_by_topic(offsets).items()
     ]
 
     def send(broker: int, group_ids: list[str]) -> dict[str, dict[TopicPartition, Refused | None] | Refused]:
         response: AlterShareGroupOffsetsResponse = kafka.change_at(broker, AlterShareGroupOffsetsRequest(group, topics))
-        rows = {
-            TopicPartition(topic.topic_name, row.partition_index): error_of(row)
+        errors = {
+            TopicPartition(topic.topic_name, partition.partition_index): error_of(partition)
             for topic in response.responses
-            for row in topic.partitions
+            for partition in topic.partitions
         }
-        return {group: error_of(response) or rows}
+        return {group: error_of(response) or errors}
 
     return _raise_error(kafka.change_at_coordinators([group], send)[group])
 
@@ -88,10 +90,10 @@ def delete_share_group_offsets(kafka: Routing, group: str, topics: Collection[st
 
     def send(broker: int, group_ids: list[str]) -> dict[str, dict[str, Refused | None] | Refused]:
         response: DeleteShareGroupOffsetsResponse = kafka.change_at(broker, request)
-        return {group: error_of(response) or {row.topic_name: error_of(row) for row in response.responses}}
+        return {group: error_of(response) or {topic.topic_name: error_of(topic) for topic in response.responses}}
 
     def find_results(_: list[str]) -> dict[str, dict[str, Refused | None]]:
-        """A second request would fail for the topics whose offsets the first one has deleted."""
+        """Detect whether a request with a lost response has deleted the offsets, as repeating it would fail."""
         starts = list_share_group_offsets(kafka, [group])[group]
         is_deleted = not isinstance(starts, Refused) and {topic for topic, _ in starts}.isdisjoint(topics)
         return {group: dict.fromkeys(topics)} if is_deleted else {}
@@ -105,7 +107,7 @@ def _raise_error(response: Answer | Refused) -> Answer:
     return response
 
 
-def _group(row: Any, place: Broker) -> Group:
+def _group(group: Any, coordinator: Broker) -> Group:
     members = tuple(
         GroupMember(
             id=member.member_id,
@@ -116,22 +118,22 @@ def _group(row: Any, place: Broker) -> Group:
             epoch=member.member_epoch,
             subscribed_topics=tuple(member.subscribed_topic_names),
         )
-        for member in row.members
+        for member in group.members
     )
-    epochs = (row.group_epoch, row.assignment_epoch)
-    return Group(row.group_id, SHARE_TYPE, row.group_state, row.assignor_name, members, place, *epochs)
+    epochs = (group.group_epoch, group.assignment_epoch)
+    return Group(group.group_id, SHARE_TYPE, group.group_state, group.assignor_name, members, coordinator, *epochs)
 
 
-def _starts(row: Any) -> Starts:
+def _starts(group: Any) -> Starts:
     return {
         TopicPartition(topic.topic_name, partition.partition_index): _start(partition)
-        for topic in row.topics
+        for topic in group.topics
         for partition in topic.partitions
     }
 
 
 def _start(partition: Any) -> ShareStart | Refused | None:
-    """The start offset, or None if nothing has been read yet. The lag is None if the broker does not know it."""
+    """Return a share partition's start offset and lag, its error, or None if nothing has been read yet."""
     if partition.error_code or partition.start_offset < 0:
         return error_of(partition)
     return ShareStart(partition.start_offset, partition.leader_epoch, partition.lag if partition.lag >= 0 else None)

@@ -1,6 +1,6 @@
 """Admin calls about groups of Kafka Streams.
 
-They are listed, and their offsets are committed, as for other groups. Source: KIP-1071.
+Listing them and committing their offsets work as for other groups. Source: KIP-1071.
 """
 
 from collections.abc import Collection, Mapping
@@ -39,28 +39,28 @@ def describe_streams_groups(
     def send(broker: int, group_ids: list[str]) -> dict[str, StreamsGroup | Refused]:
         if with_description and kafka.version_at(broker, "StreamsGroupDescribe") == 0:
             raise too_old_for_topologies()
-        place = Broker(broker, *kafka.address_of(broker))
+        coordinator = Broker(broker, *kafka.address_of(broker))
         request = StreamsGroupDescribeRequest(group_ids, include_topology_description=with_description)
         response: StreamsGroupDescribeResponse = kafka.request_from(broker, request)
-        return {row.group_id: error_of(row) or _group(row, place) for row in response.groups}
+        return {group.group_id: error_of(group) or _group(group, coordinator) for group in response.groups}
 
     return kafka.query_coordinators(groups, send, unknown_group)
 
 
-def _group(row: Any, place: Broker) -> StreamsGroup:
-    topology = row.topology
+def _group(group: Any, coordinator: Broker) -> StreamsGroup:
+    topology = group.topology
     return StreamsGroup(
-        id=row.group_id,
-        state=row.group_state,
-        epoch=row.group_epoch,
-        target_epoch=row.assignment_epoch,
+        id=group.group_id,
+        state=group.group_state,
+        epoch=group.group_epoch,
+        target_epoch=group.assignment_epoch,
         topology_epoch=topology.epoch if topology else None,
         topology=tuple(map(_subtopology, (topology.subtopologies or ()) if topology else ())),
-        members=tuple(sorted(map(_member, row.members))),
-        coordinator=place,
-        assignor=row.assignor_name,
-        description=row.topology_description and _description(row.topology_description),
-        description_status=DESCRIPTION_STATUSES[row.topology_description_status],
+        members=tuple(sorted(map(_member, group.members))),
+        coordinator=coordinator,
+        assignor=group.assignor_name,
+        description=group.topology_description and _description(group.topology_description),
+        description_status=DESCRIPTION_STATUSES[group.topology_description_status],
     )
 
 
@@ -98,10 +98,10 @@ def _member(member: Any) -> StreamsMember:
     )
 
 
-def _tasks(given: Any) -> StreamsTasks:
+def _tasks(assignment: Any) -> StreamsTasks:
     return StreamsTasks(
         *(
-            tuple((row.subtopology_id, tuple(sorted(row.partitions))) for row in rows)
-            for rows in (given.active_tasks, given.standby_tasks, given.warmup_tasks)
+            tuple((entry.subtopology_id, tuple(sorted(entry.partitions))) for entry in entries)
+            for entries in (assignment.active_tasks, assignment.standby_tasks, assignment.warmup_tasks)
         )
     )

@@ -19,7 +19,7 @@ PAGE_BYTES = 4 << 20
 def read_telemetry(kafka: Routing, broker: int) -> tuple[ClientTelemetry, ...] | None:
     listed: ApiVersionsResponse = kafka.request_from(broker, ApiVersionsRequest("kcli", __version__))
     response_values.raise_error(listed)
-    if not any(row.api_key == ApiKey.READ_TELEMETRY for row in listed.api_keys):
+    if not any(api.api_key == ApiKey.READ_TELEMETRY for api in listed.api_keys):
         return None
     pushes: list[ClientTelemetry] = []
     number = 0
@@ -33,14 +33,14 @@ def read_telemetry(kafka: Routing, broker: int) -> tuple[ClientTelemetry, ...] |
     return tuple(pushes)
 
 
-def _push(row: TelemetryPush) -> ClientTelemetry:
+def _push(push: TelemetryPush) -> ClientTelemetry:
     return ClientTelemetry(
-        timestamp_ms=row.timestamp_ms,
-        instance=uuid_text(row.client_instance_id),
-        client_id=row.client_id,
-        software=f"{row.client_software_name} {row.client_software_version}",
-        address=f"{row.client_host}:{row.client_port}",
-        last=row.terminating,
-        codec=row.compression_type,
-        metrics=row.metrics,
+        timestamp_ms=push.timestamp_ms,
+        instance=uuid_text(push.client_instance_id),
+        client_id=push.client_id,
+        software=f"{push.client_software_name} {push.client_software_version}",
+        address=f"{push.client_host}:{push.client_port}",
+        last=push.terminating,
+        codec=push.compression_type,
+        metrics=push.metrics,
     )

@@ -23,8 +23,8 @@ def create_delegation_token(
     )
 
     kind, name = owner.split(":", 1) if owner else (None, None)
-    rows = [CreatableRenewers(*renewer.split(":", 1)) for renewer in renewers]
-    request = CreateDelegationTokenRequest(kind, name, rows, lifetime_ms)
+    renewer_entries = [CreatableRenewers(*renewer.split(":", 1)) for renewer in renewers]
+    request = CreateDelegationTokenRequest(kind, name, renewer_entries, lifetime_ms)
 
     def send(broker: int) -> DelegationToken:
         if owner and 0 <= kafka.version_at(broker, "CreateDelegationToken") < FOR_OTHERS:
@@ -35,7 +35,7 @@ def create_delegation_token(
         return _token(response, tuple(renewers), times)
 
     def never_repeat(_: list[int]) -> NoReturn:
-        """A second request would create a second token, and the first one would stay valid unnoticed."""
+        """Fail instead of retrying, as a retry would create a second token and leave the first valid unnoticed."""
         raise Refused(
             ErrorCode.REQUEST_TIMED_OUT,
             "It is unknown whether the token was created: the request timed out, or its response was lost.",
@@ -73,11 +73,11 @@ def describe_delegation_tokens(kafka: Routing, owners: Collection[str] | None = 
     return tuple(
         sorted(
             _token(
-                row,
-                tuple(f"{principal.principal_type}:{principal.principal_name}" for principal in row.renewers),
-                (row.issue_timestamp, row.expiry_timestamp, row.max_timestamp),
+                token,
+                tuple(f"{principal.principal_type}:{principal.principal_name}" for principal in token.renewers),
+                (token.issue_timestamp, token.expiry_timestamp, token.max_timestamp),
             )
-            for row in response.tokens
+            for token in response.tokens
         )
     )
 
@@ -93,8 +93,8 @@ def _expiry(kafka: Routing, request: Any) -> int:
     return kafka.request_at_controller(send)
 
 
-def _token(row: Any, renewers: tuple[str, ...], times: tuple[int, int, int]) -> DelegationToken:
-    owner = f"{row.principal_type}:{row.principal_name}"
-    requester_name = row.token_requester_principal_name  # missing in older versions, where it is always the owner
-    requester = f"{row.token_requester_principal_type}:{requester_name}" if requester_name else owner
-    return DelegationToken(row.token_id, base64.b64encode(row.hmac).decode(), owner, requester, renewers, *times)
+def _token(token: Any, renewers: tuple[str, ...], times: tuple[int, int, int]) -> DelegationToken:
+    owner = f"{token.principal_type}:{token.principal_name}"
+    requester_name = token.token_requester_principal_name  # missing in older versions, where it is always the owner
+    requester = f"{token.token_requester_principal_type}:{requester_name}" if requester_name else owner
+    return DelegationToken(token.token_id, base64.b64encode(token.hmac).decode(), owner, requester, renewers, *times)

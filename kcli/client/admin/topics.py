@@ -13,11 +13,11 @@ from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import uuid_of, uuid_text
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
 
-TOPIC_IDS_SINCE = 12  # the version of Metadata that can be asked by topic id
+TOPIC_IDS_SINCE = 12  # the first version of Metadata that accepts topic ids
 
 
 def list_topics(kafka: Routing) -> tuple[TopicListing, ...]:
-    return tuple(TopicListing(row.name, row.id, row.internal) for row in kafka.cluster_and_topics(None).topics)
+    return tuple(TopicListing(topic.name, topic.id, topic.internal) for topic in kafka.cluster_and_topics(None).topics)
 
 
 def describe_topics(kafka: Routing, names: Sequence[str] | None = None, *, page: int = PAGE) -> tuple[Topic, ...]:
@@ -64,8 +64,8 @@ def create_topics(
 
     new_topics = {topic.name: topic for topic in topics}
 
-    def row(topic: NewTopic) -> CreatableTopic:
-        """The description of a new topic, with -1 for a number that the broker or the assignment decides."""
+    def to_creatable(topic: NewTopic) -> CreatableTopic:
+        """Convert a new topic for CreateTopics, with -1 for counts that the broker or the assignment decides."""
         count, factor = (None, None) if topic.assignment else (topic.partitions, topic.replication_factor)
         return CreatableTopic(
             topic.name,
@@ -76,7 +76,9 @@ def create_topics(
         )
 
     def send(broker: int, topic_names: list[str]) -> dict[str, CreatedTopic | Refused]:
-        request = CreateTopicsRequest([row(new_topics[name]) for name in topic_names], kafka.request_ms, validate_only)
+        request = CreateTopicsRequest(
+            [to_creatable(new_topics[name]) for name in topic_names], kafka.request_ms, validate_only
+        )
         response: CreateTopicsResponse = kafka.change_at(broker, request)
         return {
             topic.name: response_values.error_of(topic)
@@ -91,31 +93,31 @@ def create_topics(
         }
 
     def find_results(names: list[str]) -> dict[str, CreatedTopic]:
-        """The topics that exist as requested: a request whose response was lost has created them."""
+        """Return the topics that exist as requested, taking them as created by a request whose response was lost."""
         return {
             topic.name: CreatedTopic(topic.name, topic.id, len(topic.partitions), len(topic.partitions[0].replicas))
             for topic in _topics_named(kafka, names)
-            if topic.partitions and _as_wanted(topic, new_topics[topic.name])
+            if topic.partitions and _matches_request(topic, new_topics[topic.name])
         }
 
-    answers = kafka.at_controller(
+    results = kafka.at_controller(
         new_topics,
         send,
         find_results=None if validate_only else find_results,
-        size=lambda name: _records(new_topics[name]),
+        size=lambda name: _record_count(new_topics[name]),
     )
-    return tuple(answers[topic.name] for topic in topics)
+    return tuple(results[topic.name] for topic in topics)
 
 
 def delete_topics(kafka: Routing, names: Sequence[str]) -> Mapping[str, Refused | None]:
     from kcli_protocol.messages.delete_topics import DeleteTopicsRequest, DeleteTopicsResponse, DeleteTopicState
 
     def send(broker: int, topic_names: list[str]) -> dict[str, Refused | None]:
-        rows = [DeleteTopicState(name) for name in topic_names]  # replaces the plain names from version 6 on
+        topic_states = [DeleteTopicState(name) for name in topic_names]  # replaces the plain names from version 6 on
         response: DeleteTopicsResponse = kafka.change_at(
-            broker, DeleteTopicsRequest(rows, topic_names, kafka.request_ms)
+            broker, DeleteTopicsRequest(topic_states, topic_names, kafka.request_ms)
         )
-        return {row.name or "": response_values.error_of(row) for row in response.responses}
+        return {result.name or "": response_values.error_of(result) for result in response.responses}
 
     def find_results(topic_names: list[str]) -> dict[str, None]:
         return dict.fromkeys({*topic_names} - {topic.name for topic in _topics_named(kafka, topic_names)})
@@ -138,14 +140,14 @@ def create_partitions(
     )
 
     def new_assignments(name: str) -> list[CreatePartitionsAssignment] | None:
-        rows = (assignments or {}).get(name)
-        return None if rows is None else [*map(CreatePartitionsAssignment, rows)]
+        replica_lists = (assignments or {}).get(name)
+        return None if replica_lists is None else [*map(CreatePartitionsAssignment, replica_lists)]
 
     def send(broker: int, topic_names: list[str]) -> dict[str, Refused | None]:
-        rows = [CreatePartitionsTopic(name, counts[name], new_assignments(name)) for name in topic_names]
-        request = CreatePartitionsRequest(rows, kafka.request_ms, validate_only)
+        topics = [CreatePartitionsTopic(name, counts[name], new_assignments(name)) for name in topic_names]
+        request = CreatePartitionsRequest(topics, kafka.request_ms, validate_only)
         response: CreatePartitionsResponse = kafka.change_at(broker, request)
-        return {row.name: response_values.error_of(row) for row in response.results}
+        return {result.name: response_values.error_of(result) for result in response.results}
 
     def find_results(topic_names: list[str]) -> dict[str, None]:
         return {
@@ -160,7 +162,7 @@ def create_partitions(
 
 
 def _topics_named(kafka: Routing, names: Iterable[str]) -> tuple[Topic, ...]:
-    """The topics of these names that exist."""
+    """Describe the topics in `names`, omitting those that do not exist."""
     pieces = chunks(names, MAX_NAMES)
     return tuple(
         topic
@@ -194,16 +196,16 @@ def _pages(kafka: Routing, names: Sequence[str], page: int) -> tuple[Topic, ...]
         cursor = request.cursor = response.next_cursor
         if cursor is None:
             return tuple(topics[name] for name in sorted(topics))
-        # The next request names the topics from the cursor on.
+        # The next request lists the topics from the cursor on.
         request.topics = [topic_request for topic_request in request.topics if topic_request.name >= cursor.topic_name]
 
 
-def _records(topic: NewTopic) -> int:
+def _record_count(topic: NewTopic) -> int:
     """How many records the controller writes for a new topic. A default number of partitions is counted as one."""
     return 1 + len(topic.configs) + (len(topic.assignment) or topic.partitions or 1)
 
 
-def _as_wanted(topic: Topic, new_topic: NewTopic) -> bool:
+def _matches_request(topic: Topic, new_topic: NewTopic) -> bool:
     """Whether an existing topic has the requested numbers of partitions and replicas."""
     count = len(new_topic.assignment) or new_topic.partitions
     factor = len(new_topic.assignment[0]) if new_topic.assignment else new_topic.replication_factor

@@ -38,11 +38,13 @@ def list_transactions(
             return Refused(ErrorCode.UNSUPPORTED_VERSION, f"Broker {broker} does not support this filter")
         response: ListTransactionsResponse = kafka.request_from(broker, request)
         return error_of(response) or [
-            TransactionListing(row.transactional_id, broker, row.producer_id, row.transaction_state)
-            for row in response.transaction_states
+            TransactionListing(entry.transactional_id, broker, entry.producer_id, entry.transaction_state)
+            for entry in response.transaction_states
         ]
 
-    return tuple(sorted(row for rows in kafka.at_all_brokers(send, TRANSACTION, missing).values() for row in rows))
+    return tuple(
+        sorted(entry for entries in kafka.at_all_brokers(send, TRANSACTION, missing).values() for entry in entries)
+    )
 
 
 def describe_transactions(kafka: Routing, ids: Collection[str]) -> Mapping[str, Transaction | Refused]:
@@ -52,7 +54,10 @@ def describe_transactions(kafka: Routing, ids: Collection[str]) -> Mapping[str, 
         response: DescribeTransactionsResponse = kafka.request_from(
             broker, DescribeTransactionsRequest(transactional_ids)
         )
-        return {row.transactional_id: error_of(row) or _transaction(row, broker) for row in response.transaction_states}
+        return {
+            entry.transactional_id: error_of(entry) or _transaction(entry, broker)
+            for entry in response.transaction_states
+        }
 
     unknown = Refused(ErrorCode.TRANSACTIONAL_ID_NOT_FOUND)
     return kafka.query_coordinators(ids, send, lambda transactional_id: unknown, kind=TRANSACTION)
@@ -71,14 +76,14 @@ def describe_producers(
         node: int, partitions_to_describe: list[TopicPartition]
     ) -> dict[TopicPartition, tuple[ActiveProducer, ...] | Refused]:
         request = DescribeProducersRequest(
-            [TopicRequest(name, rows) for name, rows in partitions_by_topic(partitions_to_describe).items()]
+            [TopicRequest(name, indexes) for name, indexes in partitions_by_topic(partitions_to_describe).items()]
         )
         response: DescribeProducersResponse = kafka.request_from(node, request)
         return {
-            TopicPartition(topic.name, row.partition_index): error_of(row)
-            or tuple(sorted(map(_producer, row.active_producers)))
+            TopicPartition(topic.name, result.partition_index): error_of(result)
+            or tuple(sorted(map(_producer, result.active_producers)))
             for topic in response.topics
-            for row in topic.partitions
+            for result in topic.partitions
         }
 
     return send(broker, list(partitions)) if broker is not None else kafka.at_leaders(partitions, send)
@@ -99,13 +104,16 @@ def abort_transaction(
 
     def send(broker: int, keys: list[TopicPartition]) -> dict[TopicPartition, Refused | None]:
         response: WriteTxnMarkersResponse = kafka.change_at(broker, WriteTxnMarkersRequest([marker]))
-        (row,) = (
-            row for marker_result in response.markers for topic in marker_result.topics for row in topic.partitions
+        (result,) = (
+            result
+            for marker_result in response.markers
+            for topic in marker_result.topics
+            for result in topic.partitions
         )
-        return {partition: error_of(row)}
+        return {partition: error_of(result)}
 
-    if no := kafka.at_leaders([partition], send)[partition]:
-        raise no
+    if error := kafka.at_leaders([partition], send)[partition]:
+        raise error
 
 
 def fence_producers(kafka: Routing, transactional_id: str) -> None:
@@ -116,31 +124,33 @@ def fence_producers(kafka: Routing, transactional_id: str) -> None:
     def send(broker: int, keys: list[str]) -> dict[str, Refused | None]:
         return {transactional_id: error_of(kafka.change_at(broker, request))}
 
-    if no := kafka.change_at_coordinators([transactional_id], send, kind=TRANSACTION)[transactional_id]:
-        raise no
+    if error := kafka.change_at_coordinators([transactional_id], send, kind=TRANSACTION)[transactional_id]:
+        raise error
 
 
-def _transaction(row: Any, broker: int) -> Transaction:
-    partitions = tuple(sorted(TopicPartition(topic.topic, index) for topic in row.topics for index in topic.partitions))
-    start = row.transaction_start_time_ms
+def _transaction(transaction: Any, broker: int) -> Transaction:
+    partitions = tuple(
+        sorted(TopicPartition(topic.topic, index) for topic in transaction.topics for index in topic.partitions)
+    )
+    start = transaction.transaction_start_time_ms
     return Transaction(
-        id=row.transactional_id,
+        id=transaction.transactional_id,
         coordinator=broker,
-        producer_id=row.producer_id,
-        producer_epoch=row.producer_epoch,
-        state=row.transaction_state,
-        timeout_ms=row.transaction_timeout_ms,
+        producer_id=transaction.producer_id,
+        producer_epoch=transaction.producer_epoch,
+        state=transaction.transaction_state,
+        timeout_ms=transaction.transaction_timeout_ms,
         start_ms=start if start >= 0 else None,
         partitions=partitions,
     )
 
 
-def _producer(row: Any) -> ActiveProducer:
+def _producer(producer: Any) -> ActiveProducer:
     return ActiveProducer(
-        producer_id=row.producer_id,
-        epoch=row.producer_epoch,
-        coordinator_epoch=row.coordinator_epoch,
-        last_sequence=row.last_sequence,
-        last_timestamp_ms=row.last_timestamp,
-        start=row.current_txn_start_offset if row.current_txn_start_offset >= 0 else None,
+        producer_id=producer.producer_id,
+        epoch=producer.producer_epoch,
+        coordinator_epoch=producer.coordinator_epoch,
+        last_sequence=producer.last_sequence,
+        last_timestamp_ms=producer.last_timestamp,
+        start=producer.current_txn_start_offset if producer.current_txn_start_offset >= 0 else None,
     )

@@ -1,8 +1,8 @@
-"""Which cluster a command connects to, with which settings and login.
+"""Which cluster a command connects to, with which configs and credentials.
 
 `target` chooses the cluster; `contexts` has the clusters that a user has named, and `marks` their protection;
-`cluster_pin` notices another cluster at its address; `broker_wait` waits for one that is starting; `properties` reads
-settings; `sasl` logs in.
+`cluster_pin` detects a different cluster at the same address; `broker_wait` waits for a cluster that is starting;
+`properties` reads configs; `sasl` authenticates.
 """
 
 from collections.abc import Mapping
@@ -17,10 +17,10 @@ Address = tuple[str, int]
 
 
 class Connection(NamedTuple):
-    """The bootstrap servers of a client, its settings (Kafka's names, text values), and the context that gave them.
+    """A client's bootstrap servers, its configs (Kafka's names, string values), and the context that they came from.
 
-    pin   is shared by all clients of this connection and of its copies; None: each client has its own
-    wait  is shared, too; None: a client fails at once if no broker answers
+    pin   the cluster id, shared by all clients of this connection and its copies; None: each client has its own
+    wait  the startup wait, shared likewise; None: a client fails at once if no broker responds
     """
 
     bootstrap: tuple[Address, ...]
@@ -31,5 +31,5 @@ class Connection(NamedTuple):
 
     @property
     def named(self) -> str:
-        """The addresses as a user writes them."""
+        """The bootstrap servers in the form host:port,host:port."""
         return ",".join(f"[{host}]:{port}" if ":" in host else f"{host}:{port}" for host, port in self.bootstrap)

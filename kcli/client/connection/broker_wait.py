@@ -20,7 +20,7 @@ class BrokerWait:
     """The time for which a command tries to reach its cluster. All its clients share it, so that it waits only once.
 
     timeout_ms  counted from the first attempt; may be infinite
-    for_names   whether a host name that does not resolve is waited for, too. Kafka's clients fail at once
+    for_names   whether to also wait for a host name that does not resolve. Kafka's clients fail at once
     """
 
     def __init__(
@@ -40,7 +40,10 @@ class BrokerWait:
         self.is_over = False
 
     def until_connected(self, connect: Callable[[float], Opened]) -> Opened:
-        """Call `connect` with the seconds that it may take, until it succeeds. Raises its last Unreachable."""
+        """Retry `connect`, passing it a timeout in seconds, until it succeeds.
+
+        At the deadline, raises its last Unreachable.
+        """
         if self._start_s is None:
             self._start_s = self._clock()
         deadline_s = self._start_s + self.timeout_ms / 1000

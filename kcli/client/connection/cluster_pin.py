@@ -12,7 +12,7 @@ class ClusterPin:
     def check(self, address: str, reported_id: str | None) -> None:
         """Raise ClusterChanged if the node at `address` belongs to another cluster.
 
-        Some implementations of Kafka report no id, and neither do error responses: those pass.
+        Some Kafka implementations report no cluster id, and neither do error responses; a missing id passes.
         """
         if reported_id and self.cluster_id is None:
             self.cluster_id = reported_id

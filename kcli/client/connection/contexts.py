@@ -38,14 +38,14 @@ CHOSEN = "KCLI_CONTEXT"
 
 
 class Contexts(NamedTuple):
-    """The name of the current context, and for each context those settings of KEYS that are set."""
+    """The saved contexts (named clusters): the current one's name, and the configs of each."""
 
     current: str | None
     named: dict[str, dict[str, str]]
 
 
 class ClusterSource(NamedTuple):
-    """A source of address and login, with a description for messages. A context may have its address in its file."""
+    """The source of a cluster's address and credentials, described for messages. The address may be in `config`."""
 
     description: str
     bootstrap: str | None
@@ -60,9 +60,9 @@ def path() -> str:
 
 
 def chosen_context(name: str | None = None) -> str | None:
-    """The context for a command without an address: `name`, that of a variable, or the current one.
+    """Return the context for a command without an address: `name`, else $KCLI_CONTEXT, else the current context.
 
-    None: there is none; a variable or the default has the address. Raises Setup: two variables name different clusters.
+    Returns None if $KCLI_BOOTSTRAP_SERVER or the default supplies the address. Raises Setup if both variables are set.
     """
     address = os.environ.get(ADDRESS)
     variable = os.environ.get(CHOSEN)
@@ -76,7 +76,7 @@ def chosen_context(name: str | None = None) -> str | None:
 def cluster_source(name: str | None = None) -> ClusterSource:
     """The source of the cluster for a command without an address.
 
-    Raises Setup: there is no such context, or two variables name different clusters.
+    Raises Setup if there is no such context, or if two environment variables both specify a cluster.
     """
     context = chosen_context(name)
     if context is None:
@@ -95,15 +95,15 @@ def marked_contexts() -> dict[str, dict[str, str]]:
 
 
 def contexts_with(key: str) -> dict[str, dict[str, str]]:
-    """The contexts that have this setting, also those of a damaged file.
+    """Return the contexts that set `key`, even if the contexts file is corrupt.
 
-    A command that names its cluster by an address works without the file, and does not parse one without the setting.
+    A command that specifies its cluster by address works without the file, and does not parse a file that lacks `key`.
     """
     try:
         data = _data()
     except Setup:
         return {}
-    # UTF-16 has a zero beside each of these letters.
+    # UTF-16 has a zero byte beside each ASCII character.
     if key.encode() not in data.replace(b"\0", b""):
         return {}
     try:
@@ -114,7 +114,7 @@ def contexts_with(key: str) -> dict[str, dict[str, str]]:
 
 
 def leads_to(bootstrap: str) -> bool:
-    """Whether a command without an address connects there."""
+    """Return whether a command without an address would connect to `bootstrap`."""
     try:
         return cluster_source().bootstrap == bootstrap
     except Setup:  # connecting reports it
@@ -122,7 +122,7 @@ def leads_to(bootstrap: str) -> bool:
 
 
 def settings_of(contexts: Contexts, name: str, source: str = "") -> dict[str, str]:
-    """The settings of a context. Raises Setup: there is none of this name; `source` ends the message."""
+    """Return the configs of the context `name`. Raises Setup if it does not exist, with `source` ending the message."""
     if name in contexts.named:
         return contexts.named[name]
     advice = f"Known: {', '.join(sorted(contexts.named))}." if contexts.named else "Create one: kcli context set --help"
@@ -130,7 +130,7 @@ def settings_of(contexts: Contexts, name: str, source: str = "") -> dict[str, st
 
 
 def complete_name(ctx: object, param: object, incomplete: str) -> list[str]:
-    """The names that begin like this, for completion by a shell."""
+    """Return the context names that start with `incomplete`, for shell completion."""
     try:
         return [name for name in sorted(load().named) if name.startswith(incomplete)]
     except Setup:
@@ -138,7 +138,7 @@ def complete_name(ctx: object, param: object, incomplete: str) -> list[str]:
 
 
 def load() -> Contexts:
-    """Read the file. Raises Setup: it cannot be read, or has invalid contents."""
+    """Load the contexts file. Raises Setup if it cannot be read, or is invalid."""
     data = _data()
     try:
         return parse_contexts(data)
@@ -149,7 +149,7 @@ def load() -> Contexts:
 
 
 def parse_contexts(data: bytes) -> Contexts:
-    """Read what the file holds. Raises ValueError."""
+    """Parse the contents of the contexts file. Raises ValueError."""
     if not data:
         return Contexts(None, {})
     document = _toml(_text(data))
@@ -163,7 +163,7 @@ def parse_contexts(data: bytes) -> Contexts:
 
 
 def read_damaged(data: bytes) -> tuple[Contexts, tuple[str, ...]]:
-    """The contexts that can be read from a damaged file, line by line, and the lines that cannot be read."""
+    """The contexts that can be read from a corrupt file, line by line, and the lines that cannot be read."""
     current_context = None
     contexts = dict[str, dict[str, str]]()
     unreadable_lines = []
@@ -185,9 +185,9 @@ def read_damaged(data: bytes) -> tuple[Contexts, tuple[str, ...]]:
 
 
 def repair() -> tuple[Contexts, tuple[str, ...], str | None]:
-    """Replace a damaged file. Returns its contexts, the unreadable lines, and the path of a copy of the old text.
+    """Replace a corrupt contexts file. Returns its contexts, the unreadable lines, and the path of a backup.
 
-    None: it was not damaged. Raises Setup.
+    The path is None if the file was not corrupt. Raises Setup.
     """
     with _writing():
         data = _data()
@@ -204,13 +204,13 @@ def repair() -> tuple[Contexts, tuple[str, ...], str | None]:
 
 @contextmanager
 def changing() -> Iterator[Contexts]:
-    """The contexts, for a command that changes them: no other process of kcli writes them meanwhile. Raises Setup."""
+    """Yield the contexts under a lock, so that no other kcli process writes them meanwhile. Raises Setup."""
     with _writing():
         yield load()
 
 
 def save(contexts: Contexts) -> None:
-    """Write the file atomically; a link to it is kept. To be called within `changing`. Raises Setup."""
+    """Write the contexts file atomically, preserving a symlink to it. Call this within `changing`. Raises Setup."""
     # Most calls only read the contexts.
     from kcli.files import atomic_writes
 
@@ -239,7 +239,7 @@ def _errors_as_setup() -> Iterator[None]:
 
 
 def _data() -> bytes:
-    """The bytes of the file; empty if it does not exist. Raises Setup."""
+    """Read the contexts file; empty if it does not exist. Raises Setup."""
     try:
         with open(path(), "rb") as file:
             return file.read()
@@ -250,7 +250,7 @@ def _data() -> bytes:
 
 
 def _text(data: bytes, errors: str = "strict") -> str:
-    import json  # it recognises UTF-16, which Windows' editors write
+    import json  # it recognizes UTF-16, which Windows editors write
 
     try:
         return data.decode(json.detect_encoding(data), errors)
@@ -259,7 +259,7 @@ def _text(data: bytes, errors: str = "strict") -> str:
 
 
 def _toml(text: str) -> dict[str, Any]:
-    """Parse a TOML text. Raises ValueError."""
+    """Parse TOML. Raises ValueError."""
     import tomllib  # most users do not have this file
 
     try:
@@ -279,5 +279,5 @@ def _is_context(settings: Any) -> bool:
 def _quoted(text: str) -> str:
     import json
 
-    # With this exception, a JSON text is a TOML text.
+    # Except for DEL, a JSON string is a valid TOML string.
     return json.dumps(text, ensure_ascii=False).replace("\x7f", "\\u007f")

@@ -1,4 +1,4 @@
-"""Translates a login from librdkafka's settings, which Confluent Cloud and Aiven show for Python, Go and C.
+"""Translates credentials from librdkafka's configs, which Confluent Cloud and Aiven show for Python, Go and C.
 
 sasl.mechanisms, sasl.username, sasl.password        a name and a password
 ssl.ca.location                                      the certificate of the authority
@@ -21,7 +21,7 @@ HELD = {"ssl.certificate.location": "ssl.keystore.certificate.chain", "ssl.key.l
 
 
 def to_kafka_settings(settings: Mapping[str, str]) -> dict[str, str]:
-    """The same settings with Kafka's names. If both names are given, librdkafka's remain, and are refused as unknown.
+    """Translate librdkafka's configs to Kafka's names. If both are set, librdkafka's remain, to be rejected as unknown.
 
     Raises Setup: a name or a password is missing, or a file cannot be read.
     """

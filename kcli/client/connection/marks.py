@@ -16,9 +16,9 @@ OFF = ("", "0", "false", "no", "off")
 
 
 class Mark(NamedTuple):
-    """READ_ONLY or PROTECTED, with the context that has the mark and what is known of its cluster.
+    """A READ_ONLY or PROTECTED mark on a context, with what is known of that context's cluster.
 
-    context  None: the variable has set the mark
+    context  None if $KCLI_READ_ONLY has set the mark
     """
 
     level: str
@@ -29,7 +29,7 @@ class Mark(NamedTuple):
 
 
 def stored_marks() -> list[Mark]:
-    """The marks of the contexts and of the variable."""
+    """Return the read-only and protected marks from the contexts and from $KCLI_READ_ONLY."""
     marks = [_mark(name, settings) for name, settings in contexts.marked_contexts().items()]
     return marks if os.environ.get(VARIABLE, "").strip().lower() in OFF else [Mark(READ_ONLY, None), *marks]
 
@@ -41,10 +41,10 @@ def applicable_mark(
     find_cluster_id: Callable[[], str | None],
     registry: RegistryIdentity | None = None,
 ) -> Mark | None:
-    """The variable's mark, or else that of the chosen context, or else the strictest of the same cluster or registry.
+    """Return the mark of $KCLI_READ_ONLY, else of the chosen context, else the strictest for this cluster or registry.
 
-    find_cluster_id  is called only if the id decides; where one of the ids is unknown, the addresses decide
-    registry         the one that would be changed. If it belongs to another cluster, that cluster's mark counts, too
+    find_cluster_id  called only if the id is needed; where either id is unknown, the addresses are compared
+    registry         the schema registry to be changed. If it belongs to another cluster, that mark counts, too
     """
     if variable := next((mark for mark in marks if mark.context is None), None):
         return variable
@@ -67,7 +67,7 @@ def _is_of_cluster(mark: Mark, cluster_id: str | None, addresses: Collection[Add
 
 
 def _marks_of_registry(marks: Sequence[Mark], registry: RegistryIdentity) -> list[Mark]:
-    """Those of contexts that have one of its addresses, or whose cluster stores its schemas."""
+    """Return the marks of contexts that have one of the registry's URLs, or whose cluster stores its schemas."""
     from kcli.client.connection.registry_addresses import is_same_instance  # only changes of schemas need this
 
     urls = registry_settings.instances(",".join(registry.urls))
@@ -88,7 +88,7 @@ def _mark(name: str, settings: Mapping[str, str]) -> Mark:
 
 
 def _addresses(settings: Mapping[str, str]) -> tuple[Address, ...]:
-    """Empty if the context has no valid ones: commands that use it report that."""
+    """Return a context's bootstrap servers; empty if they are invalid, which the commands that use it report."""
     with suppress(Failure):
         text = settings.get("bootstrap-server")
         if text is None and "command-config" in settings:

@@ -1,4 +1,4 @@
-"""Reads client settings: properties files, `key=value` texts, and addresses.
+"""Reads client configs: properties files, `key=value` strings, and addresses.
 
 kcli_protocol/properties.py parses the format of the files, also for servers.
 """
@@ -19,11 +19,11 @@ if TYPE_CHECKING:
 
 BACKSLASHES = r"Write a backslash twice, as in C:\\keys, and four digits after \u."
 
-# Settings with secret values contain one of these in their names.
+# Configs with secret values contain one of these in their names.
 SECRET = re.compile(r"password|passphrase|secret|jaas\.config|keystore\.key|auth\.(?:user\.info|token)", re.IGNORECASE)
 QUOTES = "\"'\u201c\u201e\u2018"
 HIDDEN = "(hidden)"
-MOST_SHOWN = 200  # characters of an invalid address
+MAX_SHOWN = 200  # characters of an invalid address
 _SHOWN = re.compile(
     rf"""(.*?(?:{SECRET.pattern})[\w.-]*\s*=  # its name, or a SCRAM mechanism with what is no secret there
     |.*?SCRAM-SHA-\d+\s*=\s*\[?(?:\s*(?:name|iterations|salt)=[^,\]]*,)*(?:password=)?).""",
@@ -59,9 +59,9 @@ def read(path: str) -> bytes:
 
 
 def resolve_settings(texts: Mapping[str, str]) -> dict[str, str]:
-    """Process settings as Kafka's clients do: resolve config.providers, and strip blanks around values.
+    """Process configs as Kafka's clients do: resolve config.providers, and strip whitespace around values.
 
-    Raises Setup: an unknown provider, or one without this value.
+    Raises Setup if a provider is unknown, or lacks the value.
     """
     if not texts:
         return {}
@@ -85,7 +85,7 @@ def provider_sources() -> "ValueSources":
 
 
 def parse_pairs(texts: Iterable[str]) -> dict[str, str]:
-    """Parse `key=value` texts: they are split at the first `=`; without one the value is empty.
+    """Parse `key=value` strings, split at the first `=`. Without `=`, the value is empty.
 
     A secret may be in a file, `ssl.key.password=@/run/secrets/key`: all users of a machine can see its command lines.
     Raises Setup: there is no such file.
@@ -95,17 +95,19 @@ def parse_pairs(texts: Iterable[str]) -> dict[str, str]:
 
 
 def read_secret(value: str) -> str:
-    """A password as it was typed, or the contents of the file that it names: @/run/secrets/key. Raises Setup."""
+    """Return a secret as it was typed or, for a value like @/run/secrets/key, the file's contents. Raises Setup."""
     if not value.startswith("@") or "/" not in value:
         return value
-    import json  # for its look at the encoding: Windows' shells write UTF-16, and marks before UTF-8
+    import json  # for its encoding detection: Windows shells write UTF-16, or UTF-8 with a byte order mark
 
     data = read(os.path.expanduser(value[1:]))
     return data.decode(json.detect_encoding(data), "surrogateescape").rstrip("\r\n")
 
 
 def advice_on_value(value: str) -> str | None:
-    """What to do about an invalid value that is written as in other formats than a properties file."""
+    """Return advice for an invalid value with quotes, a comment or a trailing separator, as in other formats; else
+    None.
+    """
     if value.strip().startswith(tuple(QUOTES)):
         return "Write values without quotes."
     if "#" in value:
@@ -121,7 +123,7 @@ def hide_url_passwords(text: str) -> str:
 
 
 def hide_secrets(word: str) -> str:
-    """A word of a command line without its secrets: everything after the first one is left out, too."""
+    """Mask the secrets in a command line argument, along with everything that follows the first secret."""
     word = hide_url_passwords(word)
     match = _SHOWN.match(word)
     return f"{match[1]}***{']' * word.endswith(']')}" if match else word
@@ -134,36 +136,36 @@ def parse_addresses(text: str, setting: str = "bootstrap.servers") -> tuple[Addr
         match = re.fullmatch(r"(?:[A-Za-z_]\w*://)?(\[[0-9a-fA-F:.%]+\]|[^\s:/\[\]]+):([0-9]+)", entry)
         if not match:
             advice = ("Write it as HOST:PORT, e.g. localhost:9092.", advice_on_value(entry))
-            raise Setup(f"Invalid url in {setting}: {_cut(entry)}", " ".join(filter(None, advice)))
+            raise Setup(f"Invalid url in {setting}: {_truncate(entry)}", " ".join(filter(None, advice)))
         host = match[1].strip("[]")
         digits = match[2].lstrip("0") or "0"
         port = int(digits[:6])  # more than six are too many in any case, and Python reads no more than 4,300
         if not 0 < port < 65536:
-            raise Setup(f"Invalid port in {setting}: {_cut(entry)}", "A port is a number from 1 to 65535.")
+            raise Setup(f"Invalid port in {setting}: {_truncate(entry)}", "A port is a number from 1 to 65535.")
         addresses.append((host, port))
     if not addresses:
         raise Setup(f"No resolvable bootstrap urls given in {setting}", "Write it as HOST:PORT, e.g. localhost:9092.")
     return tuple(addresses)
 
 
-def _cut(text: str) -> str:
-    """The beginning of a text that is too long to be shown."""
-    return text if len(text) <= MOST_SHOWN else f"{text[:MOST_SHOWN]}..."
+def _truncate(text: str) -> str:
+    """Truncate a string that is too long for an error message."""
+    return text if len(text) <= MAX_SHOWN else f"{text[:MAX_SHOWN]}..."
 
 
 @functools.lru_cache(maxsize=8)
 def _loaded(path: str, version: tuple[int, ...]) -> dict[str, str]:
-    """Read a file once: a pipe, as `<(...)` makes one, has nothing left for a second reader."""
+    """Read and cache a properties file, as a pipe such as `<(...)` can be read only once."""
     from kcli_protocol import properties
 
     try:
-        rows = properties.parse(read(path))
+        entries = properties.parse(read(path))
     except properties.BadProperties as error:
         raise Setup(f"{path}:{error.line}: {error}", BACKSLASHES if "\\" in str(error) else None) from error
-    said = properties.encoding_note(rows, path)
-    if said:
-        print_message(said)
-    return {row.name: row.value for row in rows}
+    note = properties.encoding_note(entries, path)
+    if note:
+        print_message(note)
+    return {entry.name: entry.value for entry in entries}
 
 
 def _unreadable(path: str, error: OSError) -> Setup:

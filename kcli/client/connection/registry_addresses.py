@@ -9,7 +9,7 @@ THIS_MACHINE = "localhost"
 
 
 def is_same_instance(url: str, other_url: str) -> bool:
-    """The URLs are in the form of `registry_settings.instances`.
+    """Return whether two URLs, normalized by `registry_settings.instances`, lead to the same schema registry.
 
     Unrelated host names are not compared by their IP addresses: many registries may share one load balancer.
     """
@@ -37,8 +37,8 @@ def _is_address(host: str) -> bool:
 def _addresses(host: str) -> set[str]:
     """The IP addresses of a host, with THIS_MACHINE for those of the loopback; empty if its name does not resolve."""
     try:
-        rows = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)
+        resolved = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)
     except (OSError, UnicodeError):
         return set()
-    addresses = (ipaddress.ip_address(socket_address[0]) for *_, socket_address in rows)
+    addresses = (ipaddress.ip_address(socket_address[0]) for *_, socket_address in resolved)
     return {THIS_MACHINE if address.is_loopback or address.is_unspecified else str(address) for address in addresses}

@@ -1,4 +1,4 @@
-"""The settings that name a schema registry and log in there. The login of one registry never reaches another."""
+"""The configs for a schema registry's address and credentials. One registry's credentials never reach another."""
 
 import re
 from collections.abc import Callable, Mapping
@@ -8,14 +8,14 @@ from kcli.errors import Setup
 
 PREFIX = "schema.registry."
 URL = "schema.registry.url"
-LOGIN = (PREFIX, "basic.auth.", "bearer.auth.")
+CREDENTIAL_PREFIXES = (PREFIX, "basic.auth.", "bearer.auth.")
 _URL = r"(?i)https?://(?:[^/]*@)?(?:\[[0-9a-fA-F:.]+\]|[\w.-]+)(?::[0-9]{1,5})?(?:/[!-~]*)?"
 
 
 class RegistryIdentity(NamedTuple):
-    """What tells one registry from another.
+    """The URLs and cluster id that identify a schema registry.
 
-    find_cluster_id  asks it for the id of the Kafka cluster that stores its schemas; None: it does not say
+    find_cluster_id  queries the id of the Kafka cluster that stores its schemas; returns None if it is not reported
     """
 
     urls: tuple[str, ...]
@@ -28,22 +28,22 @@ def parse_urls(text: str) -> tuple[str, ...]:
     for url in urls or [""]:
         if not re.fullmatch(_URL, url):
             advice = "Write it as http://HOST:PORT or https://HOST:PORT."
-            raise Setup(f"Invalid url in {URL}: {without_login(url)}", advice)
+            raise Setup(f"Invalid url in {URL}: {without_credentials(url)}", advice)
     return tuple(re.sub(r"^\w+", lambda scheme: scheme[0].lower(), url) for url in urls)
 
 
-def without_login(urls: str) -> str:
-    """Addresses without the names and passwords that they may contain."""
+def without_credentials(urls: str) -> str:
+    """Remove usernames and passwords from URLs."""
     return re.sub(r"(?<=://)[^/]*@", "", urls)
 
 
 def override(base: Mapping[str, str], overrides: Mapping[str, str]) -> dict[str, str]:
-    """Both sets of settings. If the overrides name another registry, the login in `base` is left out."""
+    """Merge two sets of configs. If `overrides` specify another registry, the credentials in `base` are dropped."""
     if URL in base and URL in overrides and instances(overrides[URL]) - instances(base[URL]):
-        base = {name: value for name, value in base.items() if not name.startswith(LOGIN)}
+        base = {name: value for name, value in base.items() if not name.startswith(CREDENTIAL_PREFIXES)}
     return {**base, **overrides}
 
 
 def instances(urls: str) -> set[str]:
-    """The addresses in a list, in a form in which they can be compared."""
-    return {url.strip().rstrip("/").lower() for url in without_login(urls).split(",")} - {""}
+    """Normalize a comma-separated list of registry URLs, so that they can be compared."""
+    return {url.strip().rstrip("/").lower() for url in without_credentials(urls).split(",")} - {""}

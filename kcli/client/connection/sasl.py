@@ -1,4 +1,4 @@
-"""Chooses the SASL mechanism from a client's settings, and starts its conversation."""
+"""Chooses the SASL mechanism from a client's configs, and starts its conversation."""
 
 import os
 from collections.abc import Mapping
@@ -17,7 +17,7 @@ PLUGINS = ("sasl.client.callback.handler.class", "sasl.login.class", HANDLER)
 
 
 class LogIn(NamedTuple):
-    """The mechanism as the broker knows it, and the client's side of the conversation: see `login.conversation`."""
+    """A SASL mechanism's name on the wire, and the client side of its exchange (see `login.conversation`)."""
 
     mechanism: str
     talk: Conversation
@@ -50,8 +50,8 @@ def msk_settings(settings: Mapping[str, str], host: str) -> dict[str, str] | Non
     return {**settings, HANDLER: settings.get(HANDLER) or "IAMClientCallbackHandler", "bootstrap.servers": host}
 
 
-def log_in(settings: Mapping[str, str], host: str) -> LogIn:
-    """The mechanism and conversation that the settings choose for a broker. Raises Setup."""
+def start_authentication(settings: Mapping[str, str], host: str) -> LogIn:
+    """Return the SASL mechanism and exchange that the configs select for a broker. Raises Setup."""
     mechanism = settings.get("sasl.mechanism", "GSSAPI")
     options = jaas_options(settings, mechanism)
     if bearer_settings := msk_settings(settings, host):

@@ -1,8 +1,8 @@
-"""Chooses the cluster and its settings: the address and the login always come from the same source.
+"""Chooses the cluster and its configs: the address and the credentials always come from the same source.
 
-The first of these that names a cluster is used: --bootstrap-server, or bootstrap.servers among the given settings;
---context; $KCLI_BOOTSTRAP_SERVER or $KCLI_CONTEXT; the current context; localhost:9092. Settings on the command line
-override those of a context, and a login on the command line replaces the context's completely.
+The first of these that specifies a cluster is used: --bootstrap-server, or bootstrap.servers among the given configs;
+--context; $KCLI_BOOTSTRAP_SERVER or $KCLI_CONTEXT; the current context; localhost:9092. Configs on the command line
+override those of a context, and credentials on the command line replace the context's completely.
 docs/reference/connections.md describes it for users.
 """
 
@@ -14,7 +14,7 @@ from kcli.client.connection.cluster_pin import ClusterPin
 from kcli.errors import Setup
 
 BOOTSTRAP = "bootstrap.servers"
-LOGIN = ("security.", "sasl.", "ssl.")
+CREDENTIAL_PREFIXES = ("security.", "sasl.", "ssl.")
 STORES = (
     *("ssl.truststore.location", "ssl.keystore.location"),
     *("ssl.ca.location", "ssl.certificate.location", "ssl.key.location"),  # librdkafka's
@@ -25,17 +25,17 @@ RELATIVE_TO_CONTEXT = (*STORES, *(registry_settings.PREFIX + name for name in ST
 def connection(
     bootstrap: str | None, config: str | None, overrides: Iterable[str] = (), context: str | None = None
 ) -> Connection:
-    """Choose the cluster and read the settings. Raises Setup.
+    """Choose the cluster and read the configs. Raises Setup.
 
     An empty address, from a variable that is not set, is an error: it must not lead to another cluster.
 
-    bootstrap  as it was typed
-    overrides  key=value texts, which take precedence over the file `config`
+    bootstrap  the value of --bootstrap-server
+    overrides  key=value strings, which take precedence over the file `config`
     context    the value of --context
     """
     file = {} if config is None else properties.load(config)
-    given = registry_settings.override(file, properties.parse_pairs(overrides))
-    settings = _in_kafkas_words(properties.resolve_settings(given))
+    explicit = registry_settings.override(file, properties.parse_pairs(overrides))
+    settings = _normalize_configs(properties.resolve_settings(explicit))
     address = bootstrap if bootstrap is not None else settings.get(BOOTSTRAP)
     if address is not None and context is not None:
         source_of_address = "--bootstrap-server" if bootstrap is not None else BOOTSTRAP
@@ -51,14 +51,16 @@ def connection(
             context_settings = registry_settings.override(
                 context_settings, {registry_settings.URL: source.schema_registry}
             )
-        if _logs_in(file) and _logs_in(context_settings):
+        if _has_credentials(file) and _has_credentials(context_settings):
             if context is None:
-                other = f"{source.description} has different credentials"
+                conflict = f"{source.description} has different credentials"
                 raise Setup(
-                    f"{config} has credentials but no {BOOTSTRAP}, and {other}",
+                    f"{config} has credentials but no {BOOTSTRAP}, and {conflict}",
                     "Choose the cluster: --bootstrap-server HOST:PORT, or --context NAME.",
                 )
-            context_settings = {name: value for name, value in context_settings.items() if not name.startswith(LOGIN)}
+            context_settings = {
+                name: value for name, value in context_settings.items() if not name.startswith(CREDENTIAL_PREFIXES)
+            }
         address = source.bootstrap or context_settings.get(BOOTSTRAP) or contexts.DEFAULT_BOOTSTRAP
         settings = registry_settings.override(context_settings, settings)
         context = source.context
@@ -73,17 +75,17 @@ def options(
     *,
     controllers: bool = False,
 ) -> tuple[str, ...]:
-    """The options that lead to the same cluster from any shell and folder, whatever its variables and contexts are.
+    """Return command line options that select the same cluster from any shell, directory and current context.
 
     The arguments are those of `connection`. With `controllers`, `bootstrap` is the address of controllers.
     """
-    prefixes = (BOOTSTRAP, *LOGIN, *registry_settings.LOGIN)
+    prefixes = (BOOTSTRAP, *CREDENTIAL_PREFIXES, *registry_settings.CREDENTIAL_PREFIXES)
     relevant = [pair for pair in overrides if pair.partition("=")[0].strip().startswith(prefixes)]
     result: list[str] = []
     if bootstrap is not None:
         result = ["--bootstrap-controller" if controllers else "--bootstrap-server", bootstrap]
     elif config is not None and BOOTSTRAP in properties.load(config):
-        config = os.path.abspath(config)  # another folder may have a file of this name, for another cluster
+        config = os.path.abspath(config)  # another directory may have a file of this name, for another cluster
     elif BOOTSTRAP not in properties.parse_pairs(relevant):
         context_name = contexts.chosen_context(context)
         if context_name:
@@ -98,23 +100,23 @@ def options(
 
 
 def _of_context(path: str) -> dict[str, str]:
-    """The settings of a context's file. Relative paths of stores are also resolved next to that file."""
+    """The configs of a context's file. Relative paths of stores are also resolved next to that file."""
     settings = properties.resolve_settings(properties.load(path))
     for name in RELATIVE_TO_CONTEXT:
         store_path = os.path.join(os.path.dirname(path), settings.get(name, ""))
         if settings.get(name) and os.path.exists(store_path):
             settings[name] = store_path
-    return _in_kafkas_words(settings)
+    return _normalize_configs(settings)
 
 
-def _in_kafkas_words(settings: dict[str, str]) -> dict[str, str]:
+def _normalize_configs(settings: dict[str, str]) -> dict[str, str]:
     if not settings:
         return settings
-    from kcli.client.connection import librdkafka  # most calls have no settings
+    from kcli.client.connection import librdkafka  # most calls have no configs
     from kcli.text.quantities import plain_setting
 
     return {name: plain_setting(name, value) for name, value in librdkafka.to_kafka_settings(settings).items()}
 
 
-def _logs_in(settings: Mapping[str, str]) -> bool:
-    return any(name.startswith(LOGIN) for name in settings)
+def _has_credentials(settings: Mapping[str, str]) -> bool:
+    return any(name.startswith(CREDENTIAL_PREFIXES) for name in settings)

@@ -1,4 +1,4 @@
-"""The bytes of keys and values in a batch that resembles an earlier one, found without creating its records.
+"""Computes the size of a batch's keys and values without decoding its records, if it resembles an earlier batch.
 
 A performance test writes many batches that differ only in their contents. The layout of such a batch is a regular
 expression that spells out every length in it and accepts any bytes between them. A batch that it matches is therefore
@@ -17,7 +17,7 @@ from kcli_protocol.records.body import varint
 MAX_LAYOUTS = 1024
 # A run is a sequence of records with the same lengths. With more runs, an expression takes too long to compile.
 MAX_RUNS = 8
-# A varint with so many bytes before its last one. All but the last have the highest bit set.
+# A varint with this many bytes before its last byte. All but the last byte have the highest bit set.
 ANY_VARINT = rb"[\x80-\xff]{%d}[\x00-\x7f]"
 ANY_BYTES = rb".{%d}+"
 NO_HEADERS = b"\0"
@@ -34,16 +34,19 @@ _seen_once: set[tuple[int, int]] = set()
 
 
 def known_data_size(data: Buffer, count: int, start: int, end: int) -> int | None:
-    """The bytes of keys and values in the `count` uncompressed records in data[start:end].
+    """Return the bytes of keys and values in the `count` uncompressed records in data[start:end].
 
-    If no layout matches, it is None. The caller then reads the records, and passes the result to `remember_data_size`.
+    Return None if no known layout matches. The caller then reads the records, and passes the result to
+    `remember_data_size`.
     """
     layout = _layouts.get((end - start, count))
     return layout.data_size if layout and layout.pattern.fullmatch(data, start, end) else None
 
 
 def remember_data_size(records: Buffer, count: int, data_size: int) -> None:
-    """Note records that have been read without an error. Only the second batch of a size is worth a layout."""
+    """Remember the layout of records that were read without an error, once a second batch has the same size and
+    count.
+    """
     key = len(records), count
     if key in _layouts:
         return
@@ -58,7 +61,7 @@ def remember_data_size(records: Buffer, count: int, data_size: int) -> None:
 
 
 def _batch_pattern(records: bytes) -> bytes | None:
-    """The expression for these records; None if one has headers, or if there are too many runs."""
+    """Build a regex that matches batches with these records' lengths. Return None for headers or too many runs."""
     runs: list[bytes] = []
     for pattern, run in groupby(_record_patterns(records)):
         if pattern is None or len(runs) == MAX_RUNS:
@@ -68,7 +71,7 @@ def _batch_pattern(records: bytes) -> bytes | None:
 
 
 def _record_patterns(records: bytes) -> Iterator[bytes | None]:
-    """For each record, an expression for all with the same lengths; None for one that has headers."""
+    """Yield for each record a regex that matches records with the same lengths, or None if the record has headers."""
     record_start = 0
     while record_start < len(records):
         attributes_at, record_end = record_bounds(records, record_start)

@@ -1,4 +1,4 @@
-"""The Fetch request and its response, without a fetch session: every request names all its partitions.
+"""The Fetch request and its response, without a fetch session: every request lists all its partitions.
 
 Record data is returned as views into the response.
 Source: KIP-98 (v4), KIP-320 (v9: leader epochs), KIP-392 (v11), KIP-482 (v12), KIP-516 (v13: topic ids).
@@ -15,7 +15,7 @@ NO_REPLICA = -1
 
 
 class FetchPosition(NamedTuple):
-    """The position in one partition."""
+    """The offset and leader epoch at which to fetch one partition."""
 
     partition: int
     epoch: int
@@ -25,7 +25,7 @@ class FetchPosition(NamedTuple):
 class FetchLimits(NamedTuple):
     """How long a broker may wait for `min_bytes`, and how much it may return: in total, and for each partition.
 
-    `rack` is the consumer's location, so that a leader can name a closer replica (KIP-392). Without it, the consumer
+    `rack` is the consumer's location, so that a leader can suggest a closer replica (KIP-392). Without it, the consumer
     reads from the leader.
     """
 
@@ -37,7 +37,7 @@ class FetchLimits(NamedTuple):
 
 
 class FetchedPartition(NamedTuple):
-    """One partition of a response.
+    """One partition of a Fetch response.
 
     aborted            (producer id, first offset) of aborted transactions
     preferred_replica  the node from which the leader wants this consumer to read (KIP-392); then there are no records
@@ -82,7 +82,7 @@ def build_request(
 
 
 def fetched_partitions(response: FetchResponse, names: Mapping[UUID, str]) -> Iterator[FetchedPartition]:
-    """The partitions of a response; `names` has those of the topic ids in the request."""
+    """Yield the partitions of a Fetch response. `names` maps the request's topic ids to topic names."""
     for topic in response.responses:
         name = topic.topic or names.get(topic.topic_id, "")
         for partition in topic.partitions:

@@ -26,7 +26,7 @@ from kcli_protocol.records.batch import (
 )
 from kcli_protocol.records.fast_reader import FastRecord
 
-# A chunk ends with the batch that reaches this size, so that the next one can reuse the memory of its records.
+# A chunk ends with the batch that reaches this size, so that the next chunk can reuse the memory of its records.
 CHUNK_BYTES: Final = fast_reader.LIST_BYTES
 _IN_TRANSACTION: Final = CONTROL | TRANSACTIONAL
 # Base offset, length, leader epoch, magic, CRC, attributes, last offset delta, and the number of records.
@@ -52,7 +52,7 @@ class BatchRules(NamedTuple):
 class FetchedChunk:
     """Batches of a partition that have the same attributes, from offset `start` up to `end` (exclusive).
 
-    A reader may move both offsets inwards.
+    A reader may narrow the range by raising `start` or lowering `end`.
     """
 
     def __init__(self, topic: str, partition: int, start: int, attributes: int) -> None:
@@ -62,7 +62,7 @@ class FetchedChunk:
         self.end = start
         self.attributes = attributes
         self.batch_data: list[memoryview] = []  # each batch as it is in the log
-        self.stored_count = 0  # of all records in these batches, including those outside of `start` and `end`
+        self.stored_count = 0  # all records in these batches, including any outside of `start` and `end`
 
     @property
     def key(self) -> TopicPartition:
@@ -82,9 +82,9 @@ class FetchedChunk:
             yield batch
 
     def records(self) -> Sequence[FastRecord] | None:
-        """The records from `start` up to `end`, from the compiled reader.
+        """Return the records from `start` up to `end`, decoded by the compiled reader.
 
-        Returns None if they have to be read batch by batch: they are too large together, or one cannot be decoded.
+        Return None if the batches must be read individually: they are too large together, or a batch cannot be decoded.
         """
         records = fast_reader.records_of_batches(self.batch_data)
         start = self.start
@@ -95,16 +95,16 @@ class FetchedChunk:
 
 
 class ChunkSplitter:
-    """Checks the batches of one partition in a response, and collects those that the consumer may see.
+    """Validates one partition's batches in a Fetch response, and groups the batches that the consumer may see.
 
-    position  the offset after the batches that have been passed; at first, where reading begins
-    epoch     the leader epoch of the last batch that has been passed, or None
+    position  the offset after the batches processed so far; initially, where reading begins
+    epoch     the leader epoch of the last processed batch, or None
     """
 
-    def __init__(self, row: FetchedPartition, position: int, rules: BatchRules) -> None:
-        self._row = row
+    def __init__(self, fetched: FetchedPartition, position: int, rules: BatchRules) -> None:
+        self._fetched = fetched
         self._rules = rules
-        self._visibility = VisibleBatches(row.aborted if rules.committed else ())
+        self._visibility = VisibleBatches(fetched.aborted if rules.committed else ())
         self.position = position
         self.epoch: int | None = None
 
@@ -113,10 +113,10 @@ class ChunkSplitter:
 
         The lengths of the batches have been checked by `decoding.last_header`.
         """
-        row = self._row
+        fetched = self._fetched
         checks_crcs = self._rules.check_crcs
         crc32c = bound_crc32c()
-        response_data = row.records
+        response_data = fetched.records
         data_end = len(response_data)
         chunks: list[FetchedChunk] = []
         chunk: FetchedChunk | None = None
@@ -139,7 +139,7 @@ class ChunkSplitter:
                 continue
             if is_visible:
                 if chunk is None or batch_start >= chunk_limit or attributes != chunk.attributes:
-                    chunk = FetchedChunk(row.topic, row.partition, self.position, attributes)
+                    chunk = FetchedChunk(fetched.topic, fetched.partition, self.position, attributes)
                     chunks.append(chunk)
                     chunk_limit = batch_start + CHUNK_BYTES
                 chunk.batch_data.append(data)
@@ -155,7 +155,7 @@ class ChunkSplitter:
         return self._visibility.is_visible(head) or (self._rules.markers and head.is_control)
 
     def _report_corrupt(self, data: memoryview) -> None:
-        batch = FetchedBatch(self._row.topic, self._row.partition, header(data), data, self.position)
+        batch = FetchedBatch(self._fetched.topic, self._fetched.partition, header(data), data, self.position)
         try:
             batch.verify()
         except Corrupt as error:

@@ -18,7 +18,7 @@ from kcli_protocol.records import fast_reader
 from kcli_protocol.records.batch import CODEC_MASK, HEADER_SIZE, header
 from kcli_protocol.records.fast_reader import FastRecord
 
-# It gets records, some of them perhaps twice, and returns the bytes of their keys and values.
+# Receives records, some perhaps twice, and returns the bytes of their keys and values.
 Receive = Callable[[Iterable[FastRecord]], int]
 
 
@@ -32,7 +32,7 @@ class FetchedCount(NamedTuple):
 
 
 def record_bytes(records: Iterable[FastRecord]) -> int:
-    """The bytes of the keys and values of some records; looks at each of them, as an application does."""
+    """Return the total size of the records' keys and values, accessing each record as an application would."""
     total = 0
     for record in records:
         key = record.key
@@ -45,7 +45,13 @@ def record_bytes(records: Iterable[FastRecord]) -> int:
 
 
 def count_partition(
-    row: FetchedPartition, position: int, enough: int, *, committed: bool, check: bool, receive: Receive | None = None
+    fetched: FetchedPartition,
+    position: int,
+    enough: int,
+    *,
+    committed: bool,
+    check: bool,
+    receive: Receive | None = None,
 ) -> tuple[FetchedCount, int]:
     """Read the visible records from `position` on; returns their count and the next position. Raises Corrupt.
 
@@ -58,7 +64,7 @@ def count_partition(
     """
     if enough <= 0:
         return _total([]), position
-    splitter = ChunkSplitter(row, position, BatchRules(committed=committed, check_crcs=check))
+    splitter = ChunkSplitter(fetched, position, BatchRules(committed=committed, check_crcs=check))
     counts: list[FetchedCount] = []
     for chunk in splitter.split():
         if chunk.stored_count < enough and (count := _count_chunk(chunk, receive)):

@@ -1,14 +1,15 @@
 """A pipelined fetcher: reads partitions from their leaders, and requests the next data before it returns the last.
 
-Single-threaded, as the producer: data is sent and received only within `poll` and the look-ups. The next request to a
-leader is sent when its last response is returned, so that it works while the caller does. Each leader needs memory for
-two responses.
+Single-threaded, like the producer: data is sent and received only within `poll` and the offset lookups. The next
+request to a leader is sent when its last response is returned, so that the broker works while the caller does. Each
+leader needs memory for two responses.
 
-With a client.rack, a leader may name a replica nearby (KIP-392). The fetcher reads from it until `metadata.max.age.ms`
-have passed or an error occurs. While there is no connection to it, it reads from the leader.
+With a client.rack, a leader may suggest a nearby replica (KIP-392). The fetcher reads from that replica until
+`metadata.max.age.ms` have passed or an error occurs. While the replica is unreachable, it reads from the leader.
 
-A new leader is first asked whether it has the records before the position. If it has lost some, or the topic was
-created again, reading continues at the first offset that may have another record; with auto.offset.reset=none it fails.
+After a leader change, the fetcher first checks that the new leader has the records before the position. If it has lost
+some, or the topic was recreated, reading continues at the first offset that may have a different record; with
+auto.offset.reset=none it fails.
 Source: KIP-98 (read_committed), KIP-320 (leader epochs), KIP-516.
 """
 
@@ -42,14 +43,14 @@ from kcli_protocol.special_timestamps import EARLIEST, LATEST
 class OffsetOutOfRange(Failure):
     """A partition does not have the offset that was requested, and auto.offset.reset is none."""
 
-    def __init__(self, key: TopicPartition, offset: int) -> None:
-        super().__init__(f"Offset {offset} of {key} is out of range, and auto.offset.reset is none")
-        self.key = key
+    def __init__(self, partition: TopicPartition, offset: int) -> None:
+        super().__init__(f"Offset {offset} of {partition} is out of range, and auto.offset.reset is none")
+        self.key = partition
         self.offset = offset
 
 
 class _PartitionState:
-    """The position in a partition; negative offsets are those of RESETS and have to be looked up."""
+    """The fetch state of one partition. A negative offset is a value of RESETS, and must be looked up."""
 
     __slots__ = (
         "end_before_lookup",
@@ -68,14 +69,14 @@ class _PartitionState:
         "wait_until_ms",
     )
 
-    def __init__(self, key: TopicPartition, start: int) -> None:
-        self.key = key
+    def __init__(self, partition: TopicPartition, start: int) -> None:
+        self.key = partition
         self.position = start  # after the last returned record
         self.next_fetch = start  # after the data that has been fetched but not returned
         self.wait_until_ms = 0.0  # not requested before this time
         self.misses = 0  # failures in a row
         self.reported_error = 0  # the error that has been reported to the user
-        self.preferred_replica = NO_REPLICA  # the replica that the leader has named, valid until `preferred_until_ms`
+        self.preferred_replica = NO_REPLICA  # the replica that the leader suggested, valid until `preferred_until_ms`
         self.preferred_until_ms = 0.0
         self.topic: Topic | None = None
         # The leader epochs of the batches before `position` and before `next_fetch`
@@ -84,11 +85,11 @@ class _PartitionState:
         self.leader_epoch = NO_EPOCH
         # For each epoch, the offset of the first fetch that has ended in it
         self.epoch_starts: dict[int, int] = {}
-        # For BY_DURATION: where to start if no record is new enough. It is looked up first, so that none is missed
+        # For BY_DURATION: where to start if no record is new enough. It is looked up first, so that no record is missed
         self.end_before_lookup: int | None = None
 
     def is_valid_for(self, topic: Topic, leader_epoch: int) -> bool:
-        """Whether `next_fetch` may be requested from this leader. The topic is kept, unless it is another one."""
+        """Return whether `next_fetch` can be fetched without validation: same topic id, and no newer leader epoch."""
         if topic is not self.topic:
             if self.topic and self.topic.id != topic.id and ZERO_UUID not in (self.topic.id, topic.id):
                 return False
@@ -107,7 +108,10 @@ class _FetchedData(NamedTuple):
 
 
 class Fetcher:
-    """`network` must be started, and keep the metadata of the topics that are read; others may use it, too."""
+    """Reads partitions from their leaders.
+
+    `network` may be shared, but must be started and track the topics' metadata.
+    """
 
     def __init__(self, network: Network, settings: FetchSettings) -> None:
         self._network = network
@@ -116,40 +120,42 @@ class Fetcher:
         self._responses: deque[_FetchedData] = deque()
         self._nodes_in_flight: set[int] = set()  # nodes with a request in flight
         self._nodes_with_data: set[int] = set()  # nodes with a response that has not been returned
-        self._knows_offsets = False  # no partition had to look up its offset when they were last gone through
+        self._knows_offsets = False  # no partition needed an offset lookup in the last pass
         self._offset_requests = OffsetRequests(network, settings.committed)
         self._failures: deque[Failure] = deque()
         self.skipped_offsets = Counter[TopicPartition]()  # by auto.offset.reset, since a position was out of range
-        # If this is a list, batches with a wrong CRC are added to it and passed over.
+        # If this is a list, batches with a wrong CRC are added to it and skipped.
         self.damaged: CorruptBatches | None = None
 
     # --- assignment
 
     def assign(self, starts: Mapping[TopicPartition, int]) -> None:
-        """Read these partitions, too: from an offset, EARLIEST, LATEST or BY_DURATION."""
-        for key, start in starts.items():
-            self._partitions[key] = _PartitionState(key, start)
+        """Start reading these partitions as well, each from an offset, EARLIEST, LATEST or BY_DURATION."""
+        for partition, start in starts.items():
+            self._partitions[partition] = _PartitionState(partition, start)
         self._knows_offsets = False
 
-    def continue_at(self, key: TopicPartition, position: LogPosition) -> None:
-        """Read a partition from a position that was found earlier; a newer leader has to confirm it."""
-        self.assign({key: position.offset})
-        state = self._partitions[key]
+    def continue_at(self, partition: TopicPartition, position: LogPosition) -> None:
+        """Read a partition from a saved position, which is validated if the partition has a newer leader."""
+        self.assign({partition: position.offset})
+        state = self._partitions[partition]
         state.leader_epoch = position.epoch
         state.position_epoch = state.fetched_epoch = position.epoch if position.is_exact else NO_EPOCH
 
-    def drop(self, keys: Iterable[TopicPartition]) -> None:
+    def drop(self, partitions: Iterable[TopicPartition]) -> None:
         """Stop reading these partitions."""
-        for key in keys:
-            self._partitions.pop(key, None)
+        for partition in partitions:
+            self._partitions.pop(partition, None)
 
-    def position(self, key: TopicPartition) -> int:
+    def position(self, partition: TopicPartition) -> int:
         """The offset after the last returned record; negative while it is not known."""
-        return self._partitions[key].position
+        return self._partitions[partition].position
 
-    def position_epoch(self, key: TopicPartition) -> int:
-        """The leader epoch of the batch before the position, or NO_EPOCH if `poll` has not passed one."""
-        return self._partitions[key].position_epoch
+    def position_epoch(self, partition: TopicPartition) -> int:
+        """Return the leader epoch of the batch before the position, or NO_EPOCH if `poll` has not returned any
+        batch.
+        """
+        return self._partitions[partition].position_epoch
 
     @property
     def has_positions(self) -> bool:
@@ -158,14 +164,14 @@ class Fetcher:
 
     def leaderless(self) -> list[TopicPartition]:
         """The partitions that cannot be read now, since they have no leader."""
-        return sorted(key for key in self._partitions if self._network.topology.leader(*key) is None)
+        return sorted(partition for partition in self._partitions if self._network.topology.leader(*partition) is None)
 
     # --- looking up
 
     def start_lookup(self, times: Mapping[TopicPartition, int], *, committed: bool | None = None) -> OffsetLookup:
         """Look up offsets by timestamp, EARLIEST or LATEST, while reading continues.
 
-        committed  whether to ignore open transactions, as read_committed does; None: as this fetcher
+        committed  whether to ignore open transactions, as read_committed does; None: use this fetcher's isolation level
         """
         same_isolation = committed in (None, self._settings.committed)
         return OffsetLookup(
@@ -177,15 +183,15 @@ class Fetcher:
     def look_up_offsets(
         self, times: Mapping[TopicPartition, int], timeout_ms: float | None = None
     ) -> dict[TopicPartition, FoundOffset]:
-        """As `start_lookup`, and wait for all offsets. Raises Failure: no response in time, or an error."""
+        """Look up offsets like `start_lookup`, and wait for all of them. Raises Failure on a timeout or an error."""
         timeout_ms = self._settings.api_ms if timeout_ms is None else timeout_ms
         deadline_ms = self._network.now_ms() + timeout_ms
         lookup = self.start_lookup(times)
         while lookup.missing:
             now_ms = self._network.now_ms()
             if now_ms >= deadline_ms:
-                key = min(lookup.missing)
-                raise Failure(f"The offsets of {key} could not be looked up within {timeout_ms:g} ms.")
+                partition = min(lookup.missing)
+                raise Failure(f"The offsets of {partition} could not be looked up within {timeout_ms:g} ms.")
             self._network.poll(min(deadline_ms - now_ms, lookup.request_missing()))
         return lookup.found
 
@@ -193,20 +199,23 @@ class Fetcher:
         """Look up the start offsets of partitions that have none yet; fetch nothing."""
         now_ms = self._network.now_ms()
         unknown = {
-            key: state.next_fetch
-            for key, state in self._partitions.items()
+            partition: state.next_fetch
+            for partition, state in self._partitions.items()
             if state.next_fetch < 0 and state.wait_until_ms <= now_ms
         }
         self._request_positions(unknown, now_ms)
 
     def _request_positions(self, unknown: Mapping[TopicPartition, int], now_ms: float) -> None:
-        times = {key: self._duration_lookup(key) if start == BY_DURATION else start for key, start in unknown.items()}
-        for key in self._offset_requests.request(times, self._on_positions):
-            self._partitions[key].wait_until_ms = now_ms + self._network.settings.request_timeout_ms
+        times = {
+            partition: self._duration_lookup(partition) if start == BY_DURATION else start
+            for partition, start in unknown.items()
+        }
+        for partition in self._offset_requests.request(times, self._on_positions):
+            self._partitions[partition].wait_until_ms = now_ms + self._network.settings.request_timeout_ms
 
-    def _duration_lookup(self, key: TopicPartition) -> int:
+    def _duration_lookup(self, partition: TopicPartition) -> int:
         """The next timestamp to look up for a start at BY_DURATION."""
-        if self._partitions[key].end_before_lookup is None:
+        if self._partitions[partition].end_before_lookup is None:
             return LATEST
         return max(0, wall_clock_ms() - self._settings.reset_duration_ms)
 
@@ -221,7 +230,7 @@ class Fetcher:
         return [batch for chunk in chunks for batch in chunk.batches()], ready
 
     def poll_chunks(self, timeout_ms: float) -> tuple[list[FetchedChunk], set[int]]:
-        """The same as `poll`, with the batches in chunks, which is faster if they are small."""
+        """Like `poll`, but return the batches grouped in chunks, which is faster for small batches."""
         ready = self._wait_for_data(timeout_ms)
         settings = self._settings
         rules = BatchRules(settings.committed, settings.check_crcs, settings.markers, self.damaged)
@@ -238,7 +247,7 @@ class Fetcher:
     def count_records(
         self, timeout_ms: float, enough: int, receive: Receive | None = None
     ) -> tuple[FetchedCount, set[int]]:
-        """Wait for data as `poll` does, and count its records up to the batch that completes `enough` of them.
+        """Wait for data like `poll`, and count its records, stopping after the batch that reaches `enough` records.
 
         receive  gets every record; None: they are counted without being created
         """
@@ -278,7 +287,10 @@ class Fetcher:
         return FetchedCount(records, size, batches, encoded_bytes), ready
 
     def _wait_for_data(self, timeout_ms: float) -> set[int]:
-        """Wait for a response, unless there is one. Returns the watched files that are ready. Raises Failure."""
+        """Wait for a Fetch response, unless one is buffered. Return the watched files that are ready.
+
+        Raises Failure.
+        """
         self._send_requests()
         ready: set[int] = set()
         if not self._responses:
@@ -293,7 +305,7 @@ class Fetcher:
         return ready
 
     def _next_response(self) -> Iterator[tuple[_PartitionState, FetchedPartition]]:
-        """The oldest response: the data of its partitions that are still assigned."""
+        """Take the oldest buffered Fetch response, and yield the data of its partitions that are still assigned."""
         response = self._responses.popleft()
         self._nodes_with_data.discard(response.node)
         self._send_requests()
@@ -319,18 +331,18 @@ class Fetcher:
         unknown: dict[TopicPartition, int] = {}
         unconfirmed: list[_PartitionState] = []
         positions_by_node: dict[int, dict[Topic, list[FetchPosition]]] = {}
-        for key, state in self._partitions.items():
+        for partition, state in self._partitions.items():
             if state.next_fetch < 0:
                 self._knows_offsets = False
             if state.wait_until_ms > now_ms:
                 continue
-            leader = topology.leader(*key)
+            leader = topology.leader(*partition)
             if leader is None:
                 self._network.refresh_metadata()
                 self._back_off(state)
             elif state.next_fetch < 0:
-                unknown[key] = state.next_fetch
-            elif not state.is_valid_for(topic := topology.topics[key.topic].topic, leader.epoch):
+                unknown[partition] = state.next_fetch
+            elif not state.is_valid_for(topic := topology.topics[partition.topic].topic, leader.epoch):
                 unconfirmed.append(state)
             else:
                 node = (
@@ -340,7 +352,7 @@ class Fetcher:
                 )
                 if node not in self._nodes_in_flight and node not in self._nodes_with_data:
                     positions = positions_by_node.setdefault(node, {}).setdefault(topic, [])
-                    positions.append(FetchPosition(key.partition, leader.epoch, state.next_fetch))
+                    positions.append(FetchPosition(partition.partition, leader.epoch, state.next_fetch))
         for node, topics in positions_by_node.items():
             self._send_fetch(node, topics, now_ms)
         if unknown:
@@ -349,47 +361,52 @@ class Fetcher:
             self._validate_positions(unconfirmed, now_ms)
 
     def _validate_positions(self, states: Sequence[_PartitionState], now_ms: float) -> None:
-        """Ask new leaders whether they have the records that were fetched."""
-        questions = {}
+        """Check with OffsetForLeaderEpoch that new leaders have the records that were already fetched."""
+        pending = {}
         for state in states:
             name, partition = state.key
             view = self._network.topology.topics[name]
             if state.topic != view.topic:
-                self._start_again(state, EARLIEST, Failure(f"Topic {name} was deleted and created again."))
+                self._reset_after_truncation(state, EARLIEST, Failure(f"Topic {name} was deleted and created again."))
             else:
-                questions[state.key] = state, state.fetch_position, view.leaders[partition].epoch
+                pending[state.key] = state, state.fetch_position, view.leaders[partition].epoch
                 state.wait_until_ms = now_ms + self._network.settings.request_timeout_ms
-        positions = {key: position for key, (_, position, _) in questions.items()}
-        requested = truncation.request_epoch_ends(self._network, positions, partial(self._on_epoch_ends, questions))
-        for key in questions.keys() - requested:
-            questions[key][0].wait_until_ms = 0
+        positions = {tp: position for tp, (_, position, _) in pending.items()}
+        requested = truncation.request_epoch_ends(self._network, positions, partial(self._on_epoch_ends, pending))
+        for tp in pending.keys() - requested:
+            pending[tp][0].wait_until_ms = 0
 
     def _on_epoch_ends(
         self,
-        questions: Mapping[TopicPartition, tuple[_PartitionState, LogPosition, int]],
+        pending: Mapping[TopicPartition, tuple[_PartitionState, LogPosition, int]],
         ends: Mapping[TopicPartition, EpochEnd],
     ) -> None:
-        """Handle the leaders' answers about where epochs end.
+        """Handle OffsetForLeaderEpoch responses, and reset the positions of truncated partitions.
 
-        `questions` has each partition's state, the position that was asked about, and the epoch of its leader.
+        `pending` has each partition's state, the position being validated, and its leader's epoch.
         """
-        for key, end in ends.items():
-            state, position, leader_epoch = questions[key]
+        for partition, end in ends.items():
+            state, position, leader_epoch = pending[partition]
             state.wait_until_ms = 0
-            if self._partitions.get(key) is not state or state.next_fetch != position.offset:
+            if self._partitions.get(partition) is not state or state.next_fetch != position.offset:
                 continue
             if end.error:
                 self._on_error(state, end.error)
             elif truncation.is_truncated(position, end):
                 unknown_to_leader = (start for epoch, start in state.epoch_starts.items() if epoch > end.epoch)
                 offset = min(end.offset, state.position, *unknown_to_leader)
-                self._start_again(state, offset, LogTruncated(key, truncation.first_lost_offset(position, end)))
+                self._reset_after_truncation(
+                    state, offset, LogTruncated(partition, truncation.first_lost_offset(position, end))
+                )
             else:
                 state.leader_epoch = leader_epoch
                 state.preferred_replica = NO_REPLICA
 
-    def _start_again(self, state: _PartitionState, start: int, reason: Failure) -> None:
-        """Forget what was fetched of a log that has other records now."""
+    def _reset_after_truncation(self, state: _PartitionState, start: int, reason: Failure) -> None:
+        """Discard the data fetched from a truncated or recreated log, and continue at `start`.
+
+        Fails without a reset policy.
+        """
         if self._settings.reset not in RESETS:
             self._failures.append(reason)
             self._back_off(state)
@@ -409,16 +426,16 @@ class Fetcher:
         )
 
     def _on_positions(self, offsets: Mapping[TopicPartition, FoundOffset]) -> None:
-        """Start offsets have been looked up."""
-        for key, offset in offsets.items():
-            state = self._partitions.get(key)
+        """Set the partitions' positions to the start offsets that were looked up."""
+        for partition, offset in offsets.items():
+            state = self._partitions.get(partition)
             if state is None or state.next_fetch >= 0:
                 continue
             state.wait_until_ms = 0
             if offset.error in RETRIABLE:
                 self._back_off(state)
             elif offset.error:
-                self._failures.append(partition_failure(offset.error, key))
+                self._failures.append(partition_failure(offset.error, partition))
             elif state.next_fetch == BY_DURATION and state.end_before_lookup is None:
                 state.end_before_lookup = offset.offset
             else:
@@ -426,7 +443,7 @@ class Fetcher:
                     offset.offset if offset.offset >= 0 or state.end_before_lookup is None else state.end_before_lookup
                 )
                 if 0 <= state.position < start:
-                    self.skipped_offsets[key] += start - state.position
+                    self.skipped_offsets[partition] += start - state.position
                 state.next_fetch = state.position = start
                 state.misses = 0
                 state.end_before_lookup = None
@@ -450,9 +467,9 @@ class Fetcher:
             for topic, positions in topics.items()
             for position in positions
         }
-        # With the rack, the leader would name the unreachable replica again and again.
+        # With the rack, the leader would keep suggesting the unreachable replica.
         replica_is_unreachable = settings.rack and any(
-            self._partitions[key].preferred_replica not in (NO_REPLICA, node) for key in requested
+            self._partitions[partition].preferred_replica not in (NO_REPLICA, node) for partition in requested
         )
         rack = "" if replica_is_unreachable else settings.rack
         limits = FetchLimits(
@@ -460,16 +477,16 @@ class Fetcher:
         )
         self._nodes_in_flight.add(node)
 
-        def on_response(answer: FetchResponse | None) -> None:
+        def on_response(response: FetchResponse | None) -> None:
             self._nodes_in_flight.discard(node)
-            if answer is None:
+            if response is None:
                 return
             if self._network.meter:
-                self._network.meter.add(CLIENT, "fetch throttle", answer.throttle_time_ms)
-            if answer.error_code:
-                self._failures.append(Refused(answer.error_code))
+                self._network.meter.add(CLIENT, "fetch throttle", response.throttle_time_ms)
+            if response.error_code:
+                self._failures.append(Refused(response.error_code))
                 return
-            self._on_fetched(node, fetch_request.fetched_partitions(answer, names), requested)
+            self._on_fetched(node, fetch_request.fetched_partitions(response, names), requested)
 
         deadline_ms = now_ms + settings.max_wait_ms + self._network.settings.request_timeout_ms
         connection.request(
@@ -481,18 +498,18 @@ class Fetcher:
         )
 
     def _on_fetched(
-        self, node: int, rows: Iterable[FetchedPartition], requested: Mapping[TopicPartition, FetchPosition]
+        self, node: int, partitions: Iterable[FetchedPartition], requested: Mapping[TopicPartition, FetchPosition]
     ) -> None:
-        """Keep the data of a response, and move on to the next offsets to request."""
+        """Buffer the data of a Fetch response, and advance the offsets to request next."""
         with_data = []
-        for data in rows:
-            key = TopicPartition(data.topic, data.partition)
-            state = self._partitions.get(key)
-            request = requested.get(key)
+        for data in partitions:
+            partition = TopicPartition(data.topic, data.partition)
+            state = self._partitions.get(partition)
+            request = requested.get(partition)
             if state is None or request is None or state.next_fetch != request.offset:
                 continue  # dropped, or assigned again, since the request
             if not data.error and NO_EPOCH < request.epoch < state.leader_epoch:
-                # This is a former leader: its successor may lack the records.
+                # This is a previous leader: its successor may lack the records.
                 self._on_error(state, ErrorCode.FENCED_LEADER_EPOCH)
                 continue
             if data.error and node == state.preferred_replica:
@@ -525,7 +542,7 @@ class Fetcher:
             self._nodes_with_data.add(node)
 
     def _leave_replica(self, state: _PartitionState) -> None:
-        """The preferred replica lacks data or is none any more: continue at the leader."""
+        """Return to the leader, because the preferred replica lacks the data or is no longer a replica."""
         state.preferred_replica = NO_REPLICA
         self._network.refresh_metadata()
         self._back_off(state)

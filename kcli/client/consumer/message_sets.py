@@ -1,6 +1,6 @@
 """Converts messages from before Kafka 0.11 into record batches.
 
-Brokers no longer write them since Kafka 4 (KIP-724), but return those that exist.
+Brokers have not written these formats since Kafka 4 (KIP-724), but still return existing messages.
 """
 
 from collections.abc import Iterable
@@ -24,7 +24,7 @@ class _Record(NamedTuple):
 
 
 def batches_of(data: memoryview, partition_name: str) -> memoryview:
-    """The same records in batches of format 2; the data may already contain some of those. Raises Corrupt."""
+    """Convert fetched data to record batches of format 2; it may already contain such batches. Raises Corrupt."""
     converted, pending = bytearray(), list[_Record]()
     try:
         for frame in old_messages.frames(data):

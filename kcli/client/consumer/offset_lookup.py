@@ -1,4 +1,4 @@
-"""Looks up offsets by timestamp, EARLIEST or LATEST, at the partition leaders, while other work continues."""
+"""Non-blocking ListOffsets lookups at the partition leaders, by timestamp, EARLIEST or LATEST."""
 
 from collections.abc import Callable, Mapping
 from typing import NamedTuple
@@ -27,7 +27,7 @@ RETRIABLE = STALE_METADATA | {
 
 
 class FoundOffset(NamedTuple):
-    """An offset of a partition; -1 without an error: there is no such record."""
+    """The ListOffsets result for a partition. Offset -1 without an error means that there is no such record."""
 
     error: int
     timestamp: int
@@ -37,17 +37,17 @@ class FoundOffset(NamedTuple):
 NO_RESPONSE = FoundOffset(ErrorCode.REQUEST_TIMED_OUT, -1, -1)
 
 
-def partition_failure(error: int, key: TopicPartition) -> Failure:
+def partition_failure(error: int, partition: TopicPartition) -> Failure:
     """The error of a partition that cannot be read."""
     if error == ErrorCode.TOPIC_AUTHORIZATION_FAILED:
-        return Refused(error, f"Not authorized to access topics: [{key.topic}]")
-    return Refused(error, f"{key}: {error_message(error)}")
+        return Refused(error, f"Not authorized to access topics: [{partition.topic}]")
+    return Refused(error, f"{partition}: {error_message(error)}")
 
 
-def _not_searchable(key: TopicPartition) -> Failure:
+def _not_searchable(partition: TopicPartition) -> Failure:
     return Refused(
         ErrorCode.CORRUPT_MESSAGE,
-        f"{key} cannot be searched by time: one of its batches is corrupt, or exceeds the broker's "
+        f"{partition} cannot be searched by time: one of its batches is corrupt, or exceeds the broker's "
         f"decompression limit ({MAX_DECOMPRESSED_BYTES} bytes in kcli's broker).",
         "Select records by offset instead.",
     )
@@ -67,9 +67,10 @@ class OffsetRequests:
     def request(
         self, times: Mapping[TopicPartition, int], on_offsets: Callable[[Mapping[TopicPartition, FoundOffset]], None]
     ) -> list[TopicPartition]:
-        """Request offsets; returns the partitions that are included. The leaders of the others cannot be asked now.
+        """Send ListOffsets requests and return the partitions included. The leaders of the rest are busy or
+        unavailable.
 
-        `on_offsets` gets the offsets; without a response, an error that allows a retry.
+        `on_offsets` receives the offsets, or a retriable error if there is no response.
         """
         topics_by_node: dict[int, dict[str, list[ListOffsetsPartition]]] = {}
         for (topic, partition), time_ms in times.items():
@@ -94,7 +95,9 @@ class OffsetRequests:
                 timeout_ms=timeout_ms,
             )
             keys = [
-                TopicPartition(topic, row.partition_index) for topic, partitions in topics.items() for row in partitions
+                TopicPartition(topic, entry.partition_index)
+                for topic, partitions in topics.items()
+                for entry in partitions
             ]
 
             def on_response(
@@ -102,7 +105,7 @@ class OffsetRequests:
             ) -> None:
                 self._nodes_in_flight.discard(node)
                 offsets = dict.fromkeys(keys, NO_RESPONSE) if response is None else _read_offsets(response)
-                if any(row.error in STALE_METADATA for row in offsets.values()):
+                if any(result.error in STALE_METADATA for result in offsets.values()):
                     self._network.refresh_metadata()
                 on_offsets(offsets)
 
@@ -113,14 +116,16 @@ class OffsetRequests:
 
 def _read_offsets(response: ListOffsetsResponse) -> dict[TopicPartition, FoundOffset]:
     return {
-        TopicPartition(topic.name, row.partition_index): FoundOffset(row.error_code, row.timestamp, row.offset)
+        TopicPartition(topic.name, partition.partition_index): FoundOffset(
+            partition.error_code, partition.timestamp, partition.offset
+        )
         for topic in response.topics
-        for row in topic.partitions
+        for partition in topic.partitions
     }
 
 
 class OffsetLookup:
-    """A look-up of several partitions; `found` grows while the network is polled."""
+    """An offset lookup for several partitions; `found` grows while the network is polled."""
 
     def __init__(self, network: Network, requests: OffsetRequests, times: Mapping[TopicPartition, int]) -> None:
         self._network = network
@@ -135,16 +140,20 @@ class OffsetLookup:
         if self._failure:
             raise self._failure
         now_ms = self._network.now_ms()
-        due_times = {key: time_ms for key, time_ms in self.missing.items() if self._retry_at_ms.get(key, 0) <= now_ms}
+        due_times = {
+            partition: time_ms
+            for partition, time_ms in self.missing.items()
+            if self._retry_at_ms.get(partition, 0) <= now_ms
+        }
         requested = self._requests.request(due_times, self._on_offsets) if due_times else []
         self._retry_at_ms |= dict.fromkeys(requested, now_ms + self._network.settings.retry_backoff_ms)
         return float(self._network.settings.retry_backoff_ms)
 
     def _on_offsets(self, offsets: Mapping[TopicPartition, FoundOffset]) -> None:
-        for key, offset in offsets.items():
+        for partition, offset in offsets.items():
             if offset.error == ErrorCode.CORRUPT_MESSAGE:
-                self._failure = _not_searchable(key)
+                self._failure = _not_searchable(partition)
             elif offset.error and offset.error not in RETRIABLE:
-                self._failure = partition_failure(offset.error, key)
-            elif not offset.error and self.missing.pop(key, None) is not None:
-                self.found[key] = offset
+                self._failure = partition_failure(offset.error, partition)
+            elif not offset.error and self.missing.pop(partition, None) is not None:
+                self.found[partition] = offset

@@ -1,8 +1,8 @@
 """Reads messages from before Kafka 0.11 (formats 0 and 1), for consumers and for the tools that read log files.
 
 A message has: offset, length, CRC, format, attributes, a timestamp in format 1, key, value. A compressed message has
-others in its value, and the offset of the last one. Inner messages have their own offsets in format 0, and offsets that
-start from 0 in format 1.
+inner messages in its value, and the offset of the last inner message. Inner messages have absolute offsets in format 0,
+and offsets that start from 0 in format 1.
 Source: KIP-31 (inner offsets), KIP-32 (timestamps), KIP-57 (the checksum of an LZ4 frame in format 0).
 """
 
@@ -20,16 +20,16 @@ _FRONT = struct.Struct(">qiIbb")
 _TIME, _SIZE = struct.Struct(">q"), struct.Struct(">i")
 # The size of a message of format 0 without key and value.
 _MIN_SIZE = 26
-# It gets a codec and the compressed bytes.
+# Takes a codec and the compressed bytes.
 Decompress = Callable[[int, bytes], bytes]
 
 
 class UnreadableMessage(Exception):
-    """No client can have written these bytes. The text is Kafka's, where Kafka has one."""
+    """The bytes are not a valid message. The error message is Kafka's, where Kafka has an equivalent."""
 
 
 class OldMessage(NamedTuple):
-    """`data` is the whole message, with its offset and length."""
+    """A message of format 0 or 1. `data` is the whole message, with its offset and length."""
 
     data: bytes
     offset: int
@@ -62,7 +62,10 @@ class OldMessage(NamedTuple):
 
 
 def frames(data: Buffer) -> Iterator[memoryview]:
-    """Each complete message or batch; brokers may cut the last one off. Raises UnreadableMessage for a wrong length."""
+    """Yield each complete message or batch; brokers may truncate the last.
+
+    Raises UnreadableMessage for a bad length.
+    """
     view, position = memoryview(data), 0
     while position + MAGIC_AT < len(view):
         size = LENGTH_END + _SIZE.unpack_from(view, position + LENGTH_END - _SIZE.size)[0]
@@ -86,8 +89,8 @@ def read_message(frame: Buffer) -> OldMessage:
 
 
 def unwrapped(outer: OldMessage, decompress: Decompress) -> list[OldMessage]:
-    """The message itself or, if it is compressed, those inside it, with the offsets and times that they have in the
-    log. Raises UnreadableMessage, and what `decompress` raises.
+    """Return the inner messages of a compressed message, with their log offsets and timestamps, or else the message
+    itself. Raises UnreadableMessage, and what `decompress` raises.
     """
     if not outer.codec:
         return [outer]
@@ -119,5 +122,5 @@ def _field(data: bytes, position: int) -> tuple[bytes | None, int]:
 
 
 def _with_correct_checksum(frame: bytes) -> bytes:
-    """Clients of format 0 included too many bytes in the checksum that ends the descriptor of an LZ4 frame."""
+    """Fix the descriptor checksum of an LZ4 frame, which clients of format 0 computed over too many bytes."""
     return LZ4_HEADER + frame[len(LZ4_HEADER) :] if frame.startswith(LZ4_HEADER[:-1]) else frame

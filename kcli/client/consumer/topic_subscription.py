@@ -1,4 +1,4 @@
-"""Which partitions a consumer without a group reads: those of a topic, or of all matching topics, also new ones."""
+"""Partition discovery for a consumer without a group: one topic, or all matching topics, including new ones."""
 
 import re
 from collections.abc import Callable, Mapping, Sequence
@@ -21,7 +21,7 @@ class TopicSelection(NamedTuple):
 
     topic: str | None = None
     include: re.Pattern[str] | None = None
-    partition: int | None = None  # the only one; None: all
+    partition: int | None = None  # the only partition to read; None: all partitions
     internal: bool = False  # whether `include` may match internal topics
     create: bool = False  # whether brokers may create the topic
 
@@ -29,7 +29,7 @@ class TopicSelection(NamedTuple):
 class Subscription:
     """Assigns partitions to `fetcher` as they appear in the metadata.
 
-    starts           returns the start offsets of the partitions that exist at the beginning
+    starts           returns the start offsets of the partitions that exist when metadata first arrives
     later            the start offset of partitions that are created later: by default the earliest, to miss no record
     waits_for_topic  whether to wait for a topic that does not exist
     """
@@ -58,7 +58,7 @@ class Subscription:
 
     @property
     def known(self) -> bool:
-        """Whether metadata has arrived."""
+        """Whether the first metadata response has arrived."""
         return self._metadata_at > NEVER
 
     @property
@@ -68,11 +68,11 @@ class Subscription:
 
     @property
     def wait_ms(self) -> float:
-        """How long a poll may last before `discover` has something to do."""
+        """How long a poll may block before `discover` must run again."""
         return REFRESH_MS if self.missing else FOREVER_MS
 
     def discover(self) -> None:
-        """Start to read new partitions. Raises Failure: the topic cannot be read."""
+        """Assign newly discovered partitions to the fetcher. Raises Failure if the topic cannot be read."""
         network = self._network
         now_ms = self._network.now_ms()
         if self.missing and now_ms >= self._refreshed_ms + REFRESH_MS:
@@ -82,7 +82,7 @@ class Subscription:
             return
         is_first = not self.known
         self._metadata_at = network.metadata_at
-        new_partitions = [key for key in self._selected_partitions() if key not in self.seen]
+        new_partitions = [partition for partition in self._selected_partitions() if partition not in self.seen]
         if new_partitions:
             self._fetcher.assign(
                 self._starts(new_partitions) if is_first else dict.fromkeys(new_partitions, self._later)
@@ -90,14 +90,14 @@ class Subscription:
             self.seen.update(new_partitions)
         if self.missing and not self._missing_reported:
             self._missing_reported = True
-            message = self._absence()
+            message = self._missing_message()
             suggestion = self._suggestion()
             if not self._waits_for_topic:
                 raise Failure(message, suggestion)
             network.notice(". ".join(filter(None, (f"{message}; waiting for it", suggestion))))
 
-    def _absence(self) -> str:
-        """A message about the missing topic or partition."""
+    def _missing_message(self) -> str:
+        """Return a message that reports the missing topic or partition."""
         topic = self._selection.topic
         view = self._network.topology.topics.get(topic or "")
         if view and view.leaders:
@@ -105,7 +105,7 @@ class Subscription:
         return f"Topic {topic} does not exist"
 
     def _suggestion(self) -> str | None:
-        """A similar topic name, if the topic does not exist."""
+        """Suggest a similar topic name if the topic does not exist."""
         name = self._selection.topic or ""
         network = self._network
         if (view := network.topology.topics.get(name)) and view.leaders:

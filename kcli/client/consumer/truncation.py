@@ -1,8 +1,9 @@
-"""Finds out whether a log still has the records before a position, after its leader has changed.
+"""Detects log truncation after a leader change: whether the new leader has all records before a position.
 
-After an unclean election or a power cut, the new leader may lack records, and gives their offsets to other ones. It
-knows where each leader epoch of its log ends. But a replica that was copied from a compacted log does not know the
-epochs whose records had all been removed. So a missing epoch counts only if another record is in the place of the last.
+After an unclean election or a power failure, the new leader may lack records and reuse their offsets.
+OffsetForLeaderEpoch reports where each leader epoch ends in its log. But a replica that was copied from a compacted log
+does not know the epochs whose records had all been removed. So a missing epoch counts as truncation only if a different
+record has the offset just before the position.
 Source: KIP-101, KIP-279, KIP-320.
 """
 
@@ -38,7 +39,7 @@ class LogPosition(NamedTuple):
     """An offset that a log had reached.
 
     epoch     no record before the offset has a higher leader epoch
-    is_exact  the last record before the offset has this epoch
+    is_exact  whether the last record before the offset has exactly this epoch
     """
 
     offset: int
@@ -46,12 +47,15 @@ class LogPosition(NamedTuple):
     is_exact: bool = False
 
     def moved_back(self, offset: int) -> "LogPosition":
-        """The position at `offset`, if that comes first."""
+        """Return the position at `offset`, or this position if `offset` is not before it."""
         return self if offset >= self.offset else LogPosition(offset, self.epoch)
 
 
 class EpochEnd(NamedTuple):
-    """The highest epoch of a log up to a requested one, and the offset after it; -1 for both: unknown."""
+    """An OffsetForLeaderEpoch result: the log's highest epoch up to the requested epoch, and its end offset.
+
+    Both are -1 if unknown.
+    """
 
     error: int
     epoch: int = NO_EPOCH
@@ -64,24 +68,24 @@ NO_RESPONSE = EpochEnd(ErrorCode.REQUEST_TIMED_OUT)
 class LogTruncated(Failure):
     """A partition has lost records that were read from it or written to it."""
 
-    def __init__(self, key: TopicPartition, offset: int | None, advice: str | None = None) -> None:
+    def __init__(self, partition: TopicPartition, offset: int | None, advice: str | None = None) -> None:
         lost = "records" if offset is None else f"its records from offset {offset} on"
-        super().__init__(f"{key} has lost {lost}, possibly in an unclean leader election.", advice)
-        self.key = key
+        super().__init__(f"{partition} has lost {lost}, possibly in an unclean leader election.", advice)
+        self.key = partition
         self.offset = offset
 
 
 def is_truncated(position: LogPosition, end: EpochEnd) -> bool:
-    """Whether a log in which the position's epoch has this end lacks records before the position."""
+    """Return whether the log has lost records before `position`, given the `end` of the position's leader epoch."""
     if end.offset < 0:
         return False
     return end.offset < position.offset or (position.is_exact and end.epoch < position.epoch)
 
 
 def first_lost_offset(position: LogPosition, end: EpochEnd) -> int | None:
-    """For a truncated log.
+    """Return the first offset that a truncated log has lost.
 
-    Returns None if the leader has none of the position's epoch, and an older one goes further.
+    Returns None if the leader lacks the position's epoch, and an older epoch extends to the position or beyond.
     """
     return end.offset if end.offset < position.offset else None
 
@@ -92,37 +96,37 @@ OnEnds = Callable[[Mapping[TopicPartition, EpochEnd]], None]
 def request_epoch_ends(
     network: Network, positions: Mapping[TopicPartition, LogPosition], on_ends: OnEnds
 ) -> list[TopicPartition]:
-    """Ask the leaders where the epochs of these positions end; returns the partitions whose leaders could be asked now.
+    """Send OffsetForLeaderEpoch for these positions, and return the partitions whose leaders are connected.
 
-    `on_ends` gets the results as they arrive; without a response, an error that allows a retry.
+    `on_ends` receives the results as they arrive. A missing response is reported as a retriable error.
     """
     by_node: dict[int, dict[TopicPartition, OffsetForLeaderPartition]] = {}
-    for key, position in positions.items():
-        if leader := network.topology.leader(*key):
-            row = OffsetForLeaderPartition(key.partition, leader.epoch, position.epoch)
-            by_node.setdefault(leader.node, {})[key] = row
+    for partition, position in positions.items():
+        if leader := network.topology.leader(*partition):
+            entry = OffsetForLeaderPartition(partition.partition, leader.epoch, position.epoch)
+            by_node.setdefault(leader.node, {})[partition] = entry
         else:
             network.refresh_metadata()
     requested: list[TopicPartition] = []
-    for node, rows in by_node.items():
+    for node, entries in by_node.items():
         connection = network.connection_to(node)
         if connection is None:
             continue
-        requested += rows
+        requested += entries
         try:
             connection.version(ApiKey.OFFSET_FOR_LEADER_EPOCH)
         except Refused:
-            # Brokers before Kafka 2.3 answer this only to other brokers.
-            on_ends(dict.fromkeys(rows, EpochEnd(ErrorCode.NONE)))
+            # Brokers before Kafka 2.3 accept this request only from other brokers.
+            on_ends(dict.fromkeys(entries, EpochEnd(ErrorCode.NONE)))
             continue
         topics = [
-            OffsetForLeaderTopic(name, list(parts.values())) for name, parts in group_by_topic(rows.items()).items()
+            OffsetForLeaderTopic(name, list(parts.values())) for name, parts in group_by_topic(entries.items()).items()
         ]
         connection.request(
             ApiKey.OFFSET_FOR_LEADER_EPOCH,
             OffsetForLeaderEpochRequest(NO_REPLICA, topics),
             network.now_ms() + network.settings.request_timeout_ms,
-            partial(_on_response, network, {key: positions[key] for key in rows}, on_ends),
+            partial(_on_response, network, {partition: positions[partition] for partition in entries}, on_ends),
         )
     return requested
 
@@ -133,25 +137,28 @@ def _on_response(
     on_ends: OnEnds,
     response: OffsetForLeaderEpochResponse | None,
 ) -> None:
-    answered = {
-        TopicPartition(topic.topic, row.partition): EpochEnd(row.error_code, row.leader_epoch, row.end_offset)
+    reported_ends = {
+        TopicPartition(topic.topic, entry.partition): EpochEnd(entry.error_code, entry.leader_epoch, entry.end_offset)
         for topic in (response.topics if response else ())
-        for row in topic.partitions
+        for entry in topic.partitions
     }
     ends = {}
-    for key, position in positions.items():
-        end = answered.get(key, NO_RESPONSE)
+    for partition, position in positions.items():
+        end = reported_ends.get(partition, NO_RESPONSE)
         if not end.error and is_truncated(position, end) and first_lost_offset(position, end) is None:
-            _check_last_record(network, key, position, end, on_ends)
+            _check_last_record(network, partition, position, end, on_ends)
         else:
-            ends[key] = end
+            ends[partition] = end
     _report(network, on_ends, ends)
 
 
 def _check_last_record(
     network: Network, partition: TopicPartition, position: LogPosition, end: EpochEnd, on_ends: OnEnds
 ) -> None:
-    """The leader lacks the position's epoch. If it has no record right before the position, that epoch has ended."""
+    """Fetch the record just before `position` to tell truncation from compaction when the leader lacks its epoch.
+
+    If the leader has no record at that offset, the log does not count as truncated.
+    """
     leader = network.topology.leader(*partition)
     connection = leader and network.connection_to(leader.node)
     if not leader or not connection:
@@ -182,7 +189,7 @@ def _check_last_record(
 
 
 def _has_gap_before(offset: int, fetched: FetchedPartition) -> bool:
-    """Whether a fetch from the previous offset shows that compaction or retention has removed its record."""
+    """Return whether a fetch at `offset - 1` shows that compaction or retention has removed that record."""
     if fetched.error:
         return fetched.error == ErrorCode.OFFSET_OUT_OF_RANGE
     return len(fetched.records) < batch.HEADER_SIZE or batch.header(fetched.records).base_offset >= offset

@@ -1,6 +1,6 @@
-"""Which fetched batches a consumer may see: never transaction markers, and with read_committed no aborted records.
+"""Filters fetched batches: hides transaction markers and, with read_committed, aborted records.
 
-A broker lists the aborted transactions that overlap its response; each ends at its marker.
+A Fetch response lists the aborted transactions that overlap it; each transaction ends at its marker.
 Source: KIP-98.
 """
 
@@ -15,11 +15,11 @@ class VisibleBatches:
 
     def __init__(self, aborted: Iterable[tuple[int, int]]) -> None:
         """`aborted` has the producer id and the first offset of each aborted transaction."""
-        self._aborted = deque(sorted(aborted, key=lambda row: row[1]))
+        self._aborted = deque(sorted(aborted, key=lambda transaction: transaction[1]))
         self._aborted_producers: set[int] = set()
 
     def is_visible(self, head: Header) -> bool:
-        """Whether the batch may be seen. Must be called for every transactional batch and every marker."""
+        """Return whether a consumer may see the batch. Must be called for every transactional batch and marker."""
         while self._aborted and self._aborted[0][1] < head.next_offset:
             self._aborted_producers.add(self._aborted.popleft()[0])
         if head.attributes & CONTROL:

@@ -1,4 +1,4 @@
-"""Immutable values that most tools share: topics, partitions, brokers, settings, the quorum.
+"""Immutable values that most tools share: topics, partitions, brokers, configs, the quorum.
 
 The other modules of this package hold the values of one subject each. All are named tuples, because defining a
 dataclass takes 0.7 ms, and a command runs for 80 ms. Ids of topics and directories are strings as Kafka prints them:
@@ -39,7 +39,7 @@ class Cluster(NamedTuple):
 
 
 class Partition(NamedTuple):
-    """The leader of a partition, if it has one, and its replicas.
+    """A partition's leader (None if it has none) and replicas.
 
     `replicas` and `isr` are empty if the cluster does not report them, as Azure Event Hubs does not.
     `elr` and `last_known_elr` are None if the broker is too old to report them.
@@ -75,7 +75,8 @@ class TopicListing(NamedTuple):
 class NewTopic(NamedTuple):
     """A topic to create.
 
-    A number that is None is the broker's default. `assignment` has the replicas of each partition, instead of numbers.
+    None for `partitions` or `replication_factor` means the broker's default. `assignment` lists the replicas of each
+    partition, as an alternative to these two counts.
     """
 
     name: str
@@ -86,7 +87,10 @@ class NewTopic(NamedTuple):
 
 
 class CreatedTopic(NamedTuple):
-    """A topic that was created or validated. If this user may not describe it: -1 partitions, and no settings."""
+    """A topic that was created or validated.
+
+    Without permission to describe it, `partitions` is -1 and there are no configs.
+    """
 
     name: str
     id: str
@@ -96,7 +100,7 @@ class CreatedTopic(NamedTuple):
 
 
 class Reassignment(NamedTuple):
-    """A reassignment in progress. `replicas` has all current ones, including those being added and removed."""
+    """A reassignment in progress. `replicas` includes the replicas that are being added and removed."""
 
     topic: str
     partition: int
@@ -110,7 +114,7 @@ class Reassignment(NamedTuple):
 
 
 class ConfigResource(NamedTuple):
-    """A resource with settings. Its kind is topic, broker, broker-logger, client-metrics or group."""
+    """A resource with configs. Its kind is topic, broker, broker-logger, client-metrics or group."""
 
     kind: str
     name: str
@@ -123,7 +127,7 @@ class Synonym(NamedTuple):
 
 
 class Setting(NamedTuple):
-    """A setting of a resource, whose value is None if it is sensitive.
+    """A config of a resource, whose value is None if it is sensitive.
 
     `source` has Kafka's name, such as DYNAMIC_TOPIC_CONFIG.
     """
@@ -137,12 +141,12 @@ class Setting(NamedTuple):
 
     @property
     def default(self) -> bool:
-        """Whether it is not set at any level."""
+        """Whether the config has its default value because it is not set at any level."""
         return self.source == "DEFAULT_CONFIG"
 
 
 class TopicDescription(NamedTuple):
-    """A topic with its own settings, its effective min.insync.replicas, and reassignments by partition."""
+    """A topic with its config overrides, effective min.insync.replicas, and reassignments by partition."""
 
     topic: Topic
     settings: tuple[Setting, ...]
@@ -164,9 +168,9 @@ class TopicDescription(NamedTuple):
 
 
 class SettingManual(NamedTuple):
-    """What a setting means. `choices` has all its values, if they are few.
+    """The documentation of a config. `choices` lists its valid values, if there are only a few.
 
-    factors  the broker settings that it takes its default from, each with the factor from their unit to its own
+    factors  the broker configs that supply its default, each with the factor that converts to this config's unit
     """
 
     about: str | None
@@ -176,7 +180,7 @@ class SettingManual(NamedTuple):
 
 
 class SettingChange(NamedTuple):
-    """A change of a setting. The operation is set, delete, append or subtract."""
+    """A change of a config. The operation is set, delete, append or subtract."""
 
     name: str
     value: str | None
@@ -218,7 +222,7 @@ class FeatureLevel(NamedTuple):
 
 
 class FirstVoter(NamedTuple):
-    """A controller of a new dynamic quorum."""
+    """An initial voter of a new dynamic controller quorum."""
 
     id: int
     host: str
@@ -249,8 +253,8 @@ class ScramCredential(NamedTuple):
 class LogDir(NamedTuple):
     """The state of a log directory. Its kind is missing, file, empty (not formatted), formatted or broken.
 
-    meta   for a formatted one: its meta.properties
-    error  for a broken one: what is wrong with its meta.properties
+    meta   the meta.properties of a formatted directory
+    error  what is wrong with the meta.properties of a broken directory
     """
 
     path: str
@@ -264,8 +268,8 @@ class LocalNode(NamedTuple):
 
     host           the address on which it listens; 0.0.0.0: all addresses of this machine
     advertised     the host name for clients, if it differs from `host`
-    login          client settings to authenticate as the cluster itself; empty: no authentication is required
-    registry_port  of the broker's schema registry; None: it serves none
+    login          client configs to authenticate as the cluster itself; empty: no authentication is required
+    registry_port  the port of the broker's schema registry; None: it serves no registry
     """
 
     id: int

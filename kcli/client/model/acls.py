@@ -1,4 +1,4 @@
-"""ACLs, and the questions that they answer. Types, operations and permissions have Kafka's names, in capitals.
+"""ACLs and authorization checks. Resource types, operations and permissions have Kafka's uppercase names.
 
 Source: KIP-11, KIP-290 (prefixes).
 """
@@ -47,7 +47,7 @@ class ResourcePattern(NamedTuple):
 
 
 class AclEntry(NamedTuple):
-    """Who may do what, or may not. The permission is ALLOW or DENY, and the host is an address or EVERY."""
+    """An access control entry. `permission` is ALLOW or DENY, and `host` is an address or "*" (EVERY)."""
 
     principal: str
     host: str
@@ -68,7 +68,10 @@ class AclRemoval(NamedTuple):
 
 
 class AccessQuestion(NamedTuple):
-    """Whether a principal may perform an operation. `host` is the client's address, or EVERY for any."""
+    """An authorization check: may a principal perform an operation on a resource?
+
+    `host` is the client's address, or "*" (EVERY) for any address.
+    """
 
     principal: str
     host: str
@@ -78,12 +81,12 @@ class AccessQuestion(NamedTuple):
 
 
 class AccessVerdict(NamedTuple):
-    """The answer to an AccessQuestion. `allowed` is None if it depends on `unknown`.
+    """The result of an authorization check. `allowed` is None if it depends on the values listed in `unknown`.
 
-    by       the ACL that decides, if one does
+    by       the deciding ACL, if any
     reason   what decides if no ACL does
-    unknown  names of settings that brokers do not report, or HOST
-    hosts    addresses with a different answer than all others, and that answer
+    unknown  names of configs that brokers do not report, or HOST
+    hosts    the addresses whose result differs from that of all other addresses, with their result
     """
 
     allowed: bool | None
@@ -94,11 +97,11 @@ class AccessVerdict(NamedTuple):
 
 
 class AuthorizerSettings(NamedTuple):
-    """The settings of the brokers' authorizer.
+    """The configs of the brokers' authorizer.
 
-    super_users       None: brokers do not report them
+    super_users       the principals in super.users; None: brokers do not report them
     allows_if_no_acl  whether every principal may use a resource without ACLs; None: brokers do not report it
-    is_standard       whether the authorizer is Kafka's own, which uses only ACLs and these settings
+    is_standard       whether the authorizer is Kafka's own, which uses only ACLs and these configs
     """
 
     super_users: frozenset[str] | None = frozenset()

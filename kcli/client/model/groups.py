@@ -93,14 +93,14 @@ class PartitionProgress(NamedTuple):
 
     @property
     def lag(self) -> int | None:
-        """The number of offsets between the committed one and the end; None if one of them is unknown."""
+        """The end offset minus the committed offset, or None if either is unknown."""
         if self.committed is None or self.end is None:
             return None
         return self.end - self.committed.offset
 
 
 class OffsetReset(NamedTuple):
-    """A planned change of a committed offset. `current` is None if there is none."""
+    """A planned change of a committed offset. `current` is None if the group has not committed an offset."""
 
     topic: str
     partition: int
@@ -122,8 +122,8 @@ class OffsetReset(NamedTuple):
 class PartitionLag(NamedTuple):
     """A group's lag in a partition.
 
-    committed  None: there is no committed offset, though a member is assigned to the partition
-    end        None: unknown, because the partition or its leader is missing
+    committed  the committed offset; None: there is none, though a member is assigned to the partition
+    end        the end offset; None: unknown, because the partition or its leader is missing
     lag        the number of unread records; None: unknown
     exact      whether `lag` counts records; otherwise it counts offsets, including markers and gaps
     lag_ms     the age of the oldest unread record; None: unknown
@@ -146,8 +146,8 @@ class GroupLag(NamedTuple):
     """The lag of a group. Rates are in records per second; None if there was only one measurement, or no result.
 
     members     the number of members; None: its coordinator did not report them
-    partitions  None: its coordinator did not report the committed offsets
-    is_losing   whether it reads more slowly than records are written, or is stuck in a partition
+    partitions  the lag in each partition; None: the coordinator did not report the committed offsets
+    is_losing   whether the group consumes more slowly than records are produced, or is stuck in a partition
     """
 
     group: str
@@ -170,7 +170,7 @@ class GroupLag(NamedTuple):
 
     @property
     def lag_ms(self) -> int | None:
-        """The longest delay of all partitions; None if it is unknown, or if only delays of 0 are known."""
+        """The largest time lag of any partition; None if it is unknown, or if some are unknown and the rest are 0."""
         delays = [partition.lag_ms for partition in self.partitions or ()]
         longest = _reduce_known(max, delays)
         return None if not longest and None in delays else longest
@@ -193,12 +193,12 @@ class GroupLag(NamedTuple):
 
     @property
     def keeps_up(self) -> bool:
-        """Whether the group is working and its delay is normal."""
+        """Whether the group has members, is not stuck, and lags by less than CLOSE_MS."""
         return bool(self.members) and not self.is_stuck and self.lag_ms is not None and self.lag_ms < CLOSE_MS
 
     @property
     def is_stuck(self) -> bool:
-        """Whether it will never catch up at the current rates."""
+        """Whether the group has a lag that it will never clear at the current rates."""
         return self.is_losing and bool(self.lag)
 
 

@@ -6,10 +6,10 @@ from typing import NamedTuple, TypedDict
 from kcli.client.model import TopicPartition
 
 ANY = "any"
-# The broker setting that lists the log directories which accept no new replicas (KIP-1066), and its value for all.
+# The broker config that lists the log directories which accept no new replicas (KIP-1066), and its wildcard.
 CORDONED_LOG_DIRS = "cordoned.log.dirs"
 ALL_LOG_DIRS = "*"
-# The values of that setting, by broker.
+# The values of that config, by broker.
 Cordons = Mapping[int, tuple[str, ...]]
 NO_CORDONS: Cordons = {}
 
@@ -104,7 +104,7 @@ class TargetReplicas(NamedTuple):
 
     @property
     def directories(self) -> dict[int, str]:
-        """The log directories that are named, by broker."""
+        """The log directories that the plan specifies (other than ANY), by broker."""
         return {broker: path for broker, path in zip(self.replicas, self.log_dirs, strict=False) if path != ANY}
 
 
@@ -114,17 +114,17 @@ class ReassignmentPlan(NamedTuple):
     targets: tuple[TargetReplicas, ...]
     cluster_id: str | None = None
     former: Mapping[TopicPartition, tuple[int, ...]] = {}
-    # What the plan drains is cordoned before anything moves.
+    # The log directories that the plan drains, which are cordoned before any replica moves.
     cordons: Cordons = NO_CORDONS
-    # The topics that the plan was made for; one with the same name and another id is left alone.
+    # The ids of the topics that the plan was made for; a topic with the same name but another id is skipped.
     topic_ids: Mapping[str, str] = {}
-    # The --max-disk that the plan was made with, as a share.
+    # The --max-disk that the plan was made with, as a fraction.
     max_disk: float | None = None
-    # The brokers that the plan demotes. No later plan lets them lead before its rollback.
+    # The brokers that the plan demotes. Later plans give them no leadership until this plan is rolled back.
     demoted: tuple[int, ...] = ()
 
     def for_topics(self, topic_ids: Mapping[str, str]) -> "ReassignmentPlan":
-        """The plan, limited to the topics that have these ids."""
+        """Return the plan with the ids of its topics recorded, so that it does not apply to recreated topics."""
         names = {target.topic for target in self.targets}
         return self._replace(topic_ids={name: topic_ids[name] for name in sorted(names & topic_ids.keys())})
 
@@ -140,7 +140,7 @@ class ReassignmentPlan(NamedTuple):
 
 
 class MoveStatus(NamedTuple):
-    """The progress of a partition. `replicas` are the current replicas, or empty if they are unknown."""
+    """The reassignment status of a partition. `replicas` are the current replicas, or empty if they are unknown."""
 
     topic: str
     partition: int
@@ -160,8 +160,8 @@ class MoveStatus(NamedTuple):
 class DirectoryMoveStatus(NamedTuple):
     """The progress of a replica that moves to another log directory of its broker.
 
-    known    whether the broker has answered
-    current  its log directory; None: it is in none that is online
+    known    whether the broker has responded
+    current  the replica's log directory; None: it is not in any online directory
     future   the directory that it is moving to
     """
 
@@ -183,7 +183,7 @@ class DirectoryMoveStatus(NamedTuple):
 
     @property
     def state(self) -> str:
-        """One of: completed, in progress, elsewhere, cancelled, no directory, no answer."""
+        """One of: completed, in progress, elsewhere, cancelled, no directory, no response."""
         if not self.known:
             return "no answer"
         if self.current is None:
@@ -207,12 +207,12 @@ class CopyProgress(NamedTuple):
 
 
 class PlanProgress(NamedTuple):
-    """The progress of a plan.
+    """The progress of a reassignment plan.
 
     total           the bytes that the new replicas must have, which grow while producers write
     rate            bytes that are copied per second; None: unknown
     seconds         remaining time; None: unknown
-    falling_behind  whether some new replicas lack more and more
+    falling_behind  whether the lag of some new replicas is growing
     """
 
     partitions: int
@@ -240,11 +240,11 @@ class ConfigKey(NamedTuple):
 
 
 class ThrottleClaim(NamedTuple):
-    """A throttle that a reassignment has changed. None stands for a config that is not set.
+    """A throttle config that a reassignment has changed. None stands for a config that is not set.
 
     former    the value to restore
     value     the value that was set; None for a list to which replicas are only added
-    previous  the value before that; a broker may show it for another moment, or may not have got the change
+    previous  the value before `value`; a broker may still report it briefly, or may have missed the change
     borrowed  the rate of another operator's reassignment, which the config had when it was claimed
     """
 
@@ -259,7 +259,7 @@ class ThrottleClaim(NamedTuple):
 
 
 class RunLimits(TypedDict, total=False):
-    """The limits of a run that the user has specified. `Pace` describes them, and has the defaults."""
+    """The limits that the user has specified for a reassignment run. `Pace` documents them and has the defaults."""
 
     batch_size: int
     max_moving_bytes: int
@@ -286,19 +286,19 @@ class RecordedReassignment(NamedTuple):
     action: str | None = None
     undoes: str | None = None
     outcome: str | None = None
-    # What the plan cordons, and the cordons that these brokers had before, if it has changed them.
+    # The log directories that the plan cordons, and the previous cordons of the brokers that it has changed.
     cordons: Cordons = NO_CORDONS
     former_cordons: Cordons = NO_CORDONS
-    # Whether it is a step in the run of a manifest, which has an entry of its own.
+    # Whether this reassignment is a step in applying a manifest, which has a separate history entry.
     of_manifest: bool = False
-    # None: the entry is from a version that did not store them.
+    # Topic ids by name; None: the entry is from a version that did not store them.
     topic_ids: Mapping[str, str] | None = None
-    # What every run of the entry follows, and its rollback, too. The throttle is bytes per second, or "auto".
+    # The limits for every run of the entry and for its rollback. The throttle is bytes per second, or "auto".
     max_disk: float | None = None
     throttle: int | str | None = None
     limits: RunLimits = RunLimits()
     stop_requested: bool = False
-    # The throttles that it has changed, and not yet restored.
+    # The throttles that the reassignment has changed and not yet restored.
     claims: Mapping[ConfigKey, ThrottleClaim] = {}
     demoted: tuple[int, ...] = ()
     # The brokers whose demotion or drain has been ended by their id.
@@ -310,5 +310,5 @@ class RecordedReassignment(NamedTuple):
 
     @property
     def what(self) -> str | None:
-        """The action, as other kinds of history name it: a rollback is an undo."""
+        """The action in the terms of kcli's other histories, which call a rollback "undo"."""
         return "undo" if self.action == "rollback" else self.action

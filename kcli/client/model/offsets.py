@@ -10,7 +10,7 @@ Place = tuple[TopicPartition, int]  # an offset of a partition
 class LogPosition(NamedTuple):
     """A position in a log.
 
-    The offset is -1 if there is no such position, and the timestamp is -1 unless a record was searched.
+    The offset is -1 if there is no such position. The timestamp is -1 unless the lookup searched for a record.
     """
 
     offset: int

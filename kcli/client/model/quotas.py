@@ -4,7 +4,7 @@ from typing import NamedTuple
 
 USER, CLIENT, IP = "user", "client-id", "ip"  # in the order of Kafka's output
 
-# The parts of an entity, in that order: (USER, "ann"), or (USER, None) for users without a quota of their own.
+# The parts of an entity, in that order: (USER, "ann"), or (USER, None) for the default user quota.
 Entity = tuple[tuple[str, str | None], ...]
 
 CLIENT_QUOTAS = frozenset(
@@ -14,14 +14,14 @@ IP_QUOTAS = frozenset({"connection_creation_rate"})
 
 
 class Scram(NamedTuple):
-    """A credential as a broker describes it. The mechanism is SCRAM-SHA-256 or SCRAM-SHA-512."""
+    """A SCRAM credential as a broker describes it. The mechanism is SCRAM-SHA-256 or SCRAM-SHA-512."""
 
     mechanism: str
     iterations: int
 
 
 class NewScram(NamedTuple):
-    """A credential to set. It contains the salted hash of the password, not the password."""
+    """A SCRAM credential to set. It contains the salted hash of the password, not the password."""
 
     mechanism: str
     iterations: int

@@ -29,7 +29,7 @@ class ReplicaBatches(NamedTuple):
 
 
 class BatchDifference(NamedTuple):
-    """Two batches that should be equal. If their offsets are equal, their checksums differ."""
+    """Batches of two replicas that should be equal but are not: their offsets differ, or else their checksums."""
 
     partition: TopicPartition
     replicas: tuple[int, int]
@@ -37,12 +37,12 @@ class BatchDifference(NamedTuple):
 
     @property
     def of_offsets(self) -> bool:
-        """Whether the offsets differ. Then later batches cannot be compared."""
+        """Whether the batches end at different offsets, in which case later batches cannot be compared."""
         return self.batches[0].last_offset != self.batches[1].last_offset
 
 
 class BatchComparison(NamedTuple):
-    """The differences so far, and where to continue.
+    """The differences found between replicas so far, and the offset at which the comparison continues.
 
     `next_offset` is None if the replicas have no more batches in common.
     """

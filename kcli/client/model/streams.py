@@ -8,7 +8,7 @@ from kcli.client.model.groups import CommittedOffset
 SOURCE = "source"
 PROCESSOR = "processor"
 SINK = "sink"
-# Whether the brokers returned a description; the order is that of Kafka's numbers.
+# Whether the brokers returned a topology description, in the order of Kafka's status codes.
 NOT_REQUESTED = "NOT_REQUESTED"
 NOT_STORED = "NOT_STORED"
 ERROR = "ERROR"
@@ -29,7 +29,7 @@ class TopologyNode(NamedTuple):
     """A node of a topology.
 
     kind        SOURCE, PROCESSOR or SINK
-    topics      what a source reads; the one to which a sink writes, and none if it chooses a topic for each record
+    topics      the topics that a source reads, or a sink's topic (empty if it chooses a topic for each record)
     stores      the state stores of a processor
     successors  the names of the nodes to which it passes records
     """
@@ -42,10 +42,10 @@ class TopologyNode(NamedTuple):
 
 
 class TopologyDescription(NamedTuple):
-    """The nodes of an application, as it has described them to the brokers (KIP-1331).
+    """The topology that a Streams application has reported to the brokers (KIP-1331).
 
-    subtopologies  the id and the nodes of each
-    global_stores  a source and a processor for each; every instance of the application reads the whole topic
+    subtopologies  the id and the nodes of each subtopology
+    global_stores  the source and processor of each global store; every instance reads the whole topic
     """
 
     subtopologies: tuple[tuple[str, tuple[TopologyNode, ...]], ...]
@@ -61,7 +61,7 @@ class StreamsTasks(NamedTuple):
 
 
 class StreamsMember(NamedTuple):
-    """A thread of the application. A `classic` one uses the protocol from before KIP-1071."""
+    """A streams group member, which is a stream thread. `classic`: it uses the protocol from before KIP-1071."""
 
     id: str
     process: str
@@ -74,7 +74,7 @@ class StreamsMember(NamedTuple):
 
 
 class StreamsGroup(NamedTuple):
-    """A group with its members.
+    """A streams group with its members.
 
     topology_epoch      None: no member has sent the topology yet
     assignor            None: the broker is too old to report it
@@ -101,25 +101,25 @@ class StreamsGroup(NamedTuple):
 
     @property
     def read(self) -> frozenset[str]:
-        """All topics for which it commits offsets."""
+        """The topics for which the group commits offsets: source and repartition topics."""
         return self.sources | {topic for part in self.topology for topic in part.repartitions}
 
     @property
     def internal(self) -> tuple[str, ...]:
-        """The topics that the application has created."""
+        """The internal topics that the application has created: repartition and changelog topics."""
         own = {topic for part in self.topology for topic in (*part.repartitions, *part.changelogs)}
         return tuple(sorted(own - self.sources))
 
     def partitions(self, member: StreamsMember) -> tuple[TopicPartition, ...]:
         """The partitions that a member reads for its active tasks."""
         topics = {part.id: (*part.sources, *part.repartitions) for part in self.topology}
-        rows = {
+        partitions = {
             TopicPartition(topic, index)
             for part, indexes in member.tasks.active
             for topic in topics[part]
             for index in indexes
         }
-        return tuple(sorted(rows))
+        return tuple(sorted(partitions))
 
 
 class StreamsProgress(NamedTuple):

@@ -4,9 +4,9 @@ from typing import NamedTuple
 
 
 class ClientTelemetry(NamedTuple):
-    """A push from a client, with metrics in OTLP, compressed with `codec`.
+    """A telemetry push from a client, with metrics in OTLP format, compressed with `codec`.
 
-    It is the `last` if the client was terminating.
+    `last` is true if the client was terminating.
     """
 
     timestamp_ms: int

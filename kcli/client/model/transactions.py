@@ -28,7 +28,7 @@ class Transaction(NamedTuple):
 
 
 class ActiveProducer(NamedTuple):
-    """A partition's state of a producer.
+    """The state that a partition keeps for a producer.
 
     `start` is the first offset of its open transaction. Other numbers are -1 if they are not set.
     """

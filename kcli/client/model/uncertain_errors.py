@@ -1,4 +1,4 @@
-"""The errors after which a broker may have done the work all the same, for records and for changes alike."""
+"""Errors after which a produce or admin request may nevertheless have taken effect."""
 
 from kcli_protocol.errors import ErrorCode
 

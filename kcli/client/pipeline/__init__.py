@@ -1,1 +1,1 @@
-"""The event loop on which producers and consumers run: non-blocking connections, metadata and settings."""
+"""The event loop on which producers and consumers run: non-blocking connections, metadata and configs."""

@@ -63,7 +63,7 @@ THROTTLED_FROM = {
 }
 TOPIC_IDS = 13  # from this version of Produce and Fetch on, topics are identified by id (KIP-516)
 
-# A start that is never sent: the first record within the duration of auto.offset.reset=by_duration (KIP-1106).
+# A start offset that is never sent to a broker: the first record within auto.offset.reset=by_duration (KIP-1106).
 BY_DURATION = -1_000
 # Where each auto.offset.reset starts; "none" has no start.
 RESETS = {"earliest": EARLIEST, "latest": LATEST, "by_duration": BY_DURATION}
@@ -75,24 +75,27 @@ def api_name(api: int) -> str:
 
 
 def common_version(api: int, low: int, high: int) -> int | None:
-    """The newest version that both sides support; None if there is none. The broker supports `low` to `high`."""
+    """Return the newest version of `api` that kcli and a broker with versions `low` to `high` support, or None."""
     oldest, newest = VERSIONS[api]
     version = min(newest, high)
     return version if version >= max(oldest, low) else None
 
 
 def group_by_topic(values: Iterable[tuple[tuple[Name, int], Value]]) -> dict[Name, dict[int, Value]]:
-    """The values of partitions as requests need them: by topic, both sorted."""
+    """Group per-partition values by topic, as requests need them, sorted by topic and partition."""
     topics: dict[Name, dict[int, Value]] = {}
-    for (topic, partition), value in sorted(values, key=_place):
+    for (topic, partition), value in sorted(values, key=_partition_of):
         topics.setdefault(topic, {})[partition] = value
     return topics
 
 
-def partitions_by_topic(keys: Iterable[tuple[Name, int]]) -> dict[Name, tuple[int, ...]]:
-    """The same for partitions without values."""
-    return {topic: tuple(partitions) for topic, partitions in group_by_topic(dict.fromkeys(keys).items()).items()}
+def partitions_by_topic(topic_partitions: Iterable[tuple[Name, int]]) -> dict[Name, tuple[int, ...]]:
+    """Group partition numbers by topic, sorted by topic and partition."""
+    return {
+        topic: tuple(partitions)
+        for topic, partitions in group_by_topic(dict.fromkeys(topic_partitions).items()).items()
+    }
 
 
-def _place(row: tuple[tuple[Name, int], Value]) -> tuple[Name, int]:
-    return row[0]
+def _partition_of(entry: tuple[tuple[Name, int], Value]) -> tuple[Name, int]:
+    return entry[0]

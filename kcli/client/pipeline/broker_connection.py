@@ -1,11 +1,11 @@
 """One non-blocking connection to one broker: requests are sent in order, and responses arrive in the same order.
 
-When a quota throttles the client, the broker says for how long it reads no more. The connection is muted for that time:
-requests wait here, and their time-outs are extended (KIP-219).
+When a quota throttles the client, the broker reports how long it will stop reading. The connection is muted for that
+time: requests stay queued, and their timeouts are extended (KIP-219).
 
-A login may be valid for a limited time only (KIP-368). The connection then continues on a new socket, which
-`continue_on` provides. Order is kept and nothing is lost, since nothing is sent on the new socket before the old one
-has answered a final request.
+A SASL session may expire (KIP-368). The connection then continues on a new socket, which `continue_on` provides. Order
+is kept and nothing is lost, since nothing is sent on the new socket before the response to a final request has arrived
+on the old socket.
 
 `open_connection` blocks (it connects, does TLS and SASL, and requests the API versions), so the event loop calls it in
 a thread.
@@ -41,8 +41,8 @@ from kcli_protocol.messages.metadata import MetadataRequest, MetadataResponse
 
 MAX_FRAME_BYTES = 1 << 30
 STAGING_BYTES = 1 << 16
-SMALL_BYTES = 1 << 14  # for TLS, smaller pieces are joined: each call sends a record of its own
-MAX_BUFFERS = 256  # of one sendmsg
+SMALL_BYTES = 1 << 14  # for TLS, smaller pieces are joined, because each send makes a separate TLS record
+MAX_BUFFERS = 256  # per sendmsg call
 FRONT_BYTES = 8  # api, version and correlation id
 _size = struct.Struct(">i")
 _front = struct.Struct(">ihhi").pack  # size, api, version, correlation id
@@ -53,11 +53,11 @@ OnResponse = Callable[[Any], None]  # gets the message in a response, or None
 
 
 class Malformed(Failure):
-    """A response that no Kafka broker sends."""
+    """A malformed response, which no Kafka broker would send."""
 
 
 class ConnectionLost(ConnectionError):
-    """The connection has ended. Exceptions of callbacks are passed on as they are."""
+    """The connection to the broker was lost. Exceptions raised by callbacks are not wrapped in this error."""
 
 
 class HeaderFormat(NamedTuple):
@@ -83,20 +83,23 @@ def monotonic_ms() -> float:
 
 
 class BrokerConnection:
-    """`opened` is connected and authenticated; `spoken` is the broker's response to ApiVersions."""
+    """A non-blocking connection to a broker.
+
+    `opened` is a connected and authenticated socket; `broker_versions` is the broker's ApiVersions response.
+    """
 
     def __init__(
         self,
         opened: socket.socket,
         address: Address,
         client_id: str,
-        spoken: BrokerVersions,
+        broker_versions: BrokerVersions,
         now_ms: Callable[[], float] = monotonic_ms,
         lifetime_ms: int = 0,
     ) -> None:
         self.address = address
-        self._versions = spoken.versions
-        self.features = spoken.features
+        self._versions = broker_versions.versions
+        self.features = broker_versions.features
         self._now_ms = now_ms
         self.lifetime_ms = lifetime_ms  # of the SASL session; 0: unlimited
         self._common_versions: dict[int, int] = {}
@@ -121,7 +124,7 @@ class BrokerConnection:
         self._low_water_bytes = 1
         self.received_ms = now_ms()  # when data last arrived; set by the owner
         self.muted_until_ms = 0.0  # 0: not muted. The owner resets it
-        self.mute(spoken.throttle_ms)
+        self.mute(broker_versions.throttle_ms)
         self._next_connection: BrokerConnection | None = None
         self._old_outgoing: deque[Buffer] = deque()  # data for the old socket, when there is a new one
         self._final_request = 0  # the id of the final request on the old socket
@@ -145,7 +148,7 @@ class BrokerConnection:
 
     @property
     def request_count(self) -> int:
-        """The number of the last request."""
+        """The number of requests so far, which is the correlation id of the last request."""
         return self._correlation
 
     @property
@@ -163,7 +166,7 @@ class BrokerConnection:
         return bool(self._old_outgoing if self._next_connection else self._outgoing) and not self.muted_until_ms
 
     def mute(self, throttle_ms: int) -> None:
-        """Send nothing for this time, and extend the deadlines of pending requests by it."""
+        """Send nothing for `throttle_ms`, and extend the deadlines of pending requests accordingly."""
         if throttle_ms <= 0:
             return
         now_ms = self._now_ms()
@@ -214,7 +217,7 @@ class BrokerConnection:
         self.request_encoded(api, version, [[body]], deadline_ms, on_body)
 
     def decode_response(self, api: int, version: int, body: Buffer) -> Any:
-        """The message in the body of a response. If it says that the client is throttled, the connection is muted."""
+        """Decode the body of a response, and mute the connection if the response reports throttling."""
         try:
             message = protocol.decode_response(api, version, body)
         except Rejected as error:
@@ -254,7 +257,10 @@ class BrokerConnection:
                     self._sent_requests.append((api, self.meter.now_ms()))
 
     def _header_format(self, api: int, version: int) -> HeaderFormat:
-        """Prepare the first request of an API. Encoded requests are approved here, so that later ones cost nothing."""
+        """Build and cache the header format for the first request of an API version.
+
+        Pre-encoded requests are approved here, once, so that later requests skip the check.
+        """
         self.approve_request(api_name(api), None)
         frame = frames.request_frame(RequestHeader(api, version, 0, self._client_id), b"")
         header_format = HeaderFormat(frame[_size.size + FRONT_BYTES :], protocol.header_versions(api, version)[1])
@@ -292,7 +298,7 @@ class BrokerConnection:
                 raise ConnectionLost(str(error)) from error
 
     def receive(self) -> None:
-        """Read what has arrived, and pass on whole responses. Raises ConnectionLost, and what callbacks raise."""
+        """Read available data and deliver complete responses. Raises ConnectionLost and the callbacks' exceptions."""
         while True:
             try:
                 buffer = (
@@ -328,7 +334,7 @@ class BrokerConnection:
                 return  # that was all; a TLS socket may hold more
 
     def set_low_water_mark(self, size: int) -> None:
-        """Let so many bytes arrive while the caller works. The owner must set it back to 1 before it waits for data.
+        """Set SO_RCVLOWAT so that `size` bytes can arrive while the caller is busy. Reset it to 1 before waiting.
 
         Above this mark, Linux delays its acknowledgements until the data is read. A broker with a small send buffer,
         such as Kafka's default, then stops in the middle of a large response.
@@ -342,7 +348,7 @@ class BrokerConnection:
     # --- continuing on another socket
 
     def continue_on(self, new_connection: "BrokerConnection", timeout_ms: float) -> None:
-        """Continue on the socket of another connection, as soon as `can_switch` allows it."""
+        """Move to the socket of `new_connection` as soon as `can_switch` allows it."""
 
         def on_final_response(bodies: Sequence[memoryview | None]) -> None:
             self._final_request = 0
@@ -354,9 +360,9 @@ class BrokerConnection:
         self._outgoing = deque()
 
     def can_switch(self, *, lost: bool = False) -> bool:
-        """Whether there is a new socket, and no response is expected on the old one.
+        """Return whether a new socket is ready and no response is expected on the old socket.
 
-        lost   the old one has ended: then the final request needs no response
+        lost   whether the old socket is closed, in which case the final request needs no response
         """
         return self._next_connection is not None and (
             not self._final_request or (lost and self._pending[0][0] == self._final_request and not self._old_outgoing)
@@ -385,7 +391,7 @@ class BrokerConnection:
         self._large_frame = None
 
     def drop(self) -> None:
-        """Close, and pass None to the callbacks of all pending requests."""
+        """Close the connection, and pass None to the callbacks of all pending requests."""
         self.close()
         pending = self._pending
         self._pending = deque()
@@ -420,7 +426,7 @@ class BrokerConnection:
         self._deliver(complete_frames)
 
     def _frame_buffer(self, size: int) -> memoryview:
-        """Memory for a large frame: that of an earlier one without views, since new memory is expensive."""
+        """Return a buffer for a large frame, reusing a buffer without live views, since allocation is expensive."""
         for buffer in self._frame_buffers:
             if len(buffer) >= size:
                 try:
@@ -434,7 +440,7 @@ class BrokerConnection:
         return memoryview(new_buffer)[:size]
 
     def _deliver(self, responses: Sequence[memoryview]) -> None:
-        """Pass on responses. Successive ones with the same callback are passed in one call."""
+        """Pass responses to their callbacks. Consecutive responses with the same callback are passed in one call."""
         bodies = []
         for frame in responses:
             pending = self._pending  # a callback may have replaced it
@@ -456,7 +462,7 @@ class BrokerConnection:
 def _traced(
     tracer: request_trace.RequestTracer, api: int, version: int, request: Sequence[Buffer], on_bodies: OnResponseBodies
 ) -> OnResponseBodies:
-    """Pass the response to one request to the tracer (--explain) before `on_bodies` gets it."""
+    """Wrap `on_bodies` so that the tracer (--explain) sees the response to `request` first."""
     pieces = [bytes(piece) for piece in request]
 
     def on_traced_body(bodies: Sequence[memoryview | None]) -> None:
@@ -468,7 +474,7 @@ def _traced(
 
 
 def _join_small_pieces(queue: deque[Buffer]) -> None:
-    """Join the first pieces, until they have SMALL_BYTES or a large one follows."""
+    """Join the buffers at the front of the queue until they total SMALL_BYTES or a large buffer follows."""
     pieces = list[Buffer]()
     size = 0
     while queue and size < SMALL_BYTES and len(queue[0]) <= SMALL_BYTES:
@@ -493,11 +499,11 @@ def open_connection(
 ) -> BrokerConnection:
     """Connect, authenticate, and request the API versions. Blocks.
 
-    expected  the broker that must answer; None: any
-    pin       the cluster that must answer, if its id is known
+    expected  the broker that must be at this address; None: any broker
+    pin       the cluster that the broker must belong to, if its id is known
     raises    Unreachable: no broker responds (in time), or another one (WrongBroker)
               ClusterChanged: the broker belongs to another cluster
-              Failure: an invalid setting, a rejected certificate or password, or no Kafka broker
+              Failure: an invalid config, a rejected certificate or password, or no Kafka broker
     """
     client_id = sockets.client_id(settings)
     opened, lifetime_ms = sockets.open_session(address, settings, timeout_s)
@@ -530,7 +536,7 @@ def open_connection(
 def _request_cluster_id(
     opened: socket.socket, deadline: Deadline, broker: str, client_id: str, versions: BrokerVersions
 ) -> str | None:
-    """None if the broker does not report it. Raises Failure."""
+    """Request the cluster id with Metadata; return None if the broker does not report it. Raises Failure."""
     version = api_versions.common_version(ApiKey.METADATA, *versions.versions.get(ApiKey.METADATA, (0, -1)))
     if version is None:
         return None
@@ -558,13 +564,13 @@ def _request_versions(
 
 
 def versions_request(client_id: str, version: int) -> bytes:
-    """The first request on a connection, ApiVersions, as a frame."""
+    """Encode the ApiVersions request, the first on a connection, as a frame."""
     message = protocol.encode_request(ApiKey.API_VERSIONS, version, ApiVersionsRequest("kcli", __version__))
     return frames.request_frame(RequestHeader(ApiKey.API_VERSIONS, version, 0, client_id), message)
 
 
 def read_versions(frame: bytes, version: int, broker: str) -> BrokerVersions | None:
-    """The response to ApiVersions; None if the broker does not support this version of it. Raises Failure."""
+    """Decode an ApiVersions response; return None if the broker does not support `version`. Raises Failure."""
     error = int.from_bytes(frame[4:6], "big", signed=True)
     if error == ErrorCode.UNSUPPORTED_VERSION and version:
         return None  # the response has version 0
@@ -575,7 +581,7 @@ def read_versions(frame: bytes, version: int, broker: str) -> BrokerVersions | N
     except Rejected as error_:
         raise Malformed(f"The broker at {broker} sent an invalid response to ApiVersions: {error_.message}") from error_
     return BrokerVersions(
-        {row.api_key: (row.min_version, row.max_version) for row in response.api_keys},
-        {row.name: row.max_version_level for row in response.finalized_features},
+        {api.api_key: (api.min_version, api.max_version) for api in response.api_keys},
+        {feature.name: feature.max_version_level for feature in response.finalized_features},
         response.throttle_time_ms if version >= THROTTLED_FROM[ApiKey.API_VERSIONS] else 0,
     )

@@ -1,6 +1,6 @@
-"""The settings of producers and consumers: Kafka's names and defaults, checked when they are read.
+"""The configs of producers and consumers: Kafka's names and defaults, checked when they are read.
 
-Settings with an effect that this client does not support are refused by name, never ignored.
+Configs with an effect that this client does not support are rejected by name, never ignored.
 """
 
 from collections.abc import Mapping
@@ -17,7 +17,7 @@ LONG = 63
 
 TYPE_NAMES = {SHORT: "SHORT", INT: "INT", LONG: "LONG"}
 MAX_IDEMPOTENT_IN_FLIGHT = 5  # a broker remembers this number of batches of a producer
-LEVELS = {  # codec: name of the setting, lowest and highest value
+LEVELS = {  # codec: name of the config, lowest and highest value
     GZIP: ("compression.gzip.level", -1, 9),
     LZ4: ("compression.lz4.level", 1, 17),
     ZSTD: ("compression.zstd.level", -131_072, 22),
@@ -25,10 +25,10 @@ LEVELS = {  # codec: name of the setting, lowest and highest value
 RECOVERY = "metadata.recovery.strategy"
 RECOVERIES = ("none", "rebootstrap")
 ROUND_ROBIN = "org.apache.kafka.clients.producer.RoundRobinPartitioner"
-# The values of librdkafka's config `partitioner`. The first one places keys as Java's producers do.
+# The values of librdkafka's config `partitioner`. The first maps keys to partitions as Java's producer does.
 JAVA_PARTITIONER = "murmur2_random"
 PARTITIONERS = (JAVA_PARTITIONER, "murmur2", "consistent_random", "consistent", "fnv1a_random", "fnv1a", "random")
-# name: values without effect on this client, and what it does not support for all others
+# config name: (the values that are accepted, the unsupported feature that any other value needs)
 UNSUPPORTED = {
     "client.dns.lookup": (("use_all_dns_ips",), "canonical host names"),
     "interceptor.classes": ((), "interceptors"),
@@ -40,7 +40,7 @@ UNSUPPORTED = {
 
 
 class TypedSettings:
-    """Reads typed values from texts. The error messages are Kafka's."""
+    """Parses typed config values from strings. The error messages are Kafka's."""
 
     def __init__(self, texts: Mapping[str, str]) -> None:
         self.texts = texts
@@ -80,7 +80,7 @@ class TypedSettings:
 
 
 def offset_reset(properties: TypedSettings) -> str:
-    """What to do when an offset is out of range: earliest, latest, by_duration or none. Raises Failure."""
+    """Return the auto.offset.reset strategy: earliest, latest, by_duration or none. Raises Failure."""
     if _reset_duration_ms(properties) is not None:
         return "by_duration"
     return properties.choice("auto.offset.reset", "latest", ("earliest", "latest", "none"))
@@ -92,7 +92,7 @@ def _reset_duration_ms(properties: TypedSettings) -> int | None:
     strategy, _, duration = text.partition(":")
     if strategy != "by_duration":
         return None
-    from kcli.text.durations import duration_in_ms  # few clients have this setting
+    from kcli.text.durations import duration_in_ms  # few clients have this config
 
     duration_ms = duration_in_ms(duration)
     if duration_ms is None:
@@ -108,7 +108,7 @@ def _invalid(name: str, value: str, why: str) -> Failure:
 
 
 def refuse_unsupported(texts: Mapping[str, str]) -> None:
-    """Raise Failure for settings that this client does not support."""
+    """Raise Failure for configs that this client does not support."""
     for name, (harmless, feature) in UNSUPPORTED.items():
         if texts.get(name) and texts[name].strip() not in harmless:
             raise Failure(f"{name}={texts[name]} is not supported: this client does not support {feature}")
@@ -128,27 +128,27 @@ class NetworkSettings(NamedTuple):
 
     @classmethod
     def of(cls, texts: Mapping[str, str]) -> Self:
-        """Read the settings for connections and retries. Raises Failure."""
+        """Read the configs for connections and retries. Raises Failure."""
         properties = TypedSettings(texts)
-        d = cls()
+        defaults = cls()
         read = properties.number
-        request = read("request.timeout.ms", d.request_timeout_ms)
+        request = read("request.timeout.ms", defaults.request_timeout_ms)
         return cls(
-            read("socket.connection.setup.timeout.ms", d.connect_ms, bits=LONG),
+            read("socket.connection.setup.timeout.ms", defaults.connect_ms, bits=LONG),
             request,
-            read("retry.backoff.ms", d.retry_backoff_ms, bits=LONG),
-            read("retry.backoff.max.ms", d.retry_backoff_max_ms, bits=LONG),
-            read("reconnect.backoff.ms", d.reconnect_ms, bits=LONG),
-            read("reconnect.backoff.max.ms", d.reconnect_max_ms, bits=LONG),
-            read("metadata.max.age.ms", d.metadata_age_ms, bits=LONG),
-            read("socket.connection.setup.timeout.max.ms", d.connect_max_ms, bits=LONG),
-            read("connections.max.idle.ms", d.idle_ms, -(1 << 63), bits=LONG),
+            read("retry.backoff.ms", defaults.retry_backoff_ms, bits=LONG),
+            read("retry.backoff.max.ms", defaults.retry_backoff_max_ms, bits=LONG),
+            read("reconnect.backoff.ms", defaults.reconnect_ms, bits=LONG),
+            read("reconnect.backoff.max.ms", defaults.reconnect_max_ms, bits=LONG),
+            read("metadata.max.age.ms", defaults.metadata_age_ms, bits=LONG),
+            read("socket.connection.setup.timeout.max.ms", defaults.connect_max_ms, bits=LONG),
+            read("connections.max.idle.ms", defaults.idle_ms, -(1 << 63), bits=LONG),
             TypedSettings({RECOVERY: texts.get(RECOVERY, "rebootstrap").lower()}).choice(RECOVERY, "", RECOVERIES)
             == "rebootstrap",
         )
 
     def patience_ms(self, failures: int) -> int:
-        """How long a connection attempt may take after this number of failures in a row (KIP-601)."""
+        """Return the connection setup timeout after this number of consecutive failures (KIP-601)."""
         return max(self.connect_ms, min(self.connect_ms << min(failures, 30), self.connect_max_ms))
 
 
@@ -178,13 +178,13 @@ class ProducerSettings(NamedTuple):
 
     @classmethod
     def of(cls, texts: Mapping[str, str], *, transactions: bool = False) -> Self:
-        """Read the settings of a producer.
+        """Read the configs of a producer.
 
         `transactions` says whether this tool supports a transactional.id. Raises Failure.
         """
         refuse_unsupported(texts)
         properties = TypedSettings(texts)
-        d = cls()
+        defaults = cls()
         if texts.get("transactional.id") is not None and not transactions:
             raise Failure(
                 f"transactional.id={texts['transactional.id']} is not supported: this tool does not use transactions"
@@ -193,47 +193,47 @@ class ProducerSettings(NamedTuple):
         read = properties.number
         acks = properties.choice("acks", "all", ("all", "-1", "0", "1"))
         codec = CODECS.index(properties.choice("compression.type", "none", CODECS))
-        retries = read("retries", d.retries)
-        in_flight = read("max.in.flight.requests.per.connection", d.in_flight, 1)
-        linger = read("linger.ms", d.linger_ms, bits=LONG)
-        request = read("request.timeout.ms", d.request_timeout_ms)
-        delivery = read("delivery.timeout.ms", max(d.delivery_ms, linger + request))
+        retries = read("retries", defaults.retries)
+        in_flight = read("max.in.flight.requests.per.connection", defaults.in_flight, 1)
+        linger = read("linger.ms", defaults.linger_ms, bits=LONG)
+        request = read("request.timeout.ms", defaults.request_timeout_ms)
+        delivery = read("delivery.timeout.ms", max(defaults.delivery_ms, linger + request))
         if delivery < linger + request:
             raise Failure("delivery.timeout.ms should be equal to or larger than linger.ms + request.timeout.ms")
-        backoff = read("retry.backoff.ms", d.retry_backoff_ms, bits=LONG)
+        backoff = read("retry.backoff.ms", defaults.retry_backoff_ms, bits=LONG)
         idempotence = _idempotence(properties, acks, retries, in_flight)
         round_robin = texts.get("partitioner.class") == ROUND_ROBIN
         if round_robin and properties.has("partitioner"):
             raise Failure("partitioner and partitioner.class cannot be set together", "Remove one of them.")
-        partitioner = properties.choice("partitioner", d.partitioner, PARTITIONERS)
+        partitioner = properties.choice("partitioner", defaults.partitioner, PARTITIONERS)
         return cls(
             acks=-1 if acks == "all" else int(acks),
-            batch_size=read("batch.size", d.batch_size),
+            batch_size=read("batch.size", defaults.batch_size),
             linger_ms=linger,
-            buffer_memory=read("buffer.memory", d.buffer_memory, bits=LONG),
+            buffer_memory=read("buffer.memory", defaults.buffer_memory, bits=LONG),
             codec=codec,
             level=_level(properties, codec),
             in_flight=in_flight,
-            max_request=read("max.request.size", d.max_request),
+            max_request=read("max.request.size", defaults.max_request),
             request_timeout_ms=request,
             delivery_ms=delivery,
             retries=retries,
             retry_backoff_ms=backoff,
-            retry_backoff_max_ms=max(backoff, read("retry.backoff.max.ms", d.retry_backoff_max_ms, bits=LONG)),
-            max_block_ms=read("max.block.ms", d.max_block_ms, bits=LONG),
+            retry_backoff_max_ms=max(backoff, read("retry.backoff.max.ms", defaults.retry_backoff_max_ms, bits=LONG)),
+            max_block_ms=read("max.block.ms", defaults.max_block_ms, bits=LONG),
             idempotence=idempotence,
             partitioner=partitioner,
             ignore_keys=properties.flag("partitioner.ignore.keys", False) or round_robin,
             round_robin=round_robin,
-            adaptive=properties.flag("partitioner.adaptive.partitioning.enable", d.adaptive),
+            adaptive=properties.flag("partitioner.adaptive.partitioning.enable", defaults.adaptive),
             rack=None if round_robin else _preferred_rack(properties),
             transactional_id=_transactional_id(properties, idempotence),
-            transaction_ms=read("transaction.timeout.ms", d.transaction_ms, 1),
+            transaction_ms=read("transaction.timeout.ms", defaults.transaction_ms, 1),
         )
 
 
 def _level(properties: TypedSettings, codec: int) -> int | None:
-    """The compression level for this codec; None if its default. Invalid levels of other codecs are errors, too."""
+    """Return the codec's compression level, or None for its default. Invalid levels of other codecs are errors, too."""
     levels = {
         setting_codec: properties.number(name, 0, low, high=high)
         for setting_codec, (name, low, high) in LEVELS.items()
@@ -245,16 +245,16 @@ def _level(properties: TypedSettings, codec: int) -> int | None:
 
 
 def _check_allocation_strategy(texts: Mapping[str, str]) -> None:
-    """Both strategies have the same effect here. Raises Failure for any other."""
+    """Raise Failure unless buffer.memory.allocation.strategy is full or incremental, which are equivalent here."""
     name = "buffer.memory.allocation.strategy"
     if texts.get(name, "full").strip().lower() not in ("full", "incremental"):
         raise _invalid(name, texts[name], "String must be one of (case insensitive): FULL, INCREMENTAL")
 
 
 def _preferred_rack(properties: TypedSettings) -> str | None:
-    """The rack that the partitioner is to prefer, if any.
+    """Return the rack that the partitioner prefers, or None unless partitioner.rack.aware is enabled.
 
-    Raises Failure if it should prefer the client's rack, and the client has none.
+    Raises Failure if partitioner.rack.aware is enabled without client.rack.
     """
     if not properties.flag("partitioner.rack.aware", False):
         return None
@@ -264,7 +264,7 @@ def _preferred_rack(properties: TypedSettings) -> str | None:
 
 
 def _transactional_id(properties: TypedSettings, idempotence: bool) -> str | None:
-    """The transactional id, if there is one. Raises Failure if other settings do not allow transactions."""
+    """The transactional id, if there is one. Raises Failure if other configs do not allow transactions."""
     name = properties.texts.get("transactional.id")
     if name is None:
         return None
@@ -278,7 +278,7 @@ def _transactional_id(properties: TypedSettings, idempotence: bool) -> str | Non
 
 
 def _idempotence(properties: TypedSettings, acks: str, retries: int, in_flight: int) -> bool:
-    """Whether the producer is idempotent. Conflicting settings turn it off, or raise Failure if it was requested."""
+    """Whether the producer is idempotent. Conflicting configs turn it off, or raise Failure if it was requested."""
     is_enabled = properties.flag("enable.idempotence", True)
     rules = {
         "Must set retries to non-zero when using the idempotent producer.": retries > 0,
@@ -288,7 +288,7 @@ def _idempotence(properties: TypedSettings, acks: str, retries: int, in_flight: 
         "To use the idempotent producer, max.in.flight.requests.per.connection must be set to at most "
         f"{MAX_IDEMPOTENT_IN_FLIGHT}. Current value is {in_flight}.": in_flight <= MAX_IDEMPOTENT_IN_FLIGHT,
     }
-    violated = [rule for rule, is_kept in rules.items() if not is_kept]
+    violated = [rule for rule, is_met in rules.items() if not is_met]
     if violated and is_enabled and properties.has("enable.idempotence"):
         raise Failure(violated[0])
     return is_enabled and not violated
@@ -304,26 +304,26 @@ class FetchSettings(NamedTuple):
     check_crcs: bool = True
     rack: str = ""  # client.rack
     api_ms: int = 60_000  # the longest wait for an offset look-up
-    markers: bool = False  # whether transaction markers are returned like other batches; no client setting
-    # Of by_duration.
+    markers: bool = False  # whether transaction markers are returned like other batches; not a client config
+    # The duration of auto.offset.reset=by_duration.
     reset_duration_ms: int = 0
 
     @classmethod
     def of(cls, texts: Mapping[str, str]) -> Self:
-        """Read the settings for fetching. Raises Failure."""
+        """Read the configs for fetching. Raises Failure."""
         refuse_unsupported(texts)
         properties = TypedSettings(texts)
-        d = cls()
+        defaults = cls()
         isolation = properties.choice("isolation.level", "read_uncommitted", ("read_committed", "read_uncommitted"))
         return cls(
             isolation == "read_committed",
             offset_reset(properties),
-            properties.number("fetch.max.wait.ms", d.max_wait_ms),
-            properties.number("fetch.min.bytes", d.min_bytes),
-            properties.number("fetch.max.bytes", d.max_bytes),
-            properties.number("max.partition.fetch.bytes", d.partition_bytes),
-            properties.flag("check.crcs", d.check_crcs),
-            texts.get("client.rack", d.rack).strip(),
-            properties.number("default.api.timeout.ms", d.api_ms),
+            properties.number("fetch.max.wait.ms", defaults.max_wait_ms),
+            properties.number("fetch.min.bytes", defaults.min_bytes),
+            properties.number("fetch.max.bytes", defaults.max_bytes),
+            properties.number("max.partition.fetch.bytes", defaults.partition_bytes),
+            properties.flag("check.crcs", defaults.check_crcs),
+            texts.get("client.rack", defaults.rack).strip(),
+            properties.number("default.api.timeout.ms", defaults.api_ms),
             reset_duration_ms=_reset_duration_ms(properties) or 0,
         )

@@ -1,9 +1,9 @@
 """Decodes record batches (magic 2): splits a response into batches, and reads the records in them.
 
 `FetchedBatch.values` is the fast path for callers that need only values. Records of the same size often follow each
-other. After one has been parsed, a regular expression made from it finds how many similar ones follow, and one
-unpacking returns all their values. The expression contains every byte that parsing depends on, so it accepts exactly
-what the parser accepts. A thousand values of 100 bytes take 0.1 ms this way, and 1.8 ms with `body.records`.
+other. After the first has been parsed, a regular expression built from it finds how many similar records follow, and a
+single unpacking returns all their values. The expression contains every byte that parsing depends on, so it accepts
+exactly what the parser accepts. A thousand values of 100 bytes take 0.1 ms this way, and 1.8 ms with `body.records`.
 Source: KIP-98.
 """
 
@@ -40,11 +40,11 @@ _SHORTEST_RUN = 4
 
 
 class Corrupt(Failure):
-    """A batch that is damaged, or has an unknown format."""
+    """A batch that is corrupt, or has an unknown format."""
 
 
 def split_batches(data: memoryview) -> Iterator[tuple[Header, memoryview]]:
-    """Yield each complete batch of a response; brokers may cut the last one off. Only the length has been checked."""
+    """Yield each complete batch of a response; brokers may truncate the last batch. Only the length is checked."""
     try:
         for position, header in batch.headers(data):
             yield header, data[position : position + header.size]
@@ -125,7 +125,7 @@ class FetchedBatch:
 
     @property
     def is_whole(self) -> bool:
-        """Whether `start` and `end` leave out none of its offsets."""
+        """Whether the range from `start` to `end` covers all offsets of the batch."""
         return self.start <= self.head.base_offset and self.end >= self.head.next_offset
 
     @property
@@ -175,9 +175,9 @@ class FetchedBatch:
         return [record for record in records if start <= record.offset < end]
 
     def records_at(self, find: Callable[[bytes], Iterable[int] | None]) -> list[Record]:
-        """The records from `start` up to `end` at the positions that `find` returns, in rising order.
+        """Return the records from `start` up to `end` that contain the ascending byte positions returned by `find`.
 
-        None: all records. `find` gets the decompressed records of the batch.
+        `find` receives the decompressed records of the batch; if it returns None, all records are selected.
         """
 
         def parse(data: bytes, head: Header) -> list[Record]:
@@ -199,10 +199,10 @@ class FetchedBatch:
         return f"The batch at offset {self.head.base_offset} of {self.key}"
 
 
-def own_records(settled: Batch) -> list[Record]:
-    """The records of a batch that was encoded here; offsets start at 0."""
-    header, records = settled.pieces()
-    return _records(decompress_records(settled.codec, records), batch.header(header))
+def own_records(closed_batch: Batch) -> list[Record]:
+    """Decode the records of a batch that this client encoded; offsets start at 0."""
+    header, records = closed_batch.pieces()
+    return _records(decompress_records(closed_batch.codec, records), batch.header(header))
 
 
 def _records(data: bytes, head: Header) -> list[Record]:
@@ -210,7 +210,7 @@ def _records(data: bytes, head: Header) -> list[Record]:
 
 
 def _records_at(data: bytes, head: Header, positions: Iterable[int]) -> list[Record]:
-    """Decode only the records at these positions; the others are skipped by their lengths."""
+    """Decode only the records that contain these byte positions; other records are skipped by their lengths."""
     records = list[Record]()
     next_start = 0
     head = head._replace(count=1)
@@ -271,7 +271,7 @@ def _values(data: bytes, head: Header) -> list[bytes | None]:
         stride = record_end - record_start
         later_record = record_start + _SHORTEST_RUN * stride
         if keyless and later_record < end and data[later_record] == data[record_start] == data[record_end]:
-            position = _run(data, position, stride, size, delta_size, offset_size, values)
+            position = _read_same_size_run(data, position, stride, size, delta_size, offset_size, values)
     if len(values) != head.count:
         raise Corrupt(f"A batch of {head.count} records holds {len(values)}")
     return values
@@ -306,7 +306,7 @@ def has_leading_zero(data: bytes) -> bool:
     return False
 
 
-def _run(
+def _read_same_size_run(
     data: bytes, position: int, stride: int, size: int, delta_size: int, offset_size: int, values: list[bytes | None]
 ) -> int:
     """Add the values of the following records of the same size; returns where they end."""
@@ -325,7 +325,9 @@ def _run(
 def run_pattern(
     stride: int, size: int, delta_size: int, offset_size: int
 ) -> tuple[re.Pattern[bytes], Callable[[bytes], Iterator[tuple[bytes]]]]:
-    """An expression for a run of records without key and headers, and a function that unpacks their values."""
+    """Return a regex for a run of equal-size records without key and headers, and a function that unpacks the
+    values.
+    """
     value_size = zigzag(size)
     body = 1 + delta_size + offset_size + 1 + len(value_size) + size + 1
     length = zigzag(body)

@@ -1,11 +1,11 @@
 """Encodes record batches (magic 2): records when they are added, the header when the batch is sent.
 
-Records arrive in chunks. A record's key, value and headers are encoded first (`RecordChunk.contents`), and the
-fields that depend on its batch when it is added to one.
+Records arrive in chunks. A record's key, value and headers are encoded first (`RecordChunk.contents`); the fields that
+depend on the batch are encoded when the record is added to a batch.
 
-Most records of a command line have no key and no headers. `OpenBatch.add_values` encodes thousands of them from tables:
-in one list, every fourth element is a value, and the three before it are bytes that many records share. A thousand
-values of 100 bytes take 0.02 ms this way, and 0.7 ms one by one.
+Most records from the command line have no key and no headers. `OpenBatch.add_values` encodes thousands of such records
+from lookup tables: in one list, every fourth element is a value, and the three before it are bytes that many records
+share. A thousand values of 100 bytes take 0.02 ms this way, and 0.7 ms one by one.
 Source: KIP-98.
 """
 
@@ -20,7 +20,7 @@ from kcli_protocol.records.body import NO_HEADERS, NUMBERS, header_list, record_
 from kcli_protocol.records.compression import compress
 
 Headers = Sequence[tuple[str, bytes | None]]
-# The mark with which a chunk was sent, and the ascending indexes of some of its records.
+# The caller's mark (an opaque tag) of a chunk, and the ascending indexes of some of the chunk's records.
 MarkedRecords = tuple[object, Sequence[int]]
 NO_PRODUCER = (-1, -1, -1)
 RECORD_OVERHEAD: Final = 21  # length, attributes, timestamp delta and offset delta at their largest
@@ -28,7 +28,7 @@ SINGLE_RECORD_OVERHEAD: Final = HEADER_SIZE + RECORD_OVERHEAD  # of a batch with
 SPARE = 8  # by how much `value_overhead` may exceed the size of a record
 LISTED_BATCH_BYTES = 1 << 18  # before compression; well below the default of max.message.bytes
 _MAX_TABLE = 1 << 16
-_MAX_FRAME = 1 << 10  # records of one size for which a whole frame is kept
+_MAX_FRAME = 1 << 10  # the maximum number of equal-size records for which a whole frame is cached
 _FRONT = struct.Struct(">qiibI").pack  # base offset, length, leader epoch, magic, CRC
 _COVERED = struct.Struct(">hiqqqhii").pack  # from the attributes on, which the CRC covers
 
@@ -46,7 +46,7 @@ class RecordChunk(NamedTuple):
     partitions: Sequence[int | None] = ()
 
     def contents(self) -> Iterator[bytes]:
-        """The encoded key, value and headers of each record. They come one by one: records may share large fields."""
+        """Yield the encoded key, value and headers of each record, lazily, since records may share large fields."""
         previous_headers: Headers = ()
         encoded_headers = NO_HEADERS
         columns = self.keys or repeat(None), self.values, self.headers or repeat(())
@@ -100,7 +100,10 @@ class OpenBatch:
         self.add_content(record_content(key, value, header_list(headers)), timestamp_ms)
 
     def add_content(self, content: bytes, timestamp_ms: int, mark: object = None, index: int = 0) -> None:
-        """Add a record whose key, value and headers are encoded. It has this `index` in the chunk with this `mark`."""
+        """Add a record whose key, value and headers are encoded.
+
+        `mark` tags its chunk, `index` is its position there.
+        """
         timestamp_delta = NUMBERS[timestamp_ms - self.base_ms]
         offset_delta = NUMBERS[self.count]
         length = 1 + len(timestamp_delta) + len(offset_delta) + len(content)
@@ -137,7 +140,7 @@ class OpenBatch:
 
 
 class BatchList:
-    """The batches of one partition, in order: closed ones as they are, and single records in batches of their own."""
+    """The batches of one partition, in order. Closed batches are kept as is; single records go into new batches."""
 
     def __init__(self) -> None:
         self._batches: list[Batch] = []
@@ -147,13 +150,13 @@ class BatchList:
     def add_batch(self, batch: Batch) -> None:
         self.close().append(batch)
 
-    def add_record(self, added: Record, codec: int) -> None:
+    def add_record(self, record: Record, codec: int) -> None:
         """Add a record with its timestamp, to a batch with this compression."""
         if self._open is None or codec != self._codec or self._open.size >= LISTED_BATCH_BYTES:
             self.close()
-            self._open = OpenBatch(added.timestamp)
+            self._open = OpenBatch(record.timestamp)
             self._codec = codec
-        self._open.add(added.key, added.value, added.headers, added.timestamp)
+        self._open.add(record.key, record.value, record.headers, record.timestamp)
 
     def close(self) -> list[Batch]:
         if self._open is not None:
@@ -177,7 +180,7 @@ def encode_values(
 
 
 def marks_between(marks: Sequence[MarkedRecords], first: int, stop: int) -> list[MarkedRecords]:
-    """The marks of the records from index `first` up to `stop` of a batch."""
+    """Return the marks (chunk tags with record indexes) of a batch's records from index `first` up to `stop`."""
     selected: list[MarkedRecords] = []
     position = 0
     for mark, indexes in marks:
@@ -188,7 +191,7 @@ def marks_between(marks: Sequence[MarkedRecords], first: int, stop: int) -> list
 
 
 def merge_marks(marks: Sequence[MarkedRecords]) -> Iterator[MarkedRecords]:
-    """The same records, with one element for each chunk."""
+    """Merge the entries with the same mark, so that each chunk has one entry with all its record indexes."""
     chunks: dict[int, tuple[object, list[Sequence[int]]]] = {}
     for mark, indexes in marks:
         if id(mark) in chunks:
@@ -210,13 +213,13 @@ def max_encoded_size(key: bytes | None, value: bytes | None, headers: Headers) -
 
 
 def value_overhead(largest: int, delta_ms: int) -> int:
-    """The most bytes that a record of only a value needs besides that value, which has at most `largest` bytes."""
+    """Return the maximum overhead in bytes of a record that has only a value, of at most `largest` bytes."""
     # Attributes, no key, no headers. An offset delta below a million takes three bytes.
     return 3 + len(zigzag(delta_ms)) + 3 + len(NUMBERS[largest]) + len(NUMBERS[largest + 32])
 
 
 class _Fronts(dict[int, bytes]):
-    """Value size -> the end of the previous record (no headers), and this record up to its timestamp."""
+    """Cache by value size of the bytes from the previous record's empty header count to this record's timestamp."""
 
     def __init__(self, delta: bytes, offset_size: int) -> None:
         self._delta = delta
@@ -248,7 +251,7 @@ def _values(values: Sequence[bytes], sizes: Sequence[int], first: int, delta_ms:
 
 @lru_cache(maxsize=128)
 def _frame(count: int, size: int, first: int, delta_ms: int) -> list[bytes]:
-    """The bytes around `count` values of one size: every second element is left free for a value."""
+    """Return the record framing for `count` values of one size, with every second element left free for a value."""
     parts = _parts([size] * count, first, delta_ms)
     frame = [b""] * (2 * count + 1)
     frame[0:-1:2] = [b"".join(parts[position : position + 3]) for position in range(0, 4 * count, 4)]
@@ -257,7 +260,7 @@ def _frame(count: int, size: int, first: int, delta_ms: int) -> list[bytes]:
 
 
 def _parts(sizes: Sequence[int], first: int, delta_ms: int) -> list[bytes]:
-    """The bytes around values: every fourth element is left free for a value."""
+    """Return the record framing for values of these sizes, with every fourth element left free for a value."""
     count = len(sizes)
     while len(_OFFSETS) < first + count:
         _OFFSETS.append(zigzag(len(_OFFSETS)) + b"\1")

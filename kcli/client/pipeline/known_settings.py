@@ -1,7 +1,8 @@
-"""The names of all settings of Kafka's producers and consumers: a name that is in none of these lists is a mistake.
+"""The names of all configs of Kafka's producers and consumers: a name that is in none of these lists is a mistake.
 
-Known settings take effect in this package or in kcli/client/transport, or are refused there and in
-`client_settings.refuse_unsupported`. Those of `NO_EFFECT` change nothing here, for the reasons given next to them.
+Known configs take effect in this package or in kcli/client/transport, or are rejected there and in
+`client_settings.refuse_unsupported`. The configs in `NO_EFFECT` change nothing here, for the reasons given next to
+them.
 Source: the configuration reference of Apache Kafka 4.4.
 """
 
@@ -25,7 +26,7 @@ _NO_EFFECT = frozenset(
 )  # fmt: skip
 _NO_EFFECT_IN_PRODUCERS = frozenset(
     {
-        # The tools write bytes, as Kafka's do whatever these settings say.
+        # The tools write bytes regardless of these configs, as Kafka's tools do.
         "key.serializer", "value.serializer",
         # Metadata is only requested for topics that are written to.
         "metadata.max.idle.ms",
@@ -67,7 +68,7 @@ CONSUMERS = _COMMON | _NO_EFFECT_IN_CONSUMERS | {
     "heartbeat.interval.ms", "isolation.level", "max.partition.fetch.bytes", "max.poll.interval.ms",
     "max.poll.records", "partition.assignment.strategy", "session.timeout.ms",
 }  # fmt: skip
-# These have no effect without a group.
+# These configs have no effect without a group.
 GROUP_MEMBER_SETTINGS = frozenset(
     {
         "auto.commit.interval.ms", "enable.auto.commit", "group.instance.id", "group.protocol", "group.remote.assignor",
@@ -75,10 +76,10 @@ GROUP_MEMBER_SETTINGS = frozenset(
         "session.timeout.ms",
     }
 )  # fmt: skip
-_PREFIXES = ("sasl.kerberos.", "sasl.login.", "sasl.oauthbearer.")  # of SASL mechanisms that are refused
+_PREFIXES = ("sasl.kerberos.", "sasl.login.", "sasl.oauthbearer.")  # of SASL mechanisms that are rejected
 
 
-# Settings of admin clients, share consumers, Kafka Streams and Connect: a file may be shared with them.
+# Configs of admin clients, share consumers, Kafka Streams and Connect: a file may be shared with them.
 _OF_OTHER_CLIENTS = frozenset(
     {
         "application.id", "application.server", "bootstrap.controllers", "buffered.records.per.partition",
@@ -89,7 +90,7 @@ _OF_OTHER_CLIENTS = frozenset(
         "share.acknowledgement.mode", "share.acquire.mode", "state.cleanup.delay.ms", "state.dir",
         "statestore.cache.max.bytes", "task.assignor.class", "task.timeout.ms", "topology.optimization", "upgrade.from",
         "window.size.ms", "windowed.inner.class.serde", "windowstore.changelog.additional.retention.ms",
-        # Settings of serializers, which are in every file for a schema registry.
+        # Configs of serializers, which are in every file for a schema registry.
         "auto.register.schemas", "http.connect.timeout.ms", "http.read.timeout.ms", "specific.avro.reader",
         "use.latest.version",
     }
@@ -120,11 +121,11 @@ _OTHER_NAMES = {
 }
 BOOTSTRAP = "bootstrap.servers"
 _CONNECTION_PREFIXES = ("bootstrap.", "sasl.", "security.", "ssl.")
-MAX_STRANGERS = 200
+MAX_UNKNOWN_CONFIGS = 200
 
 
 class UnknownSetting(NamedTuple):
-    """A setting that no Kafka client has; `suggestion` is the most similar known one.
+    """A config that no Kafka client has; `suggestion` is the most similar known config.
 
     affects_connection  it was probably meant to choose the cluster or to secure the connection: kcli must not connect
     """
@@ -137,10 +138,10 @@ class UnknownSetting(NamedTuple):
 def unknown_settings(
     texts: Iterable[str], also: Callable[[], Container[str]] = tuple, *, addressed: bool = False
 ) -> list[UnknownSetting]:
-    """The settings that no client has. Raises Setup: there are so many that this is probably the wrong file.
+    """Return the configs that no Kafka client has. Raises Setup if there are so many that the file is probably wrong.
 
     also       returns further known names; only called if needed
-    addressed  the cluster is given otherwise, so that none of these settings can lead to another one
+    addressed  the cluster's address is given elsewhere, so a misspelled bootstrap.servers cannot affect the connection
     """
     client_settings = PRODUCERS | CONSUMERS
     prefixes = (*_PREFIXES, *_PREFIXES_OF_OTHER_CLIENTS)
@@ -149,7 +150,7 @@ def unknown_settings(
     ]
     others = also() if candidates else ()
     unknown = sorted(name for name in candidates if name not in others)
-    if len(unknown) > MAX_STRANGERS:
+    if len(unknown) > MAX_UNKNOWN_CONFIGS:
         message = f"This is not a client properties file: {len(unknown)} of its configs are unknown, e.g. {unknown[0]}"
         raise Setup(message, "Is this the right file?")
     described = [_unknown_setting(name, client_settings) for name in unknown]
@@ -160,20 +161,20 @@ def unknown_settings(
 
 
 def _unknown_setting(name: str, known: Collection[str]) -> UnknownSetting:
-    normalised = name.strip().lower().replace("_", ".").replace("-", ".")
-    suggestion = _OTHER_NAMES.get(normalised) or (normalised if normalised in known else nearest(normalised, known))
+    normalized = name.strip().lower().replace("_", ".").replace("-", ".")
+    suggestion = _OTHER_NAMES.get(normalized) or (normalized if normalized in known else nearest(normalized, known))
     return UnknownSetting(
         name,
         suggestion,
-        f"{normalised}.".startswith(_CONNECTION_PREFIXES) or (suggestion or "").startswith(_CONNECTION_PREFIXES),
+        f"{normalized}.".startswith(_CONNECTION_PREFIXES) or (suggestion or "").startswith(_CONNECTION_PREFIXES),
     )
 
 
 def consumer_only_settings(texts: Mapping[str, str]) -> list[str]:
-    """Settings of consumers, for a producer's warning. Names that no client has are among the `unknown_settings`."""
+    """Return the consumer-only configs in `texts`, so that a producer can warn about them."""
     return sorted(name for name in texts if name in CONSUMERS - PRODUCERS)
 
 
 def producer_only_settings(texts: Mapping[str, str]) -> list[str]:
-    """Settings of producers, for a consumer's warning."""
+    """Return the producer-only configs in `texts`, so that a consumer can warn about them."""
     return sorted(name for name in texts if name in PRODUCERS - CONSUMERS)

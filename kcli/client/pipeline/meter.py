@@ -1,8 +1,8 @@
 """Measures what a client does, if metrics are requested: how often something happened, the total and the largest value.
 
-Without a meter nothing is measured: the hot path only checks whether there is one. Each measurement belongs to a scope
-("" for the client, `node-id=node-0`, `topic=first`) and has a name. kcli/perf/kafka_metrics.py translates them to
-Kafka's metrics.
+Without a meter nothing is measured: the hot path only checks whether a meter exists. Each measurement belongs to a
+scope ("" for the client, `node-id=node-0`, `topic=first`) and has a name. kcli/perf/kafka_metrics.py translates the
+measurements to Kafka's metrics.
 """
 
 from collections.abc import Callable, Iterator, Mapping
@@ -47,7 +47,7 @@ class Meter:
         self.rows[scope, measure] = Series(times + 1, total + value, largest if largest > value else value)
 
     def request_sent(self, node: str, api: int, size: int) -> None:
-        """A request of this size was sent."""
+        """Record a sent request of `size` bytes."""
         if api == ApiKey.PRODUCE:
             self.add(CLIENT, "produce")
         elif api in HEARTBEATS:
@@ -60,7 +60,7 @@ class Meter:
         self.rows[scope, measure] = Series(1, value, value)
 
     def response_received(self, node: str, size: int, api: int, sent_ms: float) -> None:
-        """The response to a request arrived."""
+        """Record the size and latency of a response."""
         latency_ms = self.now_ms() - sent_ms
         self.add(CLIENT, api_name(ApiKey.HEARTBEAT if api in HEARTBEATS else api), latency_ms)
         for scope in (CLIENT, node):
@@ -68,26 +68,28 @@ class Meter:
             self.add(scope, "latency", latency_ms)
 
     def repeated(self, event: str) -> None:
-        """An event happened again: measure the time since it last did."""
+        """Record the time since the previous occurrence of `event`."""
         now_ms = self.now_ms()
         if event in self._last:
             self.add(CLIENT, f"between {event}s", now_ms - self._last[event])
         self._last[event] = now_ms
 
     def rebalanced(self, since_ms: float) -> None:
-        """A rebalance that began at this time has ended."""
+        """Record the end of a rebalance that began at `since_ms`."""
         self._last["rebalance"] = self.now_ms()
         self.add(CLIENT, "rebalance", self._last["rebalance"] - since_ms)
 
     def close(self) -> None:
-        """Measure how long the client ran and how long ago events were, in whole seconds like Kafka; -1 is never."""
+        """Record how long the client ran, and how long ago each timed event was (whole seconds, as in Kafka; -1:
+        never).
+        """
         now_ms = self.now_ms()
         self.set(CLIENT, "lived", now_ms - self._began)
         for event in TIMED_EVENTS:
             self.set(CLIENT, f"{event} ago", (now_ms - self._last[event]) // 1000 if event in self._last else -1)
 
     def retried(self, topic: str, records: int, *, split: bool) -> None:
-        """A batch is sent again, or in two halves since it was too large."""
+        """Record the retry of a batch, or its split into two halves because it was too large."""
         if split:
             self.add(CLIENT, "split")
             return
@@ -95,7 +97,7 @@ class Meter:
             self.add(scope, "retry", records)
 
     def delivered(self, topic: str, records: int, size: int, plain_size: int) -> None:
-        """A batch of this size is in the log; `plain_size` is its size without compression."""
+        """Record a delivered batch of `size` bytes; `plain_size` is its uncompressed size."""
         self.add(CLIENT, "plain", plain_size)
         for scope in (CLIENT, f"topic={topic}"):
             self.add(scope, "records", records)
@@ -103,7 +105,7 @@ class Meter:
             self.add(scope, "compression", size / plain_size)
 
     def fetched(self, sizes: Mapping[str, int]) -> None:
-        """A response had this number of bytes of records, by topic."""
+        """Record the bytes of records in a Fetch response, by topic."""
         self.add(CLIENT, "fetched", sum(sizes.values()))
         for topic, size in sizes.items():
             self.add(f"topic={topic}", "fetched", size)
@@ -111,9 +113,9 @@ class Meter:
     def consumed(
         self, topic: str, partition: int, records: int, size: int, lag: int, lead: int, preferred_replica: int
     ) -> None:
-        """Records were read. `lag` records remain in the partition, `lead` are between its start and the position.
+        """Record consumed records. `lag` is the distance from the position to the log end, `lead` from the log start.
 
-        `preferred_replica` is the follower that they are read from; -1: none.
+        `preferred_replica` is the follower that they are read from, or -1 if there is none.
         """
         for scope in (CLIENT, f"topic={topic}"):
             self.add(scope, "records", records)
@@ -127,7 +129,7 @@ class Meter:
             self.add(metric_scope, "lead", -lead)  # negative, since the smallest value is needed
 
     def failed(self, topic: str, records: int) -> None:
-        """Records were not delivered."""
+        """Count records that could not be delivered."""
         for scope in (CLIENT, f"topic={topic}"):
             self.add(scope, "error", records)
 

@@ -2,7 +2,7 @@
 
 Producers and fetchers use a Network: they get connections from it and call `poll`. Responses arrive through the
 callbacks of requests, only within `poll`. Opening a connection blocks (see broker_connection.py), so each is opened in
-a thread of its own; everything else runs in the caller's thread.
+a separate thread; everything else runs in the caller's thread.
 
 Times are monotonic, in ms.
 """
@@ -34,24 +34,24 @@ from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
 
-SEED = -1  # the node id of a bootstrap server until its own is known
+SEED = -1  # the node id of a bootstrap server until its real id is known
 COORDINATOR = -2  # and below: a second connection to a node, for a group (see Network.coordinator_connection)
 LARGEST = (1 << 31) - 1
 FOREVER_MS = 3_600_000.0
 NEVER = float("inf")
 IDLE_MS = 60_000.0  # after this time without data a connection counts as idle, whatever was requested last
-QUIET_MS = 1_000.0  # after this time without a poll, closed connections are looked for first
-LOGIN_MS = 3_000.0  # how long a login may take on a busy machine
-RETURN_MS = 10_000.0  # how long to retry if brokers close the first connection: one takes this long to start
+QUIET_MS = 1_000.0  # after this time without a poll, check for closed connections first
+AUTHENTICATION_MS = 3_000.0  # how long authentication may take on a busy machine
+RETURN_MS = 10_000.0  # how long to retry if brokers close the first connection: a broker takes this long to start
 
 
 def _node_id(node: int) -> int:
-    """The id of the broker behind a connection, which may be the second one, for a coordinator."""
+    """Return the broker id for a connection key; separate connections to coordinators have negative keys."""
     return node if node > COORDINATOR else COORDINATOR - node
 
 
 def _scope(node: int) -> str:
-    """A node as Kafka's metrics call it; of links to coordinators, ids are counted down from the largest."""
+    """Return a node's scope in Kafka's metrics. Ids of coordinator connections count down from Integer.MAX_VALUE."""
     return f"node-id=node-{node if node > COORDINATOR else LARGEST - (COORDINATOR - node)}"
 
 
@@ -87,7 +87,7 @@ class Network:
         self.topology = Topology()
         self._selector = selectors.DefaultSelector()
         self._connections: dict[int, BrokerConnection] = {}
-        # Connections whose login expires, and when to open their next socket
+        # Connections whose SASL session expires, and when to open their replacement sockets
         self._renew_at: dict[BrokerConnection, float] = {}
         self._idle_connections = IdleConnections(self.settings.idle_ms, self.now_ms())
         self.changes = 0  # of connections and of the metadata
@@ -114,7 +114,7 @@ class Network:
         self._next_metadata_ms = 0.0
         self.metadata_at = float("-inf")  # when the newest metadata arrived; -inf: never
         # Given once, if a broker hangs up before any metadata has arrived
-        self._login_advice = sockets.login_advice(connection.settings)
+        self._login_advice = sockets.sasl_advice(connection.settings)
 
     def __enter__(self) -> Self:
         return self
@@ -157,7 +157,7 @@ class Network:
         connect_ms = round(min(self.settings.connect_ms, limit_s * 1000))
         openers = [partial(self._open_connection, address, connect_ms) for address in self._connection.bootstrap]
         while isinstance(connection := parallel.first_success(openers, self._notice_silence), list):
-            closed_early = next((each for each in connection if isinstance(each, HungUp)), None)
+            closed_early = next((failure for failure in connection if isinstance(failure, HungUp)), None)
             if closed_early is None or self.now_ms() >= deadline_ms:
                 raise self._unreachable(closed_early or min(connection, key=is_unknown_host))
             if not attempts:
@@ -166,11 +166,11 @@ class Network:
         return connection
 
     def _notice_silence(self) -> None:
-        """Tell the user that no broker has answered yet: it may be busy, or this is another kind of server."""
+        """Notify the user that no broker has responded yet: it may be busy, or not be a Kafka broker."""
         self.notice(f"No response from {self._connection.named} yet. Is this the address of a Kafka broker?")
 
     def _unreachable(self, failure: Unreachable) -> Unreachable:
-        """The error if no first connection can be opened."""
+        """Build the error to raise when no bootstrap server can be reached."""
         if len(self._connection.bootstrap) > 1:
             summary = Unreachable(f"No broker answers at {self._connection.named}", failure.advice or NO_BROKER)
             summary.__cause__ = failure
@@ -185,13 +185,13 @@ class Network:
         connection = self._connections.get(node)
         if connection is None:
             address = self.topology.nodes.get(_node_id(node))
-            # A connection to a bootstrap server at this address becomes that of the node (see _identify_seed).
+            # A connection to a bootstrap server at this address becomes the node's connection (see _identify_seed).
             if address and (node <= COORDINATOR or self._opening.get(SEED) != address):
                 self._start_opening(node, address)
         return connection
 
     def coordinator_connection(self, node: int) -> BrokerConnection | None:
-        """A separate connection to a coordinator: a JoinGroup that waits for others would delay all later requests."""
+        """Return a separate connection to a coordinator, since a pending JoinGroup would delay all later requests."""
         return self.connection_to(COORDINATOR - node)
 
     @property
@@ -218,7 +218,7 @@ class Network:
             changes = self.changes
             self._request_metadata()
             self.flush()
-            # If that has lost a connection, the caller has to repeat its requests instead of waiting for responses.
+            # If this lost a connection, the caller has to repeat its requests instead of waiting for responses.
             timeout_ms = self._select_timeout(timeout_ms) if self.changes == changes else 0
         for connection in self._connections.values():
             connection.set_low_water_mark(1)
@@ -248,17 +248,17 @@ class Network:
 
     def receive(self) -> bool:
         """Handle the responses that have arrived, and nothing else. Returns whether there were any."""
-        is_answered = False
+        has_responses = False
         for connection in list(self._connections.values()):
             if in_flight := connection.in_flight:
                 self._receive(connection)
                 if connection.in_flight < in_flight:
                     connection.received_ms = self.now_ms()
-                    is_answered = True
-        return is_answered
+                    has_responses = True
+        return has_responses
 
     def wait_for_responses(self, timeout_ms: float) -> None:
-        """Wait until all requests have been answered, at most for this time."""
+        """Wait up to `timeout_ms` for the responses to all requests."""
         deadline = self.now_ms() + timeout_ms
         while (self.in_flight or self.has_unsent_data) and self.now_ms() < deadline:
             self.poll(deadline - self.now_ms())
@@ -266,7 +266,7 @@ class Network:
     def watch(self, file: int, *, hangup: bool = False) -> bool:
         """Let `poll` report when a file is readable, or only when its other end closes.
 
-        Returns False if it is always ready.
+        Returns False if the file cannot be watched because it is always ready, as a regular file is.
         """
         try:
             self._selector.register(file, 0 if hangup else selectors.EVENT_READ)
@@ -276,7 +276,7 @@ class Network:
         return True
 
     def wake(self) -> None:
-        """Let the current or else the next `poll` return at once. A signal handler may call this."""
+        """Make the current or next `poll` return immediately. A signal handler may call this."""
         try:
             self._wake_sender.send(b"!")
         except OSError:  # the socket is full, or closed
@@ -348,7 +348,7 @@ class Network:
         connection.request(ApiKey.METADATA, request, now_ms + self.settings.request_timeout_ms, on_response)
 
     def _rebootstrap(self, message: str | None) -> None:
-        """The metadata is wrong: close all connections, and start again from the bootstrap servers (KIP-1102)."""
+        """Close all connections and start again from the bootstrap servers, since the metadata is wrong (KIP-1102)."""
         self._metadata_is_stale = True
         if self.settings.rebootstrap:
             self.topology.nodes = {}
@@ -380,7 +380,7 @@ class Network:
                 return
 
     def _identify_seed(self) -> None:
-        """Register the connection to a bootstrap server as that of the node that advertises this address."""
+        """Register the connection to a bootstrap server under the id of the node that advertises its address."""
         seed_connection = self._connections.get(SEED)
         if seed_connection is None:
             return
@@ -391,7 +391,7 @@ class Network:
                 seed_connection.scope = _scope(node)
                 return
 
-    # --- opening and losing
+    # --- opening and closing connections
 
     def _start_opening(self, node: int, address: Address) -> bool:
         """Start to open a connection, unless that is in progress or has to wait; returns whether it has started."""
@@ -401,20 +401,20 @@ class Network:
         threading.Thread(target=self._open_in_thread, args=(node, address), daemon=True).start()
         return True
 
-    def _open_connection(self, address: Address, patience_ms: int, node: int = SEED) -> BrokerConnection:
-        """Blocks. Raises Unreachable, Failure."""
+    def _open_connection(self, address: Address, timeout_ms: int, node: int = SEED) -> BrokerConnection:
+        """Open a connection to a broker, blocking. Raises Unreachable, Failure."""
         cluster_id = self._pin.cluster_id
         expected = None
         if self._checks_brokers and cluster_id and node != SEED:
             expected = cluster_check.ExpectedBroker(cluster_id, _node_id(node), address)
-        return open_connection(address, self._connection.settings, patience_ms / 1000, self.now_ms, expected, self._pin)
+        return open_connection(address, self._connection.settings, timeout_ms / 1000, self.now_ms, expected, self._pin)
 
     def _open_in_thread(self, node: int, address: Address) -> None:
-        """Open a connection; runs in a thread of its own."""
+        """Open a connection; runs in a separate thread."""
         result: BrokerConnection | Failure
-        patience_ms = self.settings.patience_ms(self._failures.get((node, address), 0))
+        timeout_ms = self.settings.patience_ms(self._failures.get((node, address), 0))
         try:
-            result = self._open_connection(address, patience_ms, node)
+            result = self._open_connection(address, timeout_ms, node)
         except Failure as failure:
             result = failure
         self._opened_connections.append((node, address, result))
@@ -458,7 +458,10 @@ class Network:
         return wait_ms * self._rng.uniform(0.8, 1.2)
 
     def _explain_unreachable(self, node: int, failure: Unreachable) -> Iterator[str]:
-        """The messages about a broker that cannot be reached. If it never could, it may advertise a wrong address."""
+        """Yield the messages about an unreachable broker.
+
+        A broker that was never reached may advertise a wrong address.
+        """
         metadata_source = next((connection.named for connection in self._connections.values()), None)
         node = _node_id(node)
         has_advice = isinstance(failure, cluster_check.WrongBroker)
@@ -484,20 +487,20 @@ class Network:
         self._receive(connection)  # it may have been closed since it was opened
 
     def _schedule_renewal(self, connection: BrokerConnection) -> None:
-        """Choose when to open the next socket: before the login expires, and at a random time."""
+        """Schedule the connection's replacement socket for a random time before its SASL session expires."""
         self._renew_at.pop(connection, None)
         if (lifetime_ms := connection.lifetime_ms) > 0:
-            margin_ms = max(lifetime_ms / 5, min(LOGIN_MS, lifetime_ms * 0.6))
+            margin_ms = max(lifetime_ms / 5, min(AUTHENTICATION_MS, lifetime_ms * 0.6))
             self._renew_at[connection] = self.now_ms() + (lifetime_ms - margin_ms) * self._rng.uniform(0.8, 1)
 
     def _open_renewals(self, now_ms: float) -> None:
-        """Open the next sockets of connections whose logins expire soon."""
+        """Open replacement sockets for connections whose SASL sessions expire soon."""
         for node, connection in list(self._connections.items()):
             if now_ms >= self._renew_at.get(connection, NEVER):
                 self._start_opening(node, connection.address)
 
     def _switch_connection(self, connection: BrokerConnection) -> None:
-        """Let a connection continue on its new socket."""
+        """Move a connection to its replacement socket."""
         self._selector.unregister(connection)
         self._writing.discard(connection)
         connection.switch()
@@ -567,20 +570,20 @@ class Network:
                 connection.muted_until_ms = 0.0
             deadline_ms = connection.next_deadline_ms
             if deadline_ms is not None and now_ms >= deadline_ms:
-                # A late response may still arrive: only a new connection is free of it.
+                # A late response may still arrive, so the connection cannot be reused.
                 self._lose_connection(connection, f"The broker at {connection.named} does not answer; trying again")
         for connection in self._idle_connections.idle(self._connections.values(), now_ms):
             self._lose_connection(connection, f"The connection to {connection.named} was idle")
 
     def _lose_connection(self, connection: BrokerConnection, message: str | None, *, hung_up: bool = False) -> None:
-        node = next((node for node, each in self._connections.items() if each is connection), None)
+        node = next((node for node, candidate in self._connections.items() if candidate is connection), None)
         if node is None:
             return
         if connection.can_switch(lost=True):
             self._switch_connection(connection)
             return
         was_idle = not connection.in_flight and not connection.has_unsent_data
-        if hung_up:  # also if a load balancer reports it only with the next request
+        if hung_up:  # even if a load balancer reports the close only with the next request
             was_idle |= self.now_ms() - connection.received_ms >= IDLE_MS
         del self._connections[node]
         self.changes += 1
@@ -608,7 +611,7 @@ class Network:
             if connection.next_deadline_ms is not None
         ]
         times_ms += [time_ms for time_ms in self._retry_at.values() if time_ms > now_ms]
-        # Past times wait for the next attempt
+        # Overdue renewals wait for the next connection attempt
         times_ms += [time_ms for time_ms in self._renew_at.values() if time_ms > now_ms]
         times_ms += [
             connection.muted_until_ms for connection in self._connections.values() if connection.muted_until_ms

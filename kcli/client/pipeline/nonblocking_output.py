@@ -8,12 +8,12 @@ from errno import EIO, EPIPE
 from typing import Protocol
 
 CHECK_MS = 100.0  # how long to wait for the output before other work is done
-PATIENCE_MS = 1_000.0  # how long a process that has to end waits for a reader that accepts nothing
+PATIENCE_MS = 1_000.0  # how long an exiting process waits for a reader that accepts nothing
 CLOSED = frozenset({EPIPE, EIO})  # the reader of the pipe, or the terminal, has gone
 
 
 class Output(Protocol):
-    """What writers need of an output; the simulator has its own."""
+    """The interface that writers need from an output. The simulator has a separate implementation."""
 
     @property
     def is_closed(self) -> bool: ...
@@ -22,10 +22,13 @@ class Output(Protocol):
 
 
 class NonblockingOutput:
-    """The descriptor `file` itself stays blocking for other processes that share it."""
+    """Writes to a file descriptor without blocking.
+
+    The descriptor itself stays blocking for processes that share it.
+    """
 
     def __init__(self, file: int) -> None:
-        self._file = (_opened(os.ttyname(file)) if os.isatty(file) else None) or file
+        self._file = (_reopen_terminal(os.ttyname(file)) if os.isatty(file) else None) or file
         self._is_file = stat.S_ISREG(os.fstat(file).st_mode)
         self._writable = select.poll()
         self._writable.register(self._file, select.POLLOUT)
@@ -38,7 +41,7 @@ class NonblockingOutput:
         return bool(self._closed.poll(0))
 
     def is_writable(self, wait_ms: float) -> bool:
-        """Whether a write would not block within that time: there is room, or the reader has gone."""
+        """Return whether a write would not block within `wait_ms`: there is room, or the reader has gone."""
         return bool(self._writable.poll(wait_ms))
 
     def write(self, data: memoryview, wait_ms: float) -> int:
@@ -57,14 +60,16 @@ class NonblockingOutput:
 
 
 def pipe_portion(data: memoryview) -> memoryview:
-    """As much as a pipe accepts at once, cut after a whole line: a reader that stops does not get half a line."""
+    """Return the prefix that a pipe accepts at once, cut after a whole line, so that a reader never gets half a
+    line.
+    """
     if len(data) <= select.PIPE_BUF:
         return data
     return data[: bytes(data[: select.PIPE_BUF]).rfind(b"\n") + 1 or select.PIPE_BUF]
 
 
-def _opened(name: str) -> int | None:
-    """The terminal opened again, non-blocking without effect on the shell; None if it belongs to another user."""
+def _reopen_terminal(name: str) -> int | None:
+    """Reopen a terminal as non-blocking, without affecting the shell. Return None if it belongs to another user."""
     try:
         return os.open(name, os.O_WRONLY | os.O_NONBLOCK | os.O_NOCTTY)
     except OSError:
@@ -72,7 +77,10 @@ def _opened(name: str) -> int | None:
 
 
 def write_rest(outlet: Output, data: bytes, now_ms: Callable[[], float]) -> int:
-    """Write as long as the output accepts anything. Returns the number of bytes. Raises OSError."""
+    """Write until all data is written or the output stalls for READ_TIMEOUT_MS.
+
+    Return the bytes written. Raises OSError.
+    """
     rest, last_progress_ms = memoryview(data), now_ms()
     while rest and now_ms() < last_progress_ms + PATIENCE_MS:
         if written := outlet.write(rest, CHECK_MS):

@@ -1,4 +1,4 @@
-"""Lets a run end in order on Ctrl-C, SIGTERM or a closed terminal (SIGHUP): they raise Stopped.
+"""Lets a run shut down cleanly on Ctrl-C, SIGTERM or a closed terminal (SIGHUP), by raising Stopped.
 
 With nohup a closed terminal has no effect on a run.
 """
@@ -53,7 +53,10 @@ class DeferredStop:
 
     @classmethod
     def defer(cls, number: int) -> bool:
-        """Keep a signal for `check` if a block defers it; returns whether one does."""
+        """Defer a signal until `check` if a DeferredStop block is active and has no signal yet.
+
+        Return whether it was deferred.
+        """
         hold = cls._now
         if hold is None or hold._number is not None:
             return False
@@ -66,8 +69,8 @@ class DeferredStop:
 def stop_on_signals(on_stop: Callable[[int], None] = lambda number: None) -> Iterator[None]:
     """Raise Stopped for SIGHUP, SIGINT and SIGTERM in this block. `on_stop` gets the signal before that.
 
-    A closing terminal sends SIGHUP twice, through its shell and through the system. The second one must not interrupt
-    the clean-up that the first one has started.
+    A closing terminal sends SIGHUP twice, through its shell and through the kernel. The second signal must not
+    interrupt the cleanup that the first has started.
     """
     is_stopped = False
 
@@ -91,7 +94,10 @@ def stop_on_signals(on_stop: Callable[[int], None] = lambda number: None) -> Ite
 
 @contextmanager
 def signals_blocked() -> Iterator[None]:
-    """Block these signals while Python forks, which would lose exceptions. Children start with them blocked."""
+    """Block the stop signals while Python forks, which would lose their exceptions.
+
+    Children start with them blocked.
+    """
     signal.pthread_sigmask(signal.SIG_BLOCK, EXIT_CODES)
     try:
         yield

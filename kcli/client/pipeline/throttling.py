@@ -6,7 +6,7 @@ Source: KIP-219.
 from kcli.client.transport.deadlines import in_seconds
 
 LONG_MS = 3_000  # a wait that is reported at once
-WORTH_TELLING_MS = 1_000  # the total wait that is reported at the end
+MIN_REPORTED_MS = 1_000  # the minimum total wait that is reported at the end
 NAMES = "producer_byte_rate, consumer_byte_rate or request_percentage"
 
 
@@ -19,7 +19,7 @@ class ThrottleTime:
         self._is_reported = False
 
     def add_wait(self, now_ms: float, until_ms: float, broker: str) -> str | None:
-        """A broker throttles this client until `until_ms`. Returns a message for the user, or None."""
+        """Record that a broker throttles this client until `until_ms`. Return a message for the user, or None."""
         self._sum_ms += max(0.0, until_ms - max(now_ms, self._until_ms))
         self._until_ms = max(self._until_ms, until_ms)
         if self._is_reported or until_ms - now_ms < LONG_MS:
@@ -29,9 +29,9 @@ class ThrottleTime:
         return f"This client is throttled by a quota: the broker at {broker} accepts requests again in {wait}"
 
     def summary(self, now_ms: float) -> str | None:
-        """The message at the end of a run; None if the client was hardly throttled."""
+        """Return the throttling summary for the end of a run, or None if the client was hardly throttled."""
         throttled_ms = self._sum_ms - max(0.0, self._until_ms - now_ms)
-        if throttled_ms < WORTH_TELLING_MS:
+        if throttled_ms < MIN_REPORTED_MS:
             return None
         elapsed = in_seconds((now_ms - self._began_ms) / 1000)
         return f"Throttled by a quota ({NAMES}) for {in_seconds(throttled_ms / 1000)} of {elapsed}"

@@ -5,13 +5,13 @@ from collections.abc import Iterable
 from kcli.client.pipeline.network import Network
 from kcli.text import spelling
 
-ASK_MS = 1_000.0
+METADATA_TIMEOUT_MS = 1_000.0
 
 
-def other_topics(network: Network, timeout_ms: float = ASK_MS) -> set[str]:
-    """The names of all topics, or of none if no metadata arrives in that time.
+def other_topics(network: Network, timeout_ms: float = METADATA_TIMEOUT_MS) -> set[str]:
+    """Return the names of all topics, as far as they are known once metadata arrives or the timeout expires.
 
-    Afterwards the network must be told again which topics' metadata it has to keep.
+    Afterwards the caller must call `keep_metadata_of` again for the topics that it needs.
     """
     former_metadata_ms, deadline = network.metadata_at, network.now_ms() + timeout_ms
     network.keep_metadata_of(None)
@@ -21,5 +21,5 @@ def other_topics(network: Network, timeout_ms: float = ASK_MS) -> set[str]:
 
 
 def did_you_mean(name: str, known: Iterable[str]) -> str | None:
-    """ "Did you mean orders?", if a topic has a similar name."""
+    """Return a hint such as "Did you mean orders?" if a known topic has a similar name, or else None."""
     return spelling.did_you_mean(name, known)

@@ -53,7 +53,10 @@ class Topology:
         self.topics: dict[str, TopicView] = {}
 
     def update(self, metadata: MetadataResponse, *, whole: bool) -> None:
-        """Add the contents of a Metadata response. A `whole` one has all topics, so others do not exist."""
+        """Add the contents of a Metadata response.
+
+        A `whole` response lists all topics, so any other topic is dropped.
+        """
         self.racks = {broker.node_id: broker.rack for broker in metadata.brokers}
         self.nodes = {broker.node_id: (broker.host, broker.port) for broker in metadata.brokers}
         views = {topic.name: self._view(topic.name, topic) for topic in metadata.topics if topic.name is not None}
@@ -69,11 +72,11 @@ class Topology:
         former = self.topics.get(name)
         former_leaders = former.leaders if former and former.topic.id == metadata.topic_id else {}
         leaders = {}
-        for row in metadata.partitions:
-            leader = Leader(row.leader_id, row.leader_epoch)
-            former_leader = former_leaders.get(row.partition_index)
-            # A broker with old metadata may still report the former leader.
-            leaders[row.partition_index] = (
+        for partition in metadata.partitions:
+            leader = Leader(partition.leader_id, partition.leader_epoch)
+            former_leader = former_leaders.get(partition.partition_index)
+            # A broker with old metadata may still report the previous leader.
+            leaders[partition.partition_index] = (
                 former_leader if former_leader and former_leader.epoch > leader.epoch >= 0 else leader
             )
         if metadata.error_code and former and not metadata.partitions:

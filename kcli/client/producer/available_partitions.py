@@ -5,19 +5,22 @@ from kcli.client.pipeline.network import Network
 from kcli.errors import Failure, Refused, error_message
 from kcli_protocol.errors import ErrorCode
 
-MAX_COMPARED = 20_000  # topic names compared with a mistyped one
-PATIENCE_MS = 1_000  # how long to wait for a topic before telling the user
+MAX_COMPARED = 20_000  # the most topic names that are compared with a mistyped name
+PATIENCE_MS = 1_000  # how long to wait for a topic before notifying the user
 
 
 class AvailablePartitions:
-    """`max_block_ms` is the longest wait for a topic. Partitions with leaders in `rack` are preferred (KIP-1123)."""
+    """Finds a topic's usable partitions, waiting up to `max_block_ms`. Leaders in `rack` are preferred (KIP-1123)."""
 
     def __init__(self, network: Network, max_block_ms: int, rack: str | None = None) -> None:
         self._network, self._max_block_ms, self._rack = network, max_block_ms, rack
         self._known: dict[str, tuple[float, int, list[int]]] = {}
 
     def of(self, name: str) -> tuple[int, list[int]]:
-        """The number of partitions, and those for records without a key. Raises Failure, Refused."""
+        """Return a topic's partition count, and the partitions available for keyless records.
+
+        Raises Failure, Refused.
+        """
         entry = self._known.get(name)
         if entry is None or entry[0] != self._network.metadata_at:
             if not self._has_partitions(name):

@@ -1,6 +1,6 @@
 """An idempotent producer of closed batches, which can continue the sequence numbers of an earlier process.
 
-A partition ends at its first batch that fails. Brokers refuse the batches after it, so each partition has a prefix of
+A partition ends at its first batch that fails. Brokers reject the batches after it, so each partition has a prefix of
 what was sent.
 """
 
@@ -20,15 +20,16 @@ from kcli.client.producer.sender import PARTLY_INVALID, FailedRecords, Sender
 from kcli.errors import Failure, Refused, Unreachable, error_message
 from kcli_protocol.errors import ErrorCode
 
-BACKLOG_BYTES = 8 << 20  # more is not queued: the delivery time-out of a batch begins when it is
+BACKLOG_BYTES = 8 << 20  # no more is queued, because a batch's delivery timeout starts when it is queued
 Number = tuple[int, int, int]  # producer id, epoch, sequence number
 ABOUT_RECORDS = TOO_LARGE | {ErrorCode.INVALID_RECORD, ErrorCode.INVALID_TIMESTAMP}
-# A batch that is called corrupt this often was not damaged on its way.
+# A batch that gets CORRUPT_MESSAGE this many times was not corrupted in transit.
 CORRUPT_ATTEMPTS = 3
 
 
 class RefusedRecords(NamedTuple):
-    """A partition has the first `delivered` records of a write, and refuses some of the next ones.
+    """The result of a write in which a partition accepted the first `delivered` records, and rejected some later
+    records.
 
     reasons  by the index of the record in the write
     """
@@ -39,7 +40,10 @@ class RefusedRecords(NamedTuple):
 
 
 class BatchProducer(Sender):
-    """`network` must be started, and keep the metadata of the topics. After a failure it cannot be used any more."""
+    """Produces closed batches idempotently, and is unusable after a failure.
+
+    `network` must be started and track the topics.
+    """
 
     def __init__(self, network: Network, settings: ProducerSettings) -> None:
         assert settings.idempotence, "without sequence numbers a failure would leave a gap"
@@ -48,9 +52,9 @@ class BatchProducer(Sender):
         self._refusals: dict[TopicPartition, RefusedRecords] = {}
         self._refused_numbers: dict[TopicPartition, Number] = {}
 
-    def next_number(self, key: TopicPartition) -> Number:
-        """The number of a partition's next batch; waits for a producer id. Raises Failure."""
-        queue = self._queue_of(*key)
+    def next_number(self, partition: TopicPartition) -> Number:
+        """Return the producer id, epoch and sequence of a partition's next batch, waiting for an id. Raises Failure."""
+        queue = self._queue_of(*partition)
         deadline_ms = self._network.now_ms() + self._settings.max_block_ms
         while not self._producer_ids.prepare(queue):
             if self._network.now_ms() >= deadline_ms:
@@ -60,34 +64,37 @@ class BatchProducer(Sender):
         self._active.pop(queue)
         return queue.next_number
 
-    def continue_at(self, key: TopicPartition, number: Number) -> None:
-        """Give the partition's next batch this number. If the broker has that batch, it does not append it again."""
-        queue = self._queue_of(*key)
+    def continue_at(self, partition: TopicPartition, number: Number) -> None:
+        """Set the producer id, epoch and sequence of a partition's next batch.
+
+        The broker deduplicates a batch that it has.
+        """
+        queue = self._queue_of(*partition)
         queue.set_producer(*number)
         self._active.pop(queue)
 
     def write(self, batches: Mapping[TopicPartition, Sequence[Batch]]) -> dict[TopicPartition, RefusedRecords]:
-        """Send batches, and wait until each partition has all of them or has refused records. Raises Failure.
+        """Send batches, and wait until each partition has all of them or has rejected records. Raises Failure.
 
-        The next write to a partition that has refused records continues the numbers of the delivered ones.
+        After a partition has rejected records, its next write continues the sequence of the delivered records.
         """
         self._delivered_counts = Counter()
         self._refusals = {}
         self._refused_numbers = {}
-        for row in zip_longest(*batches.values()):
+        for next_batches in zip_longest(*batches.values()):
             while self.held_bytes > BACKLOG_BYTES:
                 self.poll(FOREVER_MS)
             now_ms = self._network.now_ms()
-            for key, batch in zip(batches, row, strict=True):
-                if batch is not None and key not in self._refusals:
-                    self._queue_of(*key).append(batch, now_ms)
+            for partition, batch in zip(batches, next_batches, strict=True):
+                if batch is not None and partition not in self._refusals:
+                    self._queue_of(*partition).append(batch, now_ms)
         self.flush()
         if self._refusals:
-            # A batch that is still on its way must not meet the numbers of the next write.
+            # A batch that is still in flight must not collide with the sequence numbers of the next write.
             self._network.wait_for_responses(self._settings.request_timeout_ms)
-        for key, number in self._refused_numbers.items():
-            del self._queues[key]
-            self.continue_at(key, number)
+        for partition, number in self._refused_numbers.items():
+            del self._queues[partition]
+            self.continue_at(partition, number)
         return self._refusals
 
     def _on_delivered(self, topic: str, partition: int, batch: Batch) -> None:
@@ -110,24 +117,27 @@ class BatchProducer(Sender):
             self._refused_numbers[queue.key] = batch.number
             self._discard(queue, batch)
         else:
-            # The queue halves the batch, until the refused record is alone.
+            # The queue halves the batch, until the rejected record is alone.
             super()._on_error(queue, batch, result._replace(error=ErrorCode.MESSAGE_TOO_LARGE))
 
-    def _discard(self, queue: PartitionQueue, answered: QueuedBatch) -> None:
-        """Forget a batch that is not in the log, and those of its queue that wait."""
-        queue.on_delivered([answered])
+    def _discard(self, queue: PartitionQueue, batch: QueuedBatch) -> None:
+        """Discard a rejected batch, and all batches that are waiting in its queue."""
+        queue.on_delivered([batch])
         queue.remove_expired(float("inf"))
         self._active.pop(queue, None)
         self._has_new_results = True
 
 
 def _reasons(batch: Batch, result: ProduceResult) -> dict[int, str]:
-    """Why records of a refused batch are refused, by their indexes; empty if only its halves can show which."""
+    """Return why a batch's records were rejected, by index.
+
+    The result is empty if the batch must be split to find out.
+    """
     reason = result.message or error_message(result.error)
     try:
         decompress_records(batch.codec, batch.body)
     except Failure as failure:
-        # A batch that was passed on as it is may be damaged or too large, and cannot be divided then.
+        # A batch that was passed on as it is may be corrupt or too large, and cannot be divided then.
         return dict.fromkeys(range(batch.count), failure.message)
     if batch.count == 1 and not result.record_errors:
         return {0: reason}

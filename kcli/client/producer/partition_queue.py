@@ -1,8 +1,8 @@
 """The batches of one partition until they are in the log: order, sequence numbers, retries. Pure: time is an argument.
 
 A broker accepts the batches of a producer only in the order of their sequence numbers. If one of the last five batches
-arrives again, the broker answers as if it were new. So a batch whose result is unknown is sent again with its old
-number, and can neither be lost nor be duplicated. This leads to the following rules:
+arrives again, the broker responds as if it were new. So a batch whose result is unknown ("uncertain") is sent again
+with its old number, and can be neither lost nor duplicated. This leads to the following rules:
 
 - A sequence number stays with its records as long as it is uncertain whether they are in the log.
 - After a failure nothing is sent until all requests in flight have ended; then sending continues in order.
@@ -19,7 +19,7 @@ number, and can neither be lost nor be duplicated. This leads to the following r
   "out of order" may mean that the whole is in the log. Such a half is given up, and never gets a new number.
 
 Epochs are counted for each partition separately, as brokers do.
-Source: KIP-98, KIP-360, KIP-91 (delivery time-out).
+Source: KIP-98, KIP-360, KIP-91 (delivery timeout).
 """
 
 from collections import deque
@@ -146,7 +146,9 @@ class PartitionQueue:
         self._buffer_use.held_bytes += queued.size
 
     def _adjust_size(self, ratio: float) -> None:
-        """Let compressed batches reach the full size: expect the next one to shrink as much as this one."""
+        """Adjust the target size so that compressed batches reach batch.size, assuming this batch's compression
+        ratio.
+        """
         size = self._batch_size
         self.target_size = max(size, min(int(size / ratio * COMPRESSION_MARGIN), MAX_COMPRESSION_RATIO * size))
 
@@ -201,8 +203,8 @@ class PartitionQueue:
         self._sequence = sequence
         self._epoch_is_known = self._recovering = self._sequence_is_broken = False
 
-    def next_batches(self, now_ms: float, most: int, linger_ms: float) -> list[QueuedBatch]:
-        """The batches to send now, at most `most`, numbered and marked as in flight.
+    def next_batches(self, now_ms: float, max_batches: int, linger_ms: float) -> list[QueuedBatch]:
+        """Return up to `max_batches` batches to send now, with sequence numbers assigned and marked as in flight.
 
         The open batch is closed if it has waited for `linger_ms`.
         """
@@ -219,8 +221,8 @@ class PartitionQueue:
                 return self._mark_in_flight([uncertain])
         if self.needs_producer_id:
             return []
-        # Batches in flight are the first of the queue: they are sent in order, and alone if one is sent first.
-        stop = min(first + most, self._settings.in_flight if self._epoch_is_known else 1)
+        # Batches in flight are the first of the queue: they are sent in order, and alone if sent out of order.
+        stop = min(first + max_batches, self._settings.in_flight if self._epoch_is_known else 1)
         batches = []
         follows_uncertain = first > 0 and self._queue[first - 1].may_be_in_log
         for batch in islice(self._queue, first, stop):
@@ -291,7 +293,10 @@ class PartitionQueue:
         return expired
 
     def wake_times(self) -> Iterator[float]:
-        """When `next_batches` or `remove_expired` may have something to do. Past times wait for something else."""
+        """Yield the times at which `next_batches` or `remove_expired` may have work.
+
+        A past time means that it is blocked.
+        """
         if self.current:
             yield self._opened_ms + self._settings.linger_ms
             yield self._opened_ms + self._settings.delivery_ms
@@ -314,7 +319,9 @@ class PartitionQueue:
         return batches
 
     def _repair_sequence(self) -> QueuedBatch | None:
-        """Start a new sequence, since nothing is in flight; or return an uncertain batch that has to be sent before."""
+        """With nothing in flight, restart a broken sequence in a new epoch, or return an uncertain batch to resend
+        first.
+        """
         if self._sequence_is_broken:
             uncertain = next((batch for batch in self._queue if batch.may_be_in_log), None)
             if uncertain:

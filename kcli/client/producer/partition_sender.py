@@ -1,8 +1,8 @@
-"""Sends the batches of one partition to its leader: alone in a request, as usual, or with those of other partitions.
+"""Sends the batches of one partition to its leader: usually alone in a request, or with other partitions' batches.
 
-What requests for single batches have in common is encoded once. A PartitionSender is valid for one connection and one
-state of the metadata: when either changes, the producer creates others. Responses to earlier requests still arrive
-here.
+The parts that single-batch requests have in common are encoded once. A PartitionSender is valid for one connection and
+one state of the metadata: when either changes, the producer creates new senders. Responses to earlier requests still
+arrive at the old sender.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -18,7 +18,8 @@ from kcli.client.producer.produce_request import NO_RESPONSE, SENT, ProduceResul
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.produce import ProduceResponse
 
-OnResult = Callable[[PartitionQueue, Sequence[QueuedBatch], ProduceResult], None]  # of each of these batches
+# The result applies to each of the batches.
+OnResult = Callable[[PartitionQueue, Sequence[QueuedBatch], ProduceResult], None]
 
 
 class ProduceOptions(NamedTuple):
@@ -33,7 +34,7 @@ class ProduceOptions(NamedTuple):
 
 
 class PartitionSender:
-    """`on_result` gets the broker's result for each batch, or NO_RESPONSE if there is none.
+    """Sends one partition's batches to its leader. `on_result` gets each batch's result, or NO_RESPONSE.
 
     Batches are sent and reported several at a time: in Python, the calls for a batch of 16 KB cost more than its bytes.
     """
@@ -69,7 +70,7 @@ class PartitionSender:
         return max(self.options.in_flight - connection.in_flight, 0)
 
     def send(self, batches: Sequence[QueuedBatch], now_ms: float) -> None:
-        """Send batches that the queue has returned, each in a request of its own."""
+        """Send batches that the queue has returned, each in a separate request."""
         options = self.options
         encode = self._request.encode
         requests = [encode(batch.pieces(options.attributes)) for batch in batches]

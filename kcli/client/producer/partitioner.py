@@ -46,7 +46,10 @@ def murmur2(keys: Sequence[bytes]) -> Sequence[int]:
 
 
 def _words_in_lanes(keys: Sequence[bytes]) -> Iterator[int]:
-    """The first word of all keys, then the second, and so on. An incomplete last word is filled with zeros."""
+    """Yield the first word of all keys as one integer, then the second, and so on.
+
+    The last word is padded with zeros.
+    """
     padding = bytes(-len(keys[0]) % _WORD_BYTES)
     words = array("I", padding.join(keys) + padding)
     words_per_key = len(words) // len(keys)
@@ -67,7 +70,7 @@ def _crc32_hashes(keys: Collection[bytes]) -> Iterator[tuple[bytes, int]]:
 
 
 def _fnv1a_hashes(keys: Collection[bytes]) -> Iterator[tuple[bytes, int]]:
-    """librdkafka and Sarama take the absolute value of the signed hash."""
+    """Yield each key with its FNV-1a hash. Like librdkafka and Sarama, take the absolute value of the signed hash."""
     for key in keys:
         value = _FNV_OFFSET
         for byte in key:

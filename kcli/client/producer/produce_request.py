@@ -59,10 +59,10 @@ def encode_request(
 
 
 class SingleBatchRequest:
-    """Requests with one batch of one partition, which is the usual case, and their responses.
+    """Encodes Produce requests with one batch of one partition, the usual case, and reads their responses.
 
-    They differ only in the batch and its size, so everything else is encoded once, and a successful response is
-    recognised instead of decoded. This takes 0.4 us for a batch, where the general code takes 6.5 us.
+    Such requests differ only in the batch and its size, so everything else is encoded once, and a successful response
+    is recognized instead of decoded. This takes 0.4 us for a batch, where the general code takes 6.5 us.
     """
 
     def __init__(
@@ -98,7 +98,9 @@ class SingleBatchRequest:
         return self._prefix + header, records, self._end
 
     def success_offsets(self, responses: Iterable[Buffer | None]) -> list[int]:
-        """The base offsets of the first responses, as long as they report nothing but success."""
+        """Return the base offsets of the leading responses that report plain success, stopping at the first that does
+        not.
+        """
         offsets = list[int]()
         layout = self._success_layout
         for response in responses if self._compact else ():
@@ -120,7 +122,7 @@ def _success(version: int, topic: Topic, partition: int) -> bytes:
 
 
 def read_results(response: ProduceResponse, names: Mapping[UUID, str]) -> dict[TopicPartition, ProduceResult]:
-    """The result of each partition; `names` has those of the topic ids in the request."""
+    """Return each partition's result from a Produce response. `names` maps the request's topic ids to topic names."""
     return {
         TopicPartition(topic.name or names.get(topic.topic_id, ""), partition.index): ProduceResult(
             partition.error_code,

@@ -28,7 +28,7 @@ from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import HEADER_SIZE
 
 FULL = 7 / 8
-PATIENCE = 1 / 4  # of the delivery time-out: how long records may stay in the buffer while throttled
+PATIENCE = 1 / 4  # of the delivery timeout: how long records may stay in the buffer while throttled
 BURST_BYTES = 1 << 18  # closed batches are sent when they have this size, or when there are enough of them
 QUEUES_PER_BATCH = 4  # sending examines every active queue, so a burst needs more batches when there are many
 
@@ -151,7 +151,7 @@ class Producer(Sender):
         now_ms = self._network.now_ms()
         codec = self._settings.codec
         level = self._settings.level
-        # A batch is never older than its delivery time-out, which limits its time differences.
+        # A batch is never older than its delivery timeout, which limits its time differences.
         overhead = encoding.value_overhead(largest, self._settings.delivery_ms)
         if has_one_size:
             ends: Sequence[int] = range(0, (largest + overhead) * len(sizes) + 1, largest + overhead)
@@ -162,7 +162,7 @@ class Producer(Sender):
         while first < len(values):
             queue = self._queue_of(topic, sticky.partition(available))
             used_bytes = queue.current.size if queue.current else HEADER_SIZE
-            least_stop = first if queue.current else first + 1  # a value larger than a batch gets its own
+            least_stop = first if queue.current else first + 1  # a value larger than a batch gets a separate batch
             stop = bisect_right(ends, ends[first] + queue.target_size - used_bytes, least_stop + 1) - 1
             size = ends[stop] - ends[first]
             full_size = queue.target_size * FULL
@@ -185,7 +185,7 @@ class Producer(Sender):
         return True
 
     def _close_batch(self, queue: PartitionQueue, size: int) -> bool:
-        """Close a full batch. Every few batches, also send them and wait for room. Returns whether it did that."""
+        """Close a full batch. Every few batches, also send them and wait for room. Return whether batches were sent."""
         if queue.current:
             queue.close()
         self._burst_batches += 1
@@ -263,7 +263,7 @@ class Producer(Sender):
 
 
 def _has_only_values(chunk: RecordChunk) -> bool:
-    """Whether a chunk has no other column, and no null value."""
+    """Return whether a chunk has only non-null values: no keys, headers, timestamps or partitions."""
     if chunk.keys or chunk.headers or chunk.timestamps_ms or chunk.partitions:
         return False
     return all(chunk.values) or None not in chunk.values  # the first test is the quicker one

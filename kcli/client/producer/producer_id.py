@@ -1,4 +1,4 @@
-"""Requests the producer id of an idempotent producer from any broker, until one returns it.
+"""Requests the producer id of an idempotent producer from any broker, retrying until a broker returns an id.
 
 Source: KIP-98 (InitProducerId without a transactional id).
 """
@@ -27,7 +27,7 @@ NO_TIMEOUT = 0x7FFFFFFF  # there are no transactions
 
 
 class ProducerIdSource:
-    """Provides a producer's id. `producer` is the newest id. While it is None, it is not requested before `next_ms`.
+    """Provides a producer id. `producer` is the newest id, or None; a missing id is not requested before `next_ms`.
 
     A transactional producer uses the subclass in txn/transactional_producer.py.
     """

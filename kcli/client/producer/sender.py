@@ -35,13 +35,13 @@ from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.ids import ZERO_UUID
 
 MOST_AT_ONCE = 16  # batches that are created between two polls while the maximum is in flight
-AMPLE_BYTES = 1 << 18  # a sufficient backlog
-EASE_MS = 100.0  # the longest wait for it
-QUICK_POLLS = 40  # looks for a response before sleeping: waking up takes longer than these
+AMPLE_BYTES = 1 << 18  # a backlog that is large enough to keep the connections busy
+EASE_MS = 100.0  # the longest wait for the backlog to shrink
+QUICK_POLLS = 40  # checks for a response before sleeping: waking up takes longer than these
 FULL_POLL_MS = 2.0  # how often a busy producer attends to timers, metadata and new connections
-ROW_BYTES = 64  # the largest overhead of a batch in a request, without the topic's name
-EXPIRE_MS = 50.0  # the precision of the delivery time-out
-ELECTION_MS = 2_000.0  # how long a partition may have no leader before the user is told
+BATCH_OVERHEAD_BYTES = 64  # the largest overhead of a batch in a request, without the topic's name
+EXPIRE_MS = 50.0  # the precision of the delivery timeout
+ELECTION_MS = 2_000.0  # how long a partition may have no leader before the user is notified
 PARTLY_INVALID = "Failed to append record because it was part of a batch which had one more more invalid records"
 
 # The default of buffer.memory.
@@ -86,7 +86,7 @@ class Sender:
         self._buffer_use = BufferUse()
         self._partition_senders: dict[PartitionQueue, PartitionSender] = {}
         self._senders_made_for = 0, 0  # the state that the senders were created for
-        self._leaderless_since_ms: dict[PartitionQueue, float] = {}  # infinite once the user has been told
+        self._leaderless_since_ms: dict[PartitionQueue, float] = {}  # infinite once the user has been notified
         self._flushing = False
         self._wants_offsets = offsets
         self._linger_ms = float(settings.linger_ms)  # how long open batches wait at present
@@ -99,7 +99,7 @@ class Sender:
 
     @property
     def has_pending(self) -> bool:
-        """Whether a batch waits to be sent or answered."""
+        """Whether any batch is waiting to be sent, or for its response."""
         return bool(self._active)
 
     @property
@@ -111,7 +111,7 @@ class Sender:
     def _has_one_broker(self) -> bool:
         """Whether the cluster has a single broker: then the client is fastest if it never sleeps.
 
-        Several brokers respond later, and on a shared machine polling would take processor time from them.
+        Several brokers respond later, and on a shared machine polling would take CPU time from them.
         """
         return len(self._network.topology.nodes) == 1
 
@@ -172,10 +172,10 @@ class Sender:
         return True
 
     def reduce_backlog(self) -> None:
-        """Let most waiting batches be sent, without a long wait: for callers that produce as fast as possible.
+        """Briefly wait until most queued batches are sent. For callers that produce as fast as possible.
 
-        Data that is sent soon after it was created is still in the processor's cache. Open batches stay open, since
-        the caller is about to fill them: with many partitions, each would be sent with one or two records.
+        Data that is sent soon after it was created is still in the CPU cache. Open batches stay open, since the caller
+        is about to fill them: with many partitions, each would be sent with one or two records.
         """
         self._linger_ms = math.inf
         try:
@@ -186,7 +186,7 @@ class Sender:
             self._linger_ms = float(self._settings.linger_ms)
 
     def _wait_for_small_backlog(self) -> None:
-        # Each connection needs batches for all requests in flight, and a burst to replace those that are answered.
+        # Each connection needs batches for all requests in flight, and a burst to replace the acknowledged batches.
         batch_count = (self._settings.in_flight + self._max_burst) * self._network.connection_count
         target_bytes = max(AMPLE_BYTES, batch_count * self._settings.batch_size)
         quick_polls = QUICK_POLLS if self._settings.acks and self._has_one_broker else 0
@@ -201,7 +201,7 @@ class Sender:
                 self.poll(remaining_ms)
             empty_polls = 0 if self.held_bytes < held_bytes else empty_polls + 1
             if 0 < empty_polls < quick_polls:
-                os.sched_yield()  # the broker may be waiting for this processor
+                os.sched_yield()  # the broker may be waiting for this CPU
 
     def _exchange(self, *, has_new_batches: bool) -> None:
         """Receive and send without waiting. Cheaper than `poll`, which it calls only every few milliseconds."""
@@ -263,7 +263,7 @@ class Sender:
             sender = self._ready_sender(queue, now_ms)
             if sender is None:
                 continue
-            size = sizes.get(sender.connection, 0) + queue.next_size + ROW_BYTES + len(queue.topic)
+            size = sizes.get(sender.connection, 0) + queue.next_size + BATCH_OVERHEAD_BYTES + len(queue.topic)
             if size > self._settings.max_request and sender.connection in requests:
                 continue
             for batch in self._next_batches(queue, now_ms, 1):
@@ -277,15 +277,15 @@ class Sender:
                 send_together(batches, now_ms)
         return bool(requests)
 
-    def _next_batches(self, queue: PartitionQueue, now_ms: float, most: int) -> list[QueuedBatch]:
-        batches = queue.next_batches(now_ms, most, self._linger_ms)
+    def _next_batches(self, queue: PartitionQueue, now_ms: float, max_batches: int) -> list[QueuedBatch]:
+        batches = queue.next_batches(now_ms, max_batches, self._linger_ms)
         if self._network.meter:
             for batch in batches:
                 self._network.meter.add(CLIENT, "queue", now_ms - batch.created_ms)
         return batches
 
     def _ready_sender(self, queue: PartitionQueue, now_ms: float) -> PartitionSender | None:
-        """The sender of a queue with batches to send, if one may be sent now."""
+        """Return a queue's PartitionSender if the queue has a batch that may be sent now, or else None."""
         if queue.has_nothing_to_send(now_ms, self._linger_ms):
             return None
         state = self._network.changes, self._producer_ids.produce_version
@@ -296,14 +296,16 @@ class Sender:
         return sender if sender and sender.room and self._producer_ids.prepare(queue) else None
 
     def _report_leaderless(self, queue: PartitionQueue) -> None:
-        """Tell the user once which partitions have no leader, if that lasts longer than an election."""
+        """Notify the user once of partitions that have had no leader for longer than an election takes."""
         now_ms = self._network.now_ms()
         since_ms = self._leaderless_since_ms
         if now_ms - since_ms.setdefault(queue, now_ms) >= ELECTION_MS:
-            unreported = [other for other in since_ms if since_ms[other] < math.inf and other in self._active]
+            unreported = [
+                leaderless for leaderless in since_ms if since_ms[leaderless] < math.inf and leaderless in self._active
+            ]
             since_ms |= dict.fromkeys(unreported, math.inf)
             self._network.notice(
-                leaderless_notice([TopicPartition(other.topic, other.partition) for other in unreported])
+                leaderless_notice([TopicPartition(leaderless.topic, leaderless.partition) for leaderless in unreported])
             )
 
     def _new_sender(self, queue: PartitionQueue) -> PartitionSender | None:
@@ -341,7 +343,7 @@ class Sender:
         return sender
 
     def _on_result(self, queue: PartitionQueue, batches: Sequence[QueuedBatch], result: ProduceResult) -> None:
-        """Handle the broker's result for batches, or that there is none."""
+        """Handle the broker's result for these batches, which may be NO_RESPONSE."""
         if result.error in IN_THE_LOG:
             queue.on_delivered(batches)
             self._has_new_results = True

@@ -1,4 +1,5 @@
-"""Waits until DNS knows a bootstrap server, where a client may start before its cluster (bootstrap.resolve.timeout.ms).
+"""Waits until a bootstrap server's name resolves, for clients that start before their cluster
+(bootstrap.resolve.timeout.ms).
 
 Source: KIP-909.
 """
@@ -28,7 +29,7 @@ def wait_for_names(
     clock: Callable[[], float] = time.monotonic,
     sleep: Callable[[float], None] = time.sleep,
 ) -> None:
-    """Return when the name of any bootstrap server has an address. Raises Unreachable: none has one in time."""
+    """Wait until the host name of any bootstrap server resolves. Raises Unreachable on timeout."""
     deadline_s = clock() + timeout_ms / 1000
     with Wait(f"a host name in {connection.named} to resolve"):
         while not any(resolves(host) for host, _ in connection.bootstrap):

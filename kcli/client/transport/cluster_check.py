@@ -1,7 +1,7 @@
-"""Asks a broker whether it is the one that the metadata has at its address (metadata.cluster.check.enable).
+"""Verifies that the broker at an address is the broker that the metadata lists there (metadata.cluster.check.enable).
 
-Addresses are reused: a client with old metadata may reach another broker, or even another cluster. Brokers before
-Kafka 4.4 cannot tell.
+Addresses are reused: a client with old metadata may reach another broker, or even another cluster. Brokers before Kafka
+4.4 do not support the check.
 Source: KIP-1242.
 """
 
@@ -31,11 +31,14 @@ class ExpectedBroker(NamedTuple):
 
 
 class WrongBroker(Unreachable):
-    """Another broker answers at an address of the metadata: the client has to start again at its bootstrap servers."""
+    """A different broker responds at an address from the metadata: the client has to rebootstrap."""
 
 
 def is_enabled(settings: Mapping[str, str]) -> bool:
-    """A client that may not return to its bootstrap servers does not check. Raises Setup: the value is invalid."""
+    """Return whether to verify brokers; never with metadata.recovery.strategy=none.
+
+    Raises Setup for an invalid value.
+    """
     text = settings.get(SETTING, "true")
     if text.lower() not in ("true", "false"):
         raise Setup(f"Invalid value {text} for configuration {SETTING}: Expected value to be either true or false")
@@ -49,7 +52,7 @@ def check_broker(
     client_id: str,
     deadline: Deadline,
 ) -> bool:
-    """Check a new connection, given the versions of the broker's APIs. Returns False if the broker is too old for that.
+    """Verify the cluster and node id on a new connection. Returns False if the broker's ApiVersions is too old.
 
     Raises WrongBroker, Unreachable, Refused.
     """

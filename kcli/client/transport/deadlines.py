@@ -1,6 +1,6 @@
 """Deadlines for whole exchanges over sockets.
 
-The time-out of a socket restarts with each byte, so a peer that sends a byte a second would never time out.
+The timeout of a socket restarts with each byte, so a peer that sends a byte a second would never time out.
 """
 
 import socket
@@ -18,14 +18,14 @@ class Deadline:
         self._clock, self._end_s = clock, clock() + timeout_s
 
     def left_s(self) -> float:
-        """The remaining seconds. Raises TimeoutError: there are none."""
+        """Return the remaining seconds. Raises TimeoutError if the deadline has passed."""
         left_s = self._end_s - self._clock()
         if left_s <= 0:
             raise TimeoutError("the time is over")
         return left_s
 
     def postpone(self, seconds: float) -> None:
-        """Do not count time in which the other side was not waited for."""
+        """Extend the deadline by time that was not spent waiting for the peer."""
         self._end_s += seconds
 
 
@@ -50,15 +50,15 @@ def receive(connected: socket.socket, size: int, deadline: Deadline) -> bytearra
     received = bytearray()
     while len(received) < size:
         connected.settimeout(deadline.left_s())
-        portion = connected.recv(min(size - len(received), PORTION_BYTES))
-        if not portion:
+        chunk = connected.recv(min(size - len(received), PORTION_BYTES))
+        if not chunk:
             raise ConnectionError("the connection was closed")
-        received += portion
+        received += chunk
     return received
 
 
 class LimitedSocket(socket.socket):
-    """A connection that can only be read until a deadline: for libraries that read it themselves."""
+    """A socket whose reads fail after a deadline, for libraries that read from the socket themselves."""
 
     def __init__(self, opened: socket.socket, deadline: Deadline) -> None:
         """Take over the connection of `opened`, which cannot be used afterwards."""

@@ -1,8 +1,8 @@
-"""Runs calls in parallel threads, which do not keep the process from ending.
+"""Runs calls in parallel in daemon threads, which do not keep the process from exiting.
 
-`first_success` is for addresses: the next one is tried while the last one has not answered, so that one that drops
-packets costs only a moment. `run_all` is for requests to several brokers: it takes as long as the slowest one. If the
-system allows no more threads, the existing ones make all calls, or else the caller does.
+`first_success` is for addresses: the next address is tried while the previous attempt is still pending, so an address
+that drops packets costs only a moment. `run_all` is for requests to several brokers: it takes as long as the slowest
+broker. If the system allows no more threads, the existing threads make all calls, or else the caller does.
 """
 
 import math
@@ -16,8 +16,8 @@ from typing import Generic, Protocol, TypeVar
 from kcli.errors import Unreachable
 
 HEAD_START_S = 0.25  # how long to wait for an address before the next one is tried, too. Source: RFC 8305, section 5
-SILENCE_S = 5.0  # a broker answers within milliseconds, a very busy one within seconds
-MAX_THREADS = 32  # threads
+SILENCE_S = 5.0  # a broker responds within milliseconds, or within seconds if it is very busy
+MAX_THREADS = 32
 
 
 class Closing(Protocol):
@@ -56,7 +56,7 @@ def first_success(attempts: Sequence[Callable[[], Made]], on_silence: Callable[[
 
 
 class _ResultQueue(Generic[Answer]):
-    """A queue. Importing that of the standard library takes longer than opening a connection."""
+    """A minimal blocking queue. Importing the standard library's `queue` takes longer than opening a connection."""
 
     def __init__(self) -> None:
         self._items, self._count = deque[Answer](), threading.Semaphore(0)
@@ -66,13 +66,13 @@ class _ResultQueue(Generic[Answer]):
         self._count.release()
 
     def get(self, timeout_s: float = math.inf) -> Answer | None:
-        """The next item; None if there is none in that time."""
+        """Return the next item, or None on timeout."""
         has_item = self._count.acquire(timeout=None if timeout_s == math.inf else max(timeout_s, 0))
         return self._items.popleft() if has_item else None
 
 
 class _Race(Generic[Made]):
-    """Attempts that are running."""
+    """Concurrent attempts whose results are collected as they finish. Results that arrive after `close` are closed."""
 
     def __init__(self) -> None:
         self._results = _ResultQueue[Made | BaseException]()
@@ -86,7 +86,7 @@ class _Race(Generic[Made]):
         result: Made | BaseException
         try:
             result = attempt()
-        except BaseException as error:  # goes to who waits
+        except BaseException as error:  # passed to the waiting thread
             result = error
         with self._lock:
             if not self._is_closed:
@@ -95,7 +95,7 @@ class _Race(Generic[Made]):
         _close(result)
 
     def next_result(self, timeout_s: float) -> Made | Unreachable | None:
-        """The next result; None if there is none in that time. Raises exceptions of attempts other than Unreachable."""
+        """Return the next attempt's result, or None on timeout. Re-raises its exception, except Unreachable."""
         result = self._results.get(timeout_s)
         if isinstance(result, BaseException) and not isinstance(result, Unreachable):
             raise result
@@ -114,7 +114,10 @@ def _close(result: Closing | BaseException) -> None:
 
 
 def run_all(calls: Mapping[Key, Callable[[], Answer]]) -> dict[Key, Answer]:
-    """The results of all calls. Raises an exception of a call when all have ended, since each may use a connection."""
+    """Run calls in parallel and return their results.
+
+    Re-raises only after all have ended, as each may use a connection.
+    """
     running = start_all(calls) if len(calls) > 1 else None
     return running.results() if running else {key: call() for key, call in calls.items()}
 
@@ -128,7 +131,7 @@ def start_all(calls: Mapping[Key, Callable[[], Answer]]) -> "RunningCalls[Key, A
 
 
 class RunningCalls(Generic[Key, Answer]):
-    """Calls that are being made."""
+    """Calls that run in background threads, and their results."""
 
     def __init__(self, calls: Mapping[Key, Callable[[], Answer]]) -> None:
         self._left, self._count = deque(calls.items()), len(calls)
@@ -139,15 +142,15 @@ class RunningCalls(Generic[Key, Answer]):
         while self._left:
             try:
                 key, call = self._left.popleft()
-            except IndexError:  # another thread has started the last one
+            except IndexError:  # another thread has started the last call
                 return
             try:
                 self._results.put((key, call()))
-            except BaseException as error:  # goes to who waits
+            except BaseException as error:  # passed to the waiting thread
                 self._results.put(error)
 
     def results(self, timeout_s: float = math.inf) -> dict[Key, Answer]:
-        """The results that arrive in time. Raises an exception of a call."""
+        """Return the results of the calls that finish within `timeout_s`. Re-raises the exception of a failed call."""
         deadline = time.monotonic() + timeout_s
         finished = list[tuple[Key, Answer] | BaseException]()
         while len(finished) < self._count and (result := self._results.get(deadline - time.monotonic())) is not None:

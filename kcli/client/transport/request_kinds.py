@@ -1,4 +1,4 @@
-"""Which requests only read. Every other one, also of an API that is added later, needs the approval of the guard."""
+"""Lists the read-only requests. Every other request, even of an API that is added later, needs the guard's approval."""
 
 from kcli import guard
 from kcli.client.connection import Connection
@@ -11,7 +11,7 @@ READING = frozenset({
     "OffsetFetch", "DescribeShareGroupOffsets",
     "ListTransactions", "DescribeTransactions", "DescribeProducers",
     "DescribeAcls", "DescribeClientQuotas", "DescribeUserScramCredentials", "DescribeDelegationToken", "ReadTelemetry",
-    # The first one creates the coordinators' topic: see `Routing.query_coordinators`.
+    # The first FindCoordinator request creates the coordinators' topic: see `Routing.query_coordinators`.
     "FindCoordinator",
 })  # fmt: skip
 
@@ -24,6 +24,6 @@ def only_reads(api_name: str, request: object = None) -> bool:
 
 
 def approve_request(connection: Connection, api_name: str, request: object = None) -> None:
-    """Return if this request may be sent to the cluster. Raises ChangeRefused."""
+    """Get the guard's approval for a request, unless it is read-only. Raises ChangeRefused."""
     if not only_reads(api_name, request):
         guard.approve_change(connection)

@@ -1,4 +1,6 @@
-"""The tracer of this process, which gets all requests and responses: `--explain` uses it to find missing rights."""
+"""The tracer of this process, which gets all requests and responses: `--explain` uses it to find missing
+permissions.
+"""
 
 from __future__ import annotations
 
@@ -12,23 +14,23 @@ if TYPE_CHECKING:  # each start of kcli imports this module
 
 
 class RequestTracer(Protocol):
-    """Implemented by `--explain`.
+    """Observes connections and requests to find the permissions that a command lacks. Implemented by `--explain`.
 
-    findings  what it has found; worker processes send it to their parent
-    cluster   the options that name the cluster for a user with another login and other contexts
+    findings  what the tracer has found; worker processes send this to their parent
+    cluster   the options that specify the cluster for a user with other credentials and other contexts
     """
 
     findings: dict[Any, None]
     cluster: tuple[str, ...]
 
     def on_login(self, settings: Mapping[str, str]) -> None:
-        """A connection was opened with these settings."""
+        """Record that a connection was opened with these configs."""
 
     def assign(self, findings: Sequence[Any], cluster: tuple[str, ...], settings: Mapping[str, str]) -> None:
-        """For commands with two clusters: these findings are about this one, unless they were assigned before."""
+        """Attribute findings to this cluster, unless they already have a cluster. For commands with two clusters."""
 
-    def on_response(self, api: int, version: int, request: Sequence[Buffer], answer: Buffer) -> None:
-        """The body of a request, in pieces, and that of its response."""
+    def on_response(self, api: int, version: int, request: Sequence[Buffer], response: Buffer) -> None:
+        """Inspect the body of a request, given in pieces, and the body of its response."""
 
 
 tracer: RequestTracer | None = None  # of this process
@@ -37,7 +39,7 @@ is_optional = False
 
 @contextmanager
 def optional_requests() -> Iterator[None]:
-    """The tracer does not get the admin requests of this block: the command needs no permission for them."""
+    """Hide this block's admin requests from the tracer: the command works without permission for them."""
     global is_optional
     former = is_optional
     is_optional = True

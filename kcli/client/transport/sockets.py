@@ -1,6 +1,6 @@
-"""Opens connections to brokers as the client's settings say: plain or TLS, with or without SASL.
+"""Opens connections to brokers as the client's configs say: plain or TLS, with or without SASL.
 
-A returned connection is authenticated and ready for Kafka requests. Settings have Kafka's names; kcli_security
+A returned connection is authenticated and ready for Kafka requests. Configs have Kafka's names; kcli_security
 implements TLS and SASL.
 Source: KIP-152 (SaslHandshake v1, SaslAuthenticate), KIP-368 (sessions that end).
 """
@@ -16,7 +16,7 @@ from kcli.client.connection import Address
 from kcli.client.connection.properties import advice_on_value
 from kcli.client.transport import request_trace
 from kcli.client.transport.deadlines import Deadline, receive, send
-from kcli.errors import Failure, HungUp, LoginUnavailable, NotAuthenticated, Setup, Unreachable
+from kcli.errors import AuthenticationUnavailable, Failure, HungUp, NotAuthenticated, Setup, Unreachable
 from kcli_protocol import api, frames
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.buffers import Buffer
@@ -28,10 +28,10 @@ if TYPE_CHECKING:
     from kcli.client.connection.sasl import LogIn
 
 PROTOCOLS = ("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL")
-ADDRESS_TIMEOUT_S = 0.5  # of each address, if a name has several: longer than any round trip on earth
-MAX_SASL_ANSWER_BYTES = 512 * 1024
+ADDRESS_TIMEOUT_S = 0.5  # per address, if a name has several: longer than any round trip on earth
+MAX_SASL_RESPONSE_BYTES = 512 * 1024
 BUFFERS = {"send.buffer.bytes": socket.SO_SNDBUF, "receive.buffer.bytes": socket.SO_RCVBUF}
-# kcli's own setting for clients on the host of a broker: ADVERTISED_HOST:PORT=HOST:PORT,...
+# kcli's own config for clients on the host of a broker: ADVERTISED_HOST:PORT=HOST:PORT,...
 ROUTES = "kcli.routes"
 
 
@@ -43,11 +43,11 @@ class Session(NamedTuple):
 
 
 def open_session(address: Address, settings: Mapping[str, str], timeout_s: float) -> Session:
-    """Open, encrypt and authenticate a connection within `timeout_s`, which remains its time-out.
+    """Open, encrypt and authenticate a connection within `timeout_s`, which remains its timeout.
 
-    Requesting tokens and Kerberos tickets is not included: those servers have time-outs of their own.
-    raises  Unreachable: refused, unknown host, no response, closed (HungUp)
-            Setup: an invalid or unsupported setting, a rejected certificate or password
+    The timeout does not cover requests for tokens and Kerberos tickets, which have separate timeouts.
+    raises  Unreachable: rejected, unknown host, no response, closed (HungUp)
+            Setup: an invalid or unsupported config, a rejected certificate or password
     """
     protocol = settings.get("security.protocol", "PLAINTEXT").upper()
     if protocol not in PROTOCOLS:
@@ -60,7 +60,7 @@ def open_session(address: Address, settings: Mapping[str, str], timeout_s: float
         try:
             session = _session(protocol, address, settings, timeout_s)
         except ProviderUnavailable as error:
-            raise LoginUnavailable(error.message, error.advice) from error
+            raise AuthenticationUnavailable(error.message, error.advice) from error
         except SecurityError as error:
             raise Setup(error.message, error.advice) from error
     session.socket.settimeout(timeout_s)
@@ -70,7 +70,7 @@ def open_session(address: Address, settings: Mapping[str, str], timeout_s: float
 
 
 def _session(protocol: str, address: Address, settings: Mapping[str, str], timeout_s: float) -> Session:
-    login = _log_in(settings, address) if protocol.startswith("SASL") else None
+    sasl_exchange = _start_sasl(settings, address) if protocol.startswith("SASL") else None
     tls_context = _tls_context(settings) if protocol.endswith("SSL") else None
     buffer_sizes = _buffer_sizes(settings)
     deadline = Deadline(timeout_s)
@@ -79,8 +79,8 @@ def _session(protocol: str, address: Address, settings: Mapping[str, str], timeo
     try:
         if tls_context:
             _start_tls(cast("ssl.SSLSocket", connected), address, deadline)
-        if login:
-            lifetime_ms = _authenticate(connected, settings, login, address, deadline)
+        if sasl_exchange:
+            lifetime_ms = _authenticate(connected, settings, sasl_exchange, address, deadline)
     except BaseException:
         connected.close()
         raise
@@ -122,18 +122,20 @@ def early_end(address: Address, error: OSError, during: str) -> Failure:
     )
 
 
-def login_advice(settings: Mapping[str, str]) -> str | None:
-    """Advice if a broker answers ApiVersions and hangs up at the next request, as a port with SASL does."""
+def sasl_advice(settings: Mapping[str, str]) -> str | None:
+    """Return advice for a broker that responds to ApiVersions but disconnects at the next request, as a SASL port
+    does.
+    """
     protocol = settings.get("security.protocol", "PLAINTEXT").upper()
     if protocol.startswith("SASL"):
         return None
     return f"This port may require SASL: set security.protocol=SASL_{protocol}, sasl.mechanism and sasl.jaas.config."
 
 
-def _log_in(settings: Mapping[str, str], address: Address) -> "LogIn":
+def _start_sasl(settings: Mapping[str, str], address: Address) -> "LogIn":
     from kcli.client.connection import sasl  # as below
 
-    return sasl.log_in(settings, address[0])
+    return sasl.start_authentication(settings, address[0])
 
 
 def _tls_context(settings: Mapping[str, str]) -> "ssl.SSLContext":
@@ -148,7 +150,7 @@ def _reason_text(reason: str) -> str:
 
 
 def _buffer_sizes(settings: Mapping[str, str]) -> dict[int, int]:
-    """The configured sizes. Without a setting, and with -1, the system chooses."""
+    """Return the configured socket buffer sizes by socket option. Unset configs and -1 are left to the system."""
     sizes = {}
     for name, option in BUFFERS.items():
         text = settings.get(name, "-1").strip()
@@ -165,7 +167,7 @@ def _buffer_sizes(settings: Mapping[str, str]) -> dict[int, int]:
 def _connect(
     address: Address, deadline: Deadline, buffers: Mapping[int, int], tls_context: "ssl.SSLContext | None"
 ) -> socket.socket:
-    """With a `tls_context`, the socket is ready for its handshake."""
+    """Open a TCP connection. With a `tls_context`, the socket is wrapped and ready for its TLS handshake."""
     host, port = address
     try:
         # As bytes: with text, getaddrinfo imports the IDNA codec, which takes longer than connecting.
@@ -236,13 +238,13 @@ def _tls_failure(message: str, advice: str) -> NotAuthenticated:
 
 
 def _authenticate(
-    connected: socket.socket, settings: Mapping[str, str], login: "LogIn", address: Address, deadline: Deadline
+    connected: socket.socket, settings: Mapping[str, str], sasl_exchange: "LogIn", address: Address, deadline: Deadline
 ) -> int:
-    """Log in; returns for how many ms the login is valid, 0: unlimited."""
+    """Authenticate with SASL, and return the session lifetime in ms (0: unlimited)."""
     from kcli_protocol.messages.sasl_authenticate import SaslAuthenticateRequest, SaslAuthenticateResponse
     from kcli_protocol.messages.sasl_handshake import SaslHandshakeRequest, SaslHandshakeResponse
 
-    mechanism, conversation = login
+    mechanism, conversation = sasl_exchange
     broker = f"{address[0]}:{address[1]}"
     name = client_id(settings)
     lifetime_ms = 0
@@ -269,7 +271,7 @@ def _authenticate(
                 reason=f"Client SASL mechanism '{mechanism}' not enabled in the server, "
                 f"enabled mechanisms are [{', '.join(handshake.mechanisms)}]",
             )
-        # From version 1 on (Kafka 2.2), brokers return when the session ends.
+        # From version 1 on (Kafka 2.2), brokers return the session lifetime.
         version = min(1, versions.get(ApiKey.SASL_AUTHENTICATE, (0, 0))[1])
         start_s = time.monotonic()
         auth_bytes = next(conversation)  # this may request a token or a ticket
@@ -312,10 +314,10 @@ def request(connected: socket.socket, deadline: Deadline, key: int, version: int
 def _exchange(
     connected: socket.socket, deadline: Deadline, key: int, version: int, client_id: str, body: Buffer
 ) -> bytes:
-    """Send the body of a request and return that of its response."""
+    """Send the body of a request and return the body of its response."""
     send(connected, frames.request_frame(frames.RequestHeader(key, version, 0, client_id), body), deadline)
     size = frames.frame_size(receive(connected, frames.SIZE_BYTES, deadline))
-    if not frames.SIZE_BYTES <= size <= MAX_SASL_ANSWER_BYTES:
+    if not frames.SIZE_BYTES <= size <= MAX_SASL_RESPONSE_BYTES:
         raise ConnectionError(f"an answer of {size} bytes")
     response = memoryview(receive(connected, size, deadline))
     _, body_start = frames.decode_response_header(response, api.header_versions(key, version)[1])

@@ -8,7 +8,7 @@ from kcli_server.log.sync import SyncJob
 
 
 class BackgroundSyncs:
-    """A sync that fails fences its log: the next use of the log raises the error."""
+    """Syncs logs in a background thread. A failed sync fences its log: the next use of the log raises the error."""
 
     def __init__(self) -> None:
         self._thread = ThreadPoolExecutor(1)

@@ -63,9 +63,11 @@ def create_topics(
         max_partitions=sum(definition.num_partitions for definition in definitions.values()),
         ignores_case=ignores_case,
     )
-    for row in result.response.topics:
-        if row.error_code:
-            raise Rejected(ErrorCode(row.error_code), f"Topic {row.name} cannot be created here: {row.error_message}")
+    for topic in result.response.topics:
+        if topic.error_code:
+            raise Rejected(
+                ErrorCode(topic.error_code), f"Topic {topic.name} cannot be created here: {topic.error_message}"
+            )
     return apply_records(image, result.records)
 
 

@@ -1,6 +1,6 @@
 """A snapshot of the metadata that all nodes of a stopped cluster get, or none.
 
-It is written once in the cluster's folder, then copied to each node, and removed last. A node that starts with a
+It is written once in the cluster's directory, then copied to each node, and removed last. A node that starts with a
 snapshot beyond the end of its metadata log continues from there. If only some nodes had it, their logs would diverge,
 so no node starts before `install` has finished what a crash interrupted.
 """

@@ -51,7 +51,7 @@ class TopicDefinition(NamedTuple):
 
 
 class LocalLog(NamedTuple):
-    """The longest replica of a partition, and the epochs of its records, each with its first offset."""
+    """The offset range of a partition's longest replica, and its leader epochs, each with its start offset."""
 
     start: int = 0
     end: int = 0
@@ -128,18 +128,18 @@ class StoppedCluster:
         topic = self._image.topics.get(name)
         return None if topic is None else TopicDefinition(name, uuid_text(topic.topic_id), len(topic.partitions))
 
-    def leader_epoch(self, key: TopicPartition) -> int:
-        return self._image.topics[key.topic].partitions[key.partition].leader_epoch
+    def leader_epoch(self, tp: TopicPartition) -> int:
+        return self._image.topics[tp.topic].partitions[tp.partition].leader_epoch
 
-    def describe_log(self, key: TopicPartition) -> LocalLog:
-        log = self._longest_replica(key).logs.get(*key)
+    def describe_log(self, tp: TopicPartition) -> LocalLog:
+        log = self._longest_replica(tp).logs.get(*tp)
         if log is None:
             return LocalLog()
         return LocalLog(log.log_start_offset, log.leo, log.epochs.entries)
 
-    def last_record(self, key: TopicPartition, before: int) -> tuple[int, int] | None:
-        """The last offset of the last batch with records before an offset, and its leader epoch."""
-        log = self._longest_replica(key).logs.get(*key)
+    def last_record(self, tp: TopicPartition, before: int) -> tuple[int, int] | None:
+        """Return the last offset and leader epoch of the last non-empty batch before offset `before`, or None."""
+        log = self._longest_replica(tp).logs.get(*tp)
         offset = before - 1
         for _ in range(MAX_EMPTY_BATCHES):
             if log is None or offset < log.log_start_offset or not (data := log.read(offset, 1, before).data):
@@ -150,26 +150,28 @@ class StoppedCluster:
             offset = min(offset, head.base_offset) - 1
         return None
 
-    def open_transaction(self, key: TopicPartition) -> int | None:
-        """The first offset of a transaction without a marker in a partition that was written."""
-        log = self._writable[key]
+    def open_transaction(self, tp: TopicPartition) -> int | None:
+        """Return the first offset of the earliest open transaction in a partition opened for writing, or None."""
+        log = self._writable[tp]
         stable_offset = log.lso(log.leo)
         return stable_offset if stable_offset < log.leo else None
 
-    def _replicas(self, key: TopicPartition) -> list[StoppedNode]:
-        brokers = self._image.topics[key.topic].partitions[key.partition].replicas
+    def _replicas(self, tp: TopicPartition) -> list[StoppedNode]:
+        brokers = self._image.topics[tp.topic].partitions[tp.partition].replicas
         if nodes := [self._nodes[broker] for broker in brokers if broker in self._nodes]:
             return nodes
-        raise Failure(f"The brokers that had the replicas of {key} were removed from this cluster.")
+        raise Failure(f"The brokers that had the replicas of {tp} were removed from this cluster.")
 
-    def _longest_replica(self, key: TopicPartition) -> StoppedNode:
-        """Among equal ones, the preferred leader."""
+    def _longest_replica(self, tp: TopicPartition) -> StoppedNode:
+        """Return the node with the highest leader epoch and log end offset of a partition; the preferred leader wins
+        ties.
+        """
 
         def extent(node: StoppedNode) -> tuple[int, int]:
-            log = node.logs.get(*key)
+            log = node.logs.get(*tp)
             return (-1, 0) if log is None else (-1 if log.epochs.latest is None else log.epochs.latest, log.leo)
 
-        return max(self._replicas(key), key=extent)
+        return max(self._replicas(tp), key=extent)
 
     # -- changing the metadata, in memory until `save_metadata`
 
@@ -203,12 +205,14 @@ class StoppedCluster:
         return TopicPartition(OFFSETS_TOPIC, partition_for(group, len(self._image.topics[OFFSETS_TOPIC].partitions)))
 
     def choose_leaders(self, min_epochs: Mapping[TopicPartition, int]) -> None:
-        """Let the longest replica of each partition lead next, in a new leader epoch that is at least the given one."""
-        leaders = {key: (self._longest_replica(key).id, epoch) for key, epoch in min_epochs.items()}
+        """Make each partition's longest replica its next leader, with a new leader epoch of at least the given
+        minimum.
+        """
+        leaders = {tp: (self._longest_replica(tp).id, epoch) for tp, epoch in min_epochs.items()}
         self._image = metadata_changes.choose_leaders(self._image, leaders)
 
     def save_metadata(self) -> None:
-        """Call it once."""
+        """Write the changed metadata to all nodes as a snapshot. Call this only once."""
         ends = [node.metadata_end for node in self._nodes.values()]
         now_ms = self._clock.timestamp_ms()
         # Elections begin with epoch 1: in epoch 0 a log has no records.
@@ -222,12 +226,12 @@ class StoppedCluster:
 
     # -- changing logs
 
-    def truncate(self, key: TopicPartition, offset: int) -> None:
+    def truncate(self, tp: TopicPartition, offset: int) -> None:
         """Remove the records from `offset` on from all replicas, the longest last. Call it before `choose_leaders`."""
-        longest = self._longest_replica(key)
+        longest = self._longest_replica(tp)
         with self._changing_logs():
-            for node in sorted(self._replicas(key), key=lambda node: node is longest):
-                if (log := node.logs.get(*key)) is not None:
+            for node in sorted(self._replicas(tp), key=lambda node: node is longest):
+                if (log := node.logs.get(*tp)) is not None:
                     log.truncate_to(offset)
 
     def open_log(self, key: TopicPartition, start: int = 0) -> None:
@@ -240,14 +244,17 @@ class StoppedCluster:
                 settings = node.log_settings(self._image, topic.name)
                 directory = topic.partitions[key.partition].directory(node.id)
                 log = node.logs.create_log(*key, topic.topic_id, settings, directory, log_start=start)
-            elif log.topic_id is None:  # a crash came between its folder and its partition.metadata
+            elif log.topic_id is None:  # a crash came between its directory and its partition.metadata
                 log.assign_topic_id(topic.topic_id)
         self._writable[key] = log
         self.skip_to(key, start)
 
-    def skip_to(self, key: TopicPartition, offset: int) -> None:
-        """Let a log without records begin at a later offset. One with records gets a gap with the next append."""
-        log = self._writable[key]
+    def skip_to(self, tp: TopicPartition, offset: int) -> None:
+        """Move an empty log's start offset forward to `offset`.
+
+        A log with records gets a gap at the next append instead.
+        """
+        log = self._writable[tp]
         if log.log_start_offset == log.leo < offset:
             with self._changing_logs():
                 log.truncate_fully_and_start_at(offset, self._clock.timestamp_ms())
@@ -270,18 +277,18 @@ class StoppedCluster:
                 for node in self._nodes.values():
                     node.logs.checkpoint()
 
-    def extend_to(self, key: TopicPartition, end: int) -> None:
-        """Let a log end at a later offset, with a batch without records, as compaction leaves them."""
-        log = self._writable[key]
+    def extend_to(self, tp: TopicPartition, end: int) -> None:
+        """Advance a log's end offset to `end` by appending an empty batch, like those that compaction leaves."""
+        log = self._writable[tp]
         if log.leo < end:
-            self.append(key, build.empty(max(log.leo, end - build.MAX_OFFSET_DELTA), end, log.epochs.latest or 0))
+            self.append(tp, build.empty(max(log.leo, end - build.MAX_OFFSET_DELTA), end, log.epochs.latest or 0))
 
     def commit_offsets(self, group: str, offsets: Mapping[TopicPartition, CommittedOffset]) -> None:
         """Write committed offsets. The group's `offsets_partition` must have a chosen leader."""
-        key = self.offsets_partition(group)
+        tp = self.offsets_partition(group)
         now_ms = self._clock.timestamp_ms()
-        self.open_log(key)
-        log = self._writable[key]
+        self.open_log(tp)
+        log = self._writable[tp]
         records = []
         for (topic, partition), committed in offsets.items():
             stored = StoredOffset(*committed, now_ms, topic_id=self._image.topics[topic].topic_id)
@@ -289,5 +296,5 @@ class StoppedCluster:
         with self._changing_logs():
             for first in range(0, len(records), OFFSETS_PER_BATCH):
                 data = build.build(records[first : first + OFFSETS_PER_BATCH])
-                log.append(data, self.leader_epoch(key), now_ms, origin=AppendOrigin.COORDINATOR)
+                log.append(data, self.leader_epoch(tp), now_ms, origin=AppendOrigin.COORDINATOR)
             log.hw = log.leo

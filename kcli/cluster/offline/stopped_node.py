@@ -60,7 +60,10 @@ class StoppedNode:
         return self._snapshots.read(FIRST).records
 
     def read_image(self) -> Image:
-        """The metadata up to the end of its log. Raises Failure: it is damaged, or a snapshot could not replace it."""
+        """Return the metadata image at the end of the node's log.
+
+        Raises Failure if the log is corrupt or incomplete, or the quorum is dynamic (kraft.version 1).
+        """
         loaded = metadata_image.load_directory(self._metadata_folder)
         if loaded.troubles or not loaded.image.features:
             problem = loaded.troubles[0] if loaded.troubles else "it is incomplete"
@@ -99,7 +102,7 @@ class StoppedNode:
                 raise Failure(f"Cannot write {directory.path}: {directory.offline}.")
 
     def close(self, image: Image) -> None:
-        """Make the logs durable. The controller learns whether the broker's last run ended cleanly, as before."""
+        """Close the logs durably, preserving whether the broker's last run counts as a clean shutdown."""
         registration = image.brokers.get(self.id)
         has_never_run = registration is not None and not registration.end_points
         self.logs.close(registration.epoch if registration and has_never_run else self.logs.clean_epoch)

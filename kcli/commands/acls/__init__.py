@@ -48,7 +48,7 @@ class AclsRequest(NamedTuple):
 
 
 def check_options(given: Given) -> None:
-    """Kafka's rules of usage, in its order; --bootstrap-server has a default here."""
+    """Validate the options in the same order as Kafka's tool. Unlike there, --bootstrap-server has a default."""
     if given.has("bootstrap-server") and given.has("bootstrap-controller"):
         raise Usage("Only one of --bootstrap-server or --bootstrap-controller must be specified")
     if sum(map(given.has, ACTIONS)) != 1:

@@ -21,7 +21,7 @@ from kcli_protocol.errors import ErrorCode
 
 
 def add(admin: Admin, requested: Sequence[Acl], *, dry_run: bool) -> Report:
-    """Create ACLs. Those that a broker reports already are sent, too. Raises Refused."""
+    """Create the requested ACLs, also sending any that a broker already reports. Raises Refused."""
     acls = Acls(admin)
     exists = acls.read(requested)
     old = [acl for acl in requested if exists[acl]]
@@ -43,7 +43,7 @@ def add(admin: Admin, requested: Sequence[Acl], *, dry_run: bool) -> Report:
         # Kafka's tool does not send the ACLs that exist, so it needs no permission to create them.
         raise_first_error({acl: error for acl, error in errors.items() if not (exists[acl] and _is_denied(error))})
     except Refused:
-        # Kafka's tool says what it adds before it is refused.
+        # Kafka's tool says what it adds before it is rejected.
         print_message(text.removesuffix("\n"), on_stdout=True)
         raise
     return Report(text, data)
@@ -54,7 +54,7 @@ def _is_denied(error: Refused | None) -> bool:
 
 
 def _without_acls(admin: Admin, new: Sequence[Acl]) -> list[ResourcePattern]:
-    """Resources without ACLs, which everybody may be able to use until they get the first one."""
+    """Return the resources of `new` that have no ACL yet, and so may be open to all users until they get one."""
     if not new or authorizer.settings(admin).allows_if_no_acl is False:
         return []
     patterns = dict.fromkeys(acl.pattern for acl in new)
@@ -62,14 +62,14 @@ def _without_acls(admin: Admin, new: Sequence[Acl]) -> list[ResourcePattern]:
 
 
 def remove(admin: Admin, requested: plan.Entries, *, force: bool, dry_run: bool) -> Report:
-    """Delete ACLs, after a question for each resource. Raises Failure if there is no terminal to ask at."""
+    """Delete ACLs, after a prompt for each resource. Raises Failure if there is no terminal to prompt on."""
     filters = AclFilters(admin)
     matching = (filters.read if dry_run else filters.read_if_allowed)(plan.removals(requested))
     if not dry_run and not force:
         requested = {
-            pattern: rows
-            for pattern, rows in requested.items()
-            if confirmation.ask_as_kafka(render.question(pattern, rows))
+            pattern: entries
+            for pattern, entries in requested.items()
+            if confirmation.prompt_as_kafka(render.question(pattern, entries))
         }
     removals = plan.removals(requested)
     former = {removal: matching[removal] for removal in removals if removal in matching}

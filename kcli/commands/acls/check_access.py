@@ -63,7 +63,10 @@ def check(
 
 
 def _address(host: str) -> str:
-    """The host as brokers write it. A name is refused, because brokers compare only addresses."""
+    """Return the host address as brokers format it.
+
+    Raises Usage for a host name, since brokers compare only addresses.
+    """
     if host != EVERY and address(host) is None:
         raise Usage(f"--host {host}: this is not an IP address", "ACLs match client IP addresses, not host names.")
     return address(host) or host

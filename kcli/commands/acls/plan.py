@@ -31,7 +31,7 @@ Entries = dict[ResourcePattern, tuple[AclEntry, ...]]
 
 
 class ResourceOptions(NamedTuple):
-    """The options that name resources. `kcli acls check` lacks those with a default."""
+    """The options that select ACL resources. `kcli acls check` lacks the fields that have a default."""
 
     topic: tuple[str, ...]
     group: tuple[str, ...]
@@ -56,7 +56,7 @@ class EntryOptions(NamedTuple):
 
 
 def match(text: str) -> str:
-    """The type of a pattern, in upper case. Raises Failure: there is no such type."""
+    """Parse --resource-pattern-type to upper case. Raises Failure for an unknown type."""
     if text.upper() not in PATTERN_TYPES:
         message = f"Cannot parse argument '{text}' of option resource-pattern-type"
         raise Failure(message, f"Choose from {', '.join(PATTERN_TYPES).lower()}.")
@@ -82,7 +82,7 @@ def patterns(resources: ResourceOptions) -> tuple[ResourcePattern, ...]:
 
 
 def requested(resources: ResourceOptions, access: EntryOptions) -> Entries:
-    """The entries for each resource. A resource without entries stands for all that it has. Raises Usage, Failure."""
+    """Return the requested ACL entries of each resource; no entries means all of its ACLs. Raises Usage, Failure."""
     named_patterns = patterns(resources)
     entries_of: Entries = {}
     if access.producer:
@@ -93,13 +93,13 @@ def requested(resources: ResourceOptions, access: EntryOptions) -> Entries:
     if access.consumer:
         _add_entries(entries_of, named_patterns, access, CONSUMER_OPERATIONS)
     if not (access.producer or access.consumer):
-        rows = entries(access, [operation(word) for word in access.operation])
-        entries_of = dict.fromkeys(named_patterns, rows)
+        acl_entries = entries(access, [operation(word) for word in access.operation])
+        entries_of = dict.fromkeys(named_patterns, acl_entries)
     if not entries_of:
         raise Usage(NO_RESOURCE)
-    for pattern, rows in entries_of.items():
+    for pattern, acl_entries in entries_of.items():
         supported = ("ALL", *OPERATIONS[pattern.kind])
-        if any(row.operation not in supported for row in rows):
+        if any(entry.operation not in supported for entry in acl_entries):
             raise Usage(f"ResourceType {pattern.kind} only supports operations [{', '.join(supported)}]")
     return entries_of
 
@@ -112,39 +112,43 @@ def _add_entries(
 ) -> None:
     for pattern in patterns:
         if pattern.kind in operations:
-            rows = (*entries_of.get(pattern, ()), *entries(access, operations[pattern.kind]))
-            entries_of[pattern] = tuple(dict.fromkeys(rows))
+            acl_entries = (*entries_of.get(pattern, ()), *entries(access, operations[pattern.kind]))
+            entries_of[pattern] = tuple(dict.fromkeys(acl_entries))
 
 
 def operation(word: str) -> str:
     """Kafka's name of an operation that was typed like DescribeConfigs, in any case; other words are unchanged."""
-    names = {name.replace("_", ""): name for rows in OPERATIONS.values() for name in ("ALL", *rows)}
+    names = {name.replace("_", ""): name for operations in OPERATIONS.values() for name in ("ALL", *operations)}
     return names.get(word.strip().upper(), word)
 
 
 def entries(access: EntryOptions, operations: Iterable[str]) -> tuple[AclEntry, ...]:
     """The entries for these operations. Raises Failure: a principal has no type."""
-    rows = []
+    grants = []
     for permission, typed_principals, typed_hosts in (
         ("ALLOW", access.allow_principal, access.allow_host),
         ("DENY", access.deny_principal, access.deny_host),
     ):
         principals = [parse_principal(text) for text in typed_principals]
         hosts = [host.strip() for host in typed_hosts] or [EVERY]
-        rows += [(name, host, permission) for name in principals for host in hosts]
+        grants += [(name, host, permission) for name in principals for host in hosts]
     return tuple(
-        dict.fromkeys(AclEntry(name, host, word, permission) for name, host, permission in rows for word in operations)
+        dict.fromkeys(
+            AclEntry(name, host, word, permission) for name, host, permission in grants for word in operations
+        )
     )
 
 
 def unmatched_hosts(acls: Iterable[Acl]) -> dict[str, str | None]:
-    """Single hosts that match no client, each as brokers would write it; None if it is not an address."""
+    """Return the ACL hosts that can match no client, each with its brokers' spelling, or None if it is not an
+    address.
+    """
     hosts = dict.fromkeys(acl.entry.host for acl in acls if acl.entry.host != EVERY and not is_range(acl.entry.host))
     return {host: normalized for host in hosts if (normalized := address(host)) != host}
 
 
 def literal_stars(acls: Iterable[Acl]) -> list[ResourcePattern]:
-    """Resources whose names contain a star that is no wildcard: only the whole name * means all."""
+    """Return the resources whose names contain a literal *; only the whole name * is a wildcard."""
     patterns = dict.fromkeys(acl.pattern for acl in acls)
     return [
         pattern
@@ -156,21 +160,23 @@ def literal_stars(acls: Iterable[Acl]) -> list[ResourcePattern]:
 
 
 def check_add(resources: ResourceOptions) -> None:
-    """Refuse the pattern types that only filters can have."""
+    """Reject the pattern types that only filters can have."""
     pattern_type = match(resources.resource_pattern_type)
     if pattern_type in ("ANY", "MATCH"):
         raise Usage(f"A '--resource-pattern-type' value of '{pattern_type}' is not valid when adding acls.")
 
 
 def additions(entries_of: Entries) -> tuple[Acl, ...]:
-    """The ACLs to add. Raises Usage if no principal is named."""
+    """Return the ACLs to add. Raises Usage if no principal is specified."""
     if not all(entries_of.values()):
         raise Usage(NO_PRINCIPAL)
-    return tuple(Acl(pattern, entry) for pattern, rows in entries_of.items() for entry in rows)
+    return tuple(Acl(pattern, entry) for pattern, acl_entries in entries_of.items() for entry in acl_entries)
 
 
 def removals(entries_of: Entries) -> tuple[AclRemoval, ...]:
-    return tuple(AclRemoval(pattern, entry) for pattern, rows in entries_of.items() for entry in rows or (None,))
+    return tuple(
+        AclRemoval(pattern, entry) for pattern, acl_entries in entries_of.items() for entry in acl_entries or (None,)
+    )
 
 
 def others(removals: Iterable[AclRemoval], existing: Mapping[ResourcePattern, Iterable[Acl]]) -> tuple[Acl, ...]:
@@ -193,12 +199,12 @@ def by_pattern(acls: Iterable[Acl]) -> dict[ResourcePattern, list[AclEntry]]:
     return entries_of
 
 
-def of_data(rows: Iterable[Mapping[str, str]]) -> tuple[Acl, ...]:
-    """The ACLs in an entry of the journal."""
+def of_data(items: Iterable[Mapping[str, str]]) -> tuple[Acl, ...]:
+    """Parse the ACLs in a journal entry."""
     return tuple(
         Acl(
-            ResourcePattern(row["resourceType"], row["resourceName"], row["patternType"]),
-            AclEntry(row["principal"], row["host"], row["operation"], row["permissionType"]),
+            ResourcePattern(item["resourceType"], item["resourceName"], item["patternType"]),
+            AclEntry(item["principal"], item["host"], item["operation"], item["permissionType"]),
         )
-        for row in rows
+        for item in items
     )

@@ -1,4 +1,4 @@
-"""ACLs as kafka-acls.sh prints them, with Java's texts for patterns and entries, and kcli's own lines about them."""
+"""Formats ACLs as kafka-acls.sh does, with Java's notation for patterns and entries, and kcli's own ACL messages."""
 
 from collections.abc import Iterable, Mapping, Sequence
 
@@ -30,8 +30,8 @@ def _entry(entry: AclEntry) -> str:
     return f"(principal={entry.principal}, host={host}, operation={operation}, permissionType={permission})"
 
 
-def _entries(rows: Iterable[AclEntry]) -> str:
-    return "\n".join(f"\t{_entry(entry)}" for entry in rows)
+def _entries(acl_entries: Iterable[AclEntry]) -> str:
+    return "\n".join(f"\t{_entry(entry)}" for entry in acl_entries)
 
 
 def existing(acls: Iterable[Acl]) -> str:
@@ -42,13 +42,15 @@ def existing(acls: Iterable[Acl]) -> str:
 
 def adding(entries: Entries) -> str:
     return "".join(
-        f"Adding ACLs for resource `{_pattern(pattern)}`: \n {_entries(rows)}\n\n" for pattern, rows in entries.items()
+        f"Adding ACLs for resource `{_pattern(pattern)}`: \n {_entries(acl_entries)}\n\n"
+        for pattern, acl_entries in entries.items()
     )
 
 
 def listing(entries: Entries) -> str:
     return "".join(
-        f"Current ACLs for resource `{_pattern(pattern)}`:\n{_entries(rows)}\n\n" for pattern, rows in entries.items()
+        f"Current ACLs for resource `{_pattern(pattern)}`:\n{_entries(acl_entries)}\n\n"
+        for pattern, acl_entries in entries.items()
     )
 
 
@@ -56,19 +58,17 @@ def of_principal(principal: str, entries: Entries) -> str:
     return f"ACLs for principal `{principal}`\n{listing(entries)}"
 
 
-def question(pattern: ResourcePattern, rows: Sequence[AclEntry]) -> str:
-    """The question before ACLs are removed."""
-    if not rows:
+def question(pattern: ResourcePattern, acl_entries: Sequence[AclEntry]) -> str:
+    """Return the confirmation prompt for removing the ACLs of a resource."""
+    if not acl_entries:
         return f"Are you sure you want to delete all ACLs for resource filter `{_pattern(pattern)}`? (y/n)"
-    return (
-        f"Are you sure you want to remove ACLs: \n {_entries(rows)}\n from resource filter `{_pattern(pattern)}`? (y/n)"
-    )
+    return f"Are you sure you want to remove ACLs: \n {_entries(acl_entries)}\n from resource filter `{_pattern(pattern)}`? (y/n)"
 
 
 def removing(entries: Entries) -> str:
     return "".join(
-        f"Removing ACLs for resource `{_pattern(pattern)}`: \n {_entries(rows)}\n\n"
-        for pattern, rows in entries.items()
+        f"Removing ACLs for resource `{_pattern(pattern)}`: \n {_entries(acl_entries)}\n\n"
+        for pattern, acl_entries in entries.items()
     )
 
 
@@ -78,7 +78,7 @@ def undo_lines(added: Iterable[Acl], removed: Iterable[Acl]) -> list[str]:
 
 
 def others(acls: Sequence[Acl]) -> list[str]:
-    """Similar ACLs, and the options that name them."""
+    """Return lines that list similar ACLs, and the --operation options that select them."""
     if not acls:
         return []
     operations = dict.fromkeys(_typed(acl.entry.operation) for acl in acls)
@@ -129,7 +129,7 @@ def ignored_range(host: str) -> str:
 
 
 def literal_star(pattern: ResourcePattern) -> str:
-    """The warning for a star that is no wildcard, with the options for all names that begin alike."""
+    """Return the warning for a literal * in a resource name, with the options that match a prefix instead."""
     start = pattern.name.rstrip("*")
     if not start:
         return "With --resource-pattern-type prefixed, * matches only names that start with *. Omit it to match all."
@@ -141,13 +141,16 @@ def literal_star(pattern: ResourcePattern) -> str:
 
 
 def outlook(action: str, entries: Entries) -> str:
-    """The result of a dry run, whose action is added or removed."""
+    """Format the result of a dry run. `action` is "added" or "removed"."""
     rows = "".join(f"{_pattern(pattern)}\n{_entries(rows)}\n" for pattern, rows in entries.items())
     return f"These would be {action}:\n{rows}Nothing was changed.\n" if rows else f"Nothing would be {action}.\n"
 
 
 def verdict(question: AccessQuestion, verdict: AccessVerdict, remedy: str) -> str:
-    """The answer to a question, with the reason. `remedy` is the command that adds the missing ACL."""
+    """Format the result of an authorization check, with its reason.
+
+    `remedy` is the command that adds the missing ACL.
+    """
     operation = f"{question.operation} {question.kind} {question.name}"
     operation += "" if question.host == EVERY else f" from {question.host}"
     deciding = f"{_pattern(verdict.by.pattern)} {_entry(verdict.by.entry)}" if verdict.by else ""
@@ -163,23 +166,23 @@ def verdict(question: AccessQuestion, verdict: AccessVerdict, remedy: str) -> st
             f"authorizer of this cluster ({AUTHORIZER}) may have other rules, too.\n"
         )
     by_acls = verdict.allowed or (verdict.by is not None and verdict.by.entry.permission == "ALLOW")
-    answer = f"{question.principal} {'may' if by_acls else 'may NOT'} {operation}"
+    sentence = f"{question.principal} {'may' if by_acls else 'may NOT'} {operation}"
     if verdict.hosts:
         unusual = [host for host, allowed in verdict.hosts.items() if allowed != by_acls]
         exceptions = [host for host, allowed in verdict.hosts.items() if allowed == by_acls]
-        answer += f", {'but not' if by_acls else 'except'} from {few_of(unusual)}"
-        answer += f" (without {few_of(exceptions)})" if exceptions else ""
+        sentence += f", {'but not' if by_acls else 'except'} from {few_of(unusual)}"
+        sentence += f" (without {few_of(exceptions)})" if exceptions else ""
     if SUPER_USERS in verdict.unknown:
-        answer += f", unless it is one of {SUPER_USERS}, which brokers do not report"
+        sentence += f", unless it is one of {SUPER_USERS}, which brokers do not report"
     if reason:
-        return f"{answer}: {reason}\n"
+        return f"{sentence}: {reason}\n"
     if verdict.hosts:
-        return f"{answer}: no ACL allows it\n"
-    return f"{answer}: no ACL allows it. This one would:\n  {remedy}\n"
+        return f"{sentence}: no ACL allows it\n"
+    return f"{sentence}: no ACL allows it. This one would:\n  {remedy}\n"
 
 
 def verdict_data(question: AccessQuestion, verdict: AccessVerdict) -> dict[str, object]:
-    """For --output json."""
+    """Return the result of an authorization check for --output json."""
     return {
         "principal": question.principal,
         "host": question.host,
@@ -195,7 +198,7 @@ def verdict_data(question: AccessQuestion, verdict: AccessVerdict) -> dict[str, 
 
 
 def data(acls: Iterable[Acl]) -> list[dict[str, object]]:
-    """For --output json, and for the journal."""
+    """Return ACLs as JSON data, for --output json and for the journal."""
     return [
         {
             "resourceType": pattern.kind,

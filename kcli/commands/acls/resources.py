@@ -10,13 +10,13 @@ from kcli.commands.acls import plan, render
 from kcli.errors import Refused
 
 JOURNAL = journal_of_changes("acls")
-# For more resources than this, one request for all ACLs of a principal is quicker than one for each.
+# For more resources than this, one request for all ACLs of a principal is quicker than a request per resource.
 MAX_DESCRIBED_PATTERNS = 20
 MatchingAcls = Mapping[AclRemoval, frozenset[Acl]]
 
 
 class Acls(ClusterResources[Acl, bool]):
-    """The value is whether an ACL exists."""
+    """ACLs as the resources of a change. Each key is an ACL, and its value is whether the ACL exists."""
 
     journal = JOURNAL
 
@@ -54,7 +54,7 @@ class Acls(ClusterResources[Acl, bool]):
 
 
 class AclFilters(ClusterResources[AclRemoval, frozenset[Acl]]):
-    """The key is a filter as it was typed, and the value has the ACLs that match it."""
+    """ACL filters as the resources of a change. Each key is a filter as typed, and its value is the matching ACLs."""
 
     journal = JOURNAL
 
@@ -80,14 +80,16 @@ class AclFilters(ClusterResources[AclRemoval, frozenset[Acl]]):
         return _filter_name(key)
 
     def removed(self, former: MatchingAcls) -> list[Acl]:
-        """The ACLs in the controller's response, and those that were read: a repeated request finds none of them."""
+        """Return the removed ACLs: from the DeleteAcls response, and from the earlier read, since a retry matches
+        none.
+        """
         return sorted({acl for matching in (former, self._removed) for acls in matching.values() for acl in acls})
 
     def to_entry(self, former: MatchingAcls, new: MatchingAcls) -> Document | None:
         return {"former": render.data(acls), "new": []} if (acls := self.removed(former)) else None
 
     def from_entry(self, entry: ChangeEntry) -> tuple[MatchingAcls, MatchingAcls]:
-        """An entry has single ACLs, each of which is also a filter."""
+        """Return the ACLs before and after a journal entry, using each single ACL as its own filter."""
         former, new = (
             {AclRemoval(*acl): frozenset([acl] if exists else []) for acl, exists in side.items()}
             for side in Acls(self.admin).from_entry(entry)

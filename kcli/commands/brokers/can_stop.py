@@ -1,4 +1,4 @@
-"""kcli brokers can-stop: whether clients could go on working without some brokers or controllers."""
+"""kcli brokers can-stop: check whether clients could keep working without certain brokers or controllers."""
 
 from collections.abc import Sequence
 from typing import NamedTuple
@@ -67,7 +67,7 @@ def _report(outage: Outage, snapshot: Snapshot, racks: Sequence[str], *, has_wai
     if racks and outage.quorum and (separate := {*outage.quorum.voters} - brokers - {*outage.nodes}):
         names = outage_text.node_names(separate, "controller")
         advice.append(f"The cluster does not report the rack of {names}. If any of them will also stop, add their ids.")
-    if not all(row.can_recover for row in outage.partitions):
+    if not all(partition.can_recover for partition in outage.partitions):
         advice.append("Waiting will not help. Add replicas with 'kcli reassign set-rf', or move them with 'drain'.")
     elif not outage.can_recover:
         advice.append(

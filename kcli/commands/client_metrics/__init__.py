@@ -39,16 +39,16 @@ KIND = "client-metrics"
 SOURCE = "DYNAMIC_CLIENT_METRICS_CONFIG"
 
 
-def check_options(given: Given) -> None:
-    """Kafka's rules of usage, in its order."""
-    if given.has("received"):
-        given.forbid("received", *ACTIONS, "name", "generate-name", "interval", "match", "dry-run")
+def check_options(given_options: Given) -> None:
+    """Check the options against the usage rules of Kafka's tool, in the same order."""
+    if given_options.has("received"):
+        given_options.forbid("received", *ACTIONS, "name", "generate-name", "interval", "match", "dry-run")
         return
-    if sum(map(given.has, ACTIONS)) != 1:
+    if sum(map(given_options.has, ACTIONS)) != 1:
         raise Usage("Command must include exactly one action: --alter, --delete, --describe or --list.")
-    given.forbid("list", "name", "generate-name", "interval", "match", "metrics")
-    given.forbid("describe", "generate-name", "interval", "match", "metrics")
-    given.forbid("delete", "generate-name", "interval", "match", "metrics")
+    given_options.forbid("list", "name", "generate-name", "interval", "match", "metrics")
+    given_options.forbid("describe", "generate-name", "interval", "match", "metrics")
+    given_options.forbid("delete", "generate-name", "interval", "match", "metrics")
 
 
 @click.command(
@@ -115,14 +115,14 @@ def command(
 
 
 def _received(admin: Admin, prefixes: str | None) -> Report:
-    answers = [admin.read_telemetry(broker.id) for broker in admin.describe_cluster().brokers]
-    if all(pushes is None for pushes in answers):
+    responses = [admin.read_telemetry(broker.id) for broker in admin.describe_cluster().brokers]
+    if all(pushes is None for pushes in responses):
         raise Setup(
             "These brokers do not report the metrics that clients send.",
             "kcli's own brokers do, if there is a subscription:",
             command=("client-metrics", "--alter", "--name", "all", "--metrics", "*"),
         )
-    latest = plan.latest(push for pushes in answers for push in pushes or ())
+    latest = plan.latest(push for pushes in responses for push in pushes or ())
     readable: list[tuple[ClientTelemetry, list[ClientMetric]]] = []
     unreadable: list[tuple[ClientTelemetry, Failure]] = []
     for push in latest:
@@ -140,20 +140,22 @@ def _received(admin: Admin, prefixes: str | None) -> Report:
 
 def _settings(admin: Admin, name: str) -> tuple[Setting, ...]:
     resource = ConfigResource(KIND, name)
-    answer = admin.describe_configs([resource])[resource]
-    if isinstance(answer, Refused):
-        raise answer
-    return answer
+    result = admin.describe_configs([resource])[resource]
+    if isinstance(result, Refused):
+        raise result
+    return result
 
 
 def _describe(admin: Admin, name: str | None) -> Report:
     names = admin.list_config_resources(KIND)
     if name is not None and name not in names:
-        return Report(render.nobody(name), {"subscriptions": []}, failed=True)
-    subscriptions = {row: sorted(_settings(admin, row)) for row in (names if name is None else [name])}
-    text = "".join(render.description(row, settings) for row, settings in subscriptions.items())
+        return Report(render.not_found(name), {"subscriptions": []}, failed=True)
+    subscriptions = {
+        subscription: sorted(_settings(admin, subscription)) for subscription in (names if name is None else [name])
+    }
+    text = "".join(render.description(subscription, settings) for subscription, settings in subscriptions.items())
     data = [
-        {"name": row, "settings": {setting.name: setting.value for setting in settings}}
-        for row, settings in subscriptions.items()
+        {"name": subscription, "settings": {setting.name: setting.value for setting in settings}}
+        for subscription, settings in subscriptions.items()
     ]
     return Report(text, {"subscriptions": data})

@@ -1,6 +1,6 @@
 """The metrics that clients send in OTLP (KIP-714): names, tags and values of gauges and sums.
 
-Only the needed fields are read, which spares the OTLP libraries as a dependency.
+Only the needed fields are read, which avoids a dependency on the OTLP libraries.
 Source: opentelemetry/proto/metrics/v1/metrics.proto; the encoding of protobuf.
 """
 
@@ -16,7 +16,7 @@ from kcli_protocol.records.compression import TooLarge, decompress
 
 VARINT, FIXED_64, LENGTH, FIXED_32 = 0, 1, 2, 5
 SIZES = {FIXED_64: 8, FIXED_32: 4}
-# The field numbers of ResourceMetrics in the message, of ScopeMetrics in those, and of Metric in those.
+# The field numbers of the nested messages ResourceMetrics, ScopeMetrics and Metric, outermost first.
 RESOURCES, SCOPES, METRICS = (1, 2, 2)
 NAME, GAUGE, SUM = 1, 5, 7
 POINTS, DOUBLE, INTEGER, TAGS = 1, 4, 6, 7
@@ -60,8 +60,8 @@ def _tag(pair: bytes) -> tuple[str, str]:
     return key, text.decode() if isinstance(text, bytes) else str(text)
 
 
-def _fields_numbered(data: bytes, wanted: int) -> list[bytes]:
-    return [value for number, value in _fields(data) if number == wanted and isinstance(value, bytes)]
+def _fields_numbered(data: bytes, field_number: int) -> list[bytes]:
+    return [value for number, value in _fields(data) if number == field_number and isinstance(value, bytes)]
 
 
 def _fields(data: bytes) -> Iterator[Field]:

@@ -21,7 +21,7 @@ def check(name: str | None, *, alter: bool, delete: bool, generated: bool, inter
 
 
 def settings(interval: str | None, match: str | None, metrics: str | None) -> dict[str, str | None]:
-    """The settings to change; None restores the default, as an empty value does."""
+    """Return the configs to change. An empty option value becomes None, which restores the default."""
     typed = dict(zip(CONFIGS, (interval, match, metrics), strict=True))
     return {name: value or None for name, value in typed.items() if value is not None}
 
@@ -31,13 +31,13 @@ def changes(settings: Mapping[str, str | None]) -> tuple[SettingChange, ...]:
 
 
 def latest(pushes: Iterable[ClientTelemetry]) -> list[ClientTelemetry]:
-    """The last metrics of each client, by the clients' names."""
+    """Return the latest telemetry push of each client instance, sorted by client id."""
     by_instance = {push.instance: push for push in sorted(pushes)}
     return sorted(by_instance.values(), key=lambda push: (push.client_id, push.instance))
 
 
 def with_prefixes(metrics: Iterable[ClientMetric], text: str | None) -> list[ClientMetric]:
-    """The metrics whose names begin with one of these prefixes; all if there are none."""
+    """Return the metrics whose names begin with one of the comma-separated prefixes, or all without prefixes."""
     prefixes = tuple(filter(None, (text or "").split(",")))
     matching = (metric for metric in metrics if not prefixes or metric.name.startswith(prefixes))
     return sorted(matching, key=lambda metric: metric[:2])

@@ -8,7 +8,7 @@ from kcli.client.model.telemetry import ClientMetric, ClientTelemetry
 
 
 def listing(names: Sequence[str]) -> str:
-    """An empty line if there are none."""
+    """Format subscription names one per line; without names, return an empty line."""
     return "\n".join(names) + "\n"
 
 
@@ -17,7 +17,7 @@ def description(name: str, settings: Iterable[Setting]) -> str:
     return f"Client metrics configs for {name} are:\n{rows}"
 
 
-def nobody(name: str) -> str:
+def not_found(name: str) -> str:
     return f"The client metric resource {name} doesn't exist and doesn't have dynamic config.\n"
 
 
@@ -28,7 +28,7 @@ def changed(name: str, *, deleted: bool, dry_run: bool) -> str:
 
 
 def received(clients: Sequence[tuple[ClientTelemetry, Sequence[ClientMetric]]]) -> str:
-    """The metrics of each client."""
+    """Format the metrics of each client as text."""
     texts = [_metrics(push, metrics) for push, metrics in clients]
     return "".join(texts) or "No client has sent metrics in the last minutes.\n"
 
@@ -50,7 +50,7 @@ def unreadable(push: ClientTelemetry, message: str) -> dict[str, Any]:
 
 
 def client(push: ClientTelemetry, metrics: Sequence[ClientMetric]) -> dict[str, Any]:
-    """For --output json."""
+    """Return a client and its metrics for --output json."""
     return {
         "clientInstanceId": push.instance,
         "clientId": push.client_id,

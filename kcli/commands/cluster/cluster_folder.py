@@ -77,7 +77,7 @@ def _local_names(ctx: click.Context, incomplete: str, list_names: completed_name
 
 
 def cluster_at(path: str | None) -> LocalCluster:
-    """The cluster of --dir; it need not exist yet. Raises Failure: the folder cannot be used."""
+    """The cluster of --dir; it need not exist yet. Raises Failure: the directory cannot be used."""
     if path == "":  # from a variable that is not set: it must not mean the default cluster
         raise Failure("--dir is empty.", "Is a shell variable unset?")
     return LocalCluster(default_path() if path is None else path)
@@ -89,31 +89,37 @@ def existing_cluster(path: str | None) -> LocalCluster:
     if not cluster.folders():
         raise Failure(
             f"There is no cluster in {cluster.path}.",
-            f"Create one with: kcli cluster up{local.dir_option(cluster)}\n{other_target('')}".rstrip("\n"),
+            f"Create one with: kcli cluster up{local.dir_option(cluster)}\n{other_target_note('')}".rstrip("\n"),
         )
     return cluster
 
 
 def cluster_under_test(path: str | None) -> LocalCluster:
-    """The same for commands that start and stop no node: in the container image, they also work on its server."""
+    """Return the cluster of --dir, or in the container image its own server.
+
+    For commands that start and stop no node.
+    """
     is_default_missing = path is None and not cluster_at(None).folders()
     return (is_default_missing and container_node.container_cluster()) or existing_cluster(path)
 
 
 def cluster_to_change(path: str | None) -> LocalCluster:
-    """The cluster of --dir, for a change of its data or its nodes. Raises Failure, also if a context forbids that."""
+    """Return the cluster of --dir, for a change to its data or nodes.
+
+    Raises Failure if it is missing or a context forbids that.
+    """
     cluster = existing_cluster(path)
     approve_change(cluster)
     return cluster
 
 
 def approve_change(cluster: LocalCluster) -> None:
-    """Return if the data or the nodes of an existing cluster may be changed. Raises ChangeRefused."""
+    """Raise ChangeRefused unless the data and nodes of an existing cluster may be changed."""
     protection.approve_cluster(next(filter(None, (folder.cluster_id for folder in cluster.folders())), None))
 
 
-def other_target(bootstrap: str) -> str:
-    """A line for users who have chosen another cluster for their commands; else empty.
+def other_target_note(bootstrap: str) -> str:
+    """Return a note if the user's other commands connect to a different cluster, otherwise an empty string.
 
     bootstrap  the addresses of this cluster
     """
@@ -139,7 +145,9 @@ def chosen_nodes(cluster: LocalCluster, ids: Sequence[int]) -> list[NodeFolder]:
 
 
 def report(cluster: LocalCluster, text: str, **more_data: object) -> Report:
-    """The report of a command that changed nodes: a text, or the new state as data, with further fields."""
+    """Return the report of a command that changed nodes: `text`, or as data the cluster's new status plus
+    `more_data`.
+    """
     known_clusters.note_cluster(cluster)
     rows = local.node_rows(cluster)
     bootstrap = node_settings.bootstrap_servers([row.node for row in rows])
@@ -148,6 +156,8 @@ def report(cluster: LocalCluster, text: str, **more_data: object) -> Report:
 
 
 def _note_on_default_cluster(cluster: LocalCluster, bootstrap: str, text: str) -> str | None:
-    """Which cluster a command without --dir has changed, if other commands use another and `text` lacks that."""
-    other = other_target(bootstrap) if click.get_current_context().params.get("path") is None else ""
-    return f"This is the local cluster in {cluster.path}. {other.rstrip()}" if other and other not in text else None
+    """Return a note on which cluster a command without --dir changed, if other commands use another and `text` omits
+    that.
+    """
+    note = other_target_note(bootstrap) if click.get_current_context().params.get("path") is None else ""
+    return f"This is the local cluster in {cluster.path}. {note.rstrip()}" if note and note not in text else None

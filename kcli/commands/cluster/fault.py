@@ -1,4 +1,4 @@
-"""kcli cluster fault: let chosen requests of clients fail."""
+"""kcli cluster fault: make selected client requests fail."""
 
 from collections.abc import Sequence
 from typing import Any
@@ -107,11 +107,11 @@ def _is_given(value: object) -> bool:
     return value is not None and value is not False and value != ()
 
 
-def _add(cluster: LocalCluster, given: Any) -> Report:
-    requests = split_requests(given.pop("request"))
-    given |= {name: seconds_of(f"--{name}", given[name]) for name in ("delay", "throttle")}
-    given["probability"] = _probability(given["probability"])
-    rule = faults.add_rule(cluster, faults.make_rule(cluster, requests, given))
+def _add(cluster: LocalCluster, rule_options: Any) -> Report:
+    requests = split_requests(rule_options.pop("request"))
+    rule_options |= {name: seconds_of(f"--{name}", rule_options[name]) for name in ("delay", "throttle")}
+    rule_options["probability"] = _probability(rule_options["probability"])
+    rule = faults.add_rule(cluster, faults.make_rule(cluster, requests, rule_options))
     folder_option = local.dir_option(cluster)
     text = f"Fault {rule.id}: {fault_text.rule_text(rule)}.\n"
     if not any(folder.is_alive for folder in cluster.folders()):

@@ -8,7 +8,7 @@ import click
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.node_folder import PAUSED, RUNNING
 from kcli.command_line import argparse4j, dry_runs, options
-from kcli.command_line.confirmation import ask
+from kcli.command_line.confirmation import prompt_yes_no
 from kcli.command_line.conventions import NOTHING_CHANGED
 from kcli.command_line.prompts import can_prompt
 from kcli.commands.cluster import cluster_folder
@@ -81,12 +81,12 @@ def compact(
         return dry_runs.report(f"{'apply the retention of' if retention else 'compact'} {topic}" for topic in topics)
     approve_change(cluster)
     text = ""
-    rows = []
+    partitions = []
     for (topic, index), (start, end) in log_cleanup.clean_up(cluster, topics, policy, timeout_s).items():
         text += f"{topic}-{index} begins at offset {start}" if retention else f"{topic}-{index} is compacted"
         text += f"; its end offset is {end}.\n"
-        rows.append({"topic": topic, "partition": index, "startOffset": start, "endOffset": end})
-    return Report(text, {"cleanupPolicy": policy, "partitions": rows})
+        partitions.append({"topic": topic, "partition": index, "startOffset": start, "endOffset": end})
+    return Report(text, {"cleanupPolicy": policy, "partitions": partitions})
 
 
 @click.command(cls=argparse4j.Tool, examples=RESET_EXAMPLES)
@@ -112,7 +112,7 @@ def reset(
         return dry_runs.report(_planned_reset(cluster, has_manifest=initial_manifest is not None))
     approve_change(cluster)
     with cluster.locked():
-        if not yes and can_prompt() and not ask(f"Delete {RESET_LOSSES}?", where=cluster.path):
+        if not yes and can_prompt() and not prompt_yes_no(f"Delete {RESET_LOSSES}?", where=cluster.path):
             raise Setup(NOTHING_CHANGED)
         revived = reset_cluster(cluster, timeout_s)
         if initial_manifest:
@@ -193,16 +193,16 @@ def wait(
     cluster = cluster_under_test(path)
     text = ""
     member_count = None
-    rows = None
+    partitions = None
     if members is not None or not consumed:
         state = waiting.wait_for_group(cluster, group, members, timeout_s)
         member_count = len(state.client_ids)
         text += f"Group '{group}' is {state.state} with {count_of(member_count, 'member')}.\n"
     if consumed:
         ends = waiting.wait_until_consumed(cluster, group, topics, timeout_s)
-        rows = [{"topic": topic, "partition": index, "endOffset": end} for (topic, index), end in ends.items()]
+        partitions = [{"topic": topic, "partition": index, "endOffset": end} for (topic, index), end in ends.items()]
         text += f"Group '{group}' has consumed all records of {count_of(len(ends), 'partition')}.\n"
-    return Report(text, {"group": group, "members": member_count, "consumed": rows})
+    return Report(text, {"group": group, "members": member_count, "consumed": partitions})
 
 
 def _wait_for_fault(cluster: LocalCluster, fault_id: int, times: int, timeout_s: float) -> Report:

@@ -15,7 +15,7 @@ from kcli.commands.cluster.cluster_folder import cluster_at
 from kcli.errors import SUCCESS, Failure
 
 CHECK_INTERVAL_S = 1.0
-CHECKS = 3  # in a row without a running node: one that is killed and started again is down for a moment
+CHECKS = 3  # consecutive checks without a running node; a node that is killed and restarted is down briefly
 
 
 def foreground_option(start: Callable[..., int]) -> Callable[..., int]:
@@ -40,7 +40,7 @@ def foreground_option(start: Callable[..., int]) -> Callable[..., int]:
 
 
 def _wait_for_nodes(cluster: LocalCluster) -> None:
-    """Return when all nodes have been stopped. Raises Failure: one has crashed, and none runs."""
+    """Wait until all nodes have stopped. Raises Failure if one of them crashed."""
     checks = 0
     while checks < CHECKS:
         time.sleep(CHECK_INTERVAL_S)

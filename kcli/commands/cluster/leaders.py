@@ -1,4 +1,6 @@
-"""kcli cluster leader, coordinator: which broker has this role in a local cluster; move it to another one."""
+"""kcli cluster leader, coordinator: show which broker has this role in a local cluster, or move it to another
+broker.
+"""
 
 from functools import partial
 

@@ -36,12 +36,12 @@ def selection_options(function: Function) -> Function:
 
 
 def split_requests(values: Iterable[str]) -> list[str]:
-    """The names in the values of --request, each of which may have several, with commas."""
+    """Split the comma-separated values of --request into request names."""
     return [name for value in values for name in value.split(",")]
 
 
 def seconds_of(option: str, text: str | None) -> float | None:
-    """The seconds of a duration that was typed for an option; None if it was not given. Raises Usage."""
+    """Parse an option's duration into seconds, or return None if the option was not specified. Raises Usage."""
     try:
         return None if text is None else parse_duration_ms(text) / 1000
     except ValueError:

@@ -86,9 +86,9 @@ def requests(
 
 
 def _watch(recording: Recording, duration_s: float, signals: Sequence[int]) -> Iterator[RecordedRequest]:
-    """The requests as they end, with one more look after the time is over or a signal has come.
+    """Yield requests as they complete, with one last poll after the time is over or a signal has arrived.
 
-    The first gap among them is reported.
+    A warning is printed the first time that requests are lost.
     """
     polling = Polling(duration_s, POLL_S)
     while True:

@@ -48,9 +48,9 @@ def rolling_restart(timeout_s: int, path: str | None) -> Report:
 
 
 def _in_restart_order(cluster: LocalCluster) -> list[NodeFolder]:
-    """The nodes in the order of their restarts.
+    """Return the nodes in restart order: by id, with the active controller last.
 
-    Raises Failure if one does not run, so that a restart of another one would leave two nodes down.
+    Raises Failure if a node is not running, since restarting another would leave two nodes down.
     """
     folders = cluster.folders()
     for folder in folders:
@@ -64,7 +64,7 @@ def _in_restart_order(cluster: LocalCluster) -> list[NodeFolder]:
 
 
 def _restart(nodes: Sequence[LocalNode], folder: NodeFolder, progress_text: str, timeout_s: int) -> None:
-    """Restart one node when the cluster can do without it, and wait for it. Interrupted, it starts the node again.
+    """Restart one node once that is safe, and wait until it has caught up. On an interrupt, the node is still started.
 
     Raises Failure: the node does not start, or the cluster is not healthy in time.
     """

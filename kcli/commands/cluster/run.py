@@ -1,4 +1,4 @@
-"""kcli cluster run: a cluster for as long as a command runs. It is the fixture of pytest, for any language."""
+"""kcli cluster run: a cluster that lives as long as a command runs. It is like the pytest fixture, for any language."""
 
 import os
 import secrets
@@ -27,7 +27,7 @@ from kcli.commands.cluster.startup import ClusterOptions, cluster_options, start
 from kcli.errors import SUCCESS, Failure, Usage
 from kcli.printing import print_message
 
-# The command's variable for each config of librdkafka.
+# The environment variable that passes each librdkafka config to the command.
 CLIENT_VARIABLES = {
     "bootstrap.servers": "KAFKA_BOOTSTRAP_SERVERS",
     "security.protocol": "KAFKA_SECURITY_PROTOCOL",
@@ -79,7 +79,7 @@ def run(command: Sequence[str], path: str | None, requested: ClusterOptions) -> 
             cluster = LocalCluster(_temporary_directory() if path is None else path)
             _start(cluster, requested)
             report = stack.enter_context(closing(FailureReport(cluster)))
-            # The nodes end first: the report would wait for those that the command has left in a bad state.
+            # Kill the nodes first: the report would wait for nodes that the command has left in a bad state.
             stack.callback(local.kill_nodes, cluster.folders())
             exit_code = _run_command(command, _environment(cluster))
             _print_findings(report, has_failed=exit_code != SUCCESS)
@@ -98,7 +98,7 @@ def _temporary_directory() -> str:
 
 
 def _start(cluster: LocalCluster, requested: ClusterOptions) -> None:
-    """Start the cluster with its initial contents. Raises Failure if a part of them is missing."""
+    """Start the cluster and load its initial contents. Raises Failure if any of the contents cannot be loaded."""
     requested = requested._replace(port=requested.port or 0)
     _, cloned = start_cluster(cluster, requested, is_temporary=True)
     manifest = requested.initial_manifest
@@ -117,7 +117,9 @@ def _start(cluster: LocalCluster, requested: ClusterOptions) -> None:
 
 
 def _environment(cluster: LocalCluster) -> dict[str, str]:
-    """The user's variables, with those that connect to this cluster instead of those that lead kcli to another one."""
+    """Return the command's environment: the user's, with variables for this cluster replacing those for another
+    cluster.
+    """
     config = librdkafka_config(cluster)
     urls = node_settings.registry_urls([local.read_node(folder) for folder in cluster.folders()]).values()
     variables = {CLIENT_VARIABLES[name]: value for name, value in config.items()}
@@ -133,10 +135,10 @@ def _environment(cluster: LocalCluster) -> dict[str, str]:
 
 
 def _run_command(command: Sequence[str], environment: Mapping[str, str]) -> int:
-    """Run the command to its end, and pass signals on to it. Returns its exit code, as a shell would.
+    """Run the command to completion, forwarding signals to it. Returns its exit code, as a shell would.
 
-    It gets a session of its own, so that each signal reaches all its processes once. But a command that may read from
-    the terminal has to stay in our process group, to which the terminal sends Ctrl-C itself.
+    The command gets a separate session, so that each signal reaches all its processes once. But a command that may read
+    from the terminal has to stay in our process group, to which the terminal sends Ctrl-C itself.
     """
     has_own_group = not os.isatty(STDIN)
     mark = f"KCLI_RUN_{secrets.token_hex(8).upper()}"
@@ -191,7 +193,10 @@ def _cannot_run(program: str, reason: str | None) -> int:
 
 
 def _print_findings(report: FailureReport, *, has_failed: bool) -> None:
-    """The command may have damaged the cluster's files, which must not hide its exit code."""
+    """Print the failure report and warnings about unused fault rules.
+
+    Errors are only printed: the command may have corrupted the cluster's files, which must not hide its exit code.
+    """
     try:
         if has_failed:
             print_message(f"kcli cluster in {report.cluster.path}\n{report.text()}")

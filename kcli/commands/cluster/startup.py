@@ -1,4 +1,4 @@
-"""The options that describe a local cluster, and its start. `kcli cluster up` and `kcli cluster run` share both."""
+"""The options that describe a local cluster, and its startup, shared by `kcli cluster up` and `kcli cluster run`."""
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
@@ -49,7 +49,7 @@ class Startup(NamedTuple):
 
 
 class _OptionalPort(options.OptionalValue):
-    """Only a number is the value, because the command of `kcli cluster run` may follow the option."""
+    """An option with an optional port. Only a number counts, as the command of `kcli cluster run` may follow it."""
 
     def is_value(self, word: str) -> bool:
         return word.removeprefix("-").isdigit()
@@ -128,7 +128,7 @@ def start_cluster(cluster: LocalCluster, requested: ClusterOptions, *, is_tempor
     configs = node_settings.parse_config(requested.config)
     release = None if requested.api_versions is None else offered_versions.parse_release(requested.api_versions)
     with cluster.locked():
-        if requested.clone_request:  # it is repeated after an interruption at any moment
+        if requested.clone_request:  # cloning can be rerun after an interruption at any point
             cluster.remove_unfinished()
         if missing := cluster.missing_settings_file():
             raise Failure(
@@ -168,7 +168,7 @@ def _create(
         brokers = requested.initial_manifest.brokers if requested.initial_manifest else 1
     free_port = local.port_allocator(requested.host or HOST)
     nodes = node_settings.plan_nodes(brokers, requested.controllers, addresses, free_port)
-    # Metrics need no password, so a secured cluster has them only if the user asks for them.
+    # The metrics endpoint has no password, so a secured cluster has it only if the user configures it.
     metrics = {} if requested.secure else {node_settings.METRICS: f"{HOST}:0"}
     membership.create_cluster(cluster, nodes, metrics | configs, secure=requested.secure)
 
@@ -200,7 +200,7 @@ def _change(
 
 
 def _change_settings(cluster: LocalCluster, settings: dict[str, str]) -> None:
-    """Change settings of all nodes. Raises Failure: a value is invalid, or a node runs with other settings."""
+    """Change configs of all nodes. Raises Failure: a value is invalid, or a node runs with other configs."""
     from kcli.server_files import storage
 
     membership.warn_unknown_settings(settings)
@@ -219,7 +219,7 @@ def _change_settings(cluster: LocalCluster, settings: dict[str, str]) -> None:
 
 
 def _registry_port(cluster: LocalCluster, requested: int | None, broker_port: int | None) -> int | None:
-    """Without a PORT, a registry stays where it is; a new one takes any free port if the brokers do."""
+    """Resolve --schema-registry. Without a PORT, an existing registry stays; a new one takes any port if brokers do."""
     if requested != USUAL_PORT:
         return requested
     if any(local.read_node(folder).registry_port for folder in cluster.folders()):

@@ -12,7 +12,7 @@ from kcli.cluster.cluster_health import describe_quorum, describe_topics
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.node_folder import CRASHED, RUNNING, STOPPED
 from kcli.command_line import argparse4j, options
-from kcli.commands.cluster.cluster_folder import dir_option, existing_cluster, other_target
+from kcli.commands.cluster.cluster_folder import dir_option, existing_cluster, other_target_note
 from kcli.errors import Failure
 from kcli.report import Report
 
@@ -57,7 +57,7 @@ def status(admin: admin_client.Admin | None, controllers: bool, path: str | None
         health.without_leader,
         sum(row.state not in (STOPPED, CRASHED) for row in rows),
     )
-    summary += other_target(bootstrap) + api_versions.status_line(cluster)
+    summary += other_target_note(bootstrap) + api_versions.status_line(cluster)
     if partition := cluster.partition_text():
         summary += f"network partition: {partition} (end it with: kcli cluster heal{local.dir_option(cluster)})\n"
     data = status_text.status_data(rows, cluster.path, bootstrap, partition)
@@ -72,7 +72,7 @@ def status(admin: admin_client.Admin | None, controllers: bool, path: str | None
 
 
 def _list_clusters() -> Report:
-    """The states of the processes of all clusters. No node is asked, so that one that hangs delays nothing."""
+    """Report the process states of all local clusters. No node is queried, so a hung node causes no delay."""
     rows_by_path = {}
     data = []
     failures = []
@@ -96,7 +96,7 @@ def _list_clusters() -> Report:
 def _with_health(
     row: status_text.NodeRow, health: availability.ClusterHealth, *, responds: bool
 ) -> status_text.NodeRow:
-    """A row with what the cluster reports about the node."""
+    """Return the status row with the node's health added: its state, partition counts and controller role."""
     has_partitions = health.leaders is not None and row.node.port is not None
     return row._replace(
         state=STARTING if row.state == RUNNING and not responds else row.state,
@@ -107,6 +107,6 @@ def _with_health(
 
 
 def _with_tilde(path: str) -> str:
-    """A path below the home directory as ~/..."""
+    """Abbreviate a path below the home directory as ~/..."""
     home = os.path.expanduser("~")
     return f"~{path.removeprefix(home)}" if os.path.isabs(home) and path.startswith(f"{home}/") else path

@@ -9,7 +9,7 @@ from kcli.cluster import nodes as local
 from kcli.cluster.node_folder import PAUSED
 from kcli.cluster.security_settings import ADMIN
 from kcli.command_line import argparse4j, dry_runs, options
-from kcli.command_line.confirmation import ask
+from kcli.command_line.confirmation import prompt_yes_no
 from kcli.command_line.prompts import can_prompt
 from kcli.commands.cluster import clone, cluster_folder
 from kcli.commands.cluster.cluster_folder import cluster_at, dir_option, existing_cluster
@@ -67,7 +67,7 @@ def up(path: str | None, requested: ClusterOptions) -> Report:
     )
     text += offered_versions.status_line(cluster)
     if cloned:  # the commands that follow would otherwise go to the source, unnoticed
-        text += cluster_folder.other_target(bootstrap)
+        text += cluster_folder.other_target_note(bootstrap)
     report = clone.report(cluster, cloned, text)
     manifest = requested.initial_manifest
     return manifest.apply_to_local(report, nodes, admin_properties) if manifest else report
@@ -104,7 +104,7 @@ def wipe(dry_run: bool, yes: bool, path: str | None) -> Report:
             )
         if dry_run:
             return dry_runs.report([f"remove {cluster.path} with all its data"])
-        if not yes and can_prompt() and not ask("Remove the cluster and all its data?", where=cluster.path):
+        if not yes and can_prompt() and not prompt_yes_no("Remove the cluster and all its data?", where=cluster.path):
             raise click.Abort
         external_directories = cluster.external_directories()
         cluster.remove()

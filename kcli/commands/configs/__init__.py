@@ -1,6 +1,6 @@
-"""kcli configs: describe and change the settings of topics, brokers, groups, users and clients (bin/kafka-configs.sh).
+"""kcli configs: describe and change the configs of topics, brokers, groups, users and clients (bin/kafka-configs.sh).
 
-Beyond Kafka: --dry-run, `diff`, and a journal of all changes, from which `undo` restores the former values.
+Beyond Kafka: --dry-run, `diff`, and a journal of all changes, from which `undo` restores the previous values.
 """
 
 import shlex
@@ -41,7 +41,7 @@ LINE = "kcli.configs.line"
 
 
 class _Tool(options.ToolWithSubcommands):
-    """Kafka's tool repeats the command line when it fails. Here, passwords are removed from it."""
+    """The configs command. Like Kafka's tool it repeats the command line in errors, but with passwords removed."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         ctx.meta[LINE] = shlex.join(map(properties.hide_secrets, args)).replace("'", "")
@@ -69,18 +69,18 @@ def _entity_names(ctx: click.Context, param: click.Parameter, incomplete: str) -
     return complete(ctx, param, incomplete) if complete else []
 
 
-def check_options(given: Given) -> None:
-    """Kafka's rules of usage, in its order; --bootstrap-server has a default here."""
-    if given.has("describe"):
-        given.forbid("describe", "alter", "add-config", "delete-config")
-    given.forbid("only", "alter")
-    entities = plan.parse_entities(given.typed)
-    if given.has("bootstrap-server") and given.has("bootstrap-controller"):
+def check_options(parsed: Given) -> None:
+    """Check Kafka's usage rules in Kafka's order, except that --bootstrap-server has a default here."""
+    if parsed.has("describe"):
+        parsed.forbid("describe", "alter", "add-config", "delete-config")
+    parsed.forbid("only", "alter")
+    entities = plan.parse_entities(parsed.typed)
+    if parsed.has("bootstrap-server") and parsed.has("bootstrap-controller"):
         raise Setup("Only one of --bootstrap-server or --bootstrap-controller can be specified")
-    if given.has("describe"):
-        plan.check_describe(entities, default=given.has("entity-default"))
+    if parsed.has("describe"):
+        plan.check_describe(entities, default=parsed.has("entity-default"))
     else:
-        add, file, delete = map(given.has, ("add-config", "add-config-file", "delete-config"))
+        add, file, delete = map(parsed.has, ("add-config", "add-config-file", "delete-config"))
         plan.check_alter(entities, add=add, file=file, delete=delete)
     click.get_current_context().meta[ENTITIES] = entities
 
@@ -163,7 +163,7 @@ def command(
     **_entity_options: object,
 ) -> Report:
     """Describe or alter the configs, quotas and credentials of topics, brokers, groups, users and clients."""
-    # The order of the options that name entities matters, so `check_options` has parsed them as they were typed.
+    # The order of the entity options matters, so `check_options` has parsed them as they were typed.
     entities: ConfigEntities = click.get_current_context().meta[ENTITIES]
     _check_addresses(entities)
     if action == "describe":

@@ -39,11 +39,11 @@ ConfigChange = Change[str, ConfigValue]
 UNDO_QUESTION = "Restore these values?"
 
 
-def new_values(texts: str | None, file: str | None) -> dict[str, str]:
-    """The settings of --add-config or --add-config-file. Raises Setup."""
+def new_values(add_config: str | None, file: str | None) -> dict[str, str]:
+    """The configs of --add-config or --add-config-file. Raises Setup."""
     if file is not None:
         return properties.resolve_settings(properties.load(file))
-    typed = plan.parse_settings(texts) if texts is not None else {}
+    typed = plan.parse_settings(add_config) if add_config is not None else {}
     return {
         name: properties.read_secret(value) if properties.SECRET.search(name) else value
         for name, value in typed.items()
@@ -53,11 +53,11 @@ def new_values(texts: str | None, file: str | None) -> dict[str, str]:
 def alter(
     admin: Admin, entities: ConfigEntities, new: Mapping[str, str], deleted: Sequence[str], *, dry_run: bool, yes: bool
 ) -> Report:
-    """Change configs, quotas or passwords. A user at a terminal is asked before records are deleted. Raises Failure."""
+    """Change configs, quotas or passwords. On a terminal, prompt before records would be deleted. Raises Failure."""
     if not entities.has_quotas:
         return _alter_configs(Configs(admin, entities), new, deleted, dry_run=dry_run, yes=yes)
     resources: EntityConfigs
-    if plan.for_passwords(entities, new, deleted):
+    if plan.changes_passwords(entities, new, deleted):
         resources = Passwords(admin, entities, [_salted(plan.password(*password)) for password in new.items()])
         change = ConfigChange(resources, {}, {**dict.fromkeys(new, properties.HIDDEN), **dict.fromkeys(deleted)}, ALTER)
     else:
@@ -68,7 +68,7 @@ def alter(
 
 
 def undo(admin: Admin, entry: ChangeEntry, *, dry_run: bool, yes: bool) -> Report:
-    """Restore the former values of an entry. Raises Failure."""
+    """Restore the previous values of an entry. Raises Failure."""
     entities = entities_of(entry)
     defaults = entry.details.get("defaults", {})
     resources = Quotas(admin, entities) if entities.has_quotas else Configs(admin, entities, defaults)
@@ -98,7 +98,7 @@ def _alter_configs(
     if configs.kind != LOGGERS:
         _warn_of_unset(admin, configs.resource, [name for name in deleted if change.former.get(name, name) is None])
     elif configs.settings:
-        plan.unknown_loggers(configs.settings, names)
+        plan.check_loggers(configs.settings, names)
     try:
         return change_configs(configs, change, dry_run=dry_run, yes=yes)
     except Refused as refused:
@@ -116,7 +116,7 @@ def change_configs(
     unlisted: Collection[str] = (),
     undo: Undo[str, ConfigValue] | None = None,
 ) -> Report:
-    """Show a change of resources that were just read, and make it. The `unlisted` configs are only sent."""
+    """Show and apply a change to resources that were just read. The `unlisted` configs are sent but not shown."""
     former, new = ({name: side[name] for name in side if name not in unlisted} for side in (change.former, change.new))
     edit = resources.edit(former, new)
     preview = LossPreview(resources, change.new, is_printed=dry_run or undo is not None)
@@ -145,7 +145,7 @@ def change_configs(
 
 
 def _warn_of_unset(admin: Admin, resource: ConfigResource, names: Sequence[str]) -> None:
-    """Report settings that cannot be deleted since they are not set: for Kafka that is a success, even if mistyped."""
+    """Warn about deleting configs that are not set, which Kafka reports as success even if a name is mistyped."""
     if names:
         advice = _suggest_name(admin, resource, names)
         message = f"Not set, so there is nothing to delete: {', '.join(names)}."
@@ -153,8 +153,8 @@ def _warn_of_unset(admin: Admin, resource: ConfigResource, names: Sequence[str])
 
 
 def _warn_of_unknown_settings(admin: Admin, names: Iterable[str]) -> None:
-    """Report settings that have no effect: brokers accept unknown ones, since plugins may use them."""
-    from kcli import server_files  # the table of settings is needed only for changes
+    """Warn about unknown broker configs, which have no effect. Brokers accept them, since plugins may use them."""
+    from kcli import server_files  # the table of configs is needed only for changes
 
     for name in names:
         advice = server_files.name_for_brokers(name)
@@ -165,7 +165,7 @@ def _warn_of_unknown_settings(admin: Admin, names: Iterable[str]) -> None:
 
 
 def _suggest_name(admin: Admin, resource: ConfigResource, names: Sequence[str]) -> str | None:
-    """A suggestion for a mistyped topic or setting."""
+    """A suggestion for a mistyped topic or config."""
     from kcli import server_files
 
     settings = admin.describe_configs([resource])[resource]

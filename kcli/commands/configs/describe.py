@@ -1,4 +1,4 @@
-"""kcli configs --describe: settings with their sources, quotas, and the mechanisms of passwords."""
+"""kcli configs --describe: configs with their sources, quotas, and the mechanisms of passwords."""
 
 from collections.abc import Iterable, Sequence
 
@@ -19,7 +19,7 @@ SUGGESTED = ("topics", "groups", "client-metrics")  # entities whose names may b
 
 
 def describe(admin: Admin, entities: ConfigEntities, *, every: bool, only: Sequence[str], controllers: bool) -> Report:
-    """Describe quotas or settings. `controllers` says whether the command is connected to controllers."""
+    """Describe quotas or configs. `controllers` says whether the command is connected to controllers."""
     if entities.has_quotas:
         if only:
             raise Usage("--only does not apply to quotas", "Omit --only.")
@@ -37,25 +37,25 @@ def _describe_settings(
         failures = (suggestion,) if suggestion else ()
         if kind == "topics" and options.shows_terminal_view() and is_any_topic_hidden(admin, entities.names[:1]):
             failures = ("It may exist: this user is not authorized to describe a topic with that name.", *failures)
-        return Report(render.nobody(kind, entities.names[0]), {"configs": []}, failures, failed=True)
+        return Report(render.entity_not_found(kind, entities.names[0]), {"configs": []}, failures, failed=True)
     names = entities.names or _all_names(admin, kind, controllers=controllers)
-    answers = admin.describe_configs([ConfigResource(KINDS[kind], name) for name in names], synonyms=True)
+    results = admin.describe_configs([ConfigResource(KINDS[kind], name) for name in names], synonyms=True)
     every = every or bool(only)
     text = ""
     data = []
     configs_by_name = {}
     errors: dict[str, Refused] = {}
     for name in names:
-        answer = answers[ConfigResource(KINDS[kind], name)]
+        result = results[ConfigResource(KINDS[kind], name)]
         text += render.heading(kind, name, every=every)
-        if isinstance(answer, Refused) and options.shows_terminal_view():
-            errors[name] = answer
+        if isinstance(result, Refused) and options.shows_terminal_view():
+            errors[name] = result
             continue
-        if isinstance(answer, Refused):
+        if isinstance(result, Refused):
             print_message(text.rstrip("\n"), on_stdout=True)
-            raise answer
-        answer = configs_by_name[name] = _only(answer, only, must_exist=bool(name)) if only else answer
-        settings = list(_select(kind, name, answer, every=every))
+            raise result
+        result = configs_by_name[name] = _only(result, only, must_exist=bool(name)) if only else result
+        settings = list(_select(kind, name, result, every=every))
         text += "".join(map(render.setting, settings))
         data.append(render.settings_data(kind, name, settings))
     if options.shows_terminal_view():
@@ -65,7 +65,7 @@ def _describe_settings(
 
 
 def _only(configs: Sequence[Setting], names: Sequence[str], *, must_exist: bool) -> tuple[Setting, ...]:
-    """The configs with these names. The default entity has only those that are set. Raises Setup."""
+    """Return the configs with these names. Raises Setup for an unknown name if `must_exist`."""
     known = [config.name for config in configs]
     for name in names:
         if must_exist and name not in known:
@@ -75,7 +75,7 @@ def _only(configs: Sequence[Setting], names: Sequence[str], *, must_exist: bool)
 
 
 def _exists(admin: Admin, kind: str, name: str, *, controllers: bool) -> bool:
-    """Whether this topic, broker, group or subscription exists, or has settings."""
+    """Whether this topic, broker, group or subscription exists, or has configs."""
     if not name:
         return True
     if kind == "topics":
@@ -89,7 +89,7 @@ def _exists(admin: Admin, kind: str, name: str, *, controllers: bool) -> bool:
 
 
 def _select(kind: str, name: str, settings: Iterable[Setting], *, every: bool) -> Iterable[Setting]:
-    """The settings by name; without `every` only those that are set for this entity."""
+    """Return the configs sorted by name; unless `every`, only the configs that are set on this entity."""
     source = None if every else plan.source(kind, name)
     return (setting for setting in sorted(settings) if source is None or setting.source == source)
 
@@ -105,7 +105,7 @@ def _all_names(admin: Admin, kind: str, *, controllers: bool) -> tuple[str, ...]
 
 
 def _groups_with_settings(admin: Admin) -> tuple[str, ...] | None:
-    """None: they cannot be listed, before Kafka 4.1 or without the right to describe the cluster's settings."""
+    """Return the groups that have configs; None before Kafka 4.1, or without DescribeConfigs on the cluster."""
     try:
         return admin.list_config_resources(KINDS["groups"])
     except Refused as refused:
@@ -117,20 +117,24 @@ def _groups_with_settings(admin: Admin) -> tuple[str, ...] | None:
 def _describe_quotas(admin: Admin, entities: ConfigEntities) -> Report:
     quota_filter = plan.quota_filter(entities)
     quotas = admin.describe_client_quotas(quota_filter)
-    rows = sorted(quotas.items(), key=lambda row: [(name is None, name or "") for _, name in row[0]])
-    text = "".join(render.quotas(entity, values) for entity, values in rows)
-    data: dict[str, object] = {"quotas": [render.quotas_data(entity, values) for entity, values in rows]}
+    sorted_quotas = sorted(
+        quotas.items(), key=lambda entity_quotas: [(name is None, name or "") for _, name in entity_quotas[0]]
+    )
+    text = "".join(render.quotas(entity, values) for entity, values in sorted_quotas)
+    data: dict[str, object] = {"quotas": [render.quotas_data(entity, values) for entity, values in sorted_quotas]}
     failures: tuple[str, ...] = ()
     credentials = {}
     if tuple(quota_filter) == (USER,) and "" not in entities.names:
-        answers = admin.describe_user_scram_credentials(list(entities.names) or None)
-        credentials = {user: answer for user, answer in sorted(answers.items()) if not isinstance(answer, Refused)}
-        text += "".join(render.credentials(user, row) for user, row in credentials.items())
-        data["credentials"] = [render.credentials_data(user, row) for user, row in credentials.items()]
+        results = admin.describe_user_scram_credentials(list(entities.names) or None)
+        credentials = {user: result for user, result in sorted(results.items()) if not isinstance(result, Refused)}
+        text += "".join(render.credentials(user, user_credentials) for user, user_credentials in credentials.items())
+        data["credentials"] = [
+            render.credentials_data(user, user_credentials) for user, user_credentials in credentials.items()
+        ]
         failures = tuple(
             f"Error retrieving SCRAM credential configs for user-principal '{user}': "
-            f"{exception_class(answer.code)}: {answer.message}"
-            for user, answer in answers.items()
-            if isinstance(answer, Refused)
+            f"{exception_class(result.code)}: {result.message}"
+            for user, result in results.items()
+            if isinstance(result, Refused)
         )
-    return Report(views.quotas(rows, credentials) if options.shows_terminal_view() else text, data, failures)
+    return Report(views.quotas(sorted_quotas, credentials) if options.shows_terminal_view() else text, data, failures)

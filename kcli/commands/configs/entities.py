@@ -1,4 +1,4 @@
-"""The entities and settings of a command, and the differences between two of them."""
+"""The entities and configs of a command, and the differences between two of them."""
 
 from collections.abc import Mapping
 from typing import NamedTuple
@@ -9,7 +9,7 @@ QUOTA_TYPES = {"users": USER, "clients": CLIENT, "ips": IP}
 
 
 class ConfigEntities(NamedTuple):
-    """The entities whose settings are requested: each type has a name; "" is the default entity, no names means all."""
+    """The entities whose configs are requested: each type has a name; "" is the default entity, no names means all."""
 
     types: tuple[str, ...]
     names: tuple[str, ...]
@@ -20,7 +20,7 @@ class ConfigEntities(NamedTuple):
 
 
 class SettingsEdit(NamedTuple):
-    """A change of settings, or of quotas.
+    """A change of configs, or of quotas.
 
     former    the values before it, None where nothing was set; secrets are left out
     new       the values after it, None where one was deleted; secrets are hidden
@@ -34,7 +34,7 @@ class SettingsEdit(NamedTuple):
 
 
 class SettingDifference(NamedTuple):
-    """A setting that differs between two entities. A value is None if it is not set, or secret."""
+    """A config that differs between two entities. A value is None if it is not set, or secret."""
 
     name: str
     left: str | None

@@ -1,4 +1,4 @@
-"""What `kcli configs` shows of the records that a change lets the brokers delete, and when it prompts."""
+"""The preview and prompt of `kcli configs` for a change that lets the brokers delete records."""
 
 from kcli.changes.effects import render, retention, usage
 from kcli.changes.effects.plan import POLICY, RETENTION_BYTES, RETENTION_MS, Effect, Losses
@@ -9,7 +9,7 @@ from kcli.topics.plan import internal_topics
 
 
 class LossPreview:
-    """The losses of a change. They are read only if the command prints them, or may prompt for them.
+    """The records that a config change would lose. They are read only if the command prints them or may prompt.
 
     harms_internal_topic  whether even a script has to confirm the change
     """
@@ -33,7 +33,10 @@ class LossPreview:
 
     @property
     def needs_prompt(self) -> bool:
-        """Scripts that run on a terminal expect a prompt only for a lower limit that they specify for a topic."""
+        """Whether to prompt. A script on a terminal is prompted only for a lower limit that it sets on a topic.
+
+        A change that harms an internal topic always needs a prompt.
+        """
         is_explicit = any(
             limit is not None and self._specifies(name)
             for loss in self._losses.topics.values()
@@ -47,7 +50,7 @@ class LossPreview:
         return self._topic is not None and (self._new.get(limit) is not None or "delete" in str(self._new.get(POLICY)))
 
     def consumer_lines(self) -> list[str]:
-        """Who is affected: for a change of brokers the topics, and the groups that consume them."""
+        """Return the lines that list the affected topics (for a broker change) and the groups that consume them."""
         topics = [self._topic] if self._topic and self.harms_internal_topic else self._losses.affected_topics
         listing = [f"That affects {few_of(topics)}."] if topics and self._topic is None else []
         return [*listing, *usage.consumer_lines(self._admin, topics)]

@@ -1,6 +1,6 @@
 """The entities and changes that the options of `kcli configs` describe.
 
-There are two kinds of entities. Topics, brokers, groups, client metrics and loggers have settings with names and
+There are two kinds of entities. Topics, brokers, groups, client metrics and loggers have configs with names and
 values; users, clients and addresses have quotas, and users have passwords (SCRAM).
 Source: ConfigCommand of Apache Kafka.
 """
@@ -15,7 +15,7 @@ from kcli.client.model.quotas import CLIENT, CLIENT_QUOTAS, IP, IP_QUOTAS, USER,
 from kcli.commands.configs.entities import QUOTA_TYPES, ConfigEntities, SettingDifference
 from kcli.errors import Setup
 
-# In the order of Kafka's tool, with the options that name one of each.
+# The entity types in the order of Kafka's tool, each with the option that specifies one such entity.
 TYPES = {
     "broker-loggers": "broker-logger",
     "topics": "topic",
@@ -61,9 +61,11 @@ def parse_entities(typed: Sequence[tuple[str, str]]) -> ConfigEntities:
     names = [
         value if name == "entity-name" else "" for name, value in typed if name in ("entity-name", "entity-default")
     ]
-    given = {name: [value for other, value in typed if other == name] for name in {name for name, _ in typed}}
-    short = [(option, given[option][0]) for option in SHORT if option in given]
-    short += [(option, "") for option in DEFAULTS if option in given]
+    values_by_option = {
+        name: [value for option, value in typed if option == name] for name in {name for name, _ in typed}
+    }
+    short = [(option, values_by_option[option][0]) for option in SHORT if option in values_by_option]
+    short += [(option, "") for option in DEFAULTS if option in values_by_option]
     type_of = {option: kind for kind, option in TYPES.items()} | DEFAULTS
     types = [*long, *(type_of[option] for option, _ in short)]
     if repeated := [kind for kind in dict.fromkeys(types) if types.count(kind) > 1]:
@@ -108,7 +110,7 @@ def check_describe(entities: ConfigEntities, *, default: bool) -> None:
 
 
 def check_alter(entities: ConfigEntities, *, add: bool, file: bool, delete: bool) -> None:
-    """Check that an entity and a change are named. Raises Setup."""
+    """Check that --alter specifies an entity and a change. Raises Setup."""
     kind = entities.types[0]
     if kind in ("brokers", "broker-loggers"):
         check_broker(kind, entities.names)
@@ -155,7 +157,7 @@ def parse_settings(text: str) -> dict[str, str]:
 
 
 def check_names(names: Iterable[str]) -> None:
-    """Check that the names of new settings have only legal characters. Raises Setup."""
+    """Check that the names of new configs have only legal characters. Raises Setup."""
     for name in names:
         if not re.fullmatch(r"[$a-zA-Z0-9._-]*", name):
             raise Setup(f"Invalid character found for config key: {name}")
@@ -166,7 +168,7 @@ def parse_names(text: str) -> tuple[str, ...]:
     return tuple(dict.fromkeys(filter(None, (name.strip() for name in text.split(",")))))
 
 
-def unknown_loggers(settings: Iterable[Setting], names: Iterable[str]) -> None:
+def check_loggers(settings: Iterable[Setting], names: Iterable[str]) -> None:
     """Check that the broker has all these loggers. Raises Setup."""
     loggers = {setting.name for setting in settings}
     if unknown := [name for name in names if name not in loggers]:
@@ -189,8 +191,11 @@ def quota_filter(entities: ConfigEntities) -> dict[str, str | bool | None]:
     return dict(zip((QUOTA_TYPES[kind] for kind in entities.types), names, strict=True))
 
 
-def for_passwords(entities: ConfigEntities, new: Iterable[str], deleted: Iterable[str]) -> bool:
-    """Whether passwords are to change, not quotas. Raises Setup: the entity has no such settings."""
+def changes_passwords(entities: ConfigEntities, new: Iterable[str], deleted: Iterable[str]) -> bool:
+    """Whether the change is to SCRAM credentials rather than quotas.
+
+    Raises Setup for configs invalid for the entity.
+    """
     new = list(new)
     deleted = list(dict.fromkeys(deleted))
     if "ips" in entities.types:
@@ -264,11 +269,11 @@ def password(mechanism: str, text: str) -> Password:
     return Password(mechanism, iterations, match[2])
 
 
-# -- former values, and differences
+# -- previous values, and differences
 
 
 def former(settings: Iterable[Setting], source: str | None, names: Iterable[str]) -> dict[str, str | None]:
-    """The values of settings at this level; None where they are not set there."""
+    """Return the value of each config in `names` at the level `source`; None if it is not set there."""
     own = {
         setting.name: value.value
         for setting in settings
@@ -279,12 +284,12 @@ def former(settings: Iterable[Setting], source: str | None, names: Iterable[str]
 
 
 def defaults(settings: Iterable[Setting], former: Mapping[str, str | None]) -> dict[str, str | None]:
-    """The values in effect for settings that are not set at this level."""
-    return {row.name: row.value for row in settings if row.name in former and former[row.name] is None}
+    """The values in effect for configs that are not set at this level."""
+    return {config.name: config.value for config in settings if config.name in former and former[config.name] is None}
 
 
 def is_same_value(left: object, right: object) -> bool:
-    """Brokers report a value in their own spelling: 0.5 for 0.50, and a list without spaces and repetitions."""
+    """Whether two config values are equal as brokers normalize them: 0.50 is 0.5, lists ignore spaces and repeats."""
     return left == right or (left is not None and right is not None and _plain(str(left)) == _plain(str(right)))
 
 
@@ -299,18 +304,18 @@ def looks_secret(name: str, value: object) -> bool:
 
 
 def secret(settings: Iterable[Setting], names: Iterable[str]) -> list[str]:
-    """The names whose values brokers do not report."""
+    """Return the names of the sensitive configs among `names`, whose values brokers do not report."""
     sensitive = {setting.name for setting in settings if setting.sensitive}
     return [name for name in names if name in sensitive]
 
 
 def source(kind: str, name: str) -> str | None:
-    """The source of settings that are set for this entity itself; None for loggers, which have no such levels."""
+    """The source of configs that are set for this entity itself; None for loggers, which have no such levels."""
     return "DYNAMIC_DEFAULT_BROKER_CONFIG" if kind == "brokers" and not name else OWN_SOURCES.get(kind)
 
 
 def differences(left: Iterable[Setting], right: Iterable[Setting]) -> tuple[SettingDifference, ...]:
-    """The settings that differ, by name."""
+    """The configs that differ, by name."""
     left_values, right_values = ({setting.name: setting.value for setting in side} for side in (left, right))
     return tuple(
         SettingDifference(name, left_values.get(name), right_values.get(name))

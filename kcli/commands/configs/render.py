@@ -1,4 +1,4 @@
-"""The output of `kcli configs`: settings with their sources, quotas, credentials."""
+"""The output of `kcli configs`: configs with their sources, quotas, credentials."""
 
 from collections.abc import Iterable, Mapping, Sequence
 
@@ -14,9 +14,9 @@ KINDS = {USER: "user-principal", CLIENT: "client-id", IP: "ip"}
 
 
 def heading(kind: str, name: str, *, every: bool) -> str:
-    """The line above the settings of an entity, whose `kind` is a value of --entity-type.
+    """The line above the configs of an entity, whose `kind` is a value of --entity-type.
 
-    `every` says whether settings with default values are included.
+    `every` says whether configs with default values are included.
     """
     if not name:
         return f"Default configs for {kind} in the cluster are:\n"
@@ -24,7 +24,7 @@ def heading(kind: str, name: str, *, every: bool) -> str:
 
 
 def setting(setting: Setting) -> str:
-    synonyms = ", ".join(f"{row.source}:{row.name}={_value(row.value)}" for row in setting.synonyms)
+    synonyms = ", ".join(f"{synonym.source}:{synonym.name}={_value(synonym.value)}" for synonym in setting.synonyms)
     sensitive = str(setting.sensitive).lower()
     return f"  {setting.name}={_value(setting.value)} sensitive={sensitive} synonyms={{{synonyms}}}\n"
 
@@ -50,12 +50,12 @@ def settings_data(kind: str, name: str, settings: Iterable[Setting]) -> dict[str
     }
 
 
-def nobody(kind: str, name: str) -> str:
+def entity_not_found(kind: str, name: str) -> str:
     return f"The {kind[:-1]} '{name}' doesn't exist and doesn't have dynamic config.\n"
 
 
 def completed(entities: ConfigEntities) -> str:
-    """Like Kafka's tool, this names only the first of two entities."""
+    """Return the success message. Like Kafka's tool, it mentions only the first of two entities."""
     kind = entities.types[0]
     name = entities.names[0]
     if not name:
@@ -91,7 +91,7 @@ def credentials_data(user: str, credentials: Sequence[Scram]) -> dict[str, objec
 
 
 def changes(edit: SettingsEdit) -> list[str]:
-    """A line for each setting that changes."""
+    """A line for each config that changes."""
     return [f"  {name}: {_before(edit, name)} -> {_after(edit, name)}" for name in edit.new]
 
 
@@ -116,7 +116,7 @@ def _not_set(edit: SettingsEdit, name: str) -> str:
 
 
 def history(former: Mapping[str, object], new: Mapping[str, object]) -> str:
-    """The values of an entry in the journal. Older entries lack the new values."""
+    """Format the values of a journal entry for `history`. Older entries lack the new values."""
     return ", ".join(
         f"{name} {_shown(name, value)} -> {_shown(name, new[name])}"
         if name in new
@@ -126,7 +126,7 @@ def history(former: Mapping[str, object], new: Mapping[str, object]) -> str:
 
 
 def edit_data(edit: SettingsEdit, *, changed: bool) -> dict[str, object]:
-    """For --output json."""
+    """Return a config change as data for --output json."""
     entities = edit.entities
     return {
         "changed": changed,
@@ -141,7 +141,7 @@ def edit_data(edit: SettingsEdit, *, changed: bool) -> dict[str, object]:
 
 
 def differences(left: str, right: str, rows: Sequence[SettingDifference]) -> str:
-    """A table of the settings that differ."""
+    """A table of the configs that differ."""
     if not rows:
         return f"{left} and {right} have the same settings.\n"
     table = [(row.name, _shown(row.name, row.left), _shown(row.name, row.right)) for row in rows]

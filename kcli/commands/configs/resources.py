@@ -27,12 +27,15 @@ def entities_of(entry: ChangeEntry) -> ConfigEntities:
 
 
 def unrecorded_configs(entry: ChangeEntry) -> Sequence[str]:
-    """The changed configs whose previous values an entry does not have. Entries up to 0.5 do not list them."""
+    """Return the changed configs whose previous values a journal entry lacks.
+
+    Entries up to kcli 0.5 do not list them.
+    """
     return tuple(entry.details.get("unrecorded", ()))
 
 
 class EntityConfigs(ClusterResources[str, ConfigValue]):
-    """What configs, quotas and passwords share. One request changes all values of an entity, or none."""
+    """The base class for configs, quotas and passwords. One request changes all values of an entity, or none."""
 
     journal = JOURNAL
 
@@ -53,7 +56,7 @@ class EntityConfigs(ClusterResources[str, ConfigValue]):
         """Let the cluster check a change without making it. Raises Refused."""
 
     def edit(self, former: Values, new: Values) -> SettingsEdit:
-        """A change as it is shown and recorded."""
+        """Return the change in the form in which it is shown and journaled."""
         return SettingsEdit(self.entities, former, new)
 
     def to_entry(self, former: Values, new: Values) -> Document | None:
@@ -84,7 +87,7 @@ class EntityConfigs(ClusterResources[str, ConfigValue]):
 class Configs(EntityConfigs):
     """The configs of a topic, a broker, a group or a subscription, or the loggers of a broker.
 
-    settings  what the last read has found
+    settings  the configs returned by the last read
     defaults  the values in effect where nothing is set, as an earlier entry has recorded them
     """
 
@@ -104,7 +107,7 @@ class Configs(EntityConfigs):
         return self.resource.name if self.kind == "topics" else None
 
     def read(self, keys: Collection[str]) -> Values:
-        """Brokers do not report secrets, so these are left out."""
+        """Return the current values of these configs, omitting sensitive configs, which brokers do not report."""
         names = None if self.kind == LOGGERS else tuple(keys)
         settings = self.admin.describe_configs([self.resource], names, synonyms=True)[self.resource]
         if isinstance(settings, Refused):
@@ -119,7 +122,7 @@ class Configs(EntityConfigs):
         return values
 
     def matches(self, key: str, actual: ConfigValue, requested: ConfigValue) -> bool:
-        """Some implementations of Kafka report a value that equals the default as not set."""
+        """Whether a config has the requested value. Some Kafka implementations report a default value as not set."""
         is_default = actual is None and requested is not None and plan.is_same_value(self._defaults.get(key), requested)
         return is_default or super().matches(key, actual, requested)
 
@@ -127,7 +130,7 @@ class Configs(EntityConfigs):
         if self.kind == LOGGERS:
             return requested is not None  # a logger always has a level
         if self.kind == "topics":
-            # Some implementations do not report every config. Without synonyms, they may call an inherited one set.
+            # Some implementations omit configs. Without synonyms, they may report an inherited config as set.
             setting = next((setting for setting in self.settings if setting.name == key), None)
             return setting is not None and (requested is not None or bool(setting.synonyms))
         # The configs of plugins and listeners may be reported under other names.
@@ -150,7 +153,10 @@ class Configs(EntityConfigs):
             raise error
 
     def edit(self, former: Values, new: Values) -> SettingsEdit:
-        """Secrets are hidden. That a secret config of a plugin was not set before is no secret, and can be restored."""
+        """Return the change with secrets hidden.
+
+        That a plugin's secret config was unset is kept, so it can be restored.
+        """
         shown_former = {
             name: value
             for name, value in former.items()
@@ -161,7 +167,7 @@ class Configs(EntityConfigs):
         return SettingsEdit(self.entities, shown_former, shown_new, defaults)
 
     def _is_secret(self, name: str, value: ConfigValue) -> bool:
-        """As for brokers, a config of unknown type is secret: it may be the token of a plugin."""
+        """Whether a value is secret. As on brokers, a config of unknown type is: it may be the token of a plugin."""
         if value is None or self.kind == LOGGERS:
             return False
         is_plain = name in self._reported_as_plain or server_files.is_plain_config(name)
@@ -169,7 +175,7 @@ class Configs(EntityConfigs):
 
 
 class Quotas(EntityConfigs):
-    """The quotas of a user, a client or an address. `current` has those that the last read has found."""
+    """The quotas of a user, a client or an IP address. `current` has the quotas returned by the last read."""
 
     def __init__(self, admin: Admin, entities: ConfigEntities) -> None:
         super().__init__(admin, entities)

@@ -1,4 +1,4 @@
-"""kcli configs diff, copy, history, undo: compare two entities, copy settings, list changes and undo them."""
+"""kcli configs diff, copy, history, undo: compare two entities, copy configs, list changes and undo them."""
 
 from contextlib import ExitStack
 
@@ -25,7 +25,7 @@ SECRET = "secrets, which cannot be undone"
 
 
 def _without_secrets(change: ChangeEntry) -> ChangeEntry:
-    """Earlier releases wrote the values of plugins to the journal."""
+    """Hide broker config values that may be secret, since earlier releases wrote plugin configs to the journal."""
     if entities_of(change).types != ("brokers",):
         return change
 

@@ -11,10 +11,10 @@ from kcli.topics.render.configs import COMMON_CONFIGS, config_table
 
 
 def configs(kind: str, configs_by_name: Mapping[str, Sequence[Setting]], *, every: bool, is_named: bool) -> str:
-    """A table for each entity. `kind` is a value of --entity-type.
+    """Format a table of configs for each entity. `kind` is a value of --entity-type.
 
-    For one named entity, it has all configs that differ from their defaults, and the common ones of a topic. Of many
-    entities, it has only what is set for each.
+    For a single entity, the table has all non-default configs, and a topic's common configs. For many entities, it has
+    only each entity's overrides.
     """
     sections = []
     for name, all_configs in configs_by_name.items():
@@ -34,7 +34,7 @@ def configs(kind: str, configs_by_name: Mapping[str, Sequence[Setting]], *, ever
 
 
 def quotas(values_by_entity: Iterable[tuple[Entity, Mapping[str, float]]], scram: Mapping[str, Sequence[Scram]]) -> str:
-    """One table for quotas and for the mechanisms of passwords."""
+    """Format one table of quotas and SCRAM credentials."""
     rows = [
         (render.entity_names(entity), name, setting_with_unit(name, f"{value:.15g}"))
         for entity, values in values_by_entity

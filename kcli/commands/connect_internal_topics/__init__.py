@@ -1,6 +1,6 @@
 """kcli connect-internal-topics: create the topics of a Kafka Connect cluster (bin/connect-internal-topics.sh).
 
-Where the user may not create a topic, Kafka's tool says that it exists. This one says so only if it does.
+If the user may not create a topic, Kafka's tool says that the topic exists. This command says so only if it does.
 """
 
 from collections.abc import Iterator, Mapping
@@ -55,7 +55,7 @@ def create(worker_config: str | None, dry_run: bool) -> Report:
         print_message("Parsed arguments and loaded worker properties\nSubcommand: create", on_stdout=True)
         topics = plan.internal_topics(properties.resolve_settings(settings))
     print_message("Running create command for internal topics\nAdmin properties loaded for topic admin", on_stdout=True)
-    rows = []
+    results = []
     with _exit_code(NOT_CREATED), options.open_admin(_connection(worker_config, settings)) as admin:
         if dry_run:
             existing = {listed.name for listed in admin.list_topics()}
@@ -68,8 +68,8 @@ def create(worker_config: str | None, dry_run: bool) -> Report:
             is_new = _create_topic(admin, topic)
             outcome = "Created internal topic" if is_new else "Internal topic already exists"
             print_message(f"{outcome}: {topic.name}", on_stdout=True)
-            rows.append({"topic": topic.name, "created": is_new})
-    return Report("Command executed successfully\n", {"topics": rows})
+            results.append({"topic": topic.name, "created": is_new})
+    return Report("Command executed successfully\n", {"topics": results})
 
 
 @contextmanager
@@ -91,7 +91,10 @@ def _read_settings(path: str) -> dict[str, str]:
 
 
 def _connection(path: str, settings: Mapping[str, str]) -> Connection:
-    """The cluster of the file, never that of a context: a worker would not use it. Raises Failure."""
+    """Return the connection from the worker config, never from a kcli context, which a worker ignores.
+
+    Raises Failure.
+    """
     try:
         if not settings.get(target.BOOTSTRAP, "").strip():
             advice = f"Add the line {target.BOOTSTRAP}=HOST:PORT to {path}."

@@ -1,6 +1,6 @@
-"""The three topics in which a cluster of Kafka Connect stores its state, from the settings of a worker.
+"""The three topics in which a cluster of Kafka Connect stores its state, from the configs of a worker.
 
-Source: KIP-1209, KIP-605 (further settings of these topics).
+Source: KIP-1209, KIP-605 (further configs of these topics).
 """
 
 from collections.abc import Mapping
@@ -10,7 +10,7 @@ from kcli.client.model import NewTopic
 from kcli.client.pipeline.client_settings import INT, SHORT, TypedSettings
 from kcli.errors import Failure
 
-# The default number of partitions, by the prefix of the topic's settings. None: the topic always has one.
+# The default number of partitions, by the prefix of the topic's configs. None: always a single partition.
 PARTITIONS = {"offset.storage.": 25, "config.storage.": None, "status.storage.": 5}
 REPLICATION_FACTOR = 3
 BROKER_DEFAULT = -1  # instead of a number of partitions or replicas
@@ -19,14 +19,14 @@ NOT_TOPIC_SETTINGS = ("topic", "partitions", "replication.factor")
 
 
 class InternalTopic(NamedTuple):
-    """A topic to create, and lines about those settings of the worker that do not apply to it."""
+    """A topic to create, and notes about worker configs for the topic that are ignored."""
 
     topic: NewTopic
     notes: tuple[str, ...]
 
 
 def internal_topics(settings: Mapping[str, str]) -> list[InternalTopic]:
-    """The topics for offsets, configurations and status, in this order. Raises Failure in Kafka's words."""
+    """Return the offset, config and status topics, in this order. Raises Failure with Kafka's error messages."""
     topics = [_internal_topic(settings, prefix) for prefix in PARTITIONS]
     for prefix, (topic, _) in zip(PARTITIONS, topics, strict=True):
         if not topic.name:
@@ -51,7 +51,7 @@ def _internal_topic(settings: Mapping[str, str], prefix: str) -> InternalTopic:
 
 
 def _count(settings: Mapping[str, str], name: str, default: int, bits: int) -> int | None:
-    """A number of partitions or replicas, or None for the brokers' default. They refuse other numbers below 1."""
+    """Read a partition or replica count; -1 gives None, the broker default. Brokers reject other numbers below 1."""
     count = TypedSettings(settings).number(name, default, low=-(1 << bits), bits=bits)
     return None if count == BROKER_DEFAULT else count
 

@@ -58,7 +58,7 @@ DEPRECATED = {
     "consumer-property": "command-property",
     "consumer.config": "command-config",
 }
-# The formats of keys whose bytes follow from --key.
+# The key formats for which the serialized bytes can be derived from --key.
 NUMBER_FORMATS = ("int", "long", "double")
 TEXT_FORMATS = (None, "auto", "text", "bytes", "uuid")
 # These records are held in memory until the search ends.
@@ -101,7 +101,7 @@ class ConsumerRequest(NamedTuple):
 
     @property
     def has_end(self) -> bool:
-        """Whether an option chooses records up to an end. Then reading starts at the beginning by default."""
+        """Whether an option sets an end for reading. If so, reading starts at the beginning by default."""
         return any(bound is not None for bound in (self.until, self.until_offset, self.last, self.newest))
 
     @property
@@ -111,7 +111,7 @@ class ConsumerRequest(NamedTuple):
 
 
 def check_options(given: Given) -> None:
-    """Kafka's rules of usage, in its order."""
+    """Validate the options in the same order as Kafka's tool."""
     if given.has("topic") == given.has("include"):
         raise Usage("Exactly one of the following arguments is required: [topic], [include]")
     if given.has("partition") and not given.has("topic"):
@@ -292,7 +292,7 @@ def _task(request: ConsumerRequest, connection: Connection, group: str | None) -
         _expression(request.include) if request.include is not None else None,
         request.partition,
         internal=not flag("exclude.internal.topics", True),
-        # Reading needs no approval, so it creates no topic in a cluster with a mark.
+        # Reading needs no approval, so it must not create a topic in a cluster that is marked as protected.
         create=flag("allow.auto.create.topics", False) and protection.current_mark() is None,
     )
     max_records, timeout_ms = shared.limits(request.max_messages, request.timeout_ms)
@@ -361,7 +361,7 @@ def _settings(settings: Mapping[str, str], request: ConsumerRequest) -> dict[str
     has_start = any(bound is not None for bound in (request.since, request.from_offset))
     has_start |= request.has_end and request.offset is None
     if has_start or (request.offset or "").startswith((*plan.TIME_PREFIXES, "-")):
-        # After records were deleted, the rest is still read.
+        # If records are deleted meanwhile, the remaining records are still read.
         merged.setdefault("auto.offset.reset", "earliest")
     return merged
 

@@ -1,4 +1,4 @@
-"""Where a member of a group stops with `--until latest`: at the end that each partition had when it was assigned."""
+"""Where a group member stops with `--until latest`: at the end offset that each partition had when it was assigned."""
 
 from kcli.client.consumer.fetched_chunks import FetchedChunk
 from kcli.client.consumer.fetcher import Fetcher
@@ -33,7 +33,7 @@ class Backlog:
             chunk.end = min(chunk.end, max(end, self._member.position(chunk.key)))
 
     def unread(self) -> set[TopicPartition]:
-        """The member's partitions whose records are not all written yet."""
+        """Return the member's partitions whose backlog is not yet completely written to the output."""
         ends = {partition: self._end(partition) for partition in self._member.assignment}
         return {partition for partition, end in ends.items() if end is None or self._member.position(partition) < end}
 

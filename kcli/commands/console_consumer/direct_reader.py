@@ -26,7 +26,7 @@ class DirectReader(TaskReader):
             network,
             self._fetcher,
             task.selection,
-            lambda keys: task.range.starts(self._fetcher, keys),
+            lambda partitions: task.range.starts(self._fetcher, partitions),
             task.range.new_partition_start,
             waits_for_topic=not task.until_end,
         )

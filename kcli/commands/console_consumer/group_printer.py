@@ -21,7 +21,7 @@ from kcli.records.render.console import Formatter, Record
 
 
 class GroupPrinter(Printer, GroupListener):
-    """`member` has to be set before anything is printed."""
+    """A printer that marks records as consumed only once they are written. Set `member` before printing."""
 
     member: GroupReader
 
@@ -65,7 +65,7 @@ class GroupPrinter(Printer, GroupListener):
             self.member.keep_membership()
 
     def finish(self) -> None:
-        """Complete a partly written record, and drop the others."""
+        """Finish writing a partly written record, and drop all other queued records."""
         rest = self._queue.partial_record
         self._uncount(self._queue.drop())
         if rest:
@@ -94,14 +94,14 @@ class GroupPrinter(Printer, GroupListener):
     def _add(self, source: Source, text: bytes, next_offset: int, records: Sequence[Record]) -> None:
         self.count += len(records)
         self.remaining -= len(records)
-        key = source.key
+        partition = source.key
         split = partial(self._split, source, records, next_offset)
-        self._queue.add(PrintedRecords(key, text, next_offset, len(records), split))
+        self._queue.add(PrintedRecords(partition, text, next_offset, len(records), split))
         if self._queue.size >= FLUSH_BYTES:
             self.write()
 
     def _split(self, source: Source, records: Sequence[Record], next_offset: int) -> list[PrintedRecords]:
-        """The printed text of some records, one by one."""
+        """Split the printed text of some records into one PrintedRecords per record."""
         printed = list[PrintedRecords]()
         for record in records:
             text = b""
@@ -110,9 +110,9 @@ class GroupPrinter(Printer, GroupListener):
             printed.append(PrintedRecords(source.key, text, record.offset + 1, 1))
         return [*printed[:-1], printed[-1]._replace(next_offset=next_offset)]
 
-    def _give_up(self, keys: Collection[TopicPartition]) -> None:
-        self._given_up.update(keys)
-        self._uncount(self._queue.drop(keys))
+    def _revoke(self, partitions: Collection[TopicPartition]) -> None:
+        self._given_up.update(partitions)
+        self._uncount(self._queue.drop(partitions))
 
     def _uncount(self, count: int) -> None:
         self.count -= count
@@ -125,7 +125,7 @@ class GroupPrinter(Printer, GroupListener):
         return self._queue.partial_keys
 
     def stop(self, keys: Collection[TopicPartition]) -> None:
-        self._give_up(keys)
+        self._revoke(keys)
 
     def revoked(self, keys: Collection[TopicPartition]) -> None:
-        self._give_up(keys)
+        self._revoke(keys)

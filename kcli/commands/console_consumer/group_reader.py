@@ -111,7 +111,10 @@ class MemberReader(TaskReader):
         return has_records
 
     def _has_read(self, backlog: Backlog) -> bool:
-        """Whether the member's share of the backlog is written. Raises Failure: it has no share, or cannot read it."""
+        """Return whether the member's share of the backlog is written.
+
+        Raises Failure if it has no share, or cannot read it.
+        """
         member = self._member
         if not member.is_stable:
             self._stable_since_ms = None
@@ -134,7 +137,9 @@ class MemberReader(TaskReader):
         return False
 
     def _warn_of_closed_output(self) -> None:
-        """A pipe accepts more than its reader takes, as in `| head`, and all that it has accepted is committed."""
+        """Warn if the output was closed early, as by `| head`: all records that the pipe accepted are committed, read
+        or not.
+        """
         printer = self.printer
         if printer.count and printer.remaining > 0 and self._out.is_closed and not is_script_call():
             self._warn(
@@ -146,7 +151,7 @@ class MemberReader(TaskReader):
             )
 
     def _explain_silence(self, *, ends: bool = False) -> None:
-        """Say once why --from-beginning prints no records: the group has committed offsets."""
+        """Explain once why --from-beginning prints no records: the group has committed offsets."""
         if self.printer.count or not self._member.resumed or not self._task.range.starts_at_beginning:
             return
         self._idle_since_ms = self._idle_since_ms or self._now_ms()

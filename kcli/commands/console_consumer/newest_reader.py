@@ -11,7 +11,7 @@ from kcli.records.ranges.source import RangeSource
 
 
 class NewestReader(TaskReader):
-    """Prints the newest `count` matches of all partitions, the oldest of them first."""
+    """Prints the newest `count` matching records of all partitions, oldest first."""
 
     def __init__(self, task: ReadTask, source: RangeSource, count: int) -> None:
         super().__init__(task, source.network)
@@ -29,27 +29,27 @@ class NewestReader(TaskReader):
         topic = task.selection.topic
         partition = task.selection.partition
         assert topic is not None, "--newest needs --topic"
-        keys = source.partitions([topic], () if partition is None else [partition])
+        partitions = source.partitions([topic], () if partition is None else [partition])
         offline: list[TopicPartition] = []
         offline_failure = None
         try:
-            ranges = source.resolve(keys, task.range.bounds())
+            ranges = source.resolve(partitions, task.range.bounds())
         except Failure as failure:
-            if not (offline := source.without_leader(keys)):
+            if not (offline := source.without_leader(partitions)):
                 raise
             offline_failure = failure
-            ranges = source.resolve([key for key in keys if key not in offline], task.range.bounds())
-        self._covered = Coverage(keys, unfinished=keys, leaderless=offline)
+            ranges = source.resolve([tp for tp in partitions if tp not in offline], task.range.bounds())
+        self._covered = Coverage(partitions, unfinished=partitions, leaderless=offline)
         search = MatchSearch(source, ranges, self._count, self.printer.matching_records, backwards=True)
         newest_first = [match for matches in search.rounds() for match in matches or ()]
-        self._covered = Coverage(keys, leaderless=offline, skips_older=not search.has_read_everything)
+        self._covered = Coverage(partitions, leaderless=offline, skips_older=not search.has_read_everything)
         for match in reversed(newest_first):
             self.printer.print_record(topic, *match)
         self.printer.write()
         if offline_failure:
             raise offline_failure
         if task.until_end:
-            for line in source.open_transactions(keys):
+            for line in source.open_transactions(partitions):
                 self._network.notice(line)
         else:
             self._follow([part._replace(start=part.end) for part in ranges])

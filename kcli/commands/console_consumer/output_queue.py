@@ -1,4 +1,4 @@
-"""Printed text that is not written yet, and the records that it belongs to. Pure."""
+"""A queue of formatted text that is not written yet, and the records that it belongs to. Does no I/O."""
 
 from collections import deque
 from collections.abc import Callable, Collection, Sequence
@@ -10,8 +10,8 @@ from kcli.client.model import TopicPartition
 class PrintedRecords(NamedTuple):
     """The text of some records of a partition.
 
-    next_offset  the offset after them
-    split        returns them one by one, if there are several
+    next_offset  the offset after these records
+    split        returns one PrintedRecords per record, if there are several
     """
 
     key: TopicPartition
@@ -22,11 +22,11 @@ class PrintedRecords(NamedTuple):
 
 
 class OutputQueue:
-    """A record counts as printed when its last byte is written."""
+    """A queue of formatted records that await writing. A record counts as printed once its last byte is written."""
 
     def __init__(self) -> None:
         self._rows: deque[PrintedRecords] = deque()
-        self._written = 0  # bytes of the first row
+        self._written = 0  # bytes of the first entry
         self.size = 0  # bytes that are not written yet
 
     def __bool__(self) -> bool:
@@ -38,17 +38,17 @@ class OutputQueue:
 
     def text(self) -> bytes:
         """All text that is not written yet."""
-        text = b"".join(row.text for row in self._rows)
+        text = b"".join(entry.text for entry in self._rows)
         return text[self._written :] if self._written else text
 
     @property
     def partial_record(self) -> bytes:
-        """The rest of a record of which a part is written."""
+        """The unwritten rest of a partly written record, or b""."""
         return self._rows[0].text[self._written :] if self._written else b""
 
     @property
     def partial_keys(self) -> frozenset[TopicPartition]:
-        """The partition of that record."""
+        """The partition of the partly written record, if there is one."""
         return frozenset({self._rows[0].key} if self._written else ())
 
     def mark_written(self, size: int) -> dict[TopicPartition, int]:
@@ -57,22 +57,24 @@ class OutputQueue:
         self._written += size
         self.size -= size
         while self._rows:
-            row = self._rows[0]
-            if self._written >= len(row.text):
+            entry = self._rows[0]
+            if self._written >= len(entry.text):
                 self._rows.popleft()
-                self._written -= len(row.text)
-                next_offsets[row.key] = row.next_offset
-            elif self._written and row.split:
+                self._written -= len(entry.text)
+                next_offsets[entry.key] = entry.next_offset
+            elif self._written and entry.split:
                 self._rows.popleft()
-                self._rows.extendleft(reversed(row.split()))
+                self._rows.extendleft(reversed(entry.split()))
             else:
                 break
         return next_offsets
 
-    def drop(self, keys: Collection[TopicPartition] | None = None) -> int:
-        """Drop records of these partitions, or all, except for a partly written one. Returns their number."""
+    def drop(self, partitions: Collection[TopicPartition] | None = None) -> int:
+        """Drop the queued records of these partitions (None: all), except a partly written record. Return how many."""
         partial = [self._rows.popleft()] if self._written else []
-        dropped = [row for row in self._rows if keys is None or row.key in keys]
-        self._rows = deque([*partial, *(row for row in self._rows if keys is not None and row.key not in keys)])
-        self.size -= sum(len(row.text) for row in dropped)
-        return sum(row.count for row in dropped)
+        dropped = [entry for entry in self._rows if partitions is None or entry.key in partitions]
+        self._rows = deque(
+            [*partial, *(entry for entry in self._rows if partitions is not None and entry.key not in partitions)]
+        )
+        self.size -= sum(len(entry.text) for entry in dropped)
+        return sum(entry.count for entry in dropped)

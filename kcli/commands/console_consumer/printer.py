@@ -17,7 +17,7 @@ from kcli_protocol.records.batch import Record as BatchRecord
 
 STDOUT = 1
 FLUSH_BYTES = 1 << 18
-# Importing the compiled reader takes about as long as decoding so many records without it.
+# Importing the compiled reader takes about as long as decoding this many records without it.
 MIN_RECORDS_FOR_COMPILED_READER = 2_000
 Source = FetchedChunk | FetchedBatch
 
@@ -26,7 +26,7 @@ class Printer:
     """Prints at most `remaining` records that the filter selects.
 
     skip      whether to leave out records that cannot be printed
-    searched  what the filter was applied to
+    searched  statistics of the records that the filter was applied to
 
     `has_transactional_records` says whether a printed record is part of a transaction.
     """
@@ -94,7 +94,7 @@ class Printer:
         ]
 
     def _count_hidden_matches(self, records: Sequence[Record]) -> None:
-        """Count the records that have a searched text only in a part that is not printed beside their value."""
+        """Count the records that match the search only in a key or header that is not printed."""
         parts = self._formatter.parts
         prints_headers = self._formatter.prints_headers
         if not self._filter.texts or "value" not in parts or ("key" in parts and prints_headers):
@@ -102,14 +102,14 @@ class Printer:
         for record in records:
             shown = [getattr(form, part) or b"" for form in (record, original(record)) for part in parts]
             headers = header_fields(record)
-            hidden = [text for text in self._filter.texts if not any(map(text.is_in, shown))]
-            if any(not any(map(text.is_in, headers)) for text in hidden):
+            hidden = [text for text in self._filter.texts if not any(map(text.assert_sole_owner, shown))]
+            if any(not any(map(text.assert_sole_owner, headers)) for text in hidden):
                 self.searched.hidden_matches["the key"] += 1
             elif hidden and not prints_headers:
                 self.searched.hidden_matches["a header"] += 1
 
     def write(self) -> None:
-        """Write what has been printed."""
+        """Write the buffered text to standard output."""
         text = b"".join(self._texts)
         self._texts.clear()
         self._size = 0
@@ -120,7 +120,7 @@ class Printer:
         self.write()
 
     def write_line(self, text: bytes) -> None:
-        """Write a text that is not a record."""
+        """Write output that is not a record."""
         write_all(STDOUT, text)
 
     def close_output(self) -> None:
@@ -141,7 +141,7 @@ class Printer:
             self.write()
 
     def _print_one_by_one(self, source: Source, records: Sequence[Record], next_offset: int) -> None:
-        """Print records of which some are unprintable. Raises UnprintableRecord, unless they are skipped."""
+        """Print records individually because some are unprintable. Raises UnprintableRecord unless they are skipped."""
         printed = list[Record]()
         texts = list[bytes]()
         skipped = list[str]()

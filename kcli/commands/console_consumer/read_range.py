@@ -1,8 +1,8 @@
 """Where reading starts (an offset, the last N records, a time), and where it ends, if it does.
 
-The offsets are requested from each partition's leader. Each partition starts as soon as its offset is known, so that
-one without a leader does not delay the others. A bounded search for a key begins with the partition that Kafka's
-default partitioner chooses. The others follow, because other producers choose differently.
+The offsets are requested from each partition's leader. Each partition starts as soon as its offset is known, so that a
+partition without a leader does not delay the others. A bounded search for a key begins with the partition that Kafka's
+default partitioner chooses. The other partitions follow, because other producers choose differently.
 """
 
 from collections import Counter
@@ -23,7 +23,7 @@ from kcli.records.ranges.options import SINCE_WORDS, parse_time
 from kcli.records.ranges.source import describe_open_transactions
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
-END_WITH_OPEN_TRANSACTIONS = -100  # a key among the lookups; the others are timestamps, as in Kafka's protocol
+END_WITH_OPEN_TRANSACTIONS = -100  # a key in the lookups; the other keys are timestamps, as in Kafka's protocol
 KEY_PARTITION_WAIT_MS = 1_000.0  # for the offsets of a key's partition, before the others are read without it
 
 
@@ -31,9 +31,9 @@ class ReadRange:
     """Where the consumer starts and stops in each partition. Raises Setup for an invalid time.
 
     until_end     whether to stop at the end of the log as it was at the start
-    until_time    stop there before the first record of this time or later
-    until_offset  stop there before this offset
-    last          read only so many records before that end
+    until_time    with `until_end`, stop before the first record at or after this time
+    until_offset  with `until_end`, stop before this offset
+    last          read only this many records before the end
     committed     whether records of open transactions are left out
     key           the bytes of the key that is searched
     """
@@ -60,14 +60,15 @@ class ReadRange:
         if self._end_ms is not None and self._time_ms > self._end_ms:
             raise Setup(f"The start {start.when} is after --until {until_time}", "The range is empty.")
         self._key = key if until_end else None
-        self.key_partitions: set[TopicPartition] = set()  # those that are read first
+        self.key_partitions: set[TopicPartition] = set()  # the partitions that are read first
         self._others_wait = False
         self._key_deadline_ms: float | None = None
         self._lookups: dict[int, OffsetLookup] = {}
         self._requested: set[TopicPartition] = set()  # partitions whose lookups are not complete
         self._last = LastRecords(last or start.last or 0)
         self._only_last = last is not None
-        self.last_count = start.last if last is None else last  # of each partition, if reading is limited to these
+        # Per partition, if reading is limited to the last records.
+        self.last_count = start.last if last is None else last
         self._ends: dict[TopicPartition, int] = {}  # of partitions that are not read to their ends yet
 
     @property
@@ -91,13 +92,13 @@ class ReadRange:
         return self._start.word == plan.EARLIEST
 
     def bounds(self) -> Bounds:
-        """The same start and end, for a `RangeSource`."""
+        """Return the start and end of this range as Bounds for a `RangeSource`."""
         start = self._start
         since_ms = self._time_ms if start.when else SINCE_WORDS.get(start.word or plan.EARLIEST)
         return Bounds(since_ms, self._end_ms, from_offset=start.at_least, until_offset=self._until_offset)
 
-    def starts(self, fetcher: Fetcher, keys: Sequence[TopicPartition]) -> dict[TopicPartition, int]:
-        """The start offsets, if they need no lookup; otherwise start the lookups, which `look_up` completes."""
+    def starts(self, fetcher: Fetcher, partitions: Sequence[TopicPartition]) -> dict[TopicPartition, int]:
+        """Return the start offsets if they need no lookup; otherwise start the lookups, which `look_up` completes."""
         start = self._start
         needs_both_ends = start.last is not None or start.at_least is not None or self._only_last
         times = {LATEST} if self._until_end or needs_both_ends else set[int]()
@@ -106,14 +107,14 @@ class ReadRange:
         times |= {EARLIEST} if needs_both_ends else set()
         times |= {self._time_ms} if start.when is not None else set()
         if not times:
-            return {key: self._start_offset(key) for key in keys}
-        self._lookups = {time: fetcher.start_lookup(dict.fromkeys(keys, time)) for time in sorted(times)}
+            return {partition: self._start_offset(partition) for partition in partitions}
+        self._lookups = {time: fetcher.start_lookup(dict.fromkeys(partitions, time)) for time in sorted(times)}
         if self._until_end and self._committed:
-            lookup = fetcher.start_lookup(dict.fromkeys(keys, LATEST), committed=False)
+            lookup = fetcher.start_lookup(dict.fromkeys(partitions, LATEST), committed=False)
             self._lookups[END_WITH_OPEN_TRANSACTIONS] = lookup
-        self._requested = set(keys)
+        self._requested = set(partitions)
         if self._key is not None:
-            counts = Counter(topic for topic, _ in keys).items()
+            counts = Counter(topic for topic, _ in partitions).items()
             self.key_partitions = {
                 TopicPartition(topic, partition_for_key(self._key, count)) for topic, count in counts if count > 1
             }
@@ -123,20 +124,24 @@ class ReadRange:
     def look_up(self, fetcher: Fetcher, now_ms: float) -> float:
         """Start to read the partitions whose lookups are complete; return when to call this again, in ms.
 
-        Raises Failure: a broker refuses a lookup.
+        Raises Failure: a broker rejects a lookup.
         """
         self._last.advance(fetcher)
         if not self._requested:
             return FOREVER_MS
         wait_ms = min(lookup.request_missing() for lookup in self._lookups.values())
-        complete = {key for key in self._requested if all(key in lookup.found for lookup in self._lookups.values())}
+        complete = {
+            partition
+            for partition in self._requested
+            if all(partition in lookup.found for lookup in self._lookups.values())
+        }
         if self._others_wait and self._waits_for_key_partitions(fetcher, now_ms):
             complete &= self.key_partitions
-            wait_ms = 0 if complete else min(wait_ms, KEY_PARTITION_WAIT_MS)  # an empty one is finished at once
+            wait_ms = 0 if complete else min(wait_ms, KEY_PARTITION_WAIT_MS)  # an empty partition is finished at once
         if self._until_end:
-            self._ends |= {key: self._end_offset(key) for key in complete}
+            self._ends |= {partition: self._end_offset(partition) for partition in complete}
         start_offset = self._start_of_last if self._only_last else self._start_offset
-        fetcher.assign({key: start_offset(key) for key in sorted(complete)})
+        fetcher.assign({partition: start_offset(partition) for partition in sorted(complete)})
         self._requested -= complete
         return wait_ms
 
@@ -151,31 +156,33 @@ class ReadRange:
             self.key_partitions -= self._requested | self._ends.keys()
         return self._others_wait
 
-    def _offset(self, time: int, key: TopicPartition) -> int:
-        return self._lookups[time].found[key].offset
+    def _offset(self, time: int, partition: TopicPartition) -> int:
+        return self._lookups[time].found[partition].offset
 
-    def _end_offset(self, key: TopicPartition) -> int:
-        end = self._offset(LATEST, key)
-        offset = end if self._end_ms is None else self._offset(self._end_ms, key)
+    def _end_offset(self, partition: TopicPartition) -> int:
+        end = self._offset(LATEST, partition)
+        offset = end if self._end_ms is None else self._offset(self._end_ms, partition)
         end = offset if offset >= 0 else end
         return end if self._until_offset is None else min(end, self._until_offset)
 
-    def _start_of_last(self, key: TopicPartition) -> int:
+    def _start_of_last(self, partition: TopicPartition) -> int:
         """Where to begin to count the last records between the start and the end."""
-        first = self._start_offset(key)
-        return self._last.start(key, self._offset(first, key) if first < 0 else first, self._end_offset(key))
+        first = self._start_offset(partition)
+        return self._last.start(
+            partition, self._offset(first, partition) if first < 0 else first, self._end_offset(partition)
+        )
 
-    def _start_offset(self, key: TopicPartition) -> int:
+    def _start_offset(self, partition: TopicPartition) -> int:
         start = self._start
         if start.offset is not None:
             return start.offset
         if start.at_least is not None:
-            return min(max(start.at_least, self._offset(EARLIEST, key)), self._offset(LATEST, key))
+            return min(max(start.at_least, self._offset(EARLIEST, partition)), self._offset(LATEST, partition))
         if start.when is not None:
-            offset = self._offset(self._time_ms, key)
+            offset = self._offset(self._time_ms, partition)
             return offset if offset >= 0 else LATEST
         if start.last is not None:
-            return self._last.start(key, self._offset(EARLIEST, key), self._offset(LATEST, key))
+            return self._last.start(partition, self._offset(EARLIEST, partition), self._offset(LATEST, partition))
         return RESETS[start.word or plan.LATEST]
 
     def is_complete(self, fetcher: Fetcher) -> bool:
@@ -190,17 +197,21 @@ class ReadRange:
 
     def _drop_finished(self, fetcher: Fetcher) -> None:
         counting = self._last.counting
-        finished = [key for key, end in self._ends.items() if key not in counting and fetcher.position(key) >= end]
+        finished = [
+            partition
+            for partition, end in self._ends.items()
+            if partition not in counting and fetcher.position(partition) >= end
+        ]
         fetcher.drop(finished)
-        for key in finished:
-            del self._ends[key]
+        for partition in finished:
+            del self._ends[partition]
 
     def open_transactions(self) -> list[str]:
         """Lines about records that were not read, since their transactions are still open."""
         if END_WITH_OPEN_TRANSACTIONS not in self._lookups:
             return []
         stable, ends = (
-            {key: result.offset for key, result in self._lookups[time].found.items()}
+            {partition: result.offset for partition, result in self._lookups[time].found.items()}
             for time in (LATEST, END_WITH_OPEN_TRANSACTIONS)
         )
         return describe_open_transactions(stable, ends)

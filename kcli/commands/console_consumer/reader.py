@@ -15,14 +15,14 @@ from kcli.records.consoles.runs import ConsoleReader
 from kcli.records.plan.record_filter import RecordFilter
 from kcli.waits import Wait
 
-# Joining a group or finding the start offsets may take so long, whatever --timeout-ms says: the topic is not idle then.
+# The minimum time for joining a group or finding the start offsets, whatever --timeout-ms says: that is not idle time.
 START_TIMEOUT_MS = 5_000.0
 UNCOMMITTED = (
     "Some of these records are part of transactions, which may be aborted or still open. "
     "For committed records only, add --isolation-level read_committed."
 )
 LEADER_TIMEOUT_MS = 10_000.0  # how long a partition may have no leader when only its end is missing
-# What a run with an end waits for. Without an end, a topic that stays idle is no delay.
+# What a run with an end waits for. Without an end, an idle topic does not count as a delay.
 RECORDS = "the brokers to send the remaining records"
 
 

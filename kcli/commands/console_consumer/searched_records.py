@@ -15,11 +15,11 @@ from kcli.text.units import count_of
 class Coverage(NamedTuple):
     """How far the partitions were read.
 
-    partitions   all that were to be read; empty: only those with records are known
-    unfinished   those that were not read to the end that --until has set
-    leaderless   those that had no leader at the end
+    partitions   all partitions that were to be read; empty: only partitions with records are known
+    unfinished   the partitions that were not read to the end that --until has set
+    leaderless   the partitions that had no leader at the end
     deleted      how many offsets of a partition were skipped, because its next record had been deleted
-    first        those that were read before the others, because of --key
+    first        the partitions that were read before the others, because of --key
     skips_older  whether --newest had its matches before all records were searched
     """
 
@@ -61,7 +61,7 @@ class SearchedRecords:
                 self._last_ms = max(self._last_ms, time)
 
     def summary(self, matches: int, coverage: Coverage, *, is_limited: bool) -> str:
-        """Sentences for the end of the run, which `is_limited` if --max-messages ended it."""
+        """Return the summary to print at the end of a search. `is_limited`: --max-messages ended the search."""
         partitions = count_of(len({*self._partitions, *coverage.partitions}), "partition")
         searched = f"Searched {count_of(self._count, 'record')} of {partitions}"
         if self._first_ms <= self._last_ms:

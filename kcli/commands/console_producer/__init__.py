@@ -54,7 +54,7 @@ DEPRECATED = {
 
 
 class TuningOptions(NamedTuple):
-    """The options that stand for settings of the producer."""
+    """The options that stand for configs of the producer."""
 
     batch_size: int | None
     max_partition_memory_bytes: int | None
@@ -101,7 +101,7 @@ class ProducerRequest(NamedTuple):
 
 
 def check_options(given: Given) -> None:
-    """Kafka's rules of usage, in its order."""
+    """Validate the options in the same order as Kafka's tool."""
     given.need("topic")
     for old, new in DEPRECATED.items():
         if given.has(new) and given.has(old) and new != "batch-size":
@@ -269,7 +269,7 @@ def command(request: ProducerRequest) -> Report:
 def _tombstone_partitions(
     request: ProducerRequest, connection: Connection, topic: str, parser: plan.LineParser
 ) -> Sequence[int]:
-    """The partitions that have the key of --null, unless the user has chosen a partition or a partitioner."""
+    """Return the partitions that contain the key of a --null tombstone, unless a partition or partitioner is chosen."""
     is_chosen = request.partition is not None or not connection.settings.keys().isdisjoint(PARTITIONER_CONFIGS)
     if not request.null or request.dry_run or is_chosen:
         return ()
@@ -282,7 +282,7 @@ def _tombstone_partitions(
 
 
 def _single_value(request: ProducerRequest, settings: ProducerSettings) -> bytes | None:
-    """What takes the place of standard input, if anything does. Raises Setup."""
+    """Return the value given by --value, --file or --null, or None to read standard input. Raises Setup."""
     if request.value is not None:
         return request.value.encode()
     if request.file is None:
@@ -302,9 +302,9 @@ def _single_value(request: ProducerRequest, settings: ProducerSettings) -> bytes
 
 
 def _reject_mistyped_topic(connection: Connection, topic: str) -> None:
-    """Raise Failure if the topic does not exist and resembles one that does: brokers might create it.
+    """Raise Failure if the topic does not exist but resembles an existing topic, since brokers might create it.
 
-    Names that differ only in their numbers, such as test-1 and test-2, are not taken for mistakes.
+    Names that differ only in their numbers, such as test-1 and test-2, are not treated as typos.
     """
     with options.open_admin(connection) as admin:
         names = [listed.name for listed in admin.list_topics()]
@@ -344,9 +344,9 @@ def _parser(
 ) -> plan.LineParser:
     text_parser = plan.RecordParser({"parse.key": str("key" in encoders and request.key is None), **texts})
     if request.key is not None and (text_parser.parse_key or request.input == "json"):
-        other = "parse.key=true" if text_parser.parse_key else "--input json"
+        conflicting = "parse.key=true" if text_parser.parse_key else "--input json"
         raise Usage(
-            f"--key sets the key of all records, but {other} reads a key from each line", "Use only one of them."
+            f"--key sets the key of all records, but {conflicting} reads a key from each line", "Use only one of them."
         )
     is_single = request.value is not None or request.file is not None or request.null
     if is_single and (not text_parser.plain or request.input == "json"):
@@ -377,7 +377,7 @@ def _parser(
 
 
 def producer_configs(settings: Mapping[str, str], tuning: TuningOptions) -> dict[str, str]:
-    """Kafka's order: an option on the command line, then the file or a property, then this tool's default."""
+    """Return the producer configs with Kafka's precedence: an option, then the file or a property, then the default."""
     merged = {"client.id": CLIENT_ID} | dict(settings)
     for name, typed, default in (
         ("batch.size", tuning.batch_size, 16384),

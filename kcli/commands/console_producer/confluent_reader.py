@@ -1,4 +1,5 @@
-"""The properties of kafka-avro-console-producer and its kin: they name a schema, which is registered if it is new.
+"""The properties of kafka-avro-console-producer and its siblings. They specify a schema, which is registered if it is
+new.
 
 Source: SchemaMessageReader of Confluent's Schema Registry.
 """
@@ -37,7 +38,7 @@ class ConfluentReader:
         self._registry = registry
 
     def encoders(self) -> dict[str, Encoder]:
-        """By KEY and VALUE. Raises Failure."""
+        """Return the encoders that the properties specify, keyed by KEY and VALUE. Raises Failure."""
         for name in UNSUPPORTED:
             if name in self._properties:
                 raise Setup(f"The property {name} is not supported", "kcli does not apply data contract rules.")

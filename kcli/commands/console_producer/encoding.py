@@ -1,4 +1,4 @@
-"""Keys and values that are typed as JSON, and are sent in another format: with a schema, or as numbers."""
+"""Encodes keys and values that are entered as JSON into another format: with a schema, or as binary numbers."""
 
 import os
 from collections.abc import Mapping, Sequence
@@ -19,7 +19,7 @@ _NOT_PRINTED = PrintedPart(None, has_frame=False, message=None)
 
 
 class EncodingParser:
-    """Encodes the keys and values that another parser finds. The keys of `encoders` are KEY and VALUE."""
+    """Wraps a line parser, and encodes its records' keys and values. `encoders` is keyed by KEY and VALUE."""
 
     def __init__(self, parser: LineParser, encoders: Mapping[str, Encoder]) -> None:
         self.splitter = parser.splitter
@@ -49,7 +49,7 @@ class EncodingParser:
     def _encode(
         self, part: str, record: ParsedRecord, number: int, headers: list[tuple[str, bytes | None]]
     ) -> bytes | None:
-        """If a header names the schema, it is added to `headers`."""
+        """Encode a record's key or value. If the schema id belongs in a header, append that header to `headers`."""
         encoder = self._encoders.get(part)
         text = record.key if part == KEY else record.value
         if encoder is None or text is None:
@@ -67,7 +67,7 @@ class EncodingParser:
             data = encoder.encode_text(text) if original is None else encoder.encode_printed(text, original, remark)
         except InvalidValue as error:
             if is_null:
-                # The schema has no null, so the user has written it to delete the key.
+                # The schema does not allow null, so the user means a tombstone.
                 return None
             raise Failure(f"Line {number}: {error.describe(part)}", SKIP_ADVICE) from error
         if encoder.header:
@@ -75,7 +75,9 @@ class EncodingParser:
         return data
 
     def _check_tombstone(self, key: bytes, printed: PrintedPart, number: int) -> None:
-        """A key includes the id of its schema, so a tombstone deletes only the records of one version."""
+        """Warn if a tombstone may miss older records: keys include their schema id, so it matches only one schema
+        version.
+        """
         version = self._encoders[KEY].version or 1
         if version > 1 and key != printed.data:
             self._warn_once(
@@ -94,7 +96,9 @@ class EncodingParser:
 
 
 def _original_payload(part: str, printed: PrintedPart, headers: Headers) -> bytes | None:
-    """The bytes from which a line was printed, without their frame; None if the line does not have them."""
+    """Return the original bytes of a printed key or value without the schema id framing, or None if they are
+    unavailable.
+    """
     if printed.data is None or not printed.has_frame:
         return printed.data
     frame = framing.frame_of(printed.data, headers, part)
@@ -107,12 +111,15 @@ def _original_payload(part: str, printed: PrintedPart, headers: Headers) -> byte
 
 
 def encoders_of(named: FormatOptions, schema: str | None, topic: str, connection: Connection) -> dict[str, Encoder]:
-    """The encoders that the options name, by KEY and VALUE. `schema` is the value of --schema. Raises Failure."""
+    """Return the encoders that the options specify, keyed by KEY and VALUE.
+
+    `schema` is the value of --schema. Raises Failure.
+    """
     if schema is not None and named.value_schema is not None:
         raise Usage(
             "--schema specifies a registry schema, but --value-schema specifies a file", "Use only one of them."
         )
-    registered = {KEY: None if _names_file(named) else named.key_schema, VALUE: schema}
+    registered = {KEY: None if _key_schema_is_file(named) else named.key_schema, VALUE: schema}
     encoders = {}
     for part, name in registered.items():
         format_name, _, message_type = named.of(part)
@@ -121,19 +128,19 @@ def encoders_of(named: FormatOptions, schema: str | None, topic: str, connection
         if name is not None:
             encoders[part] = _registered_encoder(part, name, message_type, topic, connection)
             continue
-        chosen = format_options.chosen_format(part, named, topic)
-        if chosen.subject is not None:
+        part_format = format_options.chosen_format(part, named, topic)
+        if part_format.subject is not None:
             raise Usage(f"There is no file {named.value_schema}", "For a registry subject, use --schema.")
-        if chosen.name != formats.AUTOMATIC and chosen.uses_registry:
+        if part_format.name != formats.AUTOMATIC and part_format.uses_registry:
             options = "--schema SUBJECT, or --value-schema FILE" if part == VALUE else "--key-schema SUBJECT or FILE"
-            raise Usage(f"--{part}-format {chosen.name} needs a schema", f"Add {options}.")
-        if encoder := format_encoder(chosen):
+            raise Usage(f"--{part}-format {part_format.name} needs a schema", f"Add {options}.")
+        if encoder := format_encoder(part_format):
             encoders[part] = encoder
     return encoders
 
 
-def _names_file(named: FormatOptions) -> bool:
-    """Whether --key-schema is a file. It may also be a subject, and those of Protobuf imports end in .proto."""
+def _key_schema_is_file(named: FormatOptions) -> bool:
+    """Return whether --key-schema is a file rather than a subject. Subjects of Protobuf imports also end in .proto."""
     name = named.key_schema or ""
     ending = os.path.splitext(name)[1].lower()
     is_schema_file = os.path.isfile(name) and (named.key_format is not None or ending in formats.BY_FILE_ENDING)

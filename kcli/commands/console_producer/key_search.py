@@ -1,4 +1,4 @@
-"""Finds the partitions that have a key, because a tombstone deletes a key only in its own partition.
+"""Finds the partitions that contain a key, because a tombstone deletes a key only in its own partition.
 
 Java's and librdkafka's producers hash keys differently, applications choose partitions themselves, and keys stay where
 they are when partitions are added. So only the records show where a key is.
@@ -34,7 +34,10 @@ class KeySearch(NamedTuple):
 
 
 def tombstone_partitions(connection: Connection, topic: str, key: bytes) -> Sequence[int]:
-    """The partitions that need a tombstone; empty if the partitioner is to choose. Prints what the user should know."""
+    """Return the partitions that need a tombstone for `key`, or none if the partitioner should choose.
+
+    Prints any warnings.
+    """
     search = _search(connection, topic, key)
     java_partition = partition_for_key(key, search.partition_count)
     partitions = sorted(search.partitions | {java_partition} if search.obstacle else search.partitions)
@@ -55,7 +58,10 @@ def tombstone_partitions(connection: Connection, topic: str, key: bytes) -> Sequ
 
 
 def _search(connection: Connection, topic: str, key: bytes) -> KeySearch:
-    """Raises Failure if the topic cannot be described, in which case producing would fail, too."""
+    """Search a topic's partitions for a key.
+
+    Raises Failure if the topic cannot be described, when producing would fail too.
+    """
     with request_trace.optional_requests(), RangeSource(connection, committed=False) as source:
         try:
             partitions = source.partitions([topic])
@@ -67,7 +73,10 @@ def _search(connection: Connection, topic: str, key: bytes) -> KeySearch:
 
 
 def _read_partitions(source: RangeSource, partitions: Sequence[TopicPartition], key: bytes) -> KeySearch:
-    """Begins with the partitions that the two default partitioners choose: the search of a large topic stops early."""
+    """Search partitions for a key, within time and size limits.
+
+    Those of the two default partitioners are read first.
+    """
     count = len(partitions)
     likely = {partition_for_key(key, count), partition_for_key(key, count, LIBRDKAFKA_HASH)}
     offline = source.without_leader(partitions)

@@ -30,12 +30,15 @@ CLOSE_TIMEOUT_S = 2.0
 
 
 def is_supported() -> bool:
-    """Whether a user types at a terminal that can move its cursor."""
+    """Return whether input and output are a terminal that supports cursor movement."""
     return os.isatty(STDIN) and os.isatty(STDOUT) and os.environ.get("TERM", "dumb") not in ("dumb", "unknown", "")
 
 
 class Editor:
-    """The lines can be read from `file` after `open`."""
+    """An interactive line editor in a background thread.
+
+    After `open`, the entered lines can be read from the pipe `file`.
+    """
 
     def __init__(self) -> None:
         self.file, self._pipe_input = os.pipe()
@@ -44,7 +47,7 @@ class Editor:
         self._session: PromptSession[str] | None = None
         self._output_above_prompt: StdoutProxy | None = None
         self._before = termios.tcgetattr(STDIN)
-        self.error: BaseException | None = None  # an unexpected one that has ended the editor
+        self.error: BaseException | None = None  # an unexpected exception that ended the editor
         self._thread = threading.Thread(target=self._run, daemon=True)
         self._thread.start()
 
@@ -66,7 +69,7 @@ class Editor:
             termios.tcsetattr(STDIN, termios.TCSADRAIN, self._before)
 
     def say(self, text: str, otherwise: Callable[[str], None]) -> None:
-        """Print a line above the one that is being typed, or with `otherwise` if the editor is not active."""
+        """Print a line above the one being typed, or pass it to `otherwise` if the editor is not active."""
         if self._output_above_prompt and self._thread.is_alive() and os.isatty(STDERR):
             self._output_above_prompt.write(f"{text}\n")
             self._output_above_prompt.flush()
@@ -80,7 +83,7 @@ class Editor:
             self._session = _session()
             self._open.wait()
             self._output_above_prompt = StdoutProxy(sleep_between_writes=0.01)
-            with self._session.app.input.raw_mode():  # also between two lines: otherwise the system cuts pasted text
+            with self._session.app.input.raw_mode():  # also between lines, or the system would cut pasted text
                 while not self._closing:
                     text = self._session.prompt(PROMPT, handle_sigint=False)
                     _write(self._pipe_input, f"{text}\n".encode(errors="surrogateescape"))
@@ -102,7 +105,10 @@ def _write(file: int, data: bytes) -> None:
 
 
 def _input() -> "Input":
-    """An input that handles letters that arrive together as one paste: one by one, a long line would take minutes."""
+    """Return a terminal input that treats characters arriving together as one paste.
+
+    Singly, a long line would take minutes.
+    """
     from prompt_toolkit.input.vt100 import Vt100Input
     from prompt_toolkit.key_binding.key_processor import KeyPress
     from prompt_toolkit.keys import Keys

@@ -1,4 +1,6 @@
-"""Warns of printed records whose bytes mean something else at their target: a schema id counts only in its registry."""
+"""Warns if a printed record's bytes would decode differently in the target cluster, since schema ids are per
+registry.
+"""
 
 from collections.abc import Collection, Iterator, Mapping
 from functools import cached_property
@@ -17,9 +19,10 @@ MAX_SHOWN = 100  # characters of a decoded key or value
 
 
 class SchemaCheck:
-    """Decodes keys and values as a consumer of `topic` would, and compares them with their lines.
+    """Decodes keys and values as a consumer of `topic` would, and compares the result with the decoded form in the
+    input line.
 
-    encoded  which of KEY and VALUE are encoded again, and so get an id of the target's registry
+    encoded  which of KEY and VALUE are re-encoded, and so get an id from the target's registry
     """
 
     def __init__(self, connection: Connection, topic: str, encoded: Collection[str]) -> None:
@@ -30,12 +33,12 @@ class SchemaCheck:
 
     @cached_property
     def _decoder(self) -> "RecordDecoder":
-        from kcli.records.serialization.decoder import record_decoder  # most lines name no schema
+        from kcli.records.serialization.decoder import record_decoder  # most lines have no schema
 
         return record_decoder(self._connection)
 
     def warnings(self, record: ParsedRecord, fields: Mapping[str, Any], number: int) -> Iterator[str]:
-        """At most one for each schema of keys, and of values."""
+        """Yield warnings about a line's schema ids, at most one for each key schema and each value schema."""
         for part in self._parts:
             schema = fields.get(f"{part}_schema")
             schema_id = str(schema.get("id") or schema.get("guid") or "") if isinstance(schema, dict) else ""
@@ -58,7 +61,7 @@ class SchemaCheck:
         if decoded is None:
             return "and cannot be decoded with this cluster's registry"
         printed = fields.get(f"{part}_decoded", decoded.value)
-        # Tools such as jq write numbers in their own way, so the texts may differ where the values do not.
+        # Tools such as jq reformat numbers, so the JSON text may differ where the values do not.
         if printed == decoded.value or printed == exact_json.loads(decoded.json):
             return None
         return f"so consumers of this cluster read it as {decoded.json.decode()[:MAX_SHOWN]}, not as its {part}_decoded"

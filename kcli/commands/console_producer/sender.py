@@ -1,7 +1,7 @@
 """Sending the lines of standard input, and reporting the records that could not be sent.
 
-The first signal ends the reading, like the end of the input: lines that were read are still sent. If that takes long,
-the reason is printed. A second signal gives up the rest.
+The first signal stops the reading, like the end of the input: lines that were read are still sent. If that takes long,
+the reason is printed. A second signal abandons the remaining records.
 """
 
 import os
@@ -31,21 +31,21 @@ from kcli.waits import Wait
 from kcli_protocol.messages.metadata import MetadataResponse
 
 ACKNOWLEDGEMENTS = "the brokers to acknowledge the records"
-MAX_REPORTED = 10  # failures, one by one
-MAX_PARSED = 2048  # lines that are parsed one by one before they are sent: the connections wait meanwhile
+MAX_REPORTED = 10  # failures that are reported individually
+MAX_PARSED = 2048  # the most lines parsed individually before a send, since the connections are not served meanwhile
 EXPLAIN_AFTER_S = 0.5  # of waiting for brokers after a signal
 
 
 class LineSender:
     """Sends the lines of standard input as records.
 
-    single_value    the only "line", which may contain anything; then standard input is not read
-    partition       the partition that `lines` gives all records, if it does
+    single_value    a single value to send instead of reading standard input; it may contain any bytes
+    partition       the partition that `lines` assigns to all records, if any
     key_partitions  the partitions that each get a copy of the single value; if empty, the producer chooses one
     skips_invalid   whether invalid lines are left out
-    prints_offsets  whether standard error gets a line for each record that a broker has confirmed
+    prints_offsets  whether to print a line on standard error for each acknowledged record
     reports_json    whether --output json was given, which is the format of the report
-    has_schema_ids  whether records get ids of a registry, which may be a new one if the topic is
+    has_schema_ids  whether records get schema ids, which may be invalid if the topic is recreated
     """
 
     def __init__(
@@ -75,7 +75,7 @@ class LineSender:
         self._read = self._sent = self._failed = self._invalid = self._line_number = 0
         self._is_stopping = False
         self._is_typed = single_value is None and os.isatty(line_editor.STDIN)
-        self._has_invalid_line = False  # it has ended the run
+        self._has_invalid_line = False  # whether an invalid line has ended the run
         self._explain_timer: threading.Timer | None = None
         self._editor: Editor | None = None
         self._editor_error: BaseException | None = None
@@ -124,7 +124,7 @@ class LineSender:
             raise
 
     def check(self) -> Report:
-        """The dry run: parse standard input, and count its records. Raises Failure for an invalid line."""
+        """Perform the dry run: parse standard input, and count its records. Raises Failure for an invalid line."""
         count = 0
         value = self._single_value
         for line in standard_input.all_lines(self._lines.splitter, print_message) if value is None else [value]:
@@ -179,7 +179,10 @@ class LineSender:
         )
 
     def _check_for_printed_records(self, first_line: bytes) -> None:
-        """Warn that whole printed records become values. Raises Failure: --output json shows a misunderstanding."""
+        """Warn if the input is the consumer's JSON output, which would be sent as values.
+
+        With --output json, raise Failure.
+        """
         if not plan.is_printed_record(first_line):
             return
         problem = "These lines are whole records, as 'console-consumer --output json' prints them"
@@ -227,11 +230,11 @@ class LineSender:
 
     @property
     def _unconfirmed(self) -> int:
-        """How many records were read, and are neither confirmed by a broker nor failed."""
+        """The number of records that were read, but have neither been acknowledged nor failed."""
         return self._read - self._sent - self._failed
 
     def _explain_waiting(self) -> None:
-        """Say why the run does not end yet. Called in a thread."""
+        """Print how many records are still pending after a signal. Called in a timer thread."""
         if count := self._unconfirmed:
             records = "1 record is" if count == 1 else f"{count} records are"
             print_message(f"{records} still pending: waiting for a broker. Press Ctrl-C to give up.")
@@ -301,7 +304,7 @@ class LineSender:
         return False
 
     def _parse(self, line: bytes) -> plan.ParsedRecord | None:
-        """The record of a line, if it has one. An invalid line is rejected."""
+        """Return the record on a line, or None if it has none. An invalid line goes to `_reject_line`."""
         try:
             return self._lines.parse(line, self._line_number)
         except Failure as failure:
@@ -309,7 +312,7 @@ class LineSender:
             return None
 
     def _reject_line(self, failure: Failure) -> None:
-        """Raise the failure of a line, unless such lines are skipped, or it can be typed again."""
+        """Raise an invalid line's failure, or only warn if invalid lines are skipped or the user is typing them."""
         if self._skips_invalid:
             self._invalid += 1
             if self._invalid <= MAX_REPORTED:
@@ -323,7 +326,7 @@ class LineSender:
     def _on_delivered(self, topic: str, partition: int, batch: Batch) -> None:
         self._sent += batch.count
         if self._prints_offsets:
-            # Without acknowledgements, or for a batch that was sent twice, the broker names no offset.
+            # With acks=0, or for a batch that was sent twice, the broker reports no offset.
             offsets = ["unknown"] * batch.count if batch.offset < 0 else range(batch.offset, batch.offset + batch.count)
             self._warn("\n".join(f"Sent to {topic}-{partition}, offset {offset}." for offset in offsets))
 

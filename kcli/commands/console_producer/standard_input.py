@@ -51,7 +51,7 @@ def lines(
 
 
 def all_lines(splitter: LineSplitter, notice: Callable[[str], None]) -> Iterator[bytes]:
-    """Yield the lines of the input, where no producer has to be served meanwhile. Raises Failure."""
+    """Yield the lines of standard input, for callers that need not poll a producer meanwhile. Raises Failure."""
     while data := _read(STDIN):
         yield from splitter.feed(data)
         if splitter.notice:

@@ -54,7 +54,7 @@ class ShareConsumerRequest(NamedTuple):
 
 
 def check_options(given: Given) -> None:
-    """Kafka's rules of usage, in its order."""
+    """Apply Kafka's usage checks, in Kafka's order."""
     if not given.has("topic"):
         raise Usage("--topic is a required argument")
     if given.has("reject") and given.has("release"):

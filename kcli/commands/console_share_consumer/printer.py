@@ -12,7 +12,7 @@ from kcli.errors import Failure
 from kcli.records.consoles.runs import UnprintableRecord
 from kcli.records.render.console import Formatter
 
-# Is called with a partition, the first and the last offset, and the kind of acknowledgement.
+# Called with a partition, the first and last offset, and the acknowledgement type.
 Acknowledge = Callable[[TopicPartition, int, int, int], None]
 
 
@@ -23,7 +23,7 @@ class _PrintedRecord(NamedTuple):
 
 
 class SharePrinter:
-    """Prints at most `remaining` records, and acknowledges each as `kind`."""
+    """Prints at most `remaining` records, and acknowledges each with the type `kind` once its text is written."""
 
     def __init__(
         self,
@@ -47,33 +47,33 @@ class SharePrinter:
 
     @property
     def is_pending(self) -> bool:
-        """Whether printed text is not written yet."""
+        """Whether any formatted text has yet to be written."""
         return bool(self._queue)
 
-    def print_records(self, rows: DeliveredRecords, *, rejects: bool) -> Iterator[str]:
-        """Print records, up to the limit. Yields a line for each rejected one."""
-        for record in rows.records:
+    def print_records(self, delivered: DeliveredRecords, *, rejects: bool) -> Iterator[str]:
+        """Queue records for printing, up to the limit. Yield a message for each unprintable record that is rejected."""
+        for record in delivered.records:
             if self.remaining <= 0 or self._unprintable:
                 return
             self.remaining -= 1
-            position = f"{rows.key} at offset {record.offset}"
+            position = f"{delivered.key} at offset {record.offset}"
             try:
                 text = self._formatter.records(
-                    *rows.key, rows.append_time, self._formatter.decoded([record], *rows.key)
+                    *delivered.key, delivered.append_time, self._formatter.decoded([record], *delivered.key)
                 )
             except Failure as failure:
                 self.count += 1  # Kafka's tool counts it, too
                 if rejects:
-                    self._acknowledge(rows.key, record.offset, record.offset, REJECT)
+                    self._acknowledge(delivered.key, record.offset, record.offset, REJECT)
                     yield f"Rejected the record in {position}: {failure.message}"
                 else:
                     advice = f"The record is in {position}. --reject-message-on-error rejects it for the whole group."
                     self._unprintable = UnprintableRecord(failure.message, advice)
                 continue
-            self._queue.append(_PrintedRecord(text, rows.key, record.offset))
+            self._queue.append(_PrintedRecord(text, delivered.key, record.offset))
 
     def write_some(self) -> None:
-        """Write text for a moment. Raises OSError."""
+        """Write queued text for at most CHECK_MS. Raises OSError."""
         data = memoryview(self._text())
         written = 0
         start_ms = self._now_ms()
@@ -84,7 +84,7 @@ class SharePrinter:
             self._mark_written(written)
 
     def raise_unprintable(self) -> None:
-        """Raise UnprintableRecord if there was such a record."""
+        """Raise UnprintableRecord if a record could not be formatted."""
         if self._unprintable:
             raise self._unprintable
 
@@ -95,7 +95,7 @@ class SharePrinter:
         self.close_output()
 
     def write_line(self, text: bytes) -> None:
-        """Write a text that is not a record."""
+        """Write output that is not a record."""
         write_rest(self._out, text, self._now_ms)
 
     def close_output(self) -> None:
@@ -103,14 +103,14 @@ class SharePrinter:
         self._written = 0
 
     def _text(self) -> bytes:
-        text = b"".join(row.text for row in self._queue)
+        text = b"".join(record.text for record in self._queue)
         return text[self._written :] if self._written else text
 
     def _mark_written(self, size: int) -> None:
         """Count `size` more bytes as written, and acknowledge the records that are complete."""
         self._written += size
         while self._queue and self._written >= len(self._queue[0].text):
-            text, key, offset = self._queue.popleft()
+            text, partition, offset = self._queue.popleft()
             self._written -= len(text)
             self.count += 1
-            self._acknowledge(key, offset, offset, self._kind)
+            self._acknowledge(partition, offset, offset, self._kind)

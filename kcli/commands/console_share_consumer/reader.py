@@ -18,7 +18,7 @@ from kcli.records.consoles.decoding_formatter import DecodingFormatter
 from kcli.records.consoles.runs import ConsoleReader
 
 STDOUT = 1
-START_TIMEOUT_MS = 5_000.0  # joining the group may take so long, whatever --timeout-ms says: the topic is not idle then
+START_TIMEOUT_MS = 5_000.0  # the time allowed for joining the group, even if --timeout-ms is shorter
 
 
 class ShareTask(NamedTuple):
@@ -61,7 +61,10 @@ def run(task: ShareTask, connection: Connection) -> int:
 
 
 class ShareGroupReader(ConsoleReader):
-    """If a failure ends the run, unprinted records are left to the other members of the group."""
+    """Prints and acknowledges records as a share group member.
+
+    After a failure, unprinted records go to other members.
+    """
 
     printer: SharePrinter
 
@@ -128,9 +131,9 @@ class ShareGroupReader(ConsoleReader):
             self._network.notice(line)
         return code
 
-    def _on_acknowledged(self, key: TopicPartition, ranges: Sequence[Acknowledgement], error: int) -> None:
+    def _on_acknowledged(self, partition: TopicPartition, ranges: Sequence[Acknowledgement], error: int) -> None:
         """Report printed records whose acknowledgement has failed."""
         if error:
-            count = sum(row.last - row.first + 1 for row in ranges)
-            problem = f"{count} record(s) of {key} that were printed may be delivered again"
+            count = sum(acknowledgement.last - acknowledgement.first + 1 for acknowledgement in ranges)
+            problem = f"{count} record(s) of {partition} that were printed may be delivered again"
             self._network.notice(f"{problem}: {explain_error(error)}")

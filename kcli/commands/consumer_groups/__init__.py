@@ -1,7 +1,7 @@
 """kcli consumer-groups: list, describe, reset and delete consumer groups (bin/kafka-consumer-groups.sh).
 
-Beyond Kafka: exit code 1 for every failure; a reset shows what it skips and repeats before it asks, and can be undone;
-offsets can be copied to another group; errors in CSV files are reported with line and column.
+Beyond Kafka: exit code 1 for every failure; a reset shows what it skips and repeats before it prompts, and can be
+undone; offsets can be copied to another group; errors in CSV files are reported with line and column.
 """
 
 import click
@@ -48,46 +48,46 @@ NO_EXECUTE = (
 
 
 class _Tool(options.ToolWithSubcommands):
-    """One of the actions takes a value."""
+    """The consumer-groups command, with a separate action check because --validate-regex takes a value."""
 
-    def _check_options(self, given: Given) -> None:
-        shared.check_views(given)
+    def _check_options(self, given_options: Given) -> None:
+        shared.check_views(given_options)
         actions = [*ACTIONS, REGEX]
-        if sum(map(given.has, actions)) != 1:
+        if sum(map(given_options.has, actions)) != 1:
             raise Usage(f"Command must include exactly one action: {', '.join(f'--{name}' for name in actions)}")
-        check_options(given)
+        check_options(given_options)
 
 
-def check_options(given: Given) -> None:
-    """Kafka's rules of usage, in its order; --bootstrap-server has a default here."""
-    if given.has("describe"):
-        shared.check_describe(given)
-    if given.has("delete"):
-        shared.check_groups(given, "delete", "[group], [all-groups]")
-        if given.has("topic"):
+def check_options(given_options: Given) -> None:
+    """Check the options against the usage rules of Kafka's tool, in the same order; --bootstrap-server is optional."""
+    if given_options.has("describe"):
+        shared.check_describe(given_options)
+    if given_options.has("delete"):
+        shared.check_groups(given_options, "delete", "[group], [all-groups]")
+        if given_options.has("topic"):
             raise Usage("The consumer does not support topic-specific offset deletion from a consumer group.")
-    if given.has("delete-offsets") and not (given.has("topic") and given.has("group")):
+    if given_options.has("delete-offsets") and not (given_options.has("topic") and given_options.has("group")):
         raise Usage("Option [delete-offsets] takes the following options: [topic], [group]")
-    if given.has("delete-offsets") and len(given.values("group")) > 1:
+    if given_options.has("delete-offsets") and len(given_options.values("group")) > 1:
         raise Failure("Found multiple arguments for option group, but you asked for only one")
-    if given.has("reset-offsets"):
-        _check_reset(given)
-    given.forbid("group", "all-groups", "list")
-    given.forbid("topic", "list", "describe")
+    if given_options.has("reset-offsets"):
+        _check_reset(given_options)
+    given_options.forbid("group", "all-groups", "list")
+    given_options.forbid("topic", "list", "describe")
     # Kafka's tool accepts these with every action.
-    if given.has("delete") or given.has("delete-offsets"):
-        shared.refuse_options([name for name in ("export", *SCENARIOS) if given.has(name)])
-    groups_plan.parse_scopes(given.values("topic"))
+    if given_options.has("delete") or given_options.has("delete-offsets"):
+        shared.refuse_options([name for name in ("export", *SCENARIOS) if given_options.has(name)])
+    groups_plan.parse_scopes(given_options.values("topic"))
 
 
-def _check_reset(given: Given) -> None:
-    if not shared.has_execute_or_dry_run(given) and not options.is_short_form_on_terminal():
+def _check_reset(given_options: Given) -> None:
+    if not shared.has_execute_or_dry_run(given_options) and not options.is_short_form_on_terminal():
         print_message(NO_EXECUTE)
-    shared.check_groups(given, "reset-offsets", "[all-groups], [group]")
-    given.exclude(shared.EXCLUSIVE_SCENARIOS)
-    if not (given.has("all-topics") or given.has("topic") or given.has("from-file")):
+    shared.check_groups(given_options, "reset-offsets", "[all-groups], [group]")
+    given_options.exclude(shared.EXCLUSIVE_SCENARIOS)
+    if not (given_options.has("all-topics") or given_options.has("topic") or given_options.has("from-file")):
         raise Usage("One of the reset scopes should be defined: --all-topics, --topic.")
-    shared.require_scenario(given, SCENARIOS)
+    shared.require_scenario(given_options, SCENARIOS)
 
 
 @click.command(

@@ -23,22 +23,22 @@ def delete(admin: Admin, request: GroupsRequest) -> Report:
         return _planned_deletion(admin, names, missing)
     prompt = Prompt([f"  {name}" for name in names], "Delete these groups?", request.yes)
     deletion = GroupDeletion(admin, admin.delete_groups).plan(names)
-    answers = carry_out(deletion, prompt if request.all_groups else NoPrompt.NO_LOSS)
-    failed = {name: refused for name, refused in answers.items() if refused}
+    errors = carry_out(deletion, prompt if request.all_groups else NoPrompt.NO_LOSS)
+    failed = {name: refused for name, refused in errors.items() if refused}
     data = {
         "action": "delete",
-        "deleted": [name for name in answers if name not in failed],
+        "deleted": [name for name in errors if name not in failed],
         "failed": [
             {"group": name, "error": refused.name, "message": refused.message} for name, refused in failed.items()
         ],
     }
-    report = Report(render.deleted(answers), data, unknown.error_lines(missing), failed=bool(failed))
+    report = Report(render.deleted(errors), data, unknown.error_lines(missing), failed=bool(failed))
     reasons = {name: refused.message for name, refused in failed.items()}
-    return results.deletion_report(report, [name for name in answers if name not in failed], reasons)
+    return results.deletion_report(report, [name for name in errors if name not in failed], reasons)
 
 
 def _planned_deletion(admin: Admin, names: Sequence[str], missing: lookup.Failed) -> Report:
-    """Brokers delete only groups that exist and have no members."""
+    """Report what --delete would do. Brokers delete only groups that exist and have no members."""
     for name, group in (admin.describe_groups(names) if names else {}).items():
         if isinstance(group, Refused):
             missing[name] = group

@@ -18,7 +18,7 @@ UNKNOWN = "Unknown"
 
 
 def list_(admin: Admin, state: str | None, type_: str | None) -> Report:
-    """List the groups of these states and types. An empty filter only adds its column, and None leaves it out."""
+    """List the groups that match `state` and `type_`. An empty filter only adds its column; None omits the column."""
     states = plan.parse_states(state) if state else None
     types = plan.parse_types(type_) if type_ else None
     failed: lookup.Failed = {}
@@ -46,7 +46,7 @@ def describe(admin: Admin, request: GroupsRequest) -> Report:
     committed = (
         {} if request.members or request.state is not None else lookup.committed_offsets(admin, tuple(groups), failed)
     )
-    partitions = {key for name in committed for key in plan.known_partitions(groups[name], committed[name])}
+    partitions = {partition for name in committed for partition in plan.known_partitions(groups[name], committed[name])}
     ends = lookup.list_offsets(admin, sorted(partitions), LATEST, failed)
     text = []
     data = []
@@ -54,16 +54,16 @@ def describe(admin: Admin, request: GroupsRequest) -> Report:
         if name in failed:
             continue
         _print_state_note(described)
-        rows = plan.partition_progress(described, committed[name], ends) if name in committed else None
-        if rows is not None:
-            text.append(render.offsets(name, rows, verbose=request.verbose))
+        progress = plan.partition_progress(described, committed[name], ends) if name in committed else None
+        if progress is not None:
+            text.append(render.offsets(name, progress, verbose=request.verbose))
         elif request.members:
             text.append(render.members(described, verbose=request.verbose))
         else:
             text.append(render.state(described, verbose=request.verbose))
-        data.append(render.group_data(described, rows))
+        data.append(render.group_data(described, progress))
     document = {"action": "describe", "groups": data, "failed": unknown.errors_data(failed)}
-    # A partition without a leader is no failure: as in Kafka's table, its end is a dash.
+    # A partition without a leader is not a failure: as in Kafka's table, its log end offset is shown as a dash.
     leaderless = {
         key: refused
         for key, refused in failed.items()
@@ -76,7 +76,7 @@ def describe(admin: Admin, request: GroupsRequest) -> Report:
 
 
 def _print_state_note(group: Group) -> None:
-    """Print what Kafka says about a group before its table. Raises Failure: the broker reports no state."""
+    """Print Kafka's warning for an empty or rebalancing group. Raises Failure: the group's state is unknown."""
     if group.state == EMPTY:
         print_message(render.no_members(group.id))
     elif group.state in plan.REBALANCING:
@@ -86,7 +86,7 @@ def _print_state_note(group: Group) -> None:
 
 
 def validate(expression: str) -> Report:
-    """Check a regular expression. The exit code is 1 if brokers would refuse it; Kafka exits with 0."""
+    """Check a regular expression. The exit code is 1 if brokers would reject it; Kafka exits with 0."""
     from kcli_protocol import re2_patterns  # takes 20 ms to import, and is needed only here
 
     problem = re2_patterns.regex_error(expression)

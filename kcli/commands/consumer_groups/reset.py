@@ -1,7 +1,8 @@
 """kcli consumer-groups --reset-offsets: plan new offsets, show them, commit them.
 
-Beyond Kafka: a dry run works while the group has members; at a terminal it shows what each partition would skip or read
-again, and asks; the former offsets go into the journal, from which `kcli consumer-groups undo` restores them.
+Unlike in Kafka, a dry run works while the group has members. At a terminal, the command shows what each partition would
+skip or read again, and prompts for confirmation. The previous offsets are saved in the journal, from which `kcli
+consumer-groups undo` restores them.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -31,31 +32,29 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
     names = lookup.choose_groups(admin, request.group, failed, all_groups=request.all_groups)
     plans_of_file = scenario.read_file(names)
     pinned = reset_scope.PinnedTopics(admin, request)
-    states, inactive = _inactive_groups(admin, names, failed)
+    states, inactive = _split_by_activity(admin, names, failed)
     has_own_view = results.has_own_view(request)
     active_error = render.has_members_error if has_own_view else render.active_group_error
     notes = [active_error(name, state) for name, state in states.items() if request.execute]
-    # A dry run includes the groups that still have members, so that it can be judged before they are stopped.
+    # A dry run includes groups that still have members, so that the plan can be reviewed before the consumers stop.
     committed = lookup.committed_offsets(admin, inactive if request.execute else (*inactive, *states), failed)
     if request.all_topics:
         reset_scope.require_visible_offsets(admin, committed)
-        pinned.add(key for keys in committed.values() for key in keys)
+        pinned.add(tp for tps in committed.values() for tp in tps)
     if plans_of_file is None:
-        partitions = _partitions(admin, request.topic, committed, failed, all_topics=request.all_topics)
+        partitions = _partitions_to_reset(admin, request.topic, committed, failed, all_topics=request.all_topics)
     else:
         partitions = {name: tuple(plans_of_file.get(name, ())) for name in committed}
         notes += [render.no_plan_error(name) for name in committed if name not in plans_of_file]
-    pinned.add(key for keys in partitions.values() for key in keys)
+    pinned.add(tp for tps in partitions.values() for tp in tps)
     if not request.all_topics:
-        reset_scope.require_partitions(admin, {key for keys in partitions.values() for key in keys})
+        reset_scope.require_partitions(admin, {tp for tps in partitions.values() for tp in tps})
     new_offsets = scenario.offsets(admin, partitions, committed, failed)
     without_record = scenario.without_record
-    notes += [
-        render.no_record_warnings(key for key in without_record if key in new_offsets[name]) for name in committed
-    ]
+    notes += [render.no_record_warnings(tp for tp in without_record if tp in new_offsets[name]) for name in committed]
     plans: Resets = {name: plan.offset_resets(new_offsets[name], committed[name]) for name in committed}
     unknown_lines = unknown.error_lines(failed)
-    for line in () if has_own_view else _skipped_records(admin, without_record, plans):
+    for line in () if has_own_view else _skipped_record_notes(admin, without_record, plans):
         print_message(line)
     preview = render.reset_preview(plans, as_table=has_own_view)
     failures: tuple[str, ...] = ()
@@ -70,7 +69,7 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
             before = "a reset" if has_own_view else "--execute"
             print_message(f"Group '{name}' has active members. Stop them before {before}.")
     several = request.all_groups or len(names) > 1
-    # Kafka prints the heading also if all groups were refused, and scripts may rely on it.
+    # Kafka prints the heading even if all groups were rejected, and scripts may rely on it.
     refused_groups: Resets = {} if confirmation.is_interactive() else dict.fromkeys(names, ())
     text = (
         offset_files.format_csv(plans, with_group=several)
@@ -85,47 +84,50 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
     }
     has_errors = any("Error:" in note for note in notes)
     report = Report("".join(notes) + text, data, (*unknown_lines, *failures), has_errors)
-    return results.reset_report(report, request, preview, notes, {name: len(rows) for name, rows in plans.items()})
+    return results.reset_report(report, request, preview, notes, {name: len(resets) for name, resets in plans.items()})
 
 
-def _skipped_records(admin: Admin, without_record: Sequence[TopicPartition], plans: Resets) -> tuple[str, ...]:
-    """The unread records that groups would skip, since no record is as late as the requested time."""
+def _skipped_record_notes(admin: Admin, without_record: Sequence[TopicPartition], plans: Resets) -> tuple[str, ...]:
+    """Return notes on the unread records that groups would skip in partitions with no record at or after the requested
+    time.
+    """
     if not without_record:
         return ()
     starts = lookup.list_offsets(admin, without_record, EARLIEST, {})
     return render.skipped_record_notes(plan.skipped_records(plans, starts))
 
 
-def _inactive_groups(
+def _split_by_activity(
     admin: Admin, names: Sequence[str], failed: lookup.Failed
 ) -> tuple[dict[str, str], tuple[str, ...]]:
-    """The states of the groups with members, and the groups without members, including new ones."""
+    """Return the state of each active group, and the names of the groups that are empty or do not exist yet."""
     states = {}
     inactive = []
-    answers = admin.describe_groups(names) if names else {}
+    descriptions = admin.describe_groups(names) if names else {}
     for name in names:
-        answer = answers[name]
-        if isinstance(answer, Refused):
-            if answer.code != ErrorCode.GROUP_ID_NOT_FOUND:
-                failed[name] = answer
+        description = descriptions[name]
+        if isinstance(description, Refused):
+            if description.code != ErrorCode.GROUP_ID_NOT_FOUND:
+                failed[name] = description
                 continue
             inactive.append(name)
             results.warn_of_new_group(name, "group", lookup.suggest_group(admin, name) if len(names) == 1 else None)
-        elif answer.state == EMPTY:
+        elif description.state == EMPTY:
             inactive.append(name)
         else:
-            states[name] = answer.state
+            states[name] = description.state
     return states, tuple(inactive)
 
 
-def _partitions(
+def _partitions_to_reset(
     admin: Admin, topics: Iterable[str], committed: Mapping[str, Offsets], failed: lookup.Failed, *, all_topics: bool
 ) -> dict[str, tuple[TopicPartition, ...]]:
-    """The existing partitions with committed offsets for --all-topics, or else those of --topic.
+    """Return the partitions to reset for each group: those of --topic, or with --all-topics all existing partitions
+    that have a committed offset.
 
     Raises Failure: a topic does not exist.
     """
     if all_topics:
-        existing = lookup.existing_partitions(admin, {key for keys in committed.values() for key in keys}, failed)
-        return {name: tuple(sorted(key for key in keys if key in existing)) for name, keys in committed.items()}
+        existing = lookup.existing_partitions(admin, {tp for tps in committed.values() for tp in tps}, failed)
+        return {name: tuple(sorted(tp for tp in tps if tp in existing)) for name, tps in committed.items()}
     return dict.fromkeys(committed, reset_scope.partitions_of_topics(admin, topics))

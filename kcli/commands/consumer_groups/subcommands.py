@@ -55,7 +55,7 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     preview = render.undo_preview(current, by_group(reverse.new))
     errors = carry_out_undo(undo_plan, Prompt([*failures, *preview], "Restore these offsets?", yes))
     restored = by_group({key: offset for key, offset in reverse.new.items() if errors[key] is None})
-    # A user at a terminal has seen the lines with the prompt.
+    # A user at a terminal has already seen these offsets in the confirmation prompt.
     is_shown = confirmation.is_interactive() and not any(errors.values())
     lines = [f"Offsets are as they were before {change.what}{'.' if is_shown else ':'}"] if restored else []
     lines += [] if is_shown else render.undo_preview(current, restored)
@@ -88,24 +88,23 @@ def copy(admin: Admin, source: str, target: str, topic: tuple[str, ...], dry_run
     lookup.describe_groups(admin, [source], {})
     _require_inactive(admin, target)
     committed = lookup.committed_offsets(admin, [target], {})
-    # The offsets are read again after the ids, so that those of a replaced topic do not pass for its successor's.
+    # Read the offsets again after the topic ids, so that the offsets of a deleted topic are not applied to a recreated
+    # one.
     ids = topic_ids(admin, {name for name, _ in lookup.committed_offsets(admin, [source], {})[source]})
     committed |= lookup.committed_offsets(admin, [source], {})
     scopes = plan.parse_scopes(topic)
     offsets: dict[TopicPartition, CommittedOffset] = {
-        key: offset
-        for key, offset in sorted(committed[source].items())
+        tp: offset
+        for tp, offset in sorted(committed[source].items())
         if not topic
-        or any(key.topic == name and (numbers is None or key.partition in numbers) for name, numbers in scopes)
+        or any(tp.topic == name and (numbers is None or tp.partition in numbers) for name, numbers in scopes)
     }
     if not offsets:
         raise Failure(f"The group {source} has no committed offsets{' for the specified topics' if topic else ''}")
     failed: lookup.Failed = {}
     existing = lookup.existing_partitions(admin, offsets, failed)
     resets = tuple(
-        OffsetReset(*key, committed[target].get(key), offset.offset)
-        for key, offset in offsets.items()
-        if key in existing
+        OffsetReset(*tp, committed[target].get(tp), offset.offset) for tp, offset in offsets.items() if tp in existing
     )
     plans: Resets = {target: resets}
     unknown_lines = unknown.error_lines(failed)
@@ -126,13 +125,13 @@ def copy(admin: Admin, source: str, target: str, topic: tuple[str, ...], dry_run
 
 
 def _require_inactive(admin: Admin, group: str) -> None:
-    answer = admin.describe_groups([group])[group]
-    if isinstance(answer, Refused):
-        if answer.code != ErrorCode.GROUP_ID_NOT_FOUND:
-            raise answer
-    elif answer.state != EMPTY:
+    description = admin.describe_groups([group])[group]
+    if isinstance(description, Refused):
+        if description.code != ErrorCode.GROUP_ID_NOT_FOUND:
+            raise description
+    elif description.state != EMPTY:
         raise Failure(
-            f"Offsets can only be changed if the group '{group}' is inactive, but the current state is {answer.state}.",
+            f"Offsets can only be changed if the group '{group}' is inactive, but the current state is {description.state}.",
             "Stop its consumers first.",
         )
 

@@ -1,4 +1,4 @@
-"""kcli copy: copy the records of topics exactly, within a cluster or to another one. An interrupted copy continues.
+"""kcli copy: make an exact copy of topics' records, within a cluster or to another one. An interrupted copy can resume.
 
 Kafka has MirrorMaker for permanent replication, and no tool for this.
 """
@@ -35,7 +35,7 @@ DEFAULTS = {
     "metadata.max.age.ms": "10000",
 }
 TARGET_OPTIONS = ("to-topic", "to-prefix", "to-context", "to-bootstrap-server", "to-config")
-# These are part of a selection only if they are given, so that the journals of earlier releases keep their names.
+# These options are part of a selection only if specified, so that the journals of earlier releases keep their names.
 OFFSETS = ("from_offset", "until_offset")
 
 
@@ -175,7 +175,7 @@ def command(connection: Connection, selection: SelectionOptions, typed: CopyOpti
 
 
 def _target(typed: CopyOptions) -> NamedCluster | None:
-    """The target cluster; None if it is that of the source."""
+    """Return the target cluster, or None if the copy stays within the source cluster."""
     context = typed.to_context
     bootstrap = typed.to_bootstrap_server
     config = typed.to_config

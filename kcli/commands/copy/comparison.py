@@ -1,7 +1,7 @@
-"""Compares what was sent to a partition with what the target returns. Pure.
+"""Compares the batches sent to a target partition with the batches read back from it. No I/O.
 
-A checksum is the sum of the CRC-32C of batches, or of their single records where the target has stored a batch in
-another form: split, compressed otherwise, or compacted.
+A checksum is the sum of the batches' CRC-32C values. Per-record CRCs are used where the target has stored a batch in
+another form: split, recompressed or compacted.
 """
 
 from bisect import bisect_right
@@ -21,7 +21,7 @@ LOW_BITS = 0xFFFFFFFF
 def compare(sent: Sequence[Batch], stored: Sequence[tuple[int, FetchedBatch]]) -> Comparison:
     """Compare the checksums of what was sent and what is stored.
 
-    Each stored batch comes with the index of its first record among those that were sent.
+    Each stored batch is paired with the index of its first record among the sent records.
     """
     records = different = source_sum = target_sum = 0
     for count, source_crc, target_crc in _checksums(sent, stored):
@@ -33,7 +33,7 @@ def compare(sent: Sequence[Batch], stored: Sequence[tuple[int, FetchedBatch]]) -
 
 
 def _checksums(sent: Sequence[Batch], stored: Sequence[tuple[int, FetchedBatch]]) -> Iterator[tuple[int, int, int]]:
-    """For each piece that is compared: its number of records, and its CRC on both sides."""
+    """Yield (record count, source CRC, target CRC) for each batch or single record that is compared."""
     first_indexes = list(accumulate((batch.count for batch in sent), initial=0))
     batch_at = dict(zip(first_indexes, sent, strict=False))
     records_of = lru_cache(maxsize=1)(lambda position: own_records(sent[position]))

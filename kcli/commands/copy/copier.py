@@ -1,8 +1,8 @@
 """Copies in rounds: read some batches, save the round in the journal, write it, read it back and compare.
 
-Only the last round can be incomplete. The next run reads its ranges again, which gives the same batches, finds out how
-many records each target partition has of them, and writes the others. Records that the target refuses are taken out of
-the round in the journal before the records after them are written, so that these counts stay right.
+Only the last round can be incomplete. The next run reads that round's ranges again, which yields the same batches,
+counts how many of their records each target partition already has, and writes the rest. To keep these counts correct,
+records that the target rejects are removed from the journaled round before any later records are written.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -30,22 +30,25 @@ from kcli.records.resumable.run_journal import RunJournal
 from kcli.records.resumable.target_writer import Arrived, TargetWriter
 from kcli_protocol.errors import ErrorCode
 
-# A round ends with the response that exceeds one of these.
+# A round ends with the fetch response that exceeds one of these limits.
 ROUND_BYTES = 32 << 20
 ROUND_MS = 500.0
-# If a target refuses more records in one run, its settings are the problem.
+# If a target rejects more records in one run, its configs are the problem.
 MAX_REFUSED = 1_000
 Outgoing = Mapping[TopicPartition, Sequence[Batch]]
 
 
 class CopiesDiffer(Failure):
-    """The target has not stored a round as it was sent. The copy has moved on behind that round."""
+    """The records read back from the target differ from those sent.
+
+    The copy's progress has already advanced past them.
+    """
 
 
 class CopyTask(NamedTuple):
     """What to copy, and how.
 
-    rate    the most bytes a second
+    rate    the limit in bytes per second
     verify  whether to read back what was written
     """
 
@@ -65,10 +68,10 @@ class Sides(NamedTuple):
 
 
 class Copier:
-    """`state` and `deleted` are valid whenever `run` ends.
+    """Copies records from source to target in journaled rounds. `state` and `deleted` are valid however `run` ends.
 
-    deleted         what the source has deleted before it was read
-    deleted_copies  what the target has deleted of this copy; None: it was not asked at the end whether it has all
+    deleted         the offset ranges that the source deleted before they were read
+    deleted_copies  the copied ranges that the target has deleted; None if the final check did not run
     """
 
     def __init__(
@@ -115,13 +118,13 @@ class Copier:
         self._journal.save(to_document(self.state))
         remaining = list(self.state.remaining.values())
         reader = self._source.read(remaining, follow=task.follow, rate=task.rate, after=self.state.read)
-        damaged = reader.pass_over_damaged()
+        damaged = reader.skip_corrupt_batches()
         while not reader.is_finished:
             batches = self._read_round(reader)
-            moved = [left._replace(end=reader.position(key)) for key, left in self.state.remaining.items()]
+            moved = [left._replace(end=reader.position(tp)) for tp, left in self.state.remaining.items()]
             ranges = [offset_range for offset_range in moved if offset_range.length > 0]
             if ranges:
-                # Brokers that take topics by name would not tell that one was replaced.
+                # Brokers that identify topics by name would not report that a topic was recreated.
                 self._source.network.refresh_metadata()
                 self.deleted += reader.deleted
                 reader.deleted.clear()
@@ -141,7 +144,7 @@ class Copier:
     ) -> Packed:
         """Pack batches for the target. `damaged` is the reader's list of batches with a wrong CRC, and is emptied."""
         packed = packing.pack(batches, routes, self._task.filter, self._task.translate)
-        ends = {part.key: part.end for part in ranges}
+        ends = {offset_range.key: offset_range.end for offset_range in ranges}
         for batch, damage in damaged:
             batch.end = min(batch.end, ends.get(batch.key, 0))
             if batch.end > max(batch.start, batch.head.base_offset):
@@ -168,12 +171,12 @@ class Copier:
         outgoing = packed.batches
         with topics.at_target(self._target_cluster):
             starts = self._writer.starts(outgoing)
-        writes = {key: TargetWrite(starts[key], packing.record_count(batches)) for key, batches in outgoing.items()}
+        writes = {tp: TargetWrite(starts[tp], packing.record_count(batches)) for tp, batches in outgoing.items()}
         self._write(Round(ranges, self._task.routes, writes), packed, dict.fromkeys(outgoing, 0))
 
     def _finish_interrupted(self, interrupted: Round) -> None:
         reader = self._source.read(interrupted.ranges, rate=self._task.rate, after=self.state.read)
-        damaged = reader.pass_over_damaged()
+        damaged = reader.skip_corrupt_batches()
         packed = self._pack(list(reader), interrupted.routes, interrupted.ranges, damaged)
         packed.leave_out(interrupted.refused)
         with topics.at_target(self._target_cluster):
@@ -182,17 +185,17 @@ class Copier:
         writes = dict[TopicPartition, TargetWrite]()
         written = dict[TopicPartition, int]()
         maybe_twice = 0
-        for key, batches in packed.batches.items():
-            write = interrupted.writes.get(key)
+        for tp, batches in packed.batches.items():
+            write = interrupted.writes.get(tp)
             available = packing.record_count(batches)
-            if write and write.records == available and arrived[key].is_known:
-                self._writer.continue_write(key, arrived[key])
-                writes[key] = write
-                written[key] = write.skipped + arrived[key].count
-            else:  # other batches must not get the numbers of those that may still arrive
-                count = write.skipped + arrived[key].count if write else 0
-                written[key], uncertain = plan.records_to_skip(write.records if write else 0, available, count)
-                writes[key] = TargetWrite(new_starts[key], available, written[key])
+            if write and write.records == available and arrived[tp].is_known:
+                self._writer.continue_write(tp, arrived[tp])
+                writes[tp] = write
+                written[tp] = write.skipped + arrived[tp].count
+            else:  # different batches must not reuse the sequence numbers of batches that may still arrive
+                count = write.skipped + arrived[tp].count if write else 0
+                written[tp], uncertain = plan.records_to_skip(write.records if write else 0, available, count)
+                writes[tp] = TargetWrite(new_starts[tp], available, written[tp])
                 maybe_twice += uncertain
         self.deleted += reader.deleted
         totals = self.state.totals._replace(maybe_twice=self.state.totals.maybe_twice + maybe_twice)
@@ -201,29 +204,29 @@ class Copier:
 
     def _read_interrupted(self, interrupted: Round) -> dict[TopicPartition, Arrived]:
         try:
-            arrived = self._writer.read_back({key: write.start for key, write in interrupted.writes.items()})
+            arrived = self._writer.read_back({tp: write.start for tp, write in interrupted.writes.items()})
         except Failure as failure:
             failure.advice = failure.advice or render.CANNOT_CONTINUE
             raise
-        for key, partition in arrived.items():
+        for tp, partition in arrived.items():
             if not partition.is_known:
-                self._warn(render.end_was_deleted(key.topic))
+                self._warn(render.end_was_deleted(tp.topic))
         return arrived
 
     def _write(self, current: Round, packed: Packed, written: Mapping[TopicPartition, int]) -> None:
-        """Write what the target lacks of a round, and move on behind it. Raises Failure.
+        """Write the records of a round that the target lacks, and advance the state past the round. Raises Failure.
 
-        written  how many of its records each partition has already
+        written  how many of the round's records each target partition already has
         """
         self.state = self.state._replace(round=current)
         with topics.at_target(self._target_cluster):
             while written:
                 self._save()
-                unsent = {key: packing.without_first(packed.batches[key], count) for key, count in written.items()}
+                unsent = {tp: packing.without_first(packed.batches[tp], count) for tp, count in written.items()}
                 refusals = self._writer.write_until_refused(unsent)
                 current = self._without_refused(current, packed, written, refusals)
                 self.state = self.state._replace(round=current)
-                written = {key: written[key] + refused.delivered for key, refused in refusals.items()}
+                written = {tp: written[tp] + refused.delivered for tp, refused in refusals.items()}
             comparison = self._compare(current, packed.batches)
         state = self.state
         remaining = dict(self.state.remaining)
@@ -234,7 +237,7 @@ class Copier:
             bytes=state.totals.bytes + sum(batch.size for batches in packed.batches.values() for batch in batches),
             comparison=state.totals.comparison.plus(comparison),
         )
-        first_offsets = {key: write.start.offset for key, write in current.writes.items() if write.records}
+        first_offsets = {tp: write.start.offset for tp, write in current.writes.items() if write.records}
         self.state = state._replace(
             remaining=remaining,
             totals=totals,
@@ -253,46 +256,46 @@ class Copier:
         written: Mapping[TopicPartition, int],
         refusals: Mapping[TopicPartition, RefusedRecords],
     ) -> Round:
-        """Take refused records out of the round and its batches. Raises Refused: there are too many."""
+        """Take rejected records out of the round and its batches. Raises Refused: there are too many."""
         writes = dict(current.writes)
         left = list[LeftRecords]()
-        for key, refused in refusals.items():
-            reasons = {written[key] + index: render.refused_by(key, text) for index, text in refused.reasons.items()}
-            records = packed.origins_of(key, reasons)
+        for tp, refused in refusals.items():
+            reasons = {written[tp] + index: render.refused_by(tp, text) for index, text in refused.reasons.items()}
+            records = packed.origins_of(tp, reasons)
             self._refused_count += len(records)
             if self._refused_count > MAX_REFUSED:
-                raise Refused(refused.code, *render.too_many_refused(key, records[0], MAX_REFUSED))
-            writes[key] = writes[key]._replace(records=writes[key].records - len(records))
+                raise Refused(refused.code, *render.too_many_refused(tp, records[0], MAX_REFUSED))
+            writes[tp] = writes[tp]._replace(records=writes[tp].records - len(records))
             left += records
         if left:
             packed.leave_out(left)
-        return current._replace(writes=writes, refused=plan.joined([*current.refused, *left]))
+        return current._replace(writes=writes, refused=plan.merge_adjacent([*current.refused, *left]))
 
     def _compare(self, current: Round, outgoing: Outgoing) -> Comparison:
         comparison = Comparison()
         if not self._verifies:
             return comparison
         try:
-            arrived = self._writer.read_back({key: write.start for key, write in current.writes.items()})
+            arrived = self._writer.read_back({tp: write.start for tp, write in current.writes.items()})
         except Refused as refusal:
             if refusal.code != ErrorCode.TOPIC_AUTHORIZATION_FAILED:
                 raise
             self._verifies = False
             self._warn(render.NOT_READABLE)
             return comparison
-        for key, write in current.writes.items():
-            stored = arrived[key]
+        for tp, write in current.writes.items():
+            stored = arrived[tp]
             if stored.has_others:
-                self._warn(render.other_writers(key.topic))
+                self._warn(render.other_writers(tp.topic))
             if stored.batches and stored.batches[0][1].head.has_append_time:
-                self._warn(render.replaces_timestamps(key.topic))
-            comparison = comparison.plus(compare(packing.without_first(outgoing[key], write.skipped), stored.batches))
+                self._warn(render.replaces_timestamps(tp.topic))
+            comparison = comparison.plus(compare(packing.without_first(outgoing[tp], write.skipped), stored.batches))
             if stored.is_known and (lost := write.records - write.skipped - stored.count) > 0:
                 comparison = comparison.plus(Comparison(different=lost))
         return comparison
 
     def _check_partition_counts(self) -> None:
-        """Check that no source topic has got new partitions, whose records would be missed. Raises Failure."""
+        """Check that no source topic has gained partitions, whose records would be missed. Raises Failure."""
         for route in self._task.routes.values():
             count = len(self._source.network.topology.topics[route.source].leaders)
             if count > route.source_partitions:

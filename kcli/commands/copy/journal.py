@@ -12,7 +12,7 @@ from kcli.records.resumable.target_writer import WriteStart
 
 
 class TargetWrite(NamedTuple):
-    """The `records` of a round for one partition; all but the first `skipped` are written from `start` on."""
+    """One round's write to a target partition: of its `records`, all but the first `skipped` are written at `start`."""
 
     start: WriteStart
     records: int
@@ -20,7 +20,7 @@ class TargetWrite(NamedTuple):
 
 
 class Round(NamedTuple):
-    """What is being written: the records of `ranges`, packed for `routes`, without those that were `refused`."""
+    """One journaled step of a copy: the records in `ranges`, packed for `routes`, except those the target rejected."""
 
     ranges: Sequence[OffsetRange]
     routes: Mapping[str, Route]
@@ -29,11 +29,11 @@ class Round(NamedTuple):
 
 
 class CopyState(NamedTuple):
-    """`remaining` includes the ranges of `round`, which is None between two rounds.
+    """The progress of a copy. `remaining` includes the ranges of `round`, which is None between rounds.
 
     read          how far each source partition was read, with the leader epoch there
-    written       the same for the writes to each target partition
-    first_copies  the offset from which on each target partition has the records of `totals`
+    written       how far each target partition was written, with the leader epoch there
+    first_copies  the offset in each target partition at which the records counted in `totals` begin
     left          the records that completed rounds could not copy
     """
 
@@ -51,7 +51,7 @@ def to_document(state: CopyState) -> Document:
     current = state.round and {
         "ranges": state.round.ranges,
         "routes": list(state.round.routes.values()),
-        "writes": [[*key, *write.start, write.records, write.skipped] for key, write in state.round.writes.items()],
+        "writes": [[*tp, *write.start, write.records, write.skipped] for tp, write in state.round.writes.items()],
         "refused": state.round.refused,
     }
     return {
@@ -59,23 +59,23 @@ def to_document(state: CopyState) -> Document:
         "totals": state.totals,
         "round": current,
         "complete": state.is_complete,
-        "read": [[*key, *position] for key, position in state.read.items()],
-        "written": [[*key, *position] for key, position in state.written.items()],
-        "firstCopies": [[*key, offset] for key, offset in state.first_copies.items()],
+        "read": [[*tp, *position] for tp, position in state.read.items()],
+        "written": [[*tp, *position] for tp, position in state.written.items()],
+        "firstCopies": [[*tp, offset] for tp, offset in state.first_copies.items()],
         "left": state.left,
     }
 
 
 def from_document(document: Document) -> CopyState:
-    """The journals of earlier releases have no positions, and no records that were left."""
-    remaining = {TopicPartition(row[0], row[1]): OffsetRange(*row) for row in document["remaining"]}
+    """Parse a copy's journal. Journals of earlier releases lack the log positions and the list of uncopied records."""
+    remaining = {TopicPartition(entry[0], entry[1]): OffsetRange(*entry) for entry in document["remaining"]}
     records, size, maybe_twice, comparison = document["totals"]
     current = document["round"] and Round(
-        [OffsetRange(*row) for row in document["round"]["ranges"]],
-        {row[0]: Route(*row) for row in document["round"]["routes"]},
+        [OffsetRange(*entry) for entry in document["round"]["ranges"]],
+        {entry[0]: Route(*entry) for entry in document["round"]["routes"]},
         {
-            TopicPartition(row[0], row[1]): TargetWrite(WriteStart(*row[2:6]), *row[6:])
-            for row in document["round"]["writes"]
+            TopicPartition(entry[0], entry[1]): TargetWrite(WriteStart(*entry[2:6]), *entry[6:])
+            for entry in document["round"]["writes"]
         },
         _left_records(document["round"].get("refused", ())),
     )
@@ -93,9 +93,9 @@ def from_document(document: Document) -> CopyState:
     )
 
 
-def _positions(rows: Iterable[Sequence[Any]]) -> dict[TopicPartition, LogPosition]:
-    return {TopicPartition(row[0], row[1]): LogPosition(*row[2:]) for row in rows}
+def _positions(entries: Iterable[Sequence[Any]]) -> dict[TopicPartition, LogPosition]:
+    return {TopicPartition(entry[0], entry[1]): LogPosition(*entry[2:]) for entry in entries}
 
 
-def _left_records(rows: Iterable[Sequence[Any]]) -> list[LeftRecords]:
-    return [LeftRecords(OffsetRange(*offsets), reason) for offsets, reason in rows]
+def _left_records(entries: Iterable[Sequence[Any]]) -> list[LeftRecords]:
+    return [LeftRecords(OffsetRange(*offsets), reason) for offsets, reason in entries]

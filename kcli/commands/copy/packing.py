@@ -1,8 +1,8 @@
-"""Turns the batches of sources into those for target partitions. Pure: the same batches always give the same result.
+"""Turns source batches into batches for the target partitions. Deterministic, and does no I/O.
 
-A batch keeps its bytes if it can. It is encoded anew, with the same compression, if a range or a filter cuts it, if
-compaction has left gaps in it, if its header overrides the timestamps of its records, if they go to several
-partitions, if they get other schema ids, or if it is too large for the target.
+A batch keeps its bytes if possible. It is re-encoded, with the same compression, if a range or a filter cuts it, if
+compaction has left gaps in it, if its header overrides its records' timestamps, if its records go to several partitions
+or get different schema ids, or if it is too large for the target.
 """
 
 from bisect import bisect_left, bisect_right
@@ -20,19 +20,19 @@ from kcli.records.plan.record_filter import RecordFilter
 from kcli.records.ranges.offset_range import OffsetRange
 from kcli_protocol.records.batch import APPEND_TIME, DELETE_HORIZON, HEADER_SIZE, Record
 
-# A request carries one batch of a partition. Uncompressed ones below both limits are joined, which costs less.
+# A Produce request carries one batch per partition, so merging uncompressed batches below both limits is cheaper.
 FEW_RECORDS = 8
 FEW_BYTES = 1 << 13
-FILL = 0.8  # of the target's limit, for the parts of a batch that is too large
+FILL = 0.8  # the fraction of the target's size limit to fill when splitting an oversized batch
 
 
-# Gets a batch, and those of its records that a filter has selected, or None for all. Returns the records to write in
-# their place; None: they stay as they are. Raises Corrupt, Failure.
+# Takes a batch and the records that a filter has selected from it (None for all). Returns the records to write instead,
+# or None to leave them unchanged. Raises Corrupt, Failure.
 Translate = Callable[[FetchedBatch, list[Record] | None], list[Record] | None]
 
 
 class _Origin(NamedTuple):
-    """The offsets of records of one source batch, in rising order."""
+    """The offsets of records from one source batch, in ascending order."""
 
     source: TopicPartition
     offsets: Sequence[int]
@@ -54,9 +54,11 @@ class Packed:
         self._origins = origins
         self.unreadable = unreadable
 
-    def origins_of(self, key: TopicPartition, reasons: Mapping[int, str]) -> list[LeftRecords]:
-        """The source records that have these indexes among the records for a target partition."""
-        origins = self._origins[key]
+    def origins_of(self, target: TopicPartition, reasons: Mapping[int, str]) -> list[LeftRecords]:
+        """Return the source offset and reason of each record in `reasons`, which is keyed by index among the records
+        for `target`.
+        """
+        origins = self._origins[target]
         left = []
         first_indexes = list(accumulate((len(origin.offsets) for origin in origins), initial=0))
         for index, reason in sorted(reasons.items()):
@@ -67,20 +69,20 @@ class Packed:
         return left
 
     def leave_out(self, left: Iterable[LeftRecords]) -> None:
-        """Remove source records. Only the batches that had them are encoded anew."""
+        """Remove the source records in `left`. Only the batches that contained them are re-encoded."""
         left_offsets = defaultdict[TopicPartition, list[int]](list)
         for part, _ in sorted(left):
             left_offsets[part.key] += range(part.start, part.end)
-        for key, origins in self._origins.items():
+        for target, origins in self._origins.items():
             indexes = set[int]()
             first_index = 0
             for position, (source, offsets) in enumerate(origins):
                 if removed := _indexes_of(offsets, left_offsets[source]):
-                    kept = [offset for index, offset in enumerate(offsets) if index not in removed]
-                    origins[position] = _Origin(source, kept)
+                    remaining = [offset for index, offset in enumerate(offsets) if index not in removed]
+                    origins[position] = _Origin(source, remaining)
                     indexes |= {first_index + index for index in removed}
                 first_index += len(offsets)
-            self.batches[key] = _without(self.batches[key], sorted(indexes))
+            self.batches[target] = _without_records(self.batches[target], sorted(indexes))
 
 
 def pack(
@@ -89,7 +91,7 @@ def pack(
     record_filter: RecordFilter,
     translate: Translate | None = None,
 ) -> Packed:
-    """The batches of each source partition must come in order."""
+    """Pack fetched batches into batches for the target partitions. Each source partition's batches must be in order."""
     targets = defaultdict[TopicPartition, BatchList](BatchList)
     origins = defaultdict[TopicPartition, list[_Origin]](list)
     unreadable = []
@@ -103,23 +105,23 @@ def pack(
             unreadable.append(left_batch(batch, damage))
             continue
         if records is None:
-            key = TopicPartition(route.target, batch.partition)
+            target = TopicPartition(route.target, batch.partition)
             body = bytes(batch.data[HEADER_SIZE:])
-            targets[key].add_batch(Batch(body, head.codec, head.count, head.base_timestamp, head.max_timestamp))
-            origins[key].append(_Origin(source, range(head.base_offset, head.next_offset)))
+            targets[target].add_batch(Batch(body, head.codec, head.count, head.base_timestamp, head.max_timestamp))
+            origins[target].append(_Origin(source, range(head.base_offset, head.next_offset)))
             continue
         by_partition = defaultdict[int, list[Record]](list)
         for record, partition in zip(records, _partitions(route, batch.partition, records), strict=True):
             by_partition[partition].append(record)
         for partition, of_target in by_partition.items():
-            key = TopicPartition(route.target, partition)
+            target = TopicPartition(route.target, partition)
             for record in of_target:
-                targets[key].add_record(record, head.codec)
-            origins[key].append(_Origin(source, [record.offset for record in of_target]))
+                targets[target].add_record(record, head.codec)
+            origins[target].append(_Origin(source, [record.offset for record in of_target]))
     limits = {route.target: route.max_batch_bytes for route in routes.values()}
     packed = {
-        key: [part for batch in batch_list.close() for part in _split(batch, limits[key.topic])]
-        for key, batch_list in targets.items()
+        target: [part for batch in batch_list.close() for part in _split(batch, limits[target.topic])]
+        for target, batch_list in targets.items()
     }
     return Packed(packed, origins, unreadable)
 
@@ -132,12 +134,12 @@ def left_batch(batch: FetchedBatch, damage: Corrupt) -> LeftRecords:
 def _records_to_encode(
     batch: FetchedBatch, route: Route, record_filter: RecordFilter, translate: Translate | None
 ) -> list[Record] | None:
-    """None: the batch keeps its bytes. Raises Corrupt."""
+    """Return the records to re-encode, or None if the batch can be copied byte for byte. Raises Corrupt."""
     selected = None if record_filter.selects_all else _selected_records(batch, record_filter)
     if translate and (translated := translate(batch, selected)) is not None:
         return translated
     fits = route.max_batch_bytes is None or batch.head.size <= route.max_batch_bytes
-    if not route.by_key and _can_be_passed_on(batch) and (selected is None or len(selected) == batch.head.count):
+    if not route.by_key and _can_copy_verbatim(batch) and (selected is None or len(selected) == batch.head.count):
         if not fits and selected is None:
             # It is going to be split, which is possible only if it can be read.
             batch.records()
@@ -146,24 +148,24 @@ def _records_to_encode(
 
 
 def _indexes_of(offsets: Sequence[int], searched: Sequence[int]) -> set[int]:
-    """Where `offsets` has one of `searched`. Both rise."""
+    """Return the indexes in `offsets` of the values in `searched`. Both sequences must be ascending."""
     within = searched[bisect_left(searched, offsets[0]) : bisect_right(searched, offsets[-1])] if offsets else ()
     return {index for offset in within if offsets[index := bisect_left(offsets, offset)] == offset}
 
 
-def _without(batches: Sequence[Batch], indexes: Sequence[int]) -> list[Batch]:
-    """The batches without the records at these rising indexes."""
-    kept = list[Batch]()
+def _without_records(batches: Sequence[Batch], indexes: Sequence[int]) -> list[Batch]:
+    """Return the batches without the records at `indexes`, which must be ascending."""
+    remaining = list[Batch]()
     first = 0
     for batch in batches:
         removed = set(indexes[bisect_left(indexes, first) : bisect_left(indexes, first + batch.count)])
         if not removed:
-            kept.append(batch)
+            remaining.append(batch)
         elif len(removed) < batch.count:
             records = enumerate(own_records(batch), first)
-            kept += _encode((record for index, record in records if index not in removed), batch.codec)
+            remaining += _encode((record for index, record in records if index not in removed), batch.codec)
         first += batch.count
-    return kept
+    return remaining
 
 
 def without_first(batches: Sequence[Batch], count: int) -> list[Batch]:
@@ -189,7 +191,10 @@ def _encode(records: Iterable[Record], codec: int) -> list[Batch]:
 
 
 def _split(batch: Batch, limit: int | None) -> list[Batch]:
-    """The producer would split it, too, but only after a refusal, and not if the response to an attempt was lost."""
+    """Split a batch into parts of at most `limit` bytes.
+
+    The producer would also split it, but only after a rejection, and not if the response to an attempt was lost.
+    """
     if limit is None or batch.size <= limit or batch.count == 1:
         return [batch]
     records = own_records(batch)
@@ -204,7 +209,7 @@ def _selected_records(batch: FetchedBatch, record_filter: RecordFilter) -> list[
     ]
 
 
-def _can_be_passed_on(batch: FetchedBatch) -> bool:
+def _can_copy_verbatim(batch: FetchedBatch) -> bool:
     head = batch.head
     if not head.codec and head.count < FEW_RECORDS and head.size < FEW_BYTES:
         return False

@@ -14,10 +14,10 @@ MIN_ISR = "min.insync.replicas"
 KEPT_DEFAULTS = ("cleanup.policy", "retention.ms", "retention.bytes", "max.message.bytes")
 AFTER_MAX = "message.timestamp.after.max.ms"
 BEFORE_MAX = "message.timestamp.before.max.ms"
-# Before Kafka 3.6, one setting limited both directions.
+# Before Kafka 3.6, one config limited both directions.
 DIFFERENCE_MAX = "message.timestamp.difference.max.ms"
 NO_LIMIT = str((1 << 63) - 1)
-# Settings that would change or refuse copied timestamps, and those that refer to the source's brokers and storage.
+# Configs that would change or reject copied timestamps, and those that refer to the source's brokers and storage.
 NOT_COPIED = (
     "message.timestamp.",
     "leader.replication.throttled.",
@@ -28,7 +28,7 @@ NOT_COPIED = (
 
 
 class Route(NamedTuple):
-    """`max_batch_bytes` is the target's max.message.bytes; None if that is unknown."""
+    """A source topic and its target topic. `max_batch_bytes` is the target's max.message.bytes, or None if unknown."""
 
     source: str
     target: str
@@ -39,12 +39,12 @@ class Route(NamedTuple):
 
     @property
     def by_key(self) -> bool:
-        """Whether keys choose the partitions, since records cannot keep theirs."""
+        """Whether records are repartitioned by key, because the source and target have different partition counts."""
         return self.source_partitions != self.target_partitions
 
 
 class Comparison(NamedTuple):
-    """`records` were read back from the target; `different` of them are not as they were sent."""
+    """The result of verifying a copy: `records` were read back from the target, and `different` did not match."""
 
     records: int = 0
     different: int = 0
@@ -65,14 +65,14 @@ class Totals(NamedTuple):
 
 
 class LeftRecords(NamedTuple):
-    """Records of a source that are not copied, since they cannot be read or the target refuses them."""
+    """Records of a source that are not copied, since they cannot be read or the target rejects them."""
 
     offsets: OffsetRange
     reason: str
 
 
-def joined(left: Iterable[LeftRecords]) -> list[LeftRecords]:
-    """The same records in order, and neighbours with one reason as one range."""
+def merge_adjacent(left: Iterable[LeftRecords]) -> list[LeftRecords]:
+    """Sort the ranges of uncopied records, and merge adjacent ranges that have the same reason."""
     ranges: list[LeftRecords] = []
     for offsets, reason in sorted(left):
         last = ranges[-1].offsets if ranges and ranges[-1].reason == reason else None
@@ -84,7 +84,7 @@ def joined(left: Iterable[LeftRecords]) -> list[LeftRecords]:
 
 
 def target_names(sources: Sequence[str], to_topic: str | None, to_prefix: str | None) -> dict[str, str]:
-    """The target of each source. Raises Setup."""
+    """Return the target topic name for each source topic. Raises Setup: a target is an internal topic."""
     names = {source: (to_prefix or "") + source if to_topic is None else to_topic for source in sources}
     if internal := sorted(set(names.values()) & set(INTERNAL_TOPICS)):
         raise Setup(f"Only brokers write to {internal[0]}.", "Specify another target with --to-topic or --to-prefix.")
@@ -92,7 +92,7 @@ def target_names(sources: Sequence[str], to_topic: str | None, to_prefix: str | 
 
 
 def refuse_loops(sources: Mapping[str, Topic], targets: Mapping[str, Topic]) -> None:
-    """For topics of clusters with the same id. Raises Setup: a target is a source.
+    """Raise Setup if a target topic is also a source topic. Call this when both clusters have the same id.
 
     Clusters from one container image share their id, so the ids of the topics decide.
     """
@@ -103,7 +103,9 @@ def refuse_loops(sources: Mapping[str, Topic], targets: Mapping[str, Topic]) -> 
 
 
 def new_topic(name: str, source: Topic, settings: Sequence[Setting], brokers: int) -> NewTopic:
-    """A topic like `source` for a cluster with so many brokers. Without known replicas it gets the default."""
+    """Return a NewTopic modeled on `source`, with at most `brokers` replicas, or the default if its replicas are
+    unknown.
+    """
     replicas = min(len(source.partitions[0].replicas), brokers)
     configs = {
         setting.name: setting.value
@@ -118,7 +120,7 @@ def new_topic(name: str, source: Topic, settings: Sequence[Setting], brokers: in
 
 
 def needed_overrides(source: Sequence[Setting], target: Mapping[str, str | None]) -> dict[str, str]:
-    """The settings that a new topic needs where its cluster's defaults would delete, refuse or change copies."""
+    """The configs that a new topic needs where its cluster's defaults would delete, reject or change copies."""
     needed = {setting.name: setting.value for setting in source if setting.name in KEPT_DEFAULTS and setting.value}
     # Copies are older than their originals were when the source accepted them.
     needed |= {TIMESTAMP_TYPE: "CreateTime", BEFORE_MAX: NO_LIMIT, DIFFERENCE_MAX: NO_LIMIT}
@@ -135,7 +137,7 @@ def max_batch_bytes(settings: Mapping[str, str | None]) -> int | None:
 
 
 def retention_ms(settings: Mapping[str, str | None]) -> int | None:
-    """After which time a topic deletes records by their own timestamps; None if that is never, or unknown."""
+    """Return the retention.ms of a topic that deletes records by their CreateTime; otherwise, or if unknown, None."""
     deletes = "delete" in (settings.get("cleanup.policy") or "")
     milliseconds = int(settings.get("retention.ms") or -1)
     return milliseconds if deletes and milliseconds >= 0 and settings.get(TIMESTAMP_TYPE) != APPEND_TIME else None
@@ -144,10 +146,10 @@ def retention_ms(settings: Mapping[str, str | None]) -> int | None:
 def remaining_ranges(
     chosen: Sequence[OffsetRange], bounds: Bounds, earlier: Mapping[TopicPartition, OffsetRange], *, is_complete: bool
 ) -> list[OffsetRange]:
-    """What is left to copy. No offset is copied twice, and an interrupted copy gets no gap.
+    """Return the offset ranges still to copy, so that no offset is copied twice and a resumed copy has no gap.
 
-    chosen   what the options choose now: -1h and the last records move on with time
-    earlier  what the earlier runs of this command have left of their ranges
+    chosen   the ranges that the options select now; those of --since -1h and --last move with time
+    earlier  the ranges that earlier runs of this command left uncopied
     """
     ranges = []
     for now in chosen:
@@ -166,11 +168,11 @@ def remaining_ranges(
 
 
 def records_to_skip(planned: int, available: int, arrived: int) -> tuple[int, int]:
-    """How many records of an interrupted write to leave out, and how many may still be written twice.
+    """Return how many records of an interrupted write to skip, and how many may still be written twice.
 
-    planned    the records that the write had
-    available  those that the source has for it now: fewer after compaction or retention
-    arrived    how many of the planned ones the target has
+    planned    the number of records in the interrupted write
+    available  how many the source has for that write now: fewer after compaction or retention
+    arrived    how many of the planned records the target has
     """
     if arrived >= planned >= available:
         return available, 0

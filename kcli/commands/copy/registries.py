@@ -1,4 +1,7 @@
-"""The schemas of a copy at the source's registry and at the target's. An id means something only in its own."""
+"""Checks or transfers a copy's schemas between the source and target registries.
+
+Schema ids are specific to a registry.
+"""
 
 import json
 from collections import Counter
@@ -22,7 +25,7 @@ from kcli_protocol.records.batch import Record
 
 
 class SchemasDiffer(Setup):
-    """Copies would be read with other schemas than their originals, or not at all."""
+    """Copied records would be decoded with different schemas than the originals, or could not be decoded at all."""
 
 
 class _SourceSchema(NamedTuple):
@@ -34,10 +37,10 @@ class _SourceSchema(NamedTuple):
 
 
 class SourceSchemas:
-    """The schemas that the records of the sources name. The methods raise Failure: the registry cannot be used.
+    """Looks up the schemas that source records refer to. The methods raise Failure if the registry cannot be used.
 
-    Numbers and other binary data may begin like an id. So a prefix counts only if the topic's subject has that schema,
-    or if the rest can be decoded with it.
+    Numbers and other binary data may begin like a schema id prefix. A prefix therefore counts only if the topic's
+    subject has that schema, or if the remaining bytes can be decoded with the schema.
     """
 
     def __init__(self, registry: SchemaSource, decoder: RecordDecoder, warn: Callable[[str], None]) -> None:
@@ -81,7 +84,10 @@ class SourceSchemas:
 
 
 class SchemaCheck:
-    """Lets records pass unchanged, if their ids mean the same at the target. `names` has the target of each source."""
+    """Checks that records' schema ids mean the same in the target registry.
+
+    `names` maps source topics to target topics.
+    """
 
     def __init__(self, source: SourceSchemas, target: SchemaSource, names: Mapping[str, str]) -> None:
         self._source = source
@@ -96,26 +102,30 @@ class SchemaCheck:
             if use in self._same:
                 continue
             schema = self._source.schemas[use].schema
-            other = _find(self._target, use.schema_id, subjects.of_topic(self._names[use.topic], use.part))
-            if other and _meaning(self._target, other) == _meaning(self._source.registry, schema):
+            target_schema = _find(self._target, use.schema_id, subjects.of_topic(self._names[use.topic], use.part))
+            if target_schema and _canonical_form(self._target, target_schema) == _canonical_form(
+                self._source.registry, schema
+            ):
                 self._same.add(use)
             else:
-                differences.append(render.schema_differs(use, self._names[use.topic], is_missing=other is None))
+                differences.append(render.schema_differs(use, self._names[use.topic], is_missing=target_schema is None))
         if differences:
             raise SchemasDiffer(render.few_sentences(differences), render.SCHEMA_CHOICES)
 
     def translate(self, batch: FetchedBatch, selected: list[Record] | None) -> list[Record] | None:
-        """See `packing.Translate`."""
+        """Check the schema ids of the batch's records, and return None to leave them unchanged (see
+        `packing.Translate`).
+        """
         records = records_with_schemas(batch) if selected is None else selected
         self.check({use: None for record in records for use, _ in self._source.named_by(batch.topic, record)})
         return None
 
 
 class SchemaTransfer:
-    """Registers the schemas of records at the target, and gives the copies their ids there.
+    """Registers the records' schemas in the target registry, and rewrites the schema ids in the copied records.
 
-    The subject of a source's keys or values becomes that of its target. Other subjects keep their names. All are
-    registered in the default context. The methods raise Failure.
+    A source topic's key or value subject maps to the corresponding subject of the target topic. Other subjects keep
+    their names. All are registered in the default context. The methods raise Failure.
     """
 
     def __init__(self, source: SourceSchemas, target: RegistryClient, names: Mapping[str, str]) -> None:
@@ -133,7 +143,7 @@ class SchemaTransfer:
         return str(subject)
 
     def check(self, uses: Iterable[SchemaUse]) -> None:
-        """Ask, without a change, whether each subject would accept the first schema that it lacks."""
+        """Check, without registering anything, that each target subject would accept the first schema that it lacks."""
         checked = set[str]()
         for use in self._oldest_first(uses):
             subject = self.subject(use)
@@ -155,7 +165,9 @@ class SchemaTransfer:
             self.registered[use] = Registered(schema_id, self._target.schema_by_id(schema_id, subject).guid)
 
     def translate(self, batch: FetchedBatch, selected: list[Record] | None) -> list[Record] | None:
-        """See `packing.Translate`."""
+        """Return the records with the target registry's schema ids, or None if no id changes (see
+        `packing.Translate`).
+        """
         records = records_with_schemas(batch) if selected is None else selected
         copies = [self._copy_of(batch.topic, record) for record in records]
         return None if copies == records else copies
@@ -169,11 +181,16 @@ class SchemaTransfer:
         return copy
 
     def _oldest_first(self, uses: Iterable[SchemaUse]) -> list[SchemaUse]:
-        """The latest version of a subject has to stay its latest."""
+        """Sort schemas by source version, so that a subject's latest version is also the latest in the target
+        registry.
+        """
         return sorted(uses, key=lambda use: self._source.schemas[use].version)
 
     def _register(self, subject: str, schema: Schema) -> int:
-        """Returns the id. A login that may only read is enough if the subject has the schema."""
+        """Register a schema in the target registry, and return its id.
+
+        Read access suffices if the subject already has it.
+        """
         translated = self._for_target(schema, registers=True)
         assert translated, "its references were registered"
         try:
@@ -220,8 +237,10 @@ def _find(registry: SchemaSource, schema_id: int | str, subject: str) -> Schema 
         return None
 
 
-def _meaning(registry: SchemaSource, schema: Schema) -> dict[str, object]:
-    """What decides how a record is read: neither blanks, nor the subjects and versions of references."""
+def _canonical_form(registry: SchemaSource, schema: Schema) -> dict[str, object]:
+    """Return a comparable form of a schema and its references, ignoring whitespace and the references' subjects and
+    versions.
+    """
     return {name: _content(part) for name, part in {**referenced_schemas(registry, schema), "": schema}.items()}
 
 

@@ -1,4 +1,4 @@
-"""The texts of `kcli copy`, and its data for --output json."""
+"""The messages of `kcli copy`, and its data for --output json."""
 
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
@@ -24,7 +24,7 @@ SCHEMA_CHOICES = (
     "--schemas registers the schemas in the target registry, and rewrites the schema IDs. "
     "--keep-schema-ids copies the bytes unchanged."
 )
-# A batch that is cut gets a header of its own, so a small copy can be much larger than its share of the source.
+# A batch that is split gets a separate header, so a small copy can be much larger than its share of the source.
 MIN_ANNOUNCED_BYTES = 100_000
 WITHOUT_COMPARISON = "--keep-schema-ids copies the bytes unchanged, without contacting a registry."
 NAME_TARGET_REGISTRY = (
@@ -35,13 +35,13 @@ MAX_SHOWN = 10
 
 
 class CopyPlan(NamedTuple):
-    """What a run is going to do.
+    """What a run of `kcli copy` is going to do.
 
-    target_cluster  its address; None: the source's cluster
+    target_cluster  the target cluster's address; None if it is the source cluster
     is_resumed      whether an interrupted copy is continued
     is_repeated     whether the same copy was completed before
-    expires         whether a target is going to delete copies since they are old
-    subjects        those of the target's registry in which schemas are going to be registered
+    expires         whether a target topic's retention will soon delete copied records
+    subjects        the subjects of the target registry under which schemas will be registered
     """
 
     routes: Mapping[str, Route]
@@ -58,10 +58,11 @@ class CopyPlan(NamedTuple):
 
 
 class CopyResult(NamedTuple):
-    """`earlier_records` of the totals are those of interrupted runs; `unconfirmed` ones may have arrived, too.
+    """The outcome of a copy. `totals` includes the `earlier_records` of interrupted runs, but not the `unconfirmed`
+    records, which may also have arrived.
 
     is_checked  whether the target has confirmed at the end that it still has the copies
-    schemas     how many schemas of the target's registry the copies of this run name; None: ids were not rewritten
+    schemas     how many schemas of the target registry this run's copies refer to; None if ids were not rewritten
     """
 
     totals: Totals
@@ -79,7 +80,10 @@ class CopyResult(NamedTuple):
 
     @property
     def has_checksums(self) -> bool:
-        """Whether the checksums say something about the target as it is now. Missing records are in neither sum."""
+        """Whether the checksums are meaningful for the target's current state.
+
+        Missing records are in neither checksum.
+        """
         comparison = self.totals.comparison
         hides_differences = comparison.different and comparison.source_sum == comparison.target_sum
         return bool(comparison.records and self.is_checked and not hides_differences)
@@ -90,27 +94,29 @@ def how_to_continue(*, is_restart: bool) -> str:
     return f"{command} resumes the copy without gaps or duplicates."
 
 
-def after_truncation(key: TopicPartition, offset: int | None) -> str:
+def after_truncation(partition: TopicPartition, offset: int | None) -> str:
     start = "OFFSET" if offset is None else offset
     return (
         "The target may contain the lost records. To append the new records at those offsets, add "
-        f"--partition {key.partition} --from-offset {start}. --restart copies everything again."
+        f"--partition {partition.partition} --from-offset {start}. --restart copies everything again."
     )
 
 
-def refused_by(key: TopicPartition, reason: str) -> str:
-    return f"{key} rejected it: {reason}"
+def refused_by(partition: TopicPartition, reason: str) -> str:
+    return f"{partition} rejected it: {reason}"
 
 
-def too_many_refused(key: TopicPartition, example: LeftRecords, limit: int) -> tuple[str, str]:
+def too_many_refused(partition: TopicPartition, example: LeftRecords, limit: int) -> tuple[str, str]:
     return (
-        f"Cannot write to {key}: more than {limit} records were rejected. {_left_line(example)}",
-        f"Change the configs of {key.topic} so that it accepts them.",
+        f"Cannot write to {partition}: more than {limit} records were rejected. {_left_line(example)}",
+        f"Change the configs of {partition.topic} so that it accepts them.",
     )
 
 
 def left_earlier(left: Sequence[LeftRecords]) -> str:
-    return f"The last run could not copy these records, and they will not be retried: {few_of([*map(_place, left)])}."
+    return (
+        f"The last run could not copy these records, and they will not be retried: {few_of([*map(_location, left)])}."
+    )
 
 
 def copies_deleted(ranges: Sequence[OffsetRange]) -> str:
@@ -273,13 +279,13 @@ def failures(result: CopyResult) -> tuple[str, ...]:
     return tuple(lines)
 
 
-def _place(left: LeftRecords) -> str:
+def _location(left: LeftRecords) -> str:
     topic, partition, start, _ = left.offsets
     return f"{topic}-{partition} at offset {start}" if left.offsets.length == 1 else str(left.offsets)
 
 
 def _left_line(left: LeftRecords) -> str:
-    return f"{_place(left)}: {left.reason.rstrip('.')}."
+    return f"{_location(left)}: {left.reason.rstrip('.')}."
 
 
 def data(plan: CopyPlan, result: CopyResult | None) -> dict[str, object]:

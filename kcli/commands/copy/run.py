@@ -1,4 +1,4 @@
-"""One call of `kcli copy`: look at both sides, show the plan, create targets, copy, report."""
+"""One run of `kcli copy`: inspect source and target, show the plan, create target topics, copy, report."""
 
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -38,10 +38,10 @@ LAST_CHECK = {"default.api.timeout.ms": "3000"}
 
 
 class CopyRequest(NamedTuple):
-    """The options of a call.
+    """The options of one `kcli copy` run.
 
-    names            the target of each source
-    selection        the options that choose records, as they were typed: other ones make another copy
+    names            the target topic of each source topic
+    selection        the record selection options as typed; different options identify a different copy
     new_filter       makes a filter like `filter` with another decoder
     filter_problems  returns sentences about the records that the filter could not decode
     """
@@ -68,7 +68,7 @@ class CopyRequest(NamedTuple):
 
 
 class CopyRun:
-    """Everything that it opens is closed with `stack`."""
+    """One run of `kcli copy`. The connections and files that it opens are closed with `stack`."""
 
     def __init__(self, request: CopyRequest, stack: ExitStack) -> None:
         self._request = request
@@ -111,11 +111,11 @@ class CopyRun:
             text = "".join(f"{line}\n" for line in (*lines, *copy_plan.warnings))
             return Report(text, render.data(copy_plan, None))
         if earlier is None and not request.restart:
-            self._ask_if_copied_before(copy_plan)
+            self._confirm_if_copied_before(copy_plan)
         for line in (*lines, *copy_plan.warnings):
             print_message(line)
         confirm_size(copy_plan.estimate, yes=request.yes)
-        # A question may have waited for long.
+        # The confirmation prompt may have waited for a long time.
         self._check_unchanged(state.read, state.written)
         if schemas:
             schemas.register()
@@ -125,7 +125,10 @@ class CopyRun:
         return self._copy(copy_plan, run_journal or self._open_journal(), state, schemas)
 
     def _continued(self, earlier: CopyState | None) -> CopyState:
-        """The state with which this run begins. Raises Failure: one side has lost records since the earlier run."""
+        """Return the state with which this run begins.
+
+        Raises Failure if either side lost records since the earlier run.
+        """
         request = self._request
         source = self._source
         read = dict[TopicPartition, LogPosition]()
@@ -136,13 +139,13 @@ class CopyRun:
         state = CopyState({})
         if earlier:
             # Journals of earlier releases have no leader epochs.
-            read = source.log_positions({key: part.start for key, part in earlier.remaining.items()})
+            read = source.log_positions({partition: part.start for partition, part in earlier.remaining.items()})
             read |= earlier.read
             self._check_unchanged(read, earlier.written)
             ranges = plan.remaining_ranges(ranges, request.bounds, earlier.remaining, is_complete=earlier.is_complete)
             state = CopyState({}, written=earlier.written) if earlier.is_complete else earlier
             if earlier.is_complete and earlier.left:
-                self._warn(render.left_earlier(plan.joined(earlier.left)))
+                self._warn(render.left_earlier(plan.merge_adjacent(earlier.left)))
         starts = {part.key: part.start for part in ranges if part.key not in read or read[part.key].offset < part.start}
         read |= source.log_positions(starts)
         return state._replace(remaining={part.key: part for part in ranges}, read=read)
@@ -178,14 +181,14 @@ class CopyRun:
         return SchemaPlan(schema_request, self._source, ranges, self._warn)
 
     def _warn(self, text: str) -> None:
-        """Warnings before the copy are printed with its plan."""
+        """Record a warning. During the copy it is printed immediately; earlier warnings are printed with the plan."""
         if text not in self._warnings:
             self._warnings.append(text)
             if self._is_copying:
                 print_message(text)
 
     def _plan_creations(self) -> dict[str, topics.Creation]:
-        """By target. One with several sources is made like the first."""
+        """Plan the missing target topics, by name. A target with several sources is modeled on the first source."""
         creations: dict[str, topics.Creation] = {}
         with self._request.target.named_in_failures():
             for source, name in self._request.names.items():
@@ -197,7 +200,10 @@ class CopyRun:
         return creations
 
     def _open_journal(self) -> RunJournal:
-        """Topics count by their ids, so any address of a cluster leads to the same journal."""
+        """Open the copy's journal.
+
+        It is keyed by cluster and topic ids, so any address of a cluster finds the same journal.
+        """
         request = self._request
         with request.target.named_in_failures():
             self._target.partitions(set(request.names.values()))
@@ -239,7 +245,7 @@ class CopyRun:
             retention_ms = plan.retention_ms(settings)
             if retention_ms is None or retention_ms >= now_ms:
                 continue
-            if old := topics.count_older(source, _of(route, ranges), now_ms - retention_ms):
+            if old := topics.count_older(source, _ranges_of_route(route, ranges), now_ms - retention_ms):
                 warnings.append(render.expired(route, old, retention_ms))
                 expires = True
         if not request.follow and (request.bounds.until_ms, request.bounds.until_offset) == (None, None):
@@ -259,15 +265,17 @@ class CopyRun:
             expires=expires,
         )
 
-    def _ask_if_copied_before(self, copy_plan: CopyPlan) -> None:
-        """Without a journal, only the target's last records can show an earlier copy. Raises Failure."""
+    def _confirm_if_copied_before(self, copy_plan: CopyPlan) -> None:
+        """Prompt the user if the target's last records show an earlier copy that has no journal. Raises Failure."""
         consequences = []
         for route in copy_plan.routes.values():
             if route.target not in self._targets.topics:
                 continue
             with self._request.target.named_in_failures():
                 records = topics.last_records(self._target, route.target)
-            if any(topics.has_record(self._source, _of(route, copy_plan.ranges), record) for record in records):
+            if any(
+                topics.has_record(self._source, _ranges_of_route(route, copy_plan.ranges), record) for record in records
+            ):
                 consequences.append(render.copied_before(route))
             elif records:
                 print_message(render.not_empty(route.target))
@@ -317,7 +325,7 @@ class CopyRun:
             deleted=copier.deleted,
             warnings=self._warnings,
             errors=errors,
-            left=plan.joined([*last.left, *(last.round.refused if last.round else ())]),
+            left=plan.merge_adjacent([*last.left, *(last.round.refused if last.round else ())]),
             is_checked=deleted_copies == [],
             schemas=schemas.registered_count if schemas else None,
         )
@@ -326,9 +334,10 @@ class CopyRun:
         return Report(render.text(result), data, render.failures(result), exit_code=exit_code, advice=advice)
 
     def _check_after_stop(self, state: CopyState) -> tuple[list[OffsetRange] | None, Failure | None]:
-        """The copies that the target has deleted, or None if it does not tell; and whether it has lost some.
+        """Return the copied ranges that the target has deleted (None if unknown), and the failure if it has lost
+        copies.
 
-        This needs new connections: the others may have been left in the middle of a request.
+        This needs new connections: the existing connections may have been left in the middle of a request.
         """
         cluster = self._request.target
         connection = cluster.connection._replace(settings={**cluster.connection.settings, **LAST_CHECK})
@@ -344,7 +353,7 @@ class CopyRun:
 
 
 def _advice_after(failure: Failure | None, *, is_restart: bool) -> str | None:
-    """How an incomplete copy goes on; None if the failure says that itself."""
+    """Return advice on how to continue an incomplete copy, or None if the failure already has such advice."""
     if isinstance(failure, ClusterChanged | Replaced | UnknownTopic):
         return render.NEW_COPY
     if isinstance(failure, CopiesDiffer):
@@ -352,5 +361,5 @@ def _advice_after(failure: Failure | None, *, is_restart: bool) -> str | None:
     return None if isinstance(failure, LogTruncated | Setup) else render.how_to_continue(is_restart=is_restart)
 
 
-def _of(route: Route, ranges: Sequence[OffsetRange]) -> list[OffsetRange]:
+def _ranges_of_route(route: Route, ranges: Sequence[OffsetRange]) -> list[OffsetRange]:
     return [part for part in ranges if part.topic == route.source and part.length]

@@ -8,7 +8,7 @@ from kcli_protocol.records.batch import Record
 
 
 class SchemaUse(NamedTuple):
-    """A schema that the keys or the values of a source topic name. The topic decides in which context the id counts."""
+    """A schema that a source topic's keys or values refer to. The topic determines the registry context of the id."""
 
     topic: str
     part: str
@@ -32,7 +32,10 @@ def frame_of(record: Record, part: str) -> Frame | None:
 
 
 def with_schema(record: Record, part: str, frame: Frame, registered: Registered) -> Record:
-    """The record with another schema in the place of `frame`. The payload and the message indexes keep their bytes."""
+    """Return the record with `frame`'s schema replaced by `registered`.
+
+    Payload and message indexes keep their bytes.
+    """
     if frame.header_indexes is None:
         data = framing.prefix(registered.id) + frame.body
         return record._replace(key=data) if part == KEY else record._replace(value=data)

@@ -20,14 +20,14 @@ from kcli.records.serialization import KEY, VALUE
 from kcli.records.serialization.decoder import RecordDecoder
 from kcli_protocol.records.batch import Record
 
-# How much is searched for schemas before the copy: if every round is checked anyway, and if only a warning follows.
+# Bytes to search for schemas before the copy: SEARCHED if every round is checked anyway, SAMPLED for a mere warning.
 SEARCHED_BYTES = 16 << 20
 SAMPLED_BYTES = 1 << 18
 LAST_OFFSETS = 10
 
 
 class SchemaRequest(NamedTuple):
-    """What a copy is asked to do about schemas.
+    """The options of a copy that concern schemas.
 
     registers   whether --schemas was given
     new_filter  makes the copy's filter with a decoder
@@ -42,10 +42,10 @@ class SchemaRequest(NamedTuple):
 
 
 class SchemaPlan:
-    """Changes nothing before `register`. Raises SchemasDiffer, Failure.
+    """The plan for a copy's schema ids. Nothing is changed before `register`. Raises SchemasDiffer, Failure.
 
-    translate  for the batches of the copy; None: they pass unseen
-    subjects   those in which schemas are going to be registered, as far as they are known yet
+    translate  the function to apply to each copied batch; None if batches pass through uninspected
+    subjects   the subjects under which schemas will be registered, as far as they are known yet
     """
 
     def __init__(
@@ -74,11 +74,11 @@ class SchemaPlan:
 
     @property
     def registered_count(self) -> int | None:
-        """How many schemas of the target the copies name; None if their ids are not rewritten."""
-        return len({row.id for row in self._transfer.registered.values()}) if self._transfer else None
+        """The number of target schemas that the copies refer to; None if schema ids are not rewritten."""
+        return len({schema.id for schema in self._transfer.registered.values()}) if self._transfer else None
 
     def register(self) -> None:
-        """Register the schemas of the first records. Later ones are registered when the copy reaches them."""
+        """Register the schemas of the first records. Other schemas are registered when the copy reaches them."""
         if self._transfer:
             self._transfer.register(self._first_uses)
 
@@ -105,7 +105,10 @@ class SchemaPlan:
         self.translate = transfer.translate
 
     def _plan_check(self, registry: SchemaSource, target: SchemaSource) -> None:
-        """Within one registry an id changes its meaning only if the names of the topics lead to other contexts."""
+        """Check that schema ids mean the same at the target.
+
+        In a shared registry, only a topic's context can change that.
+        """
         names = self._request.names
         is_shared = registry is target or (
             isinstance(registry, RegistryClient) and isinstance(target, RegistryClient) and registry.url == target.url
@@ -141,11 +144,13 @@ class SchemaPlan:
         return list({use: None for topic, record in records for use, _ in schemas.named_by(topic, record)})
 
     def _records(self, ranges: Sequence[OffsetRange], limit: int) -> Iterator[tuple[str, Record]]:
-        """The chosen records that may name schemas, in the first `limit` bytes, or in a second's worth of the rate."""
+        """Yield selected records that may refer to schemas, from the first `limit` bytes (at most one second of the
+        rate).
+        """
         remaining = min(limit, self._request.rate or limit)
         reader = self._source.read(self._source.existing_parts(ranges), rate=self._request.rate)
-        # The copy itself names the batches that cannot be read.
-        reader.pass_over_damaged()
+        # The copy itself reports the batches that cannot be read.
+        reader.skip_corrupt_batches()
         for batch in reader:
             with suppress(Corrupt):
                 for record in records_with_schemas(batch):

@@ -1,4 +1,4 @@
-"""The topics of a copy: looking at both sides before it, creating targets, and checking them afterwards."""
+"""The topics of a copy: inspecting source and target beforehand, creating targets, and checking them afterwards."""
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
@@ -23,13 +23,13 @@ from kcli_protocol.special_timestamps import EARLIEST
 
 CREATION_MS = 30_000.0  # until every broker knows a new topic
 RETRY_MS = 100.0
-# How far to look for an earlier copy.
+# How far to search for an earlier copy.
 PROBED_PARTITIONS = 3
 PROBED_OFFSETS = 10_000
 
 
 class ClusterTopics(NamedTuple):
-    """The existing topics among some names. `settings` lacks those that may not be described."""
+    """The requested topics that exist in a cluster, with their configs where the user may describe them."""
 
     cluster_id: str | None
     topics: Mapping[str, Topic]
@@ -37,7 +37,7 @@ class ClusterTopics(NamedTuple):
 
 
 class Creation(NamedTuple):
-    """`settings` are all that the topic will have, as far as they are known."""
+    """A target topic to create, with all the configs that it will have as far as they are known, and warnings."""
 
     topic: NewTopic
     settings: Mapping[str, str | None]
@@ -57,7 +57,7 @@ def missing_target(admin: Admin, name: str) -> Failure:
 
 
 def plan_creation(admin: Admin, sources: ClusterTopics, source: str, name: str) -> Creation:
-    """A topic like `source`, with those of its settings that the cluster accepts. Raises Refused."""
+    """Plan a topic like `source`, keeping only the configs that the target cluster accepts. Raises Refused."""
 
     def validate(configs: Mapping[str, str]) -> CreatedTopic | Refused:
         return admin.create_topics([topic._replace(configs=configs)], validate_only=True)[0]
@@ -77,7 +77,7 @@ def plan_creation(admin: Admin, sources: ClusterTopics, source: str, name: str) 
 
 
 def create(admin: Admin, cluster: RangeSource, topics: Sequence[NewTopic]) -> None:
-    """Returns when `cluster` knows the topics. Raises Failure."""
+    """Create topics, and wait until they appear in the metadata of `cluster`. Raises Failure."""
     for result in admin.create_topics(topics):
         if isinstance(result, Refused):
             raise result
@@ -103,19 +103,19 @@ def at_target(cluster: NamedCluster) -> Iterator[None]:
 
 
 def check_copies(target: RangeSource, state: CopyState) -> list[OffsetRange]:
-    """The offsets of the copies that the target has deleted. Raises Failure: it was replaced, or has lost copies."""
+    """Return the ranges of copies that the target has deleted. Raises Failure if it was replaced or has lost copies."""
     target.check_identity({topic for topic, _ in state.written})
     target.check_positions(state.written)
     starts = target.offsets(dict.fromkeys(state.first_copies, EARLIEST))
     return [
-        OffsetRange(*key, first, min(starts[key], state.written[key].offset))
-        for key, first in sorted(state.first_copies.items())
-        if starts[key] > first
+        OffsetRange(*partition, first, min(starts[partition], state.written[partition].offset))
+        for partition, first in sorted(state.first_copies.items())
+        if starts[partition] > first
     ]
 
 
 def target_warnings(route: Route, settings: Mapping[str, str | None]) -> list[str]:
-    """How a target with these settings changes records."""
+    """Return warnings about how a target topic with these configs changes the copied records."""
     warnings = [render.by_key(route)] if route.by_key else []
     if settings.get(plan.TIMESTAMP_TYPE) == plan.APPEND_TIME:
         warnings.append(render.replaces_timestamps(route.target))
@@ -123,7 +123,7 @@ def target_warnings(route: Route, settings: Mapping[str, str | None]) -> list[st
 
 
 def count_older(source: RangeSource, ranges: Sequence[OffsetRange], time_ms: int) -> int:
-    """How many records the ranges have at most before their first one of this time."""
+    """Return an upper bound on the number of records in `ranges` before the first record at or after `time_ms`."""
     newer = _first_offsets_since(source, ranges, time_ms)
     older = [
         part._replace(end=part.end if newer[part.key] < 0 else min(max(newer[part.key], part.start), part.end))
@@ -133,17 +133,20 @@ def count_older(source: RangeSource, ranges: Sequence[OffsetRange], time_ms: int
     # A range may begin with offsets that retention or compaction has emptied.
     reader = source.read(source.existing_parts(older))
     count = 0
-    reader.pass_over_damaged()
+    reader.skip_corrupt_batches()
     ends = {part.key: part.end for part in older}
     for batch in reader:
-        if (key := batch.key) in ends:
-            count += batch.count + ends.pop(key) - batch.end
-            reader.drop(key)
+        if (partition := batch.key) in ends:
+            count += batch.count + ends.pop(partition) - batch.end
+            reader.drop(partition)
     return count
 
 
 def _first_offsets_since(source: RangeSource, ranges: Sequence[OffsetRange], time_ms: int) -> dict[TopicPartition, int]:
-    """Empty if a broker cannot read a batch that it has to search: the copy passes that on, or names it."""
+    """Return each partition's first offset at or after `time_ms`.
+
+    The result is empty if a broker cannot search a corrupt batch; the copy itself forwards or reports that batch.
+    """
     try:
         return source.offsets({part.key: time_ms for part in ranges})
     except Refused as refusal:
@@ -167,7 +170,7 @@ def last_records(target: RangeSource, topic: str) -> list[Record]:
 
 
 def has_record(source: RangeSource, ranges: Sequence[OffsetRange], record: Record) -> bool:
-    """Whether ranges have the same record, with the same timestamp, near the first record of that time."""
+    """Return whether `ranges` contain an equal record with the same timestamp, near the first record of that time."""
     if record.timestamp < 0:
         return False
     starts = _first_offsets_since(source, ranges, record.timestamp)
@@ -179,9 +182,9 @@ def has_record(source: RangeSource, ranges: Sequence[OffsetRange], record: Recor
             end = part.end if ends[part.key] < 0 else ends[part.key]
             near.append(part._replace(start=start, end=max(start, min(end, part.end, start + PROBED_OFFSETS))))
     reader = source.read(near)
-    reader.pass_over_damaged()
+    reader.skip_corrupt_batches()
     for batch in reader:
         with suppress(Corrupt):
-            if any(other[1:] == record[1:] for other in batch.records()):
+            if any(candidate[1:] == record[1:] for candidate in batch.records()):
                 return True
     return False

@@ -13,7 +13,7 @@ from kcli.client.connection import Connection
 from kcli.command_line import options
 from kcli.command_line.options import Given
 from kcli.commands.dead_letters import plan, render
-from kcli.commands.dead_letters.letters import LetterTopic, Selection
+from kcli.commands.dead_letters.letters import DeadLetterTopic, Selection
 from kcli.commands.dead_letters.replay import Replay, ReplayRules
 from kcli.errors import Usage
 from kcli.printing import print_message
@@ -42,7 +42,7 @@ MAX_ATTEMPTS = 3
 
 
 class SelectionOptions(NamedTuple):
-    """The options that name the topic and choose letters."""
+    """The options that specify the dead letter topic and select its records."""
 
     topics: tuple[str, ...]
     topic: str | None
@@ -96,10 +96,10 @@ _selecting = options.together(
 )
 
 
-def check_options(given: Given) -> None:
-    # An empty value comes from a variable that is not set, and must not choose all letters.
+def check_options(given_options: Given) -> None:
+    # An empty value comes from an unset shell variable, and must not select all records.
     for name in ("reason", "origin", "grep", "origin-header", "reason-header"):
-        if "" in given.values(name):
+        if "" in given_options.values(name):
             raise Usage(f"The value of --{name} is empty")
 
 
@@ -135,7 +135,7 @@ def replay(connection: Connection, typed: SelectionOptions, rules: ReplayRules, 
 
 
 class _DeadLettersTool(options.ToolWithSubcommands):
-    """The word `replay` may also follow the topic, or the value of an option."""
+    """The dead-letters command, which also accepts the subcommand `replay` after the topic or an option's value."""
 
     def make_context(
         self, info_name: str | None, args: list[str], parent: click.Context | None = None, **extra: Any
@@ -160,11 +160,13 @@ def command(connection: Connection, typed: SelectionOptions, yes: bool) -> Repor
     decoder = record_decoder(connection)
     selection = _selection(typed, decoder)
     with ReadProgressBar() as bar, RangeSource(connection, committed=True, notice=print_message) as source:
-        letters = LetterTopic(source, selection, bar, yes=yes)
+        dead_letters = DeadLetterTopic(source, selection, bar, yes=yes)
         with options.open_admin(connection) as admin:
-            journal = letters.journal(admin)
+            journal = dead_letters.journal(admin)
         journal.load()
-        groups = plan.group_letters((letter, journal.is_replayed(*letter.position)) for letter in letters)
+        groups = plan.group_dead_letters(
+            (dead_letter, journal.is_replayed(*dead_letter.position)) for dead_letter in dead_letters
+        )
     examples = [
         _example(group.example.record, group.example.cause.origin or selection.topic, decoder) for group in groups
     ]
@@ -172,7 +174,7 @@ def command(connection: Connection, typed: SelectionOptions, yes: bool) -> Repor
     has_unknown = any(group.example.cause.origin is None for group in groups)
     advice = "\n".join([*decoder.problems(), *([render.UNKNOWN_HEADERS] if has_unknown else [])])
     data = render.summary_data(selection.topic, groups, examples)
-    return Report(text, data, tuple(letters.unreadable.values()), advice=advice or None)
+    return Report(text, data, tuple(dead_letters.unreadable.values()), advice=advice or None)
 
 
 def _selection(typed: SelectionOptions, decoder: RecordDecoder, *, changes: bool = False) -> Selection:
@@ -192,7 +194,7 @@ def _selection(typed: SelectionOptions, decoder: RecordDecoder, *, changes: bool
         topic=topics[0],
         bounds=range_options.parse_bounds(typed.since, typed.until, changes=changes),
         positions=plan.parse_positions(typed.letter),
-        filter=plan.LetterFilter(typed.reason, typed.origin),
+        filter=plan.DeadLetterFilter(typed.reason, typed.origin),
         records=records,
         headers=HeaderReader(typed.origin_header, typed.reason_header),
         is_filtered=typed.is_filtered,

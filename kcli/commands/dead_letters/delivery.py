@@ -1,4 +1,4 @@
-"""Writes records to their origins and keeps the journal. A record that its origin refuses does not stop the others."""
+"""Replays records to their origin topics and updates the journal. A rejected record does not stop the others."""
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -23,12 +23,12 @@ from kcli.records.resumable.target_writer import Arrived, TargetWriter, WriteSta
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import Record
 
-# With these errors, brokers refuse every record of a topic.
+# With these errors, brokers reject every record of a topic.
 TOPIC_ERRORS = (ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.INVALID_TOPIC_EXCEPTION, ErrorCode.POLICY_VIOLATION)
 
 
 class Outgoing(NamedTuple):
-    """The record of a letter, with the partition and the compression that it is sent with."""
+    """A dead-letter record to replay, with its target partition and compression codec."""
 
     letter: Position
     target: TopicPartition
@@ -37,9 +37,9 @@ class Outgoing(NamedTuple):
 
 
 class Delivery:
-    """Sends dead letters; its methods raise Failure.
+    """Replays dead-letter records to their origin topics. Methods raise Failure.
 
-    `identity` has the cluster and the topics that the letters were prepared for.
+    `identity` has the ids of the cluster and topics for which the records were prepared.
     """
 
     def __init__(
@@ -53,7 +53,7 @@ class Delivery:
         self._closed_origins: dict[str, render.Reason] = {}
 
     def close(self) -> None:
-        """Close the connections. The next write opens new ones."""
+        """Close the connections. The next write reopens them."""
         self._open_writer = None
         self._stack.close()
 
@@ -64,11 +64,11 @@ class Delivery:
         return self._open_writer
 
     def read_back(self, starts: Mapping[TopicPartition, WriteStart]) -> dict[TopicPartition, Arrived]:
-        """What has arrived of an interrupted write."""
+        """Read back which records of an interrupted write arrived in each partition."""
         return self._writer.read_back(starts)
 
     def send(self, records: Iterable[Outgoing], result: ReplayResult) -> None:
-        """Count each record in `result`, as sent or as left."""
+        """Send records to their origin topics, and count each in `result` as sent or as not replayed."""
         by_origin = defaultdict[str, list[Outgoing]](list)
         for outgoing in records:
             by_origin[outgoing.target.topic].append(outgoing)
@@ -79,29 +79,34 @@ class Delivery:
                 result.leave(outgoing.letter, self._closed_origins[origin])
 
     def _write(self, origin: str, records: list[Outgoing], result: ReplayResult) -> list[Outgoing]:
-        """Write each partition up to its first refused record. Returns the records that are still to be sent."""
+        """Write each partition up to its first rejected record. Returns the records that are still to be sent."""
         queues = defaultdict[TopicPartition, list[Outgoing]](list)
         for outgoing in records:
             queues[outgoing.target].append(outgoing)
         starts = self._writer.starts(queues)
-        self._journal.pending = {key: PendingWrite(starts[key], [row.letter for row in queues[key]]) for key in queues}
+        self._journal.pending = {
+            partition: PendingWrite(starts[partition], [outgoing.letter for outgoing in queues[partition]])
+            for partition in queues
+        }
         self._journal.save()
         result.unconfirmed = len(records)
         arrived = list[Outgoing]()
         waiting = list[Outgoing]()
         try:
-            refusals = self._writer.write_until_refused({key: _batches(queue) for key, queue in queues.items()})
+            refusals = self._writer.write_until_refused(
+                {partition: _batches(queue) for partition, queue in queues.items()}
+            )
         except Refused as refused:
-            # If the origin has taken records before, it may also have taken some of these.
+            # If the origin has accepted records before, it may also have accepted some of these records.
             if refused.code not in TOPIC_ERRORS or result.sent[origin]:
                 raise
             self._closed_origins[origin] = render.refused(origin, error_message(refused.code))
             waiting = records
             self.close()
         else:
-            for key, queue in queues.items():
-                arrived += queue[: refusals[key].delivered] if key in refusals else queue
-                waiting += _after_refusal(queue, refusals[key], result) if key in refusals else ()
+            for partition, queue in queues.items():
+                arrived += queue[: refusals[partition].delivered] if partition in refusals else queue
+                waiting += _after_refusal(queue, refusals[partition], result) if partition in refusals else ()
         result.sent.update(outgoing.target.topic for outgoing in arrived)
         result.unconfirmed = 0
         self._journal.end_write(outgoing.letter for outgoing in arrived)
@@ -110,7 +115,7 @@ class Delivery:
 
 
 def _after_refusal(queue: Sequence[Outgoing], refusal: RefusedRecords, result: ReplayResult) -> Iterator[Outgoing]:
-    """The records of a partition that are sent again. One that is too large is tried with the next codec."""
+    """Yield a partition's records to resend after a rejection. A record that is too large gets the next codec."""
     for index, outgoing in enumerate(queue[refusal.delivered :], start=refusal.delivered):
         further_codecs = plan.CODECS_TO_TRY[plan.CODECS_TO_TRY.index(outgoing.codec) + 1 :]
         if index not in refusal.reasons:

@@ -1,4 +1,4 @@
-"""Which letters of a topic were replayed from this machine (schemas/journal-dead-letters.schema.json)."""
+"""Which dead-letter records were replayed from this machine (schemas/journal-dead-letters.schema.json)."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
@@ -11,14 +11,17 @@ from kcli.records.resumable.target_writer import WriteStart
 
 
 class PendingWrite(NamedTuple):
-    """The letters that are being sent to a partition of their origin, in order."""
+    """The dead-letter records that are being sent to one partition of their origin topic, in order."""
 
     start: WriteStart
     letters: Sequence[Position]
 
 
 class ReplayJournal:
-    """`pending` is empty unless a write is in progress or was interrupted. Methods raise Failure."""
+    """The replay journal of one dead letter topic. Methods raise Failure.
+
+    `pending` is empty unless a write is in progress or was interrupted.
+    """
 
     def __init__(self, cluster_id: str | None, topic: str, topic_id: str) -> None:
         self.file = RunJournal("dead-letters", {"cluster": cluster_id, "topic": topic, "topicId": topic_id})
@@ -29,10 +32,12 @@ class ReplayJournal:
         document = self.file.load()
         if document is None:
             return
-        self._replayed |= {row["partition"]: OffsetSet(row["bounds"]) for row in document["replayed"]}
+        self._replayed |= {entry["partition"]: OffsetSet(entry["bounds"]) for entry in document["replayed"]}
         self.pending = {
-            TopicPartition(row["topic"], row["partition"]): PendingWrite(WriteStart(*row["start"]), row["letters"])
-            for row in document["pending"]
+            TopicPartition(entry["topic"], entry["partition"]): PendingWrite(
+                WriteStart(*entry["start"]), entry["letters"]
+            )
+            for entry in document["pending"]
         }
 
     def save(self) -> None:
@@ -47,7 +52,7 @@ class ReplayJournal:
         return offset in self._replayed[partition]
 
     def end_write(self, arrived: Iterable[Position]) -> None:
-        """These letters of the pending write are in their origins; the others are not."""
+        """End the pending write: mark the `arrived` dead-letter records, and no others, as replayed."""
         offsets = defaultdict[int, list[int]](list)
         for partition, offset in arrived:
             offsets[partition].append(offset)

@@ -1,10 +1,10 @@
-"""What a compacted partition has for the keys of letters: whether a replay would replace something newer. Pure."""
+"""Decides whether replaying a dead-letter record to a compacted partition would overwrite a newer value. Pure."""
 
 from collections.abc import Collection, Iterable, Sequence
 from hashlib import blake2b
 from typing import NamedTuple
 
-from kcli.commands.dead_letters.plan import Letter, is_younger
+from kcli.commands.dead_letters.plan import DeadLetter, is_younger
 from kcli_protocol.records.batch import Record
 
 DIGEST_BYTES = 16
@@ -19,11 +19,11 @@ class LatestRecord(NamedTuple):
 
 
 class KeyHistory:
-    """Gets all records of a partition, in order, and keeps the last one of some keys.
+    """Receives all records of a partition in order, and keeps the latest record of selected keys.
 
-    keys     those of the letters
-    offsets  the offsets that letters name as those of their records
-    end      the offset before which it has got all records
+    keys     the keys of the dead-letter records
+    offsets  the original offsets that the dead-letter records refer to
+    end      the offset before which all records have been received
     """
 
     def __init__(self, keys: Collection[bytes], offsets: Iterable[int]) -> None:
@@ -39,33 +39,33 @@ class KeyHistory:
             if record.key is not None and record.key in self.keys:
                 self._latest[record.key] = LatestRecord(record.offset, record.timestamp, _digest(record.value))
 
-    def supersedes(self, letter: Letter, record: Record) -> bool:
-        """Whether the key has got another value since the letter's record, or was deleted."""
+    def supersedes(self, dead_letter: DeadLetter, record: Record) -> bool:
+        """Return whether the key was updated or deleted since the original of the dead-letter record."""
         assert record.key is not None, "a compacted topic rejects records without a key"
         latest = self._latest.get(record.key)
-        offset = letter.cause.offset
+        offset = dead_letter.cause.offset
         if latest is None:
             # Compaction removes tombstones, too: then only a gap shows that the key was deleted.
             if offset is None:
                 return self._count < self.end
             return offset < self.end and offset in self._missing_offsets
-        # A framework may have serialized the value anew, so that the letter differs from its own record.
-        is_own_record = latest.offset == offset and not is_younger(latest.timestamp, letter.record)
+        # A framework may have serialized the value again, so that the dead-letter record differs from its original.
+        is_own_record = latest.offset == offset and not is_younger(latest.timestamp, dead_letter.record)
         return not is_own_record and latest.value_digest != _digest(record.value)
 
     def latest(self, key: bytes | None) -> LatestRecord | None:
         return None if key is None else self._latest.get(key)
 
 
-def is_superseded_in_topic(histories: Sequence[KeyHistory], letter: Letter, record: Record) -> bool:
-    """As `KeyHistory.supersedes`, given the histories of all partitions in their order.
+def is_superseded_in_topic(histories: Sequence[KeyHistory], dead_letter: DeadLetter, record: Record) -> bool:
+    """Return whether the key was updated or deleted in any partition. `histories` is indexed by partition.
 
     Offsets of different partitions cannot be compared, so outside of the record's own partition timestamps decide.
     """
-    partition = letter.cause.partition
+    partition = dead_letter.cause.partition
     if partition is None or partition not in range(len(histories)):
-        return any(history.supersedes(letter, record) for history in histories)
-    if histories[partition].supersedes(letter, record):
+        return any(history.supersedes(dead_letter, record) for history in histories)
+    if histories[partition].supersedes(dead_letter, record):
         return True
     produced_ms = (histories[partition].latest(record.key) or record).timestamp
     others = (history.latest(record.key) for index, history in enumerate(histories) if index != partition)

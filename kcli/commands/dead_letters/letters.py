@@ -1,4 +1,4 @@
-"""Reading the letters of a dead letter topic."""
+"""Reads the records of a dead letter topic."""
 
 from collections.abc import Collection, Iterator, Sequence
 from functools import partial
@@ -7,7 +7,7 @@ from typing import NamedTuple
 from kcli.client.admin import Admin
 from kcli.client.pipeline.decoding import Corrupt, FetchedBatch
 from kcli.commands.dead_letters.journal import ReplayJournal
-from kcli.commands.dead_letters.plan import Letter, LetterFilter, Position
+from kcli.commands.dead_letters.plan import DeadLetter, DeadLetterFilter, Position
 from kcli.errors import Failure, few_of
 from kcli.printing import print_message
 from kcli.records.plan.dead_letter_headers import HeaderReader
@@ -20,25 +20,25 @@ from kcli_protocol.records.batch import Record
 
 
 class Selection(NamedTuple):
-    """The options that choose letters.
+    """The options that select dead-letter records.
 
-    positions    empty: any
-    is_filtered  whether an option leaves out letters of the topic
+    positions    the partitions and offsets to select; empty selects all
+    is_filtered  whether an option excludes records of the topic
     """
 
     topic: str
     bounds: Bounds
     positions: frozenset[Position]
-    filter: LetterFilter
+    filter: DeadLetterFilter
     records: RecordFilter
     headers: HeaderReader
     is_filtered: bool
 
 
-class LetterTopic:
-    """The chosen letters that the topic has now; later ones are never read. Methods raise Failure.
+class DeadLetterTopic:
+    """The selected records that a dead letter topic has now; later records are never read. Methods raise Failure.
 
-    unmatched   after an iteration that has chosen no letter: how many it has read
+    unmatched   how many records an iteration read, if it selected none
     unreadable  the batches that an iteration has left out, with the reason
     """
 
@@ -46,14 +46,14 @@ class LetterTopic:
         self._source = source
         self._selection = selection
         self._bar = bar
-        keys = source.partitions([selection.topic])
-        self._ranges: Sequence[OffsetRange] = source.resolve(keys, selection.bounds)
+        partitions = source.partitions([selection.topic])
+        self._ranges: Sequence[OffsetRange] = source.resolve(partitions, selection.bounds)
         if selection.positions:
             self._ranges = _ranges_of(selection.positions, self._ranges)
         self._topic_id = source.topic_id(selection.topic)
         self.unmatched = 0
         self.unreadable: dict[OffsetRange, str] = {}
-        for line in source.open_transactions(keys):
+        for line in source.open_transactions(partitions):
             print_message(line)
         if not selection.positions:
             confirm_size(total(source.estimate(self._ranges).values()), yes=yes)
@@ -61,9 +61,10 @@ class LetterTopic:
     def journal(self, admin: Admin) -> ReplayJournal:
         return ReplayJournal(admin.cluster_id(), self._selection.topic, str(self._topic_id))
 
-    def __iter__(self) -> Iterator[Letter]:
-        """One partition after the other, so that --max chooses the same letters in a dry run and in the real one."""
-        # A question may have waited for long, and the ranges and the journal belong to the topic of before.
+    def __iter__(self) -> Iterator[DeadLetter]:
+        """Yield records partition by partition, so that --max selects the same records in a dry run and a real run."""
+        # A prompt may have waited for a long time, and the ranges and the journal are invalid if the topic was
+        # replaced.
         self._source.check_identity([self._selection.topic])
         offsets = sum(part.length for part in self._ranges)
         offsets_before = 0
@@ -74,21 +75,24 @@ class LetterTopic:
             for batch in self._source.read([part]):
                 records = self._records(batch)
                 for record in records:
-                    letter = Letter(part.partition, record, self._selection.headers.cause(record.headers))
-                    if self._is_chosen(letter):
+                    dead_letter = DeadLetter(part.partition, record, self._selection.headers.cause(record.headers))
+                    if self._is_selected(dead_letter):
                         has_chosen = True
-                        yield letter
+                        yield dead_letter
                 count = count + len(records)
                 size = size + batch.head.size
                 self._bar.update(partial(ReadProgress, offsets_before + batch.end - part.start, offsets, count, size))
             offsets_before += part.length
         self.unmatched = 0 if has_chosen else count
 
-    def _is_chosen(self, letter: Letter) -> bool:
-        """A letter has the schemas of its origin."""
+    def _is_selected(self, dead_letter: DeadLetter) -> bool:
+        """Return whether a dead-letter record passes the filters.
+
+        It is decoded with the schemas of its origin topic.
+        """
         selection = self._selection
-        topic = letter.cause.origin or selection.topic
-        return selection.filter.selects(letter.cause) and selection.records.selects(letter.record, topic)
+        topic = dead_letter.cause.origin or selection.topic
+        return selection.filter.selects(dead_letter.cause) and selection.records.selects(dead_letter.record, topic)
 
     def _records(self, batch: FetchedBatch) -> list[Record]:
         try:
@@ -100,7 +104,7 @@ class LetterTopic:
 
 
 def _ranges_of(positions: Collection[Position], ranges: Sequence[OffsetRange]) -> list[OffsetRange]:
-    """A range for each position. Raises Failure: one lies outside of the ranges."""
+    """Return a one-offset range for each position. Raises Failure if a position is outside of `ranges`."""
     by_partition = {part.partition: part for part in ranges}
     chosen = list[OffsetRange]()
     missing = list[str]()

@@ -1,4 +1,4 @@
-"""Reads compacted origins, to find the letters whose keys have changed since their records failed."""
+"""Reads compacted origin topics to find dead-letter records whose keys have changed since the failure."""
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable
@@ -7,7 +7,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.pipeline.decoding import Corrupt
 from kcli.commands.dead_letters.key_history import KeyHistory, is_superseded_in_topic
 from kcli.commands.dead_letters.origins import Origins
-from kcli.commands.dead_letters.plan import Letter
+from kcli.commands.dead_letters.plan import DeadLetter
 from kcli.errors import Refused
 from kcli.records.ranges.progress import ReadProgressBar
 from kcli.records.ranges.source import RangeSource
@@ -16,10 +16,12 @@ from kcli_protocol.records.batch import Record
 
 
 class NewerValues:
-    """An origin is read when a letter needs it first, and later only from there on. Methods raise Failure.
+    """Finds newer values for the keys of dead-letter records. Methods raise Failure.
 
-    all_records  returns all letters that may be sent to compacted origins, with their records. Only their keys are
-                 kept in memory
+    An origin topic is read when first needed, and incrementally after that.
+
+    all_records  returns all dead-letter records bound for compacted origins, with the records to send; only the keys
+                 are kept in memory
     """
 
     def __init__(
@@ -27,7 +29,7 @@ class NewerValues:
         cluster: RangeSource,
         origins: Origins,
         bar: ReadProgressBar,
-        all_records: Callable[[], Iterable[tuple[Letter, Record]]],
+        all_records: Callable[[], Iterable[tuple[DeadLetter, Record]]],
     ) -> None:
         self._cluster = cluster
         self._origins = origins
@@ -37,34 +39,34 @@ class NewerValues:
         self._up_to_date: set[TopicPartition] = set()
         self._unreadable: set[TopicPartition] = set()
 
-    def look_again(self) -> None:
-        """Let the next answers include the records that have arrived meanwhile."""
+    def refresh(self) -> None:
+        """Make later checks include the records that have arrived in the meantime."""
         self._up_to_date.clear()
 
-    def is_superseded(self, letter: Letter, record: Record) -> bool | None:
+    def is_superseded(self, dead_letter: DeadLetter, record: Record) -> bool | None:
         """Whether sending the record would replace a newer value or a deletion; None if the origin cannot be read."""
         if self._histories is None:
             self._histories = self._empty_histories()
         # The key may be in any partition: producers differ in how they choose one, and topics get more of them.
-        topic = str(letter.cause.origin)
+        topic = str(dead_letter.cause.origin)
         histories = []
-        for key in (TopicPartition(topic, index) for index in range(self._origins.partitions(topic))):
-            history = self._histories.get(key)
+        for partition in (TopicPartition(topic, index) for index in range(self._origins.partitions(topic))):
+            history = self._histories.get(partition)
             # An original may have come or gone while the keys were collected.
             if history is None or record.key not in history.keys:
                 return None
-            if key not in self._up_to_date and key not in self._unreadable:
-                self._read_on(key, history)
-            if key in self._unreadable:
+            if partition not in self._up_to_date and partition not in self._unreadable:
+                self._catch_up(partition, history)
+            if partition in self._unreadable:
                 return None
             histories.append(history)
-        return is_superseded_in_topic(histories, letter, record)
+        return is_superseded_in_topic(histories, dead_letter, record)
 
     def _empty_histories(self) -> dict[TopicPartition, KeyHistory]:
         keys = defaultdict[str, set[bytes]](set)
         offsets = defaultdict[TopicPartition, set[int]](set)
-        for letter, record in self._all_records():
-            _, topic, partition, offset, *_ = letter.cause
+        for dead_letter, record in self._all_records():
+            _, topic, partition, offset, *_ = dead_letter.cause
             if topic is not None and record.key is not None:
                 keys[topic].add(record.key)
                 if partition is not None and offset is not None:
@@ -75,8 +77,8 @@ class NewerValues:
             for index in range(self._origins.partitions(topic))
         }
 
-    def _read_on(self, key: TopicPartition, history: KeyHistory) -> None:
-        (log,) = self._cluster.resolve([key])
+    def _catch_up(self, partition: TopicPartition, history: KeyHistory) -> None:
+        (log,) = self._cluster.resolve([partition])
         try:
             reader = self._cluster.read([log._replace(start=max(log.start, history.end))])
             for batch in reader:
@@ -85,6 +87,6 @@ class NewerValues:
         except (Corrupt, Refused) as failure:
             if isinstance(failure, Refused) and failure.code != ErrorCode.TOPIC_AUTHORIZATION_FAILED:
                 raise
-            self._unreadable.add(key)
+            self._unreadable.add(partition)
         history.end = log.end
-        self._up_to_date.add(key)
+        self._up_to_date.add(partition)

@@ -1,4 +1,4 @@
-"""The topics that letters came from: their partitions and settings, and the records that letters refer to."""
+"""The origin topics of dead-letter records: their partitions, configs and original records."""
 
 from bisect import bisect_left
 from collections import defaultdict
@@ -11,7 +11,7 @@ from kcli.client.model import ConfigResource, TopicPartition
 from kcli.client.pipeline.decoding import Corrupt
 from kcli.client.transport import request_trace
 from kcli.commands.dead_letters import plan
-from kcli.commands.dead_letters.plan import Letter
+from kcli.commands.dead_letters.plan import DeadLetter
 from kcli.errors import Refused
 from kcli.records.ranges.offset_range import OffsetRange
 from kcli.records.ranges.source import RangeSource, UnknownTopic
@@ -25,19 +25,22 @@ MAX_NAME_LENGTH = 249
 MAX_ORIGINALS_BYTES = 32 << 20
 MAX_BYTES_SETTING = "max.message.bytes"
 
-# The topic, partition and offset that the headers of a letter name.
+# The original topic, partition and offset in the headers of a dead-letter record.
 Place = tuple[str | None, int | None, int | None]
 
 
 class OriginSettings(NamedTuple):
-    """Whether a topic is compacted, and the size of its largest batch if that is known."""
+    """Whether a topic is compacted, and its max.message.bytes if that is known."""
 
     is_compacted: bool = False
     max_bytes: int | None = None
 
 
 class Origins:
-    """`problems` says why nothing can be sent to a topic; `unreadable` topics may not be read."""
+    """Cached information about the origin topics of dead-letter records.
+
+    `problems` says why nothing can be sent to a topic; `unreadable` has the topics without Read permission.
+    """
 
     def __init__(self, cluster: RangeSource, admin: Admin, notice: Callable[[str], None]) -> None:
         self._cluster = cluster
@@ -62,7 +65,7 @@ class Origins:
         return self._partitions[topic]
 
     def settings(self, topic: str) -> OriginSettings:
-        """A user may write to a topic without the right to see its settings. Raises Failure."""
+        """Return an origin's configs, or the defaults if the user may not describe them. Raises Failure."""
         if topic not in self._settings:
             resource = ConfigResource("topic", topic)
             with request_trace.optional_requests():
@@ -75,33 +78,33 @@ class Origins:
             self._settings[topic] = OriginSettings("compact" in values.get(POLICY, ""), max_bytes)
         return self._settings[topic]
 
-    def with_originals(self, letters: Sequence[Letter]) -> Iterator[tuple[Letter, Record | None]]:
-        """Each letter with the record at its place in the origin, if it needs one and there is one. Raises Failure."""
-        originals = self._originals([*filter(plan.needs_original, letters)])
+    def with_originals(self, dead_letters: Sequence[DeadLetter]) -> Iterator[tuple[DeadLetter, Record | None]]:
+        """Yield each dead-letter record with its original, or None if that is unneeded or missing. Raises Failure."""
+        originals = self._originals([*filter(plan.needs_original, dead_letters)])
         if originals is None:
-            yield from self.with_originals(letters[: len(letters) // 2])
-            yield from self.with_originals(letters[len(letters) // 2 :])
+            yield from self.with_originals(dead_letters[: len(dead_letters) // 2])
+            yield from self.with_originals(dead_letters[len(dead_letters) // 2 :])
             return
-        for letter in letters:
-            place = letter.cause.origin, letter.cause.partition, letter.cause.offset
-            yield letter, originals.get(place) if plan.needs_original(letter) else None
+        for dead_letter in dead_letters:
+            place = dead_letter.cause.origin, dead_letter.cause.partition, dead_letter.cause.offset
+            yield dead_letter, originals.get(place) if plan.needs_original(dead_letter) else None
 
-    def _originals(self, letters: Sequence[Letter]) -> dict[Place, Record] | None:
-        """None: they are too large together."""
+    def _originals(self, dead_letters: Sequence[DeadLetter]) -> dict[Place, Record] | None:
+        """Read the originals of dead-letter records. Returns None if together they exceed MAX_ORIGINALS_BYTES."""
         offsets = defaultdict[str, defaultdict[TopicPartition, set[int]]](lambda: defaultdict(set))
-        for letter in letters:
-            _, topic, partition, offset, *_ = letter.cause
+        for dead_letter in dead_letters:
+            _, topic, partition, offset, *_ = dead_letter.cause
             if topic and partition is not None and offset is not None and partition < self.partitions(topic):
                 offsets[topic][TopicPartition(topic, partition)].add(offset)
         records = dict[Place, Record]()
         size = 0
         for topic in offsets.keys() - self.unreadable:
             try:
-                for key, record in self._read(offsets[topic]):
+                for tp, record in self._read(offsets[topic]):
                     size += plan.size_of(record)
                     if records and size > MAX_ORIGINALS_BYTES:
                         return None
-                    records[*key, record.offset] = record
+                    records[*tp, record.offset] = record
             except Refused as refusal:
                 if refusal.code != ErrorCode.TOPIC_AUTHORIZATION_FAILED:
                     raise
@@ -114,9 +117,11 @@ class Origins:
             for start, end in plan.offset_runs(present, MAX_GAP):
                 for batch in self._cluster.read([OffsetRange(*log.key, start, end)]):
                     if _has_any(present, batch.start, batch.end):
-                        # The letters of a damaged batch are reported as those without an original.
+                        # Dead-letter records whose originals are in a corrupt batch are reported as having no original.
                         with suppress(Corrupt):
-                            yield from ((log.key, row) for row in batch.records() if row.offset in offsets[log.key])
+                            yield from (
+                                (log.key, record) for record in batch.records() if record.offset in offsets[log.key]
+                            )
 
 
 def _has_any(offsets: Sequence[int], start: int, end: int) -> bool:

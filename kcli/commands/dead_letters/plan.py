@@ -1,4 +1,4 @@
-"""The decisions of `kcli dead-letters`: which letters are chosen, how they are grouped, and what is sent back."""
+"""The decisions of `kcli dead-letters`: which records are selected, how they are grouped, and what is replayed."""
 
 import re
 from bisect import bisect_right
@@ -12,18 +12,18 @@ from kcli.records.plan.dead_letter_headers import Cause
 from kcli_protocol.records.batch import GZIP, NONE, ZSTD, Record
 
 Item = TypeVar("Item")
-# The partition and the offset of a letter.
+# The partition and the offset of a dead-letter record.
 Position = tuple[int, int]
 
 MAX_GROUPS = 10_000
 MAX_CONSUMERS = 20
-# A record may seem this much younger than its letter, since different clocks gave them their times.
+# An original may seem this much newer than its dead-letter record, since different clocks set their timestamps.
 CLOCK_SKEW_MS = 5_000
 # A record is compressed only if it is too large otherwise, and by zstd only if gzip, which all clients know, fails.
 CODECS_TO_TRY = (NONE, GZIP, ZSTD)
 
 
-class Letter(NamedTuple):
+class DeadLetter(NamedTuple):
     """A record in a partition of the dead letter topic."""
 
     partition: int
@@ -36,7 +36,7 @@ class Letter(NamedTuple):
 
 
 def parse_positions(texts: Iterable[str]) -> frozenset[Position]:
-    """The values of --letter. Raises Usage."""
+    """Parse the values of --letter as (partition, offset). Raises Usage."""
     positions = set[Position]()
     for text in texts:
         match = re.fullmatch(r"\s*([0-9]{1,9})\s*[/:]\s*([0-9]{1,18})\s*", text)
@@ -46,10 +46,10 @@ def parse_positions(texts: Iterable[str]) -> frozenset[Position]:
     return frozenset(positions)
 
 
-class LetterFilter(NamedTuple):
-    """Chooses letters that have one of `reasons` in their exception, message or stage, and one of `origins`.
+class DeadLetterFilter(NamedTuple):
+    """Selects dead-letter records from one of `origins` whose exception, message or stage has one of `reasons`.
 
-    An empty field excludes no letter.
+    An empty field excludes no record.
     """
 
     reasons: Sequence[str] = ()
@@ -62,10 +62,10 @@ class LetterFilter(NamedTuple):
         return not self.reasons or any(reason.casefold() in text for reason in self.reasons for text in texts)
 
 
-class LetterGroup:
-    """The letters with one origin, exception and stage. `example` is the newest one."""
+class DeadLetterGroup:
+    """The dead-letter records with the same origin, exception and stage. `example` is the newest record."""
 
-    def __init__(self, example: Letter) -> None:
+    def __init__(self, example: DeadLetter) -> None:
         self.example = example
         self.count = self.replayed = 0
         self.oldest_ms: int | None = None
@@ -75,7 +75,7 @@ class LetterGroup:
     def newest_ms(self) -> int | None:
         return self.example.record.timestamp if self.example.record.timestamp >= 0 else None
 
-    def add(self, letter: Letter, *, is_replayed: bool) -> None:
+    def add(self, letter: DeadLetter, *, is_replayed: bool) -> None:
         timestamp = letter.record.timestamp
         self.count += 1
         self.replayed += is_replayed
@@ -87,22 +87,22 @@ class LetterGroup:
             self.consumers.add(letter.cause.consumer)
 
 
-def group_letters(letters: Iterable[tuple[Letter, bool]]) -> list[LetterGroup]:
-    """The groups of letters, each with whether it was replayed; the largest first. Raises Failure."""
-    groups: dict[tuple[str, str, str], LetterGroup] = {}
-    for letter, is_replayed in letters:
-        key = letter.cause.origin or "", letter.cause.exception or "", letter.cause.stage or ""
+def group_dead_letters(dead_letters: Iterable[tuple[DeadLetter, bool]]) -> list[DeadLetterGroup]:
+    """Group (dead-letter record, is_replayed) pairs by origin, exception and stage, largest first. Raises Failure."""
+    groups: dict[tuple[str, str, str], DeadLetterGroup] = {}
+    for dead_letter, is_replayed in dead_letters:
+        key = dead_letter.cause.origin or "", dead_letter.cause.exception or "", dead_letter.cause.stage or ""
         if key not in groups:
             if len(groups) == MAX_GROUPS:
                 message = f"The DLQ has more than {MAX_GROUPS} different origins and reasons."
                 raise Failure(message, "Filter the records with --since, --origin or --reason.")
-            groups[key] = LetterGroup(letter)
-        groups[key].add(letter, is_replayed=is_replayed)
+            groups[key] = DeadLetterGroup(dead_letter)
+        groups[key].add(dead_letter, is_replayed=is_replayed)
     return [groups[key] for key in sorted(groups, key=lambda key: (-groups[key].count, key))]
 
 
 class OffsetSet:
-    """`bounds` are the start and end offsets of its runs of consecutive offsets, in order."""
+    """A set of offsets, stored in `bounds` as the sorted start and end offsets of its consecutive runs."""
 
     def __init__(self, bounds: Iterable[int] = ()) -> None:
         self.bounds = list(bounds)
@@ -111,35 +111,39 @@ class OffsetSet:
         return bisect_right(self.bounds, offset) % 2 == 1
 
     def add(self, offsets: Iterable[int]) -> None:
-        """A bound that two runs share is none."""
+        """Add offsets. Adjacent runs merge, because their shared bound cancels out."""
         bounds = set(self.bounds)
         for offset in {offset for offset in offsets if offset not in self}:
             bounds ^= {offset, offset + 1}
         self.bounds = sorted(bounds)
 
 
-def needs_original(letter: Letter) -> bool:
-    """Whether the letter may lack the value or the headers of its record."""
-    return letter.record.value is None or (letter.cause.format is not None and not letter.cause.format.keeps_headers)
+def needs_original(dead_letter: DeadLetter) -> bool:
+    """Return whether a dead-letter record may lack the value or the headers of its original."""
+    return dead_letter.record.value is None or (
+        dead_letter.cause.format is not None and not dead_letter.cause.format.keeps_headers
+    )
 
 
-def record_to_replay(letter: Record, original: Record | None) -> Record | None:
-    """The original if it is the letter's record, else the letter if it has a value.
+def record_to_replay(dead_letter: Record, original: Record | None) -> Record | None:
+    """Return the original if it matches the dead-letter record, else the dead-letter record if it has a value.
 
-    The offset refers to another record if the origin was deleted and created again. A letter without a value is never
-    sent as it is: it would delete its key in a compacted topic.
+    The offset refers to another record if the origin was deleted and created again. A dead-letter record without a
+    value is never sent as it is: it would delete its key in a compacted topic.
     """
     if original is not None:
-        is_same = letter.key in (None, original.key) and letter.value in (None, original.value)
-        is_newer = letter.value is None and is_younger(original.timestamp, letter)
+        is_same = dead_letter.key in (None, original.key) and dead_letter.value in (None, original.value)
+        is_newer = dead_letter.value is None and is_younger(original.timestamp, dead_letter)
         if is_same and not is_newer:
             return original
-    return letter if letter.value is not None else None
+    return dead_letter if dead_letter.value is not None else None
 
 
-def is_younger(timestamp_ms: int, letter: Record) -> bool:
-    """Whether a record of this time was written after the letter, so that it cannot be the one that failed."""
-    return timestamp_ms > letter.timestamp + CLOCK_SKEW_MS
+def is_younger(timestamp_ms: int, dead_letter: Record) -> bool:
+    """Return whether a record with this timestamp is newer than the dead-letter record, and so cannot be its
+    original.
+    """
+    return timestamp_ms > dead_letter.timestamp + CLOCK_SKEW_MS
 
 
 def size_of(record: Record) -> int:
@@ -156,25 +160,25 @@ def fitting_codec(record: Record, max_bytes: int) -> int | None:
 
 
 def portions(items: Iterable[Item], size: Callable[[Item], int], max_bytes: int) -> Iterator[list[Item]]:
-    """The items in order. A portion ends with the item with which it reaches `max_bytes`."""
-    portion = list[Item]()
+    """Split items into consecutive lists. A list ends with the item that brings its size to `max_bytes`."""
+    chunk = list[Item]()
     total = 0
     for item in items:
-        portion.append(item)
+        chunk.append(item)
         total += size(item)
         if total >= max_bytes:
-            yield portion
-            portion = []
+            yield chunk
+            chunk = []
             total = 0
-    if portion:
-        yield portion
+    if chunk:
+        yield chunk
 
 
-def replay_partition(letter: Letter, key: bytes | None, partitions: int) -> int:
-    """The partition that the record came from; if that is unknown, the one for its key."""
-    if letter.cause.partition is not None and letter.cause.partition < partitions:
-        return letter.cause.partition
-    return letter.partition % partitions if key is None else partition_for_key(key, partitions)
+def replay_partition(dead_letter: DeadLetter, key: bytes | None, partitions: int) -> int:
+    """Return the record's original partition or, if that is unknown, the partition for its key."""
+    if dead_letter.cause.partition is not None and dead_letter.cause.partition < partitions:
+        return dead_letter.cause.partition
+    return dead_letter.partition % partitions if key is None else partition_for_key(key, partitions)
 
 
 def offset_runs(offsets: Iterable[int], max_gap: int) -> list[tuple[int, int]]:

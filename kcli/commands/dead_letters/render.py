@@ -1,10 +1,10 @@
-"""The texts of `kcli dead-letters`, and its data for --output json."""
+"""The messages of `kcli dead-letters`, and its data for --output json."""
 
 from collections import Counter
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from kcli.commands.dead_letters.plan import LetterGroup
+from kcli.commands.dead_letters.plan import DeadLetterGroup
 from kcli.errors import few_of
 from kcli.report import Report, printable
 from kcli.text.format_timestamps import format_utc
@@ -15,7 +15,7 @@ from kcli.text.units import count_of
 MAX_SHOWN_GROUPS = 20
 MAX_SHOWN_CHARACTERS = 200
 
-MAX_LISTED = 1_000  # letters that are left for one reason
+MAX_LISTED = 1_000  # skipped records that are listed for each reason
 UNKNOWN_HEADERS = "Some records have no known origin header. If you use a custom header, add --origin-header NAME."
 CONTINUE = "Run the same command to replay the remaining records, without duplicates."
 STARTS_OVER = "With --again, the next run starts from the first record."
@@ -29,7 +29,7 @@ class Example(NamedTuple):
 
 
 class Reason(NamedTuple):
-    """Why letters are left. `code` is for scripts."""
+    """Why dead-letter records are not replayed. `code` is for scripts."""
 
     code: str
     text: str
@@ -91,9 +91,9 @@ def too_many_attempts(limit: int) -> Reason:
 class ReplayResult:
     """What a replay has done so far.
 
-    sent         acknowledged records by origin; in a dry run those that would be sent
+    sent         acknowledged records by origin; in a dry run, the records that would be sent
     unconfirmed  records that were sent and not acknowledged
-    unmatched    the number of letters that were read, if the options choose none of them
+    unmatched    the number of dead-letter records read, if the options select none of them
     has_more     whether --max has ended the replay
     """
 
@@ -112,7 +112,9 @@ class ReplayResult:
             self.left_positions.setdefault(reason, []).append(position)
 
 
-def summary_text(topic: str, groups: Sequence[LetterGroup], examples: Sequence[Example], *, is_filtered: bool) -> str:
+def summary_text(
+    topic: str, groups: Sequence[DeadLetterGroup], examples: Sequence[Example], *, is_filtered: bool
+) -> str:
     count = sum(group.count for group in groups)
     heading = f"{topic} has {count_of(count, 'matching dead letter' if is_filtered else 'dead letter')}.\n"
     if groups and not any(group.example.cause.format or group.example.cause.exception for group in groups):
@@ -120,15 +122,15 @@ def summary_text(topic: str, groups: Sequence[LetterGroup], examples: Sequence[E
         heading = f"{topic} has {records} without the headers of dead letters. Is it a dead letter topic?\n"
     blocks = [_group_text(*pair) for pair in zip(groups[:MAX_SHOWN_GROUPS], examples, strict=False)]
     if hidden := groups[MAX_SHOWN_GROUPS:]:
-        letters = count_of(sum(group.count for group in hidden), "letter")
-        blocks.append(f"{letters} in {len(hidden)} more groups: --output json shows all.\n")
+        records_text = count_of(sum(group.count for group in hidden), "letter")
+        blocks.append(f"{records_text} in {len(hidden)} more groups: --output json shows all.\n")
     return "\n".join([heading, *blocks])
 
 
-def _group_text(group: LetterGroup, example: Example) -> str:
-    letter = group.example
+def _group_text(group: DeadLetterGroup, example: Example) -> str:
+    dead_letter = group.example
     cause = group.example.cause
-    position = f"partition {letter.partition}, offset {letter.record.offset}"
+    position = f"partition {dead_letter.partition}, offset {dead_letter.record.offset}"
     if cause.partition is not None and cause.offset is not None:
         position += f"; from {cause.origin}-{cause.partition}, offset {cause.offset}"
     rows = {
@@ -151,17 +153,17 @@ def _group_text(group: LetterGroup, example: Example) -> str:
 
 
 def _shortened(text: str) -> str:
-    """On one line, whatever it contains."""
+    """Truncate a string and escape its control characters, so that it fits on one line."""
     return printable(text[:MAX_SHOWN_CHARACTERS]) + ("..." if len(text) > MAX_SHOWN_CHARACTERS else "")
 
 
-def summary_data(topic: str, groups: Sequence[LetterGroup], examples: Sequence[Example]) -> dict[str, object]:
-    rows = [_group_data(*pair) for pair in zip(groups, examples, strict=True)]
-    return {"topic": topic, "count": sum(group.count for group in groups), "groups": rows}
+def summary_data(topic: str, groups: Sequence[DeadLetterGroup], examples: Sequence[Example]) -> dict[str, object]:
+    entries = [_group_data(*pair) for pair in zip(groups, examples, strict=True)]
+    return {"topic": topic, "count": sum(group.count for group in groups), "groups": entries}
 
 
-def _group_data(group: LetterGroup, example: Example) -> dict[str, object]:
-    letter = group.example
+def _group_data(group: DeadLetterGroup, example: Example) -> dict[str, object]:
+    dead_letter = group.example
     cause = group.example.cause
     return {
         "origin": cause.origin,
@@ -174,8 +176,8 @@ def _group_data(group: LetterGroup, example: Example) -> dict[str, object]:
         "oldestMs": group.oldest_ms,
         "newestMs": group.newest_ms,
         "example": {
-            "partition": letter.partition,
-            "offset": letter.record.offset,
+            "partition": dead_letter.partition,
+            "offset": dead_letter.record.offset,
             "originPartition": cause.partition,
             "originOffset": cause.offset,
             "message": cause.message,
@@ -190,9 +192,9 @@ def replay_lines(result: ReplayResult) -> list[str]:
     lines = [f"{verb} {count_of(count, 'record')} to {origin}." for origin, count in sorted(result.sent.items())]
     lines = lines or [f"{verb} no records."]
     if result.unmatched:
-        letters = count_of(result.unmatched, "letter")
+        records_text = count_of(result.unmatched, "letter")
         lines.append(
-            f"None of the {letters} matches the options; without replay, kcli shows their origins and reasons."
+            f"None of the {records_text} matches the options; without replay, kcli shows their origins and reasons."
         )
     if result.unconfirmed:
         lines.append(f"Up to {result.unconfirmed} more may have arrived.")

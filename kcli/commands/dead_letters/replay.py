@@ -1,4 +1,4 @@
-"""kcli dead-letters replay: send letters back to their origins, each once."""
+"""kcli dead-letters replay: send each dead-letter record back to its origin topic, once."""
 
 from collections.abc import Iterator
 from contextlib import ExitStack, closing
@@ -11,10 +11,10 @@ from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import confirmation, options, protection, suggestions
 from kcli.commands.dead_letters import plan, render
 from kcli.commands.dead_letters.delivery import Delivery, Outgoing
-from kcli.commands.dead_letters.letters import LetterTopic, Selection
+from kcli.commands.dead_letters.letters import DeadLetterTopic, Selection
 from kcli.commands.dead_letters.newer_values import NewerValues
 from kcli.commands.dead_letters.origins import Origins
-from kcli.commands.dead_letters.plan import Letter
+from kcli.commands.dead_letters.plan import DeadLetter
 from kcli.commands.dead_letters.render import Reason, ReplayResult
 from kcli.errors import Failure
 from kcli.printing import print_message
@@ -24,15 +24,15 @@ from kcli.records.ranges.source import RangeSource
 from kcli.report import Report
 from kcli_protocol.records.batch import NONE, Record
 
-# The bytes of the letters that are prepared together, and of those that are written between two saves of the journal.
+# The bytes of records that are prepared together, and that are written between two saves of the journal.
 PORTION_BYTES = 4 << 20
 
 
 class ReplayRules(NamedTuple):
-    """What the user has chosen.
+    """The options that control a replay.
 
-    again      whether to send letters that were replayed before
-    overwrite  whether to send letters whose keys have changed since in a compacted origin
+    again      whether to send records that were replayed before
+    overwrite  whether to send records whose keys have since changed in a compacted origin
     """
 
     max_records: int | None
@@ -42,7 +42,7 @@ class ReplayRules(NamedTuple):
 
 
 class Replay:
-    """Everything that it opens is closed with `stack`. Methods raise Failure."""
+    """One run of `kcli dead-letters replay`. Its connections are closed with `stack`. Methods raise Failure."""
 
     def __init__(
         self, connection: Connection, selection: Selection, rules: ReplayRules, stack: ExitStack, *, yes: bool
@@ -57,7 +57,7 @@ class Replay:
         cluster = stack.enter_context(
             RangeSource(connection, committed=False, notice=print_message, identity=source.identity)
         )
-        self._letters = LetterTopic(source, selection, bar, yes=yes)
+        self._letters = DeadLetterTopic(source, selection, bar, yes=yes)
         self._journal = self._letters.journal(admin)
         self._origins = Origins(cluster, admin, print_message)
         self._newer_values = NewerValues(cluster, self._origins, bar, self._records_for_compacted_origins)
@@ -78,17 +78,17 @@ class Replay:
             self._bar.clear()
             question = "Every consumer of these topics will receive the records again. Replay them?"
             confirmation.confirm_plan(render.replay_lines(preview), question, yes=False)
-            self._newer_values.look_again()
+            self._newer_values.refresh()
         guard.approve_change()
         result = ReplayResult(self._selection.topic, dry_run=False)
         advice = render.STARTS_OVER if self._rules.again else render.CONTINUE
         try:
             with stop_on_signals():
                 for records in plan.portions(
-                    self._outgoing(result), lambda row: plan.size_of(row.record), PORTION_BYTES
+                    self._outgoing(result), lambda outgoing: plan.size_of(outgoing.record), PORTION_BYTES
                 ):
                     self._delivery.send(records, result)
-                    self._newer_values.look_again()
+                    self._newer_values.refresh()
         except Stopped as stopped:
             return render.replay_report(result, exit_code=stopped.exit_code)._replace(advice=advice)
         except Failure as failure:
@@ -101,13 +101,18 @@ class Replay:
         return result
 
     def _load_journal(self) -> bool:
-        """Find out which letters of an interrupted write have arrived; returns whether there was one."""
+        """Load the journal and check which records of an interrupted write arrived.
+
+        Returns whether a write was pending.
+        """
         self._journal.load()
         pending = self._journal.pending
         if not pending:
             return False
         starts = {
-            key: write.start for key, write in pending.items() if key.partition < self._origins.partitions(key.topic)
+            partition: write.start
+            for partition, write in pending.items()
+            if partition.partition < self._origins.partitions(partition.topic)
         }
         try:
             arrived = self._delivery.read_back(starts)
@@ -118,17 +123,19 @@ class Replay:
                 )
                 raise
             arrived = {}
-        self._journal.end_write(letter for key in arrived for letter in pending[key].letters[: arrived[key].count])
+        self._journal.end_write(
+            position for partition in arrived for position in pending[partition].letters[: arrived[partition].count]
+        )
         return True
 
     def _outgoing(self, result: ReplayResult) -> Iterator[Outgoing]:
-        """The records to send; the letters that stay are counted in `result`."""
+        """Yield the records to send. Dead-letter records that are skipped are counted in `result`."""
         count = 0
-        for letter, original in self._with_originals(result):
-            record = self._record_of(letter, original)
-            outgoing = record if isinstance(record, Reason) else self._prepare(letter, record)
+        for dead_letter, original in self._with_originals(result):
+            record = self._record_of(dead_letter, original)
+            outgoing = record if isinstance(record, Reason) else self._prepare(dead_letter, record)
             if isinstance(outgoing, Reason):
-                result.leave(letter.position, outgoing)
+                result.leave(dead_letter.position, outgoing)
             elif count == self._rules.max_records:
                 result.has_more = True
                 break
@@ -140,35 +147,35 @@ class Replay:
             for offset in range(part.start, part.end):
                 result.leave((part.partition, offset), render.unreadable(problem))
 
-    def _with_originals(self, result: ReplayResult) -> Iterator[tuple[Letter, Record | None]]:
-        letters = self._not_replayed(result)
-        for portion in plan.portions(letters, lambda letter: plan.size_of(letter.record), PORTION_BYTES):
-            yield from self._origins.with_originals(portion)
+    def _with_originals(self, result: ReplayResult) -> Iterator[tuple[DeadLetter, Record | None]]:
+        dead_letters = self._not_replayed(result)
+        for chunk in plan.portions(dead_letters, lambda dead_letter: plan.size_of(dead_letter.record), PORTION_BYTES):
+            yield from self._origins.with_originals(chunk)
 
-    def _not_replayed(self, result: ReplayResult) -> Iterator[Letter]:
-        for letter in self._letters:
-            if not self._rules.again and self._journal.is_replayed(*letter.position):
+    def _not_replayed(self, result: ReplayResult) -> Iterator[DeadLetter]:
+        for dead_letter in self._letters:
+            if not self._rules.again and self._journal.is_replayed(*dead_letter.position):
                 result.replayed_before += 1
             else:
-                yield letter
+                yield dead_letter
 
-    def _records_for_compacted_origins(self) -> Iterator[tuple[Letter, Record]]:
-        for letter, original in self._with_originals(ReplayResult(self._selection.topic, dry_run=True)):
-            record = self._record_of(letter, original)
-            if isinstance(record, Record) and self._origins.settings(str(letter.cause.origin)).is_compacted:
-                yield letter, record
+    def _records_for_compacted_origins(self) -> Iterator[tuple[DeadLetter, Record]]:
+        for dead_letter, original in self._with_originals(ReplayResult(self._selection.topic, dry_run=True)):
+            record = self._record_of(dead_letter, original)
+            if isinstance(record, Record) and self._origins.settings(str(dead_letter.cause.origin)).is_compacted:
+                yield dead_letter, record
 
-    def _record_of(self, letter: Letter, original: Record | None) -> Record | Reason:
-        """The record that has failed, or why it cannot go back to an origin."""
-        origin = letter.cause.origin
-        record = plan.record_to_replay(letter.record, original)
+    def _record_of(self, dead_letter: DeadLetter, original: Record | None) -> Record | Reason:
+        """Return the failed record to replay, or the reason why it cannot be sent to its origin topic."""
+        origin = dead_letter.cause.origin
+        record = plan.record_to_replay(dead_letter.record, original)
         if origin is None:
             return render.NO_ORIGIN
         if origin == self._selection.topic:
             return render.OWN_ORIGIN
         if not self._origins.partitions(origin):
             return render.bad_origin(self._origins.problems[origin])
-        if record is None and original is not None and plan.is_younger(original.timestamp, letter.record):
+        if record is None and original is not None and plan.is_younger(original.timestamp, dead_letter.record):
             return render.younger_original(origin)
         if record is None:
             return render.no_original(origin, is_readable=origin not in self._origins.unreadable)
@@ -176,21 +183,25 @@ class Replay:
             return render.too_many_attempts(self._rules.max_attempts)
         return record
 
-    def _prepare(self, letter: Letter, record: Record) -> Outgoing | Reason:
-        """The record as it is sent, or why its origin would refuse it or must not get it."""
-        origin = str(letter.cause.origin)
+    def _prepare(self, dead_letter: DeadLetter, record: Record) -> Outgoing | Reason:
+        """Return the record ready to send, or the reason why its origin would reject it or must not receive it."""
+        origin = str(dead_letter.cause.origin)
         is_compacted, max_bytes = self._origins.settings(origin)
         if is_compacted and record.key is None:
             return render.no_key(origin)
         if is_compacted and not self._rules.overwrite:
-            is_superseded = self._newer_values.is_superseded(letter, record)
+            is_superseded = self._newer_values.is_superseded(dead_letter, record)
             if is_superseded is not False:
                 return render.superseded(origin) if is_superseded else render.maybe_superseded(origin)
         record = record._replace(headers=self._selection.headers.replay_headers(record.headers))
-        target = TopicPartition(origin, plan.replay_partition(letter, record.key, self._origins.partitions(origin)))
+        target = TopicPartition(
+            origin, plan.replay_partition(dead_letter, record.key, self._origins.partitions(origin))
+        )
         if max_bytes is None:
-            return Outgoing(letter.position, target, record, NONE)
+            return Outgoing(dead_letter.position, target, record, NONE)
         codec = plan.fitting_codec(record, max_bytes)
         return (
-            render.too_large(origin, max_bytes) if codec is None else Outgoing(letter.position, target, record, codec)
+            render.too_large(origin, max_bytes)
+            if codec is None
+            else Outgoing(dead_letter.position, target, record, codec)
         )

@@ -56,23 +56,26 @@ class TokensRequest(NamedTuple):
     dry_run: bool
 
 
-def check_options(given: Given) -> None:
-    """Kafka's rules of usage, in its order. An address needs a login in addition; a context may have its own."""
-    if given.has("bootstrap-server") and not given.has("command-property"):
-        given.need("command-config")
-    token = "token-id" if given.has("token-id") else "hmac"
+def check_options(given_options: Given) -> None:
+    """Apply the usage rules of Kafka's tool, in order.
+
+    --bootstrap-server needs credentials; a context may have some.
+    """
+    if given_options.has("bootstrap-server") and not given_options.has("command-property"):
+        given_options.need("command-config")
+    token = "token-id" if given_options.has("token-id") else "hmac"
     for action, required in (
         ("create", ["max-life-time-period"]),
         ("renew", [token, "renew-time-period"]),
         ("expire", [token, "expiry-time-period"]),
     ):
-        if given.has(action):
-            given.need(*required)
-    given.forbid("token-id", "hmac", "create", "describe")
-    given.forbid("create", "hmac", "renew-time-period", "expiry-time-period")
-    given.forbid("renew", "renewer-principal", "max-life-time-period", "expiry-time-period", "owner-principal")
-    given.forbid("expire", "max-life-time-period", "renew-time-period", "owner-principal")
-    given.forbid("describe", "renew-time-period", "max-life-time-period", "hmac", "expiry-time-period")
+        if given_options.has(action):
+            given_options.need(*required)
+    given_options.forbid("token-id", "hmac", "create", "describe")
+    given_options.forbid("create", "hmac", "renew-time-period", "expiry-time-period")
+    given_options.forbid("renew", "renewer-principal", "max-life-time-period", "expiry-time-period", "owner-principal")
+    given_options.forbid("expire", "max-life-time-period", "renew-time-period", "owner-principal")
+    given_options.forbid("describe", "renew-time-period", "max-life-time-period", "hmac", "expiry-time-period")
 
 
 def _principals(name: str, text: str) -> Callable[[options.Body], options.Body]:
@@ -149,7 +152,7 @@ def _create(admin: Admin, owners: list[str], renewers: list[str], lifetime_ms: i
 def _change_expiry(
     admin: Admin, action: str, hmac: str | None, token_id: str | None, period_ms: int, *, dry_run: bool
 ) -> Report:
-    """Renew or expire the token with this secret, or else with this id."""
+    """Renew or expire the token with this HMAC, or else with this id."""
     if dry_run:
         token = _find_token(admin, hmac, token_id)
         expiry = _format_time(token.expires_ms)

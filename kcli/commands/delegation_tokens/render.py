@@ -4,7 +4,7 @@ from collections.abc import Callable, Collection, Sequence
 
 from kcli.client.model.tokens import DelegationToken
 
-FormatTime = Callable[[int], str]  # of a time in ms
+FormatTime = Callable[[int], str]  # formats a time in ms
 HEADINGS = ("TOKENID", "HMAC", "OWNER", "REQUESTER", "RENEWERS", "ISSUEDATE", "EXPIRYDATE", "MAXDATE")
 WIDTHS = (15, 30, 15, 15, 25, 15, 15, 15)
 
@@ -22,7 +22,7 @@ def described(tokens: Sequence[DelegationToken], format_time: FormatTime) -> str
 
 
 def table(tokens: Sequence[DelegationToken], format_time: FormatTime) -> str:
-    """Each row is also preceded by a line feed, as in Kafka."""
+    """Format tokens as a table. Each row is also preceded by a line feed, as in Kafka."""
     rows = [
         (token.id, token.hmac, token.owner, token.requester, names(token.renewers), *map(format_time, token[5:8]))
         for token in tokens
@@ -34,7 +34,7 @@ def table(tokens: Sequence[DelegationToken], format_time: FormatTime) -> str:
 
 
 def data(token: DelegationToken) -> dict[str, object]:
-    """For --output json."""
+    """Return a delegation token as data for --output json."""
     return {
         "id": token.id,
         "hmac": token.hmac,

@@ -1,9 +1,9 @@
-"""kcli docker-wrapper: what the scripts of the image call (kafka.docker.KafkaDockerWrapper).
+"""kcli docker-wrapper: the commands that the container image's scripts call (kafka.docker.KafkaDockerWrapper).
 
 docs/guides/containers.md describes the image.
 
-Kafka's class has a command line of its own, and users' entry points call it through kafka-run-class.sh. So it is a
-command here, too, which the help does not list.
+Kafka's class has a separate command line, which users' entry points call through kafka-run-class.sh. So it is a command
+here, too, but is not listed in the help.
 """
 
 import os
@@ -69,7 +69,7 @@ def setup(default_configs_dir: str, mounted_configs_dir: str, final_configs_dir:
     cluster_id = os.environ.get("CLUSTER_ID")
     if cluster_id is None:
         raise Failure("CLUSTER_ID environment variable is not set.")
-    cluster_id = cluster_id.strip()  # a file of variables from Windows has carriage returns
+    cluster_id = cluster_id.strip()  # an env file from Windows has carriage returns
     if cluster_id[:1] in ('"', "'"):
         raise Failure(f"CLUSTER_ID is {cluster_id}, with quotes.", "Do not quote values in an env file.")
     rest = ["--ignore-formatted"] if ignore_formatted else []
@@ -94,8 +94,8 @@ def health() -> None:
         raise Failure("No node is running here.")
     for server in running:
         listener = files.first_listener(server.config, {})
-        answers = ports.answers_api_versions if listener.name.endswith("PLAINTEXT") else ports.accepts_connections
-        if not answers(listener.host, listener.port):
+        responds = ports.responds_to_api_versions if listener.name.endswith("PLAINTEXT") else ports.accepts_connections
+        if not responds(listener.host, listener.port):
             raise Failure(f"Node {server.node} does not respond at {listener.host}:{listener.port}.")
 
 

@@ -1,4 +1,4 @@
-"""The settings that the variables of a container define, as with the image apache/kafka.
+"""The configs that the variables of a container define, as with the image apache/kafka.
 
     server_properties({"KAFKA_NODE_ID": "1", "KAFKA_LOG_DIRS": "/data"}, "", "")    # "\\nlog.dirs=/data\\nnode.id=1"
 
@@ -13,7 +13,7 @@ from kcli.errors import Failure
 
 PREFIX = "KAFKA_"
 SECRETS = "/etc/kafka/secrets"
-# Variables with the prefix that are not settings.
+# Variables with the prefix that are not configs.
 FOR_JAVA = (
     "KAFKA_GC_LOG_OPTS",
     "KAFKA_HEAP_OPTS",
@@ -26,10 +26,10 @@ FOR_JAVA = (
     "KAFKA_TOOLS_LOG4J_LOGLEVEL",
 )
 NO_SETTINGS = {*FOR_JAVA, "KAFKA_OPTS", "KAFKA_VERSION"}
-JMX_PORT = "KAFKA_JMX_PORT"  # becomes an unknown setting, as with Apache Kafka
+JMX_PORT = "KAFKA_JMX_PORT"  # becomes an unknown config, as with Apache Kafka
 REGISTRY = "KAFKA_SCHEMA_REGISTRY_LISTENER"
 BITNAMI_PREFIX = "KAFKA_CFG_"
-# The variable that names a file in the folder of secrets, and the one that gets the file's path or content.
+# Pairs of a variable with a file name in the secrets directory, and the variable that gets its path or content.
 STORE = (
     ("KAFKA_SSL_KEYSTORE_FILENAME", "KAFKA_SSL_KEYSTORE_LOCATION"),
     ("KAFKA_SSL_KEY_CREDENTIALS", "KAFKA_SSL_KEY_PASSWORD"),
@@ -41,14 +41,14 @@ TRUST = (
 )
 
 
-def server_properties(given: Mapping[str, str], mounted: str, default: str) -> str:
-    """The text of a node's server.properties: the mounted file and the variables; the default if both are empty.
+def server_properties(environment: Mapping[str, str], mounted: str, default: str) -> str:
+    """Return a node's server.properties: the mounted file plus the variables, or the default if both are empty.
 
     The variable of the schema registry, which apache/kafka does not have, adds to the default.
     """
-    rows = {name: f"\n{_setting(name)}={value}" for name, value in sorted(given.items()) if _is_setting(name)}
-    is_configured = mounted.strip() or rows.keys() - {REGISTRY}
-    return (mounted if is_configured else default) + "".join(rows.values())
+    lines = {name: f"\n{_setting(name)}={value}" for name, value in sorted(environment.items()) if _is_setting(name)}
+    is_configured = mounted.strip() or lines.keys() - {REGISTRY}
+    return (mounted if is_configured else default) + "".join(lines.values())
 
 
 def _is_setting(name: str) -> bool:
@@ -56,54 +56,54 @@ def _is_setting(name: str) -> bool:
 
 
 def _setting(name: str) -> str:
-    """`log.dirs` of KAFKA_LOG_DIRS; two underscores are one, three are a hyphen."""
+    """Return a variable's config name, such as log.dirs for KAFKA_LOG_DIRS; `__` becomes `_`, and `___` becomes `-`."""
     dotted = name.removeprefix(PREFIX).lower().replace("_", ".")
     return dotted.replace("...", "-").replace("..", "_")
 
 
-def shell_commands(given: Mapping[str, str], read: Callable[[str], str | None]) -> Iterator[str]:
-    """Shell commands that set variables derived from the given ones, and print the messages of Kafka's scripts.
+def shell_commands(environment: Mapping[str, str], read: Callable[[str], str | None]) -> Iterator[str]:
+    """Yield shell commands that set the derived environment variables and print the messages of Kafka's scripts.
 
     read  returns the text of a file, or None if it does not exist
     """
     try:
-        yield from _commands(given, read)
+        yield from _commands(environment, read)
     except Failure as failure:
         yield from map(_print_command, failure.lines)
         yield "exit 1"
 
 
-def _commands(given: Mapping[str, str], read: Callable[[str], str | None]) -> Iterator[str]:
+def _commands(environment: Mapping[str, str], read: Callable[[str], str | None]) -> Iterator[str]:
     """Check the container's variables, and yield the shell commands that they call for. Raises Failure."""
-    roles = given.get("KAFKA_PROCESS_ROLES")
-    advertised = given.get("KAFKA_ADVERTISED_LISTENERS", "")
-    _refuse_bitnami(given)
+    roles = environment.get("KAFKA_PROCESS_ROLES")
+    advertised = environment.get("KAFKA_ADVERTISED_LISTENERS", "")
+    _refuse_bitnami(environment)
     if roles:
         yield _print_command("Running in KRaft mode...")
-        _require(given, "CLUSTER_ID")
+        _require(environment, "CLUSTER_ID")
     if roles == "controller":
         if advertised:
             raise Failure("KAFKA_ADVERTISED_LISTENERS is not supported on a KRaft controller.")
         yield "unset KAFKA_ADVERTISED_LISTENERS"
-    elif advertised and not given.get("KAFKA_LISTENERS"):
+    elif advertised and not environment.get("KAFKA_LISTENERS"):
         yield _export_command("KAFKA_LISTENERS", re.sub("://[^:]*:", "://0.0.0.0:", advertised))
     if "SSL://" in advertised:
         yield _print_command("SSL is enabled.")
-        authenticates_clients = re.search("required|requested", given.get("KAFKA_SSL_CLIENT_AUTH", ""))
+        authenticates_clients = re.search("required|requested", environment.get("KAFKA_SSL_CLIENT_AUTH", ""))
         for name, setting in (*STORE, *(TRUST if authenticates_clients else ())):
-            path = f"{SECRETS}/{_require(given, name)}"
+            path = f"{SECRETS}/{_require(environment, name)}"
             text = read(path)
             if text is None:
                 raise Failure(f"{path} file does not exist")
             yield _export_command(setting, path if setting.endswith("LOCATION") else text.rstrip("\n"))
     if re.search("SASL_.*://", advertised):
         yield _print_command("SASL is enabled.")
-    if ignored := [name for name in (*FOR_JAVA, JMX_PORT) if given.get(name)]:
+    if ignored := [name for name in (*FOR_JAVA, JMX_PORT) if environment.get(name)]:
         yield _print_command(f"There is no JVM here, so these have no effect: {', '.join(ignored)}")
 
 
-def _refuse_bitnami(given: Mapping[str, str]) -> None:
-    if bitnami_names := sorted(name for name in given if name.startswith(BITNAMI_PREFIX)):
+def _refuse_bitnami(environment: Mapping[str, str]) -> None:
+    if bitnami_names := sorted(name for name in environment if name.startswith(BITNAMI_PREFIX)):
         name_here = f"{PREFIX}{bitnami_names[0].removeprefix(BITNAMI_PREFIX)}"
         raise Failure(
             f"{bitnami_names[0]} is a variable of the image bitnami/kafka.",
@@ -112,10 +112,10 @@ def _refuse_bitnami(given: Mapping[str, str]) -> None:
         )
 
 
-def _require(given: Mapping[str, str], name: str) -> str:
-    if not given.get(name):
+def _require(environment: Mapping[str, str], name: str) -> str:
+    if not environment.get(name):
         raise Failure(f"{name} environment variable not set")
-    return given[name]
+    return environment[name]
 
 
 def _print_command(text: str) -> str:

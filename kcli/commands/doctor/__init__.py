@@ -1,8 +1,8 @@
 """kcli doctor: find problems in a cluster, with their severity and the commands that fix them.
 
 Kafka has no such tool. One snapshot of the cluster has all that the checks in `kcli/doctor/plan` need. The exit code is
-2 if there are problems, and 1 if none were found but parts of the snapshot are missing. What a cluster does not offer
-is not missing.
+2 if there are problems, and 1 if none were found but parts of the snapshot are missing. Data that a cluster does not
+support does not count as missing.
 """
 
 import time
@@ -47,11 +47,11 @@ class DoctorRequest(NamedTuple):
     yes: bool
 
 
-def check_options(given: Given) -> None:
+def check_options(given_options: Given) -> None:
     for flag in ("yes", "dry-run"):
-        if given.has(flag) and not given.has("fix"):
+        if given_options.has(flag) and not given_options.has("fix"):
             raise Usage(f"--{flag} requires --fix")
-    if given.has("fix") and (given.values("output") or ["text"])[-1] != "text":
+    if given_options.has("fix") and (given_options.values("output") or ["text"])[-1] != "text":
         raise Usage("--fix prints only text and cannot be used with --output")
 
 
@@ -119,7 +119,7 @@ def command(connection: Connection, request: DoctorRequest) -> Report:
 
 
 def _take_snapshot(connection: Connection, checks: Sequence[str], interval: int | None) -> Snapshot:
-    """A snapshot of the cluster; with an interval, the second of two."""
+    """Take a snapshot of the cluster. With an interval, take two and return the second, compared with the first."""
     connect = options.admin_factory()
     parts = plan.parts_needed(checks)
     snapshot = take_snapshot(connect, connection, parts)

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 import click
 
 from kcli.command_line import suggestions
-from kcli.command_line.confirmation import ask
+from kcli.command_line.confirmation import prompt_yes_no
 from kcli.doctor.model import Finding
 from kcli.doctor.render import finding_lines
 from kcli.errors import SUCCESS, Failure, Usage
@@ -14,7 +14,7 @@ from kcli.printing import print_message, print_result, terminal_columns
 
 
 def require_terminal() -> None:
-    """Check that there is a terminal at which the user can be asked. Raises Usage."""
+    """Check that there is a terminal to prompt the user on. Raises Usage."""
     if not sys.stdin.isatty():
         raise Usage("--fix needs confirmation for each command, but there is no terminal.", "Add --yes, or omit --fix.")
 
@@ -26,14 +26,14 @@ def run_fixes(findings: Sequence[Finding], cluster_options: Sequence[str], *, ye
         if not finding.fixable:
             continue
         print_result("\n".join(finding_lines(finding, cluster_options, terminal_columns())))
-        if yes or ask("Run this?", err=False):
+        if yes or prompt_yes_no("Run this?", err=False):
             successes += [_run([*words, *suggestions.cluster_options(private=True)]) for words in finding.commands]
         print_result("")
     return successes
 
 
 def _run(words: Sequence[str]) -> bool:
-    """Run a command as if it had been typed. An error is printed, and the next command runs all the same."""
+    """Run a kcli command as if it had been typed, and return whether it succeeded. Errors are printed, not raised."""
     root = click.get_current_context().find_root()
     try:
         with root.command.make_context("kcli", [*words], obj=root.obj) as context:

@@ -1,6 +1,6 @@
 """kcli features: describe and change the features of a cluster (bin/kafka-features.sh).
 
-Beyond Kafka: the former levels are written to a journal before each change, and `undo` restores them.
+Beyond Kafka: the previous levels are written to a journal before each change, and `undo` restores them.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -37,7 +37,7 @@ EXAMPLES = """
 
 @contextmanager
 def _on_one_line() -> Iterator[None]:
-    """Kafka's tool reports wrong usage in one line."""
+    """Format usage errors in this block as a single line, as Kafka's tool does."""
     try:
         yield
     except Usage as usage:
@@ -76,7 +76,7 @@ def describe(admin: Admin, controllers: bool, node_id: int | None) -> Report:
 
 
 def _level_name(feature: Feature, level: int) -> str:
-    """Levels of metadata.version have names."""
+    """Format a feature level: the release name for metadata.version, otherwise the number."""
     if feature.name != plan.METADATA_VERSION:
         return str(level)
     from kcli.server_files import features
@@ -85,7 +85,7 @@ def _level_name(feature: Feature, level: int) -> str:
 
 
 class LevelOptions(NamedTuple):
-    """The options of upgrade and downgrade that name levels."""
+    """The options of upgrade and downgrade that specify levels."""
 
     feature: tuple[str, ...]
     metadata: str | None
@@ -138,7 +138,7 @@ def disable(admin: Admin, controllers: bool, feature: Sequence[str], unsafe: boo
 
 
 def _requested_levels(action: str, levels: LevelOptions) -> dict[str, int]:
-    """The level of each feature that the options name. Raises Failure."""
+    """Return the level that the options specify for each feature. Raises Failure."""
     from kcli.server_files import features
 
     if levels.release_version is not None:
@@ -147,11 +147,11 @@ def _requested_levels(action: str, levels: LevelOptions) -> dict[str, int]:
         return plan.requested_levels(
             action, plan.release_levels(features.release_levels(levels.release_version), upgrade=action == "upgrade")
         )
-    rows = []
+    metadata_levels = []
     if levels.metadata is not None:
         print_message(render.DEPRECATED, on_stdout=True)
-        rows.append((plan.METADATA_VERSION, features.release_levels(levels.metadata)[0].level))
-    return plan.requested_levels(action, [*rows, *map(plan.parse_level, levels.feature)])
+        metadata_levels.append((plan.METADATA_VERSION, features.release_levels(levels.metadata)[0].level))
+    return plan.requested_levels(action, [*metadata_levels, *map(plan.parse_level, levels.feature)])
 
 
 def _change(admin: Admin, action: str, mode: str, levels: Mapping[str, int], *, dry_run: bool) -> Report:
@@ -164,10 +164,10 @@ def _change(admin: Admin, action: str, mode: str, levels: Mapping[str, int], *, 
 
 
 def _report(action: str, change: Change[str, int], errors: Errors[str], *, dry_run: bool) -> Report:
-    answers = {name: errors[name] for name in change.new}
-    text = render.outcome(action, change.new, answers, dry_run=dry_run)
-    data = render.outcome_data(action, change.new, change.former, answers, changed=not dry_run)
-    return Report(text, data, render.failed(answers))
+    feature_errors = {name: errors[name] for name in change.new}
+    text = render.outcome(action, change.new, feature_errors, dry_run=dry_run)
+    data = render.outcome_data(action, change.new, change.former, feature_errors, changed=not dry_run)
+    return Report(text, data, render.failed(feature_errors))
 
 
 def _needed_release(levels: Mapping[str, int], features: Sequence[Feature]) -> str | None:
@@ -200,7 +200,7 @@ def undo(admin: Admin, controllers: bool, entry: str | None, dry_run: bool, yes:
     resources = FeatureLevels(admin, {})
     undo_plan = plan_undo(resources, change, dry_run=dry_run)
     reverse = undo_plan.change
-    # Where a broker reports the previous level already, the entry tells the direction.
+    # If a broker already reports the previous level, the journal entry determines the direction.
     current = {name: level for name, level in reverse.former.items() if level != reverse.new[name]}
     resources.modes = plan.reverse_modes(reverse.new, {**(change.new or {}), **current})
     prompt = Prompt([f"  {render.recorded(reverse.former, reverse.new)}"], "Restore these levels?", yes)
@@ -255,6 +255,6 @@ def feature_dependencies(feature: Sequence[str]) -> Report:
             failures = (f"No feature:{name} with feature level {number}" if missing else failure.message,)
             break
         text += levels_render.dependencies(level, required)
-        row = {"feature": name, "level": number, "release": level.release}
-        data.append({**row, "requires": levels_render.levels_data(required)})
+        entry = {"feature": name, "level": number, "release": level.release}
+        data.append({**entry, "requires": levels_render.levels_data(required)})
     return Report(text, {"dependencies": data}, failures)

@@ -12,10 +12,10 @@ JOURNAL = journal_of_changes("features")
 
 
 class FeatureLevels(ClusterResources[str, int]):
-    """The key is the name of a feature.
+    """Reads and updates feature levels, keyed by feature name.
 
-    modes     how each may change: "upgrade", "downgrade" or "unsafe"
-    features  what the last read has found
+    modes     how each feature may change: "upgrade", "downgrade" or "unsafe"
+    features  the features that the last `read` returned
     """
 
     journal = JOURNAL
@@ -33,7 +33,7 @@ class FeatureLevels(ClusterResources[str, int]):
         return self.update(values, validate_only=False)
 
     def update(self, levels: Mapping[str, int], *, validate_only: bool) -> Errors[str]:
-        """Send a request for each mode."""
+        """Send one UpdateFeatures request for each mode (upgrade, downgrade, unsafe)."""
         errors: dict[str, Refused | None] = {}
         for mode in dict.fromkeys(self.modes[name] for name in levels):
             of_mode = {name: level for name, level in levels.items() if self.modes[name] == mode}

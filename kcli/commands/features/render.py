@@ -25,7 +25,7 @@ def description(features: Features, level_name: LevelName) -> str:
 
 
 def description_data(features: Features, level_name: LevelName) -> dict[str, object]:
-    """For --output json."""
+    """Return the features and their epoch as data for --output json."""
     return {
         "epoch": features.epoch,
         "features": [
@@ -44,18 +44,18 @@ def description_data(features: Features, level_name: LevelName) -> dict[str, obj
 
 
 def recorded(former: Mapping[str, int], new: Mapping[str, int]) -> str:
-    """The former and new levels of a change. Older entries of the journal lack the new ones."""
+    """Format the previous and new levels of a change. Older journal entries lack the new levels."""
     return ", ".join(
         f"{name} {level} -> {new[name]}" if name in new else f"{name} was {level}" for name, level in former.items()
     )
 
 
-def outcome(what: str, levels: Mapping[str, int], answers: Mapping[str, Refused | None], *, dry_run: bool) -> str:
-    """A line for each feature. `what` is one of DONE."""
+def outcome(what: str, levels: Mapping[str, int], errors: Mapping[str, Refused | None], *, dry_run: bool) -> str:
+    """Format a result line for each feature. `what` is "upgrade", "downgrade" or "disable"."""
     lines = []
     for name, level in levels.items():
         to = "" if what == "disable" else f" to {level}"
-        refused = answers[name]
+        refused = errors[name]
         if refused:
             lines.append(f"{'Can' if dry_run else 'Could'} not {what} {name}{to}. {refused.message}")
         else:
@@ -63,28 +63,28 @@ def outcome(what: str, levels: Mapping[str, int], answers: Mapping[str, Refused 
     return "".join(f"{line}\n" for line in lines)
 
 
-def failed(answers: Mapping[str, Refused | None]) -> tuple[str, ...]:
-    count = sum(map(bool, answers.values()))
-    return (f"{count} out of {len(answers)} operation(s) failed.",) if count else ()
+def failed(errors: Mapping[str, Refused | None]) -> tuple[str, ...]:
+    count = sum(map(bool, errors.values()))
+    return (f"{count} out of {len(errors)} operation(s) failed.",) if count else ()
 
 
 def outcome_data(
     what: str,
     levels: Mapping[str, int],
     former: Mapping[str, int],
-    answers: Mapping[str, Refused | None],
+    errors: Mapping[str, Refused | None],
     changed: bool,
 ) -> dict[str, object]:
-    """For --output json."""
+    """Return the outcome of a feature change as data for --output json."""
     return {
         "action": what,
-        "changed": changed and not any(answers.values()),
+        "changed": changed and not any(errors.values()),
         "features": [
             {
                 "feature": name,
                 "former": former.get(name),
                 "level": level,
-                "error": refused.message if (refused := answers[name]) else None,
+                "error": refused.message if (refused := errors[name]) else None,
             }
             for name, level in levels.items()
         ],

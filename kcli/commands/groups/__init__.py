@@ -27,12 +27,12 @@ EXAMPLES = """
 KINDS = ("consumer", "share", "streams")
 
 
-def check_options(given: Given) -> None:
-    """Kafka's rules of usage, in its order."""
-    if not given.has("list"):
+def check_options(given_options: Given) -> None:
+    """Check the options against the usage rules of Kafka's tool, in the same order."""
+    if not given_options.has("list"):
         raise Usage("Command must include exactly one action: --list.")
     for index, kind in enumerate(KINDS):
-        given.forbid(kind, "group-type", "protocol", *KINDS[index + 1 :])
+        given_options.forbid(kind, "group-type", "protocol", *KINDS[index + 1 :])
 
 
 @click.command(

@@ -16,8 +16,8 @@ EXAMPLES = """
 """
 
 
-def check_options(given: Given) -> None:
-    if not given.has("group"):
+def check_options(given_options: Given) -> None:
+    if not given_options.has("group"):
         raise Usage("Specify the groups to delete", "For example: kcli groups delete billing")
 
 

@@ -1,4 +1,4 @@
-"""kcli groups reset: give a group of any type new offsets, with one preview and one prompt."""
+"""kcli groups reset: reset the offsets of a group of any type, with one preview and one prompt."""
 
 from contextlib import suppress
 
@@ -27,10 +27,10 @@ TARGETS = ("to", "to-offset", "shift-by")
 CHOICES = "earliest, latest, or a time such as -1h, 07:00 or 2026-01-31T12:00"
 
 
-def check_options(given: Given) -> None:
-    if not given.has("group"):
+def check_options(given_options: Given) -> None:
+    if not given_options.has("group"):
         raise Usage("Specify the group", "For example: kcli groups reset billing --to -1h")
-    if sum(map(given.has, TARGETS)) != 1:
+    if sum(map(given_options.has, TARGETS)) != 1:
         raise Usage("Specify one of --to, --to-offset and --shift-by", f"--to takes {CHOICES}.")
 
 
@@ -67,11 +67,11 @@ def reset(
 
 
 def _target(text: str) -> str:
-    """The option of Kafka's tools for the value of --to. Raises Usage."""
+    """Translate the value of --to into the option of Kafka's group tools. Raises Usage."""
     word = position_word(text)
     if word in (EARLIEST, LATEST):
         return f"--to-{word}"
-    # As for --since, a duration is the time so long ago.
+    # As with --since, a duration means that long ago.
     with suppress(ValueError):
         parse_duration_ms(text)
         text = f"-{text}"

@@ -1,4 +1,4 @@
-"""Kafka has a tool for each type of group. `kcli groups reset` and `delete` run the one for the type of their group."""
+"""Kafka has a tool for each group type. `kcli groups reset` and `delete` run the tool that matches their group."""
 
 from collections.abc import Sequence
 
@@ -19,13 +19,16 @@ TOOLS = {SHARE_TYPE: SHARE_TOOL, STREAMS_TYPE: STREAMS_TOOL}
 
 
 def tool_for(connection: Connection, groups: Sequence[str]) -> str:
-    """The name of the tool. Raises Failure: a group does not exist, or the groups need different tools."""
+    """Return the tool for the groups' type.
+
+    Raises Failure if a group does not exist, or the groups need different tools.
+    """
     with options.open_admin(connection) as admin:
         types = overview.types_of_groups(admin.list_groups({}), groups)
         # A group may be missing from the list because its coordinator is down, or for lack of permissions.
         unlisted = [name for name, group_type in types.items() if not group_type]
-        for name, answer in (admin.describe_groups(unlisted) if unlisted else {}).items():
-            if isinstance(answer, Refused) and answer.code == ErrorCode.GROUP_ID_NOT_FOUND:
+        for name, result in (admin.describe_groups(unlisted) if unlisted else {}).items():
+            if isinstance(result, Refused) and result.code == ErrorCode.GROUP_ID_NOT_FOUND:
                 raise lookup.missing_group(admin, name)
     tools = {TOOLS.get(group_type, CONSUMER_TOOL) for group_type in types.values()}
     if len(tools) > 1:

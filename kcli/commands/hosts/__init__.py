@@ -1,4 +1,4 @@
-"""kcli hosts: run a cluster on several hosts over ssh, from one description."""
+"""kcli hosts: run a cluster on several hosts over ssh, from one inventory file."""
 
 import click
 

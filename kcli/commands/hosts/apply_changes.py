@@ -1,6 +1,6 @@
-"""Find out what hosts lack compared with the description, and change it: shared by up, add, remove and upgrade.
+"""Compares hosts with the inventory and applies the differences. Shared by up, add, remove and upgrade.
 
-After an interruption all of it can be repeated: each step starts from the present state of the hosts.
+All steps can be repeated after an interruption: each step starts from the current state of the hosts.
 """
 
 import os
@@ -47,13 +47,13 @@ WAITING = "Waiting until the cluster is healthy "
 class PlannedChanges(NamedTuple):
     """The changes of `up` or `upgrade`, before they are made.
 
-    states           of the hosts, by name
-    programs         that can be copied to hosts
+    states           the state of each host, by name
+    programs         the programs that can be copied to hosts
     by_host          what each host lacks
     first_voters     the controllers of a new cluster
-    voter_changes    nodes that become controllers, and those that cease to be
-    unknown_brokers  brokers that are not in the description
-    silent           hosts that do not answer, and are left out
+    voter_changes    the nodes that become controllers or stop being controllers
+    unknown_brokers  brokers that are not in the inventory
+    silent           hosts that do not respond, and are left out
     """
 
     states: Mapping[str, HostState]
@@ -89,7 +89,7 @@ def plan_changes(
 ) -> PlannedChanges:
     """Query all hosts, and plan the changes. Raises Failure: there is a problem with a host.
 
-    joining          hosts that are being added: then others may be silent, and in that case only these are changed
+    joining          hosts being added; if other hosts are unreachable, only the joining hosts are changed
     leaving          brokers that are being removed
     allow_downgrade  whether hosts may get an older version than they have
     """
@@ -136,7 +136,7 @@ def _check_features(
 
     Raises Failure.
 
-    copied  the programs that can be copied to hosts. The features of Apache Kafka are only known once it is there
+    copied  the programs that can be copied to hosts; Apache Kafka's features are known only once it is installed
     """
     from kcli.server_files import features
 
@@ -160,7 +160,10 @@ def _check_features(
 def _choose_programs(
     cluster: HostsCluster, states: Mapping[str, HostState]
 ) -> tuple[dict[str, str], Sequence["Program | Archive"]]:
-    """The program of each host, and those that can be copied there. Raises Failure: a host does not have it."""
+    """Return each host's program name, and the programs that can be copied.
+
+    Raises Failure if a host lacks its program.
+    """
     from kcli.commands.hosts.ssh import program_archive
 
     if cluster.server == KAFKA and cluster.program:
@@ -204,7 +207,7 @@ def apply(sessions: Sessions, changes: PlannedChanges, timeout_s: int, command: 
     _raise_failures(serve(sessions, to_start, ["start"], changes.states), "See: kcli hosts logs HOST")
     wait_for_cluster(sessions, nodes, timeout_s, WAITING, to_start)
     to_restart = [host for host in to_change if RESTART in by_host[host.name].serve]
-    if not changes.silent:  # no node is stopped while another one is offline
+    if not changes.silent:  # no node is stopped while another node is offline
         to_restart = _restart(sessions, to_restart, changes.states, timeout_s)
     if cluster.dynamic and voter_changes.change_voters(cluster, nodes):
         wait_for_cluster(sessions, nodes, timeout_s, WAITING)
@@ -234,7 +237,7 @@ def _prepare_all(sessions: Sessions, changes: PlannedChanges, hosts: Sequence[Ho
 
 
 def _prepare(sessions: Sessions, host: Host, changes: PlannedChanges, archives: str, subfolder: str) -> None:
-    """Prepare a host for its change. `archives` is the folder with the packed programs. Raises Failure."""
+    """Prepare a host for its change. `archives` is the directory with the packed programs. Raises Failure."""
     cluster = sessions.cluster
     change = changes.by_host[host.name]
     session = sessions.on(host)
@@ -256,7 +259,7 @@ def _prepare(sessions: Sessions, host: Host, changes: PlannedChanges, archives: 
 
 
 def _restart(sessions: Sessions, hosts: Sequence[Host], states: Mapping[str, HostState], timeout_s: int) -> list[Host]:
-    """Restart the hosts without which there still is a majority of controllers; returns the others."""
+    """Restart the hosts whose absence leaves a controller majority, and return the hosts that were not restarted."""
     quorum = describe_quorum(sessions.cluster.nodes)
     restartable = [host for host in hosts if quorum is not None and voters.has_majority_without(quorum, host)]
     restart_hosts(sessions, restartable, states, timeout_s)

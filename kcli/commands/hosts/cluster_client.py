@@ -1,4 +1,4 @@
-"""What commands ask the brokers of a cluster over several hosts."""
+"""Client connections and queries to the brokers of a multi-host cluster."""
 
 from collections.abc import Collection
 
@@ -9,14 +9,14 @@ from kcli.commands.hosts.plan.unknown_brokers import find_unknown_brokers
 from kcli.errors import Unreachable
 
 
-def connection(cluster: HostsCluster, without: Collection[int] = ()) -> Connection:
-    """For the brokers of a cluster, apart from those with the ids `without`."""
-    nodes = [node for node in cluster.nodes if node.port is not None and node.id not in without]
+def connection(cluster: HostsCluster, excluded_ids: Collection[int] = ()) -> Connection:
+    """Return a connection that bootstraps from the cluster's brokers, except those with the excluded ids."""
+    nodes = [node for node in cluster.nodes if node.port is not None and node.id not in excluded_ids]
     return Connection(tuple(map(node_settings.address, nodes)), {})
 
 
 def query_unknown_brokers(cluster: HostsCluster, leaving: Collection[int] = ()) -> tuple[UnknownBroker, ...]:
-    """The brokers that are neither in the description nor `leaving`; none if no broker answers."""
+    """Return the brokers that are neither in the inventory nor `leaving`; empty if no broker responds."""
     brokers = [node for node in cluster.nodes if node.port is not None]
     try:
         with cluster_health.connect(brokers) as admin:

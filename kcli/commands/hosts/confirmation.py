@@ -20,14 +20,14 @@ OPTIONS = (
 
 
 def change_options(function: Callable[..., Any]) -> Callable[..., Any]:
-    """Add these options; the function gets `dry_run`, `yes`, `timeout_s` and `path`."""
+    """Add --dry-run, --yes, --timeout and --file; the function gets `dry_run`, `yes`, `timeout_s` and `path`."""
     for option in reversed(OPTIONS):
         function = option(function)
     return function
 
 
 def confirm(text: str, *, yes: bool) -> None:
-    """Show the planned changes and ask; with --yes, only show them. Raises Failure, Setup: the user does not agree."""
+    """Show the planned changes and prompt the user, unless `yes`. Raises Failure or Setup if they are not confirmed."""
     require_confirmation([text.rstrip("\n")], "Do that?", yes=yes)
     if yes:
         print_message(text.rstrip("\n"), on_stdout=True)

@@ -1,4 +1,4 @@
-"""The description of a cluster, cluster.yaml: --file and HOST..., and reading and changing the file."""
+"""The inventory of a cluster (cluster.yaml): the --file and HOST... arguments, and reading and changing the file."""
 
 import os
 import shlex
@@ -45,12 +45,12 @@ def hosts_argument(function: Function) -> Function:
 
 
 def read_cluster(path: str) -> HostsCluster:
-    """Read the description of a cluster from its file. Raises Failure."""
+    """Read a cluster's inventory file. Raises Failure."""
     return parse_description(read_document(path))
 
 
 def read_document(path: str) -> dict[str, Any]:
-    """The description as a dictionary. Raises Failure."""
+    """Read an inventory file as a dictionary. Raises Failure."""
     if not os.path.exists(path):
         raise Failure(f"There is no {path}.", f"Create it: kcli hosts init h1 h2 h3 > {shlex.quote(path)}")
     document: dict[str, Any] = documents.load_yaml(path, "hosts")
@@ -58,7 +58,7 @@ def read_document(path: str) -> dict[str, Any]:
 
 
 class DescriptionChange:
-    """A change of the description that is written later. Whether it is possible is checked at once."""
+    """A change of the inventory file that is validated immediately and written later."""
 
     def __init__(self, path: str, document: dict[str, Any]) -> None:
         """Prepare to give the file the content `document`. Raises Failure."""

@@ -52,7 +52,7 @@ def drain(name: str, throttle: str | None, dry_run: bool, yes: bool, path: str) 
     common_options = ["--watch", *(["--throttle", throttle] if throttle is not None else []), *bootstrap]
     plan_file = os.path.join(user_folders.state_folder(), "hosts", f"{cluster.id}-drain-{name}.json")
     os.makedirs(os.path.dirname(plan_file), exist_ok=True)
-    with admin_client.connect(connection(cluster, without=host.brokers)) as admin:
+    with admin_client.connect(connection(cluster, excluded_ids=host.brokers)) as admin:
         moves = admin.list_partition_reassignments()
     if moves and os.path.exists(plan_file):
         print_message("Resuming the earlier drain.", on_stdout=True)

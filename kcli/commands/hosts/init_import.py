@@ -1,4 +1,4 @@
-"""kcli hosts init, import: print the description of a cluster."""
+"""kcli hosts init, import: print the inventory of a cluster."""
 
 import os
 from collections.abc import Sequence

@@ -141,7 +141,7 @@ def _run_on_hosts(hosts: Sequence[Host], command: Callable[[Host], str], *, is_t
     exit_codes, failures = parallel.split_failures(results)
     messages = {name: f"it ended with {code}" for name, code in exit_codes.items() if code}
     messages |= {name: ". ".join(failure.lines) for name, failure in failures.items()}
-    rows = [
+    host_results = [
         {
             "name": name,
             "exitCode": exit_codes.get(name),
@@ -150,7 +150,9 @@ def _run_on_hosts(hosts: Sequence[Host], command: Callable[[Host], str], *, is_t
         }
         for name in results
     ]
-    return Report("", {"hosts": rows}, tuple(f"{name}: {messages[name]}" for name in results if name in messages))
+    return Report(
+        "", {"hosts": host_results}, tuple(f"{name}: {messages[name]}" for name in results if name in messages)
+    )
 
 
 @click.command(cls=argparse4j.Tool, examples="kcli hosts copy client.properties /etc/kafka")

@@ -1,4 +1,4 @@
-"""A cluster on several hosts: the described cluster, the state of its hosts, and the changes to make there."""
+"""A cluster on several hosts: its inventory, the state of its hosts, and the changes to make there."""
 
 from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple
@@ -12,11 +12,11 @@ START, RESTART = "start", "restart"
 class HostNode(NamedTuple):
     """A node on a host.
 
-    node         its id, roles and ports, and the host name that others use
+    node         its id, roles and ports, and its advertised host name
     properties   the path of its server.properties
     directories  its data directories
-    log          the folder of its logs
-    settings     the settings for its server.properties
+    log          the directory of its logs
+    settings     the configs for its server.properties
     """
 
     node: LocalNode
@@ -56,13 +56,13 @@ class Host(NamedTuple):
 
 
 class HostsCluster(NamedTuple):
-    """The cluster in a description.
+    """The cluster that an inventory file describes.
 
-    directory    the folder on each host for the program, settings, logs and data
-    pinned       whether each node runs on its own processor core
-    dynamic      whether the metadata log lists the controllers; otherwise the settings do
+    directory    the directory on each host for the program, configs, logs and data
+    pinned       whether each node is pinned to a dedicated CPU core
+    dynamic      whether the metadata log lists the controllers; otherwise the configs do
     server       KCLI, or KAFKA for Apache Kafka's server
-    program      KAFKA: a folder on the hosts, or an archive here. KCLI: a version on the hosts; None: this version
+    program      KAFKA: a directory on the hosts, or a local archive. KCLI: a version on the hosts; None: this version
     environment  environment variables of each node
     user         the user who runs the nodes; None: the user who logs in by ssh
     """
@@ -109,7 +109,7 @@ class DataDirectory(NamedTuple):
 
 
 class NodeProcess(NamedTuple):
-    """The process of a node. `kcli.commands.hosts.plan.host_files.start_digest` explains its digest."""
+    """The process of a node. See `kcli.commands.hosts.plan.host_files.start_digest` for its digest."""
 
     pid: int
     uptime_ms: int
@@ -120,15 +120,15 @@ class HostState(NamedTuple):
     """The state of a host.
 
     ahead_ms            how far its clock is ahead of this machine's
-    platform            that of its compiled packages, see `kcli.commands.hosts.ssh.host_packages`
+    platform            the platform of its compiled packages, see `kcli.commands.hosts.ssh.host_packages`
     free_bytes          on the disk of the cluster's `directory`
     files               path -> text; None: there is no such file
     modes               path -> permissions, as for chmod
     programs            the installed versions of the server
     java                whether Java is installed
-    has_user            whether the user exists who runs the nodes
+    has_user            whether the user who runs the nodes exists
     former_home         the cluster's `directory` when its nodes last started; None: they have never started
-    former_directories  data directories that nodes have used, and that the description no longer names
+    former_directories  data directories that nodes have used, and that the inventory no longer lists
     names               other host -> its addresses, as this host resolves its name
     servers             the running nodes, by the paths of their server.properties
     has_keeper          whether the keeper runs, which restarts failed nodes
@@ -162,7 +162,7 @@ class HostState(NamedTuple):
 
 
 class HostFindings(NamedTuple):
-    """The problems of a host. What is `wrong` prevents changes to the cluster; the `notes` do not."""
+    """The problems of a host. Problems in `wrong` prevent changes to the cluster; `notes` do not."""
 
     wrong: tuple[str, ...] = ()
     notes: tuple[str, ...] = ()
@@ -175,7 +175,7 @@ class HostChange(NamedTuple):
     former    the current version; None: none is installed
     install   whether to copy the program
     write     files to write: path -> text, mode
-    settings  path of a server.properties -> setting -> old value, new value; None: not set
+    settings  path of a server.properties -> config -> old value, new value; None: not set
     format    data directories to format
     serve     for each node to start or restart: START or RESTART
     """
@@ -195,7 +195,7 @@ class HostChange(NamedTuple):
 class VoterChanges(NamedTuple):
     """Nodes that become controllers, and controllers that become normal nodes.
 
-    replaced  controllers with a new disk: their old directory has to lose its vote first
+    replaced  controllers with a new disk: the voter with their old directory id has to be removed first
     """
 
     joining: tuple[int, ...] = ()
@@ -204,7 +204,7 @@ class VoterChanges(NamedTuple):
 
 
 class UnknownBroker(NamedTuple):
-    """A broker that the description does not name.
+    """A broker that is not listed in the inventory.
 
     address     None: it is not alive
     partitions  the number of partitions with a replica there

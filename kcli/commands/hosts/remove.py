@@ -1,4 +1,4 @@
-"""kcli hosts remove: take a host out of the cluster, also one that is lost."""
+"""kcli hosts remove: take a host out of the cluster, even if the host is lost."""
 
 from collections.abc import Sequence
 
@@ -78,9 +78,9 @@ def remove(name: str, accept_data_loss: bool, dry_run: bool, yes: bool, timeout_
 
 
 def _lost_topics(cluster: HostsCluster, host: Host, *, is_lost: bool, accept_data_loss: bool) -> Sequence[Topic]:
-    """The topics with those partitions whose records are given up.
+    """Return the topics, reduced to the partitions whose records are lost with the host.
 
-    Raises Failure: the host holds other partitions, or no broker can report that.
+    Raises Failure if the host holds other partitions, or no broker is available to check.
     """
     topics = describe_topics(cluster.nodes)
     if topics is None:
@@ -105,13 +105,16 @@ def _lost_topics(cluster: HostsCluster, host: Host, *, is_lost: bool, accept_dat
 
 
 def _lift_cordons(cluster: HostsCluster, host: Host) -> None:
-    """The cluster keeps the settings of a broker's id, so the cordon of a drain would apply to a later host, too."""
+    """Uncordon the host's brokers.
+
+    Configs are kept by broker id, so a drain's cordon would also apply to a later host.
+    """
     with admin_client.connect(connection(cluster)) as admin:
         cordons.restore_cordons(admin, cordons.restorations(admin, dict.fromkeys(host.brokers, ())))
 
 
 def _retire(sessions: Sessions, host: Host, state: HostState) -> None:
-    """Stop the nodes of a host for good. Raises Failure."""
+    """Stop the nodes of a host permanently. Raises Failure."""
     cluster = sessions.cluster
     unit = host_files.UNIT if state.uses_systemd else None
     forget = [cluster.path(FORMATTED)]
@@ -151,7 +154,7 @@ def _unregister(cluster: HostsCluster, host: Host) -> None:
 
 
 def _unregister_controller(admin: admin_client.Admin, node: int) -> None:
-    """A controller that stays registered holds back upgrades of features. Before Kafka 4.4, all do stay."""
+    """Unregister a controller, which would otherwise block feature upgrades. Not possible before Kafka 4.4."""
     try:
         admin.unregister_controller(node)
     except Refused as refused:

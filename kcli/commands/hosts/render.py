@@ -1,4 +1,4 @@
-"""The texts of `kcli hosts`, and its data for --output json."""
+"""The messages of `kcli hosts`, and its data for --output json."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
@@ -21,7 +21,7 @@ HEADINGS = ("HOST", "NODE", "ROLES", "STATE", "LEADERS", "UNDER-REPL", "UPTIME",
 RUNNING = "running"
 STOPPED = "stopped"
 UNKNOWN = "unknown"
-MAX_VALUE_CHARS = 60  # of a setting in the list of changes
+MAX_VALUE_CHARS = 60  # of a config in the list of changes
 
 
 def checked(states: Mapping[str, HostState], findings: Mapping[str, HostFindings]) -> str:
@@ -80,7 +80,7 @@ def left_out(silent: Sequence[str]) -> str:
 
 
 def unknown_brokers(brokers: Sequence[UnknownBroker]) -> str:
-    """A line for each broker that the description does not name."""
+    """Format a line for each broker that is not in the inventory."""
     lines = []
     for broker in brokers:
         state = "is not alive" if broker.address is None else f"({broker.address}) is alive"
@@ -116,7 +116,7 @@ def removal(host: Host, successor: str | None, failure: str | None, lost: Sequen
     """The steps to remove a host.
 
     successor  the host that becomes a controller in its place
-    failure    why the host does not answer
+    failure    why the host does not respond
     lost       partitions whose records are lost with it
     """
     nodes = ", ".join(str(member.node.id) for member in host.members)
@@ -160,10 +160,10 @@ def planned_data(changes: Mapping[str, HostChange], votes: VoterChanges) -> obje
 class HostNodeRow(NamedTuple):
     """A node in the status table. A field is None if there is no such value, or it is unknown.
 
-    host_state        None: the host does not answer
-    failure           why it does not answer
+    host_state        None if the host does not respond
+    failure           why the host does not respond
     leaders           how many partitions the node leads
-    under_replicated  how many of those have an ISR that lacks replicas
+    under_replicated  how many of the partitions that it leads are under-replicated
     active            whether it is the active controller
     """
 
@@ -192,7 +192,7 @@ class HostNodeRow(NamedTuple):
 
 
 def status(rows: Sequence[HostNodeRow], bootstrap: str, summary: str) -> str:
-    """The table, why hosts do not answer, and a summary of the cluster."""
+    """Format the status table, the errors of unreachable hosts, and a summary of the cluster."""
     table = []
     for row in rows:
         server = row.server

@@ -40,7 +40,7 @@ def wait_for_cluster(
     """Wait until all these nodes are alive and have caught up.
 
     text     for the progress line
-    started  hosts whose nodes have just been started: if one of them ends, the wait ends
+    started  hosts whose nodes have just been started; the wait ends if one of these nodes exits
     Raises Failure: a node has ended, or it takes too long.
     """
     progress = ProgressLine()
@@ -67,8 +67,8 @@ def restart_hosts(
 ) -> dict[str, str]:
     """Restart the nodes of one host after the other, the active controller last. Returns how long each host took.
 
-    It waits before each restart until the cluster can do without a node. An interrupt leaves no node stopped, since
-    each host completes its restart by itself. Raises Failure.
+    Before each restart, wait until the cluster can do without the host's nodes. An interrupt leaves no node stopped,
+    since each host completes its restart by itself. Raises Failure.
     """
     nodes = sessions.cluster.nodes
     if hosts:

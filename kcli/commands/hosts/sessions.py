@@ -36,12 +36,15 @@ class Sessions:
         return self._by_host[host.name]
 
     def each(self, hosts: Sequence[Host], work: Callable[[Host], Any], activity: str) -> dict[str, Any]:
-        """What `work` returns for each host, by name; a Failure where it fails. The progress line shows `activity`."""
+        """Run `work` on hosts in parallel, and return each result or Failure by name.
+
+        The progress line shows `activity`.
+        """
         by_name = {host.name: host for host in hosts}
         return parallel.on_each_host([*by_name], lambda name: work(by_name[name]), activity)
 
     def state(self, host: Host) -> HostState:
-        """Ask a host for its state. Raises Failure if it does not answer."""
+        """Query a host's state. Raises Failure if the host does not respond."""
         cluster = self.cluster
         sent_ms = wall_clock_ms()
         response = self.on(host).request(
@@ -51,19 +54,19 @@ class Sessions:
             files=relevant_files(cluster, host),
             directories=host.directories,
             formatted=FORMATTED,
-            names=[other.address for other in cluster.hosts if other is not host],
+            names=[peer.address for peer in cluster.hosts if peer is not host],
             user=cluster.user,
         )
         return parse_host_state(response, sent_ms, wall_clock_ms())
 
     def states(self, hosts: Sequence[Host]) -> tuple[dict[str, HostState], dict[str, Failure]]:
-        """The state of each host that answers, and why the others do not."""
+        """Return the state of each host that responds, and the failure of each host that does not."""
         return parallel.split_failures(self.each(hosts, self.state, "Querying"))
 
     def lock_cluster(self) -> None:
-        """Keep other operators from changing the cluster while these sessions last. Raises Failure: one does so now.
+        """Lock the cluster against other operators while these sessions last. Raises Failure if it is already locked.
 
-        It locks the hosts of the controllers one after the other, so that of two operators one gets all locks.
+        The controllers' hosts are locked in order, so that one of two competing operators gets all locks.
         """
         approve_change(self.cluster)
         voters = self.cluster.voters
@@ -89,7 +92,7 @@ class Sessions:
 
 
 def approve_change(cluster: HostsCluster) -> None:
-    """Return if the hosts of this cluster may be changed. Raises ChangeRefused."""
+    """Get approval to change the hosts of this cluster. Raises ChangeRefused."""
     protection.approve_cluster(cluster.id, connection(cluster).bootstrap)
 
 

@@ -35,13 +35,15 @@ def start(names: Sequence[str], dry_run: bool, yes: bool, path: str) -> Report:
         hosts = choose_hosts(sessions.cluster, names)
         if not dry_run:
             approve_change(sessions.cluster)
-        states, silent = sessions.states(hosts)
+        states, unreachable = sessions.states(hosts)
         set_up, not_set_up = _split_by_setup(sessions, states)
         if dry_run:
             stopped = [name for name, state in set_up.items() if not state.servers]
-            return _planned("start", stopped, {**silent, **not_set_up})
+            return _planned("start", stopped, {**unreachable, **not_set_up})
         started = serve(sessions, [host for host in hosts if host.name in set_up], ["start"], states)
-        return report_results({host.name: {**silent, **not_set_up, **started}[host.name] for host in hosts}, "runs")
+        return report_results(
+            {host.name: {**unreachable, **not_set_up, **started}[host.name] for host in hosts}, "runs"
+        )
 
 
 def _planned(action: str, names: Iterable[str], failures: Mapping[str, Failure]) -> Report:
@@ -51,7 +53,7 @@ def _planned(action: str, names: Iterable[str], failures: Mapping[str, Failure])
 def _split_by_setup(
     sessions: Sessions, states: Mapping[str, HostState]
 ) -> tuple[dict[str, HostState], dict[str, Failure]]:
-    """The hosts that `up` has set up, and failures for the others."""
+    """Return the states of the hosts that `kcli hosts up` has set up, and a Failure for each remaining host."""
     path = sessions.cluster.path(host_files.NODES)
     return parallel.split_failures(
         {
@@ -78,7 +80,7 @@ def stop(names: Sequence[str], dry_run: bool, yes: bool, path: str) -> Report:
         hosts = choose_hosts(cluster, names)
         if not dry_run:
             sessions.lock_cluster()
-        states, silent = sessions.states(cluster.hosts)
+        states, unreachable = sessions.states(cluster.hosts)
         running = {name for name, state in states.items() if state.servers}
         if len(hosts) < len(cluster.hosts):
             _check_stop(cluster, hosts, running)
@@ -87,14 +89,14 @@ def stop(names: Sequence[str], dry_run: bool, yes: bool, path: str) -> Report:
             require_confirmation([consequence], "Stop them?", yes=yes)
         if dry_run:
             names_of_hosts = [host.name for host in hosts]
-            unanswered = {name: failure for name, failure in silent.items() if name in names_of_hosts}
-            return _planned("stop", filter(running.__contains__, names_of_hosts), unanswered)
+            failures = {name: failure for name, failure in unreachable.items() if name in names_of_hosts}
+            return _planned("stop", filter(running.__contains__, names_of_hosts), failures)
         stopped = _stop(sessions, [host for host in hosts if host.name in states], states)
-        return report_results({host.name: {**silent, **stopped}[host.name] for host in hosts}, "stopped")
+        return report_results({host.name: {**unreachable, **stopped}[host.name] for host in hosts}, "stopped")
 
 
 def _check_stop(cluster: HostsCluster, hosts: Sequence[Host], running: set[str]) -> None:
-    """Check that the cluster can do without these hosts now. Raises Failure."""
+    """Raise Failure unless the nodes on `hosts` can be stopped safely now."""
     check_stop(cluster, [host.name for host in hosts], running)
     if not any(host.name in running for host in hosts):
         return
@@ -132,14 +134,16 @@ def restart(names: Sequence[str], rolling: bool, dry_run: bool, yes: bool, timeo
         hosts = choose_hosts(cluster, names)
         if not dry_run:
             sessions.lock_cluster()
-        states, silent = sessions.states(cluster.hosts)
-        if silent:
-            raise Failure("\n".join(failure_lines(silent)), "No node can be restarted while a host is unreachable.")
+        states, unreachable = sessions.states(cluster.hosts)
+        if unreachable:
+            raise Failure(
+                "\n".join(failure_lines(unreachable)), "No node can be restarted while a host is unreachable."
+            )
         if rolling or len(hosts) < len(cluster.hosts):
             check_rolling_restart(cluster, [host.name for host in hosts])
             if stopped := [name for name, state in states.items() if not state.servers]:
                 raise Failure(f"{stopped[0]} is not running.", "First:", command=("hosts", "start", stopped[0]))
-            # Where a host cannot connect to another one now, a restarted node would not find the cluster again.
+            # If a host cannot connect to another host now, a restarted node would not rejoin the cluster.
             checks.require_no_problems(connection_problems(sessions, cluster.hosts, states))
             if dry_run:
                 return _planned("restart", [host.name for host in hosts], {})

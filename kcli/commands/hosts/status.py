@@ -25,15 +25,17 @@ def status(path: str) -> Report:
     """
     with connect(read_cluster(path)) as sessions:
         cluster = sessions.cluster
-        states, silent = sessions.states(cluster.hosts)
+        states, unreachable = sessions.states(cluster.hosts)
     members = [(host, member) for host in cluster.hosts for member in host.members]
     running = [
-        member.node for host, member in members if host.name in silent or member.properties in states[host.name].servers
+        member.node
+        for host, member in members
+        if host.name in unreachable or member.properties in states[host.name].servers
     ]
     quorum = describe_quorum(running)
     topics = describe_topics(running, quorum.leader if quorum else None)
     health = availability.health(quorum, topics, {node.id for node in running})
-    rows = [_row(host, member, states.get(host.name), silent.get(host.name), health) for host, member in members]
+    rows = [_row(host, member, states.get(host.name), unreachable.get(host.name), health) for host, member in members]
     summary = status_text.summary(
         health.active,
         None if health.leaders is None else health.partitions,
@@ -58,7 +60,7 @@ def _row(
     failure: Failure | None,
     health: availability.ClusterHealth,
 ) -> render.HostNodeRow:
-    """A node, with what its host and the cluster report about it."""
+    """Return a node's status table row, with what its host and the cluster report about the node."""
     node_id = member.node.id
     has_partitions = health.leaders is not None and member.node.port is not None
     return render.HostNodeRow(

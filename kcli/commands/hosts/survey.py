@@ -13,11 +13,11 @@ from kcli_protocol.properties import format_properties
 
 
 class Survey(NamedTuple):
-    """By host name.
+    """The result of querying all hosts. Each mapping is keyed by host name.
 
-    states    of the hosts that answer
-    silent    why the others do not
-    findings  of all hosts; that one does not answer is a problem, too
+    states    the state of each host that responded
+    silent    the error of each host that did not respond
+    findings  the problems and notes of every host; not responding counts as a problem
     """
 
     states: Mapping[str, HostState]
@@ -26,10 +26,10 @@ class Survey(NamedTuple):
 
 
 def survey(sessions: Sessions) -> Survey:
-    """Collect the state and the problems of each host. Raises Failure if a node would not start with its settings."""
+    """Collect the state and the problems of each host. Raises Failure if a node would not start with its configs."""
     cluster = sessions.cluster
     _check_settings(cluster)
-    states, silent = sessions.states(cluster.hosts)
+    states, unreachable = sessions.states(cluster.hosts)
     hosts = [host for host in cluster.hosts if host.name in states]
     problems: dict[str, list[str]] = {host.name: [] for host in hosts}
     notes: dict[str, list[str]] = {host.name: [] for host in hosts}
@@ -40,17 +40,17 @@ def survey(sessions: Sessions) -> Survey:
             notes[host.name] += findings.notes
     for name, lines in connection_problems(sessions, hosts, states).items():
         problems[name] += lines
-    by_host = {name: HostFindings((". ".join(failure.lines),)) for name, failure in silent.items()}
+    by_host = {name: HostFindings((". ".join(failure.lines),)) for name, failure in unreachable.items()}
     by_host |= {name: HostFindings(tuple(problems[name]), tuple(notes[name])) for name in states}
-    return Survey(states, silent, {host.name: by_host[host.name] for host in cluster.hosts})
+    return Survey(states, unreachable, {host.name: by_host[host.name] for host in cluster.hosts})
 
 
 def connection_problems(
     sessions: Sessions, hosts: Sequence[Host], states: Mapping[str, HostState]
 ) -> dict[str, list[str]]:
-    """Problems with the ports of each host, and with its connections to the others.
+    """Return each host's problems with its own ports and with its connections to the other hosts.
 
-    The hosts open the ports of the cluster for a moment, and each one tries to connect to the others.
+    Each host briefly opens the cluster's ports, and tries to connect to the other hosts.
     """
     cluster = sessions.cluster
     problems: dict[str, list[str]] = {host.name: [] for host in hosts}
@@ -90,7 +90,7 @@ def connection_problems(
 
 
 def _check_settings(cluster: HostsCluster) -> None:
-    """Print the settings that no node has: they have no effect. Raises Failure: a value is invalid."""
+    """Warn about unknown node configs, which have no effect. Raises Failure: a value is invalid."""
     from kcli.server_files import storage, unknown_node_settings
 
     members = [member for host in cluster.hosts for member in host.members]

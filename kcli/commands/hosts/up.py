@@ -1,4 +1,4 @@
-"""kcli hosts up: set up the hosts as the description says."""
+"""kcli hosts up: set up the hosts as the inventory file specifies."""
 
 from typing import TYPE_CHECKING
 

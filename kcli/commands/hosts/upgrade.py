@@ -83,9 +83,9 @@ def upgrade(
 
 
 def _old_version(cluster: HostsCluster, changes: PlannedChanges, described: str | None) -> str | None:
-    """The version that the hosts had, as --to accepts it; None if it is the same as now.
+    """Return the version that the hosts ran before, in the form that --to accepts, or None if it is unchanged.
 
-    `described` comes from the old description.
+    `described` is the `program` value of the old inventory.
     """
     if cluster.server == KAFKA:
         return described if described != cluster.program else None

@@ -17,16 +17,16 @@ POLL_S = 0.1
 
 
 def enable_voter_changes(cluster: HostsCluster) -> None:
-    """Store the list of controllers in the metadata log (kraft.version 1), before it is removed from the settings.
+    """Store the list of controllers in the metadata log (kraft.version 1), before it is removed from the configs.
 
-    Raises Failure: a controller is offline, since all of them have to take part in that; or one is too old.
+    Raises Failure if a controller is offline (all controllers must take part in this upgrade) or too old.
     """
     polling = Polling(DISCOVERY_S, POLL_S)
     with admin_client.connect(connection(cluster)) as admin:
         levels = {feature.name: feature.level for feature in admin.describe_features().features}
         while levels.get(voters.KRAFT_VERSION, 0) < voters.DYNAMIC:
-            answers = admin.update_features({voters.KRAFT_VERSION: voters.DYNAMIC}, "upgrade")
-            refused = next(filter(None, answers.values()), None)
+            errors = admin.update_features({voters.KRAFT_VERSION: voters.DYNAMIC}, "upgrade")
+            refused = next(filter(None, errors.values()), None)
             if refused is None:
                 return
             quorum = admin.describe_quorum()
@@ -46,10 +46,10 @@ def enable_voter_changes(cluster: HostsCluster) -> None:
 
 
 def change_voters(cluster: HostsCluster, nodes: Sequence[LocalNode]) -> bool:
-    """Add new controllers to the voters, then remove others. Returns whether there was anything to change.
+    """Add new controllers to the KRaft voters, then remove the departing voters. Return whether anything changed.
 
-    nodes  those of the cluster that answer
-    Raises Failure: a new controller has not found the others.
+    nodes  the cluster's reachable nodes
+    Raises Failure: a new controller has not discovered the quorum.
     """
     quorum = cluster_health.describe_quorum(nodes)
     polling = Polling(DISCOVERY_S, POLL_S)

@@ -1,6 +1,6 @@
 """kcli jmx: print the metrics of a node by the names of its MBeans (bin/kafka-jmx.sh).
 
-A node of kcli serves them at its metrics.listener. Without --jmx-url the cluster reports its address.
+A kcli node serves its metrics on its metrics.listener. Without --jmx-url, that address is looked up in the cluster.
 """
 
 import time
@@ -32,7 +32,7 @@ RETRY_INTERVAL_S = 0.1
 
 
 def check_options(given: Given) -> None:
-    """Refuse options that a metrics.listener cannot honour, and a second address."""
+    """Reject options that a metrics.listener cannot honor, and --jmx-url combined with --node or --bootstrap-server."""
     given.forbid("jmx-url", "node", "bootstrap-server")
     if "true" in given.values("jmx-ssl-enable"):
         raise Usage("A metrics.listener has no TLS", "Bind it to localhost, behind a TLS proxy.")
@@ -145,7 +145,7 @@ def _query(address: plan.JmxAddress, names: tuple[str, ...]) -> Beans:
 
 
 def _wait_for_all(address: plan.JmxAddress, names: tuple[str, ...]) -> Beans:
-    """Query until each name has an object, for WAIT_TIMEOUT_S at most."""
+    """Query until every name matches an MBean, for at most WAIT_TIMEOUT_S."""
     polling = Polling(WAIT_TIMEOUT_S, RETRY_INTERVAL_S)
     while True:
         is_late = polling.has_timed_out()

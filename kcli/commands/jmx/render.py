@@ -3,11 +3,11 @@
 from collections.abc import Mapping, Sequence
 
 FORMATS = ("original", "properties", "csv", "tsv")
-Beans = Sequence[Mapping[str, object]]  # the attributes of each, and its name
+Beans = Sequence[Mapping[str, object]]  # each MBean's attributes, and its name
 
 
 def attributes(beans: Beans, selected: Sequence[str] | None) -> dict[str, object]:
-    """The values by `object:attribute`, sorted. `wanted` limits them to these attributes."""
+    """Return the MBeans' values, keyed and sorted by `object:attribute`. `selected` limits the attributes."""
     values = {
         f"{bean['name']}:{name}": value
         for bean in beans
@@ -18,12 +18,12 @@ def attributes(beans: Beans, selected: Sequence[str] | None) -> dict[str, object
 
 
 def header(keys: Sequence[str]) -> str:
-    """The first line of the original format."""
+    """Return the header line of JmxTool's `original` report format."""
     return ",".join(f'"{key}"' for key in ("time", *keys)) + "\n"
 
 
 def row(time: str, values: Mapping[str, object], report_format: str) -> str:
-    """The values at one time."""
+    """Format one timestamped sample of attribute values in `report_format`."""
     cells = {"time": time, **{key: _java(value) for key, value in values.items()}}
     if report_format == "properties":
         return "".join(f"{key}={value}\n" for key, value in cells.items())

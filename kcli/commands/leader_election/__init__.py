@@ -1,8 +1,8 @@
 """kcli leader-election: elect preferred leaders, or any available ones (bin/kafka-leader-election.sh).
 
-Beyond Kafka: the type of the election may be a plain word, and then selects all partitions, or those of a topic;
---dry-run shows which leaders would change; --batch-size elects them a few at a time, and leaves out and reports the
-partitions for which an election would fail.
+Beyond Kafka: the election type may be a positional argument, which selects all partitions, or all of one topic.
+--dry-run shows which leaders would change. --batch-size elects a few leaders at a time, and skips and reports the
+partitions whose election would fail.
 """
 
 import time
@@ -47,7 +47,7 @@ PAUSE_MS = 1000
 
 
 class PartitionOptions(NamedTuple):
-    """The options that name the partitions."""
+    """The options that select the partitions."""
 
     all_topic_partitions: bool
     topic: str | None
@@ -56,7 +56,7 @@ class PartitionOptions(NamedTuple):
 
 
 def check_options(given: Given) -> None:
-    """Kafka's rules of usage, in its order. If the type is a plain word, fewer options are required."""
+    """Apply Kafka's usage checks, in Kafka's order. If the election type is positional, fewer options are required."""
     if not given.has("election-type"):
         raise Usage("Missing required option(s): election-type", MISSING_TYPE)
     (election_type,) = (value.lower() for value in given.values("election-type"))
@@ -134,15 +134,15 @@ def command(
     yes: bool,
 ) -> Report:
     """Run a preferred or unclean leader election."""
-    keys = _requested_partitions(admin, partitions)
+    requested = _requested_partitions(admin, partitions)
     is_unclean = election_type == plan.UNCLEAN
-    must_ask = is_unclean and not (yes or dry_run) and prompts.can_prompt()
-    shows_losses = must_ask or (is_unclean and options.is_short_form())
+    must_prompt = is_unclean and not (yes or dry_run) and prompts.can_prompt()
+    shows_losses = must_prompt or (is_unclean and options.is_short_form())
     if not (dry_run or shows_losses or batch_size):
-        return _report(admin, election_type, _elect(admin, election_type, keys), None)
-    topics = admin.describe_topics(None if keys is None else sorted({topic for topic, _ in keys}))
-    preview = plan.preview(election_type, topics, keys, _live_brokers(admin))
-    if must_ask and preview.turns:
+        return _report(admin, election_type, _elect(admin, election_type, requested), None)
+    topics = admin.describe_topics(None if requested is None else sorted({topic for topic, _ in requested}))
+    preview = plan.preview(election_type, topics, requested, _live_brokers(admin))
+    if must_prompt and preview.turns:
         subject = confirmation.Subject(admin, {turn.topic for turn in preview.turns})
         confirmation.require_confirmation(
             render.losses(preview, topics), "Elect these leaders?", yes=yes, subject=subject
@@ -150,20 +150,20 @@ def command(
     elif shows_losses and preview.turns:
         confirmation.show_plan(render.losses(preview, topics))
     if not (dry_run or batch_size):
-        return _report(admin, election_type, _elect(admin, election_type, keys), None)
+        return _report(admin, election_type, _elect(admin, election_type, requested), None)
     for line in render.skipped_by_reason(preview) if options.shows_terminal_view() else render.skipped(preview):
         print_message(line)
-    answers = dict[TopicPartition, Refused | None](plan.unknown_partitions(topics, keys or ()))
+    results = dict[TopicPartition, Refused | None](plan.unknown_partitions(topics, requested or ()))
     if dry_run:
-        text = render.elected(election_type, answers) + render.preview(election_type, preview)
-        return Report(text, render.data(election_type, answers, preview, dry_run=True), _failures(admin, answers))
+        text = render.elected(election_type, results) + render.preview(election_type, preview)
+        return Report(text, render.data(election_type, results, preview, dry_run=True), _failures(admin, results))
     assert batch_size is not None
     for number, batch in enumerate(plan.batches(preview.turns, batch_size)):
         if number:
             with Wait("the end of the pause between two batches"):
                 time.sleep(batch_pause_ms / 1000)
-        answers |= _elect(admin, election_type, batch)
-    return _report(admin, election_type, answers, preview)
+        results |= _elect(admin, election_type, batch)
+    return _report(admin, election_type, results, preview)
 
 
 def _requested_partitions(admin: Admin, partitions: PartitionOptions) -> tuple[TopicPartition, ...] | None:
@@ -184,11 +184,11 @@ def _requested_partitions(admin: Admin, partitions: PartitionOptions) -> tuple[T
     return plan.partitions_of(document)
 
 
-def _elect(admin: Admin, election_type: str, keys: tuple[TopicPartition, ...] | None) -> render.Answers:
-    if keys == ():
+def _elect(admin: Admin, election_type: str, partitions: tuple[TopicPartition, ...] | None) -> render.Answers:
+    if partitions == ():
         return {}
     try:
-        return admin.elect_leaders(election_type, keys)
+        return admin.elect_leaders(election_type, partitions)
     except Refused as refused:
         if refused.code not in FAILURES:
             raise
@@ -201,30 +201,33 @@ def _live_brokers(admin: Admin) -> set[int]:
     return {broker.id for broker in admin.describe_cluster().brokers if not broker.fenced}
 
 
-def _report(admin: Admin, election_type: str, answers: render.Answers, preview: ElectionPreview | None) -> Report:
-    data = render.data(election_type, answers, preview, dry_run=False)
+def _report(admin: Admin, election_type: str, results: render.Answers, preview: ElectionPreview | None) -> Report:
+    data = render.data(election_type, results, preview, dry_run=False)
     if not options.shows_terminal_view():
-        return Report(render.elected(election_type, answers), data, _failures(admin, answers))
-    text = render.summary(election_type, answers, _failure_reasons(admin, election_type, answers))
-    return Report(text, data, _failures(admin, answers))
+        return Report(render.elected(election_type, results), data, _failures(admin, results))
+    text = render.summary(election_type, results, _failure_reasons(admin, election_type, results))
+    return Report(text, data, _failures(admin, results))
 
 
-def _failure_reasons(admin: Admin, election_type: str, answers: render.Answers) -> dict[TopicPartition, str]:
-    """Why each election failed. The controller does not say which broker is unavailable, so the metadata is read."""
-    failed = render.failures(answers)
-    reasons = {key: refused.message for key, refused in failed.items()}
-    unavailable = [key for key, refused in failed.items() if refused.code in LEADER_NOT_AVAILABLE]
+def _failure_reasons(admin: Admin, election_type: str, results: render.Answers) -> dict[TopicPartition, str]:
+    """Return why each election failed.
+
+    The controller does not report which broker is unavailable, so this reads metadata.
+    """
+    failed = render.failures(results)
+    reasons = {partition: refused.message for partition, refused in failed.items()}
+    unavailable = [partition for partition, refused in failed.items() if refused.code in LEADER_NOT_AVAILABLE]
     if unavailable:
         # Elections do not require the permission to describe topics. Without it, the controller's messages remain.
         with suppress(Refused):
-            topics = admin.describe_topics(sorted({key.topic for key in unavailable}))
+            topics = admin.describe_topics(sorted({partition.topic for partition in unavailable}))
             preview = plan.preview(election_type, topics, unavailable, _live_brokers(admin))
             reasons |= {skipped.key: skipped.why for skipped in preview.skipped}
     return reasons
 
 
-def _failures(admin: Admin, answers: render.Answers) -> tuple[str, ...]:
-    failed = render.failures(answers)
+def _failures(admin: Admin, results: render.Answers) -> tuple[str, ...]:
+    failed = render.failures(results)
     summary = Failure(f"{len(failed)} replica(s) could not be elected")
     failures: tuple[str, ...] = (failure_text(summary),) if failed else ()
     unknown = sorted(

@@ -1,4 +1,4 @@
-"""Leader elections: the partitions in a document, and the leaders that an election would change."""
+"""Plans leader elections: parses the JSON list of partitions, and predicts which leaders would change."""
 
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
@@ -15,26 +15,26 @@ UNCLEAN = "UNCLEAN"
 
 def partitions_of(document: Mapping[str, Any]) -> tuple[TopicPartition, ...]:
     """The partitions of {"partitions": [{"topic": ..., "partition": ...}]}. Raises Failure: one is repeated."""
-    keys = [TopicPartition(row["topic"], row["partition"]) for row in document["partitions"]]
-    repeated = sorted(key for key, times in Counter(keys).items() if times > 1)
+    partitions = [TopicPartition(entry["topic"], entry["partition"]) for entry in document["partitions"]]
+    repeated = sorted(partition for partition, times in Counter(partitions).items() if times > 1)
     if repeated:
-        names = ", ".join(str(key) for key in repeated)
+        names = ", ".join(str(partition) for partition in repeated)
         raise Failure(f"Replica election data contains duplicate partitions: [{names}]")
-    return tuple(keys)
+    return tuple(partitions)
 
 
 def preview(
-    election_type: str, topics: Iterable[Topic], keys: Collection[TopicPartition] | None, alive: Collection[int]
+    election_type: str, topics: Iterable[Topic], partitions: Collection[TopicPartition] | None, alive: Collection[int]
 ) -> ElectionPreview:
-    """What an election would do.
+    """Return the leader changes that an election would make, and the partitions that it would skip.
 
     election_type  PREFERRED or UNCLEAN
-    keys           the requested partitions; None: all of `topics`
+    partitions     the requested partitions, or None for all partitions of `topics`
     alive          the brokers that can lead
     """
-    turns = []
+    changes = []
     skipped = []
-    requested = None if keys is None else {*keys}
+    requested = None if partitions is None else {*partitions}
     for topic in topics:
         for partition in topic.partitions:
             if requested is not None and TopicPartition(topic.name, partition.id) not in requested:
@@ -44,7 +44,7 @@ def preview(
                 if partition.leader == preferred:
                     continue
                 if preferred in partition.isr and preferred in alive:
-                    turns.append(LeaderChange(topic.name, partition.id, partition.leader, preferred))
+                    changes.append(LeaderChange(topic.name, partition.id, partition.leader, preferred))
                 else:
                     state = "is not alive" if preferred not in alive else "is not in sync"
                     why = f"its preferred leader {preferred} {state}"
@@ -52,21 +52,21 @@ def preview(
             elif partition.leader is None:
                 live_replica = next((broker for broker in partition.replicas if broker in alive), None)
                 if live_replica is not None:
-                    turns.append(LeaderChange(topic.name, partition.id, None, live_replica))
+                    changes.append(LeaderChange(topic.name, partition.id, None, live_replica))
                 else:
                     skipped.append(SkippedElection(topic.name, partition.id, "none of its replicas is alive"))
-    return ElectionPreview(tuple(turns), tuple(skipped))
+    return ElectionPreview(tuple(changes), tuple(skipped))
 
 
-def unknown_partitions(topics: Iterable[Topic], keys: Iterable[TopicPartition]) -> dict[TopicPartition, Refused]:
-    """The controller's errors for those of the requested partitions that do not exist."""
+def unknown_partitions(topics: Iterable[Topic], requested: Iterable[TopicPartition]) -> dict[TopicPartition, Refused]:
+    """Return the error that the controller would give for each requested partition that does not exist."""
     partitions = {topic.name: {partition.id for partition in topic.partitions} for topic in topics}
     messages = {
-        key: f"No such partition as {key}" if key.topic in partitions else f"No such topic as {key.topic}"
-        for key in keys
-        if key.partition not in partitions.get(key.topic, ())
+        tp: f"No such partition as {tp}" if tp.topic in partitions else f"No such topic as {tp.topic}"
+        for tp in requested
+        if tp.partition not in partitions.get(tp.topic, ())
     }
-    return {key: Refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, message) for key, message in messages.items()}
+    return {tp: Refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, message) for tp, message in messages.items()}
 
 
 def batches(changes: Sequence[LeaderChange], size: int) -> Iterator[tuple[TopicPartition, ...]]:

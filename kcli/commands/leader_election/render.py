@@ -1,4 +1,4 @@
-"""The output of kafka-leader-election.sh, and kcli's own lines about previews."""
+"""The output of kafka-leader-election.sh, plus kcli's election previews and summaries."""
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
@@ -15,35 +15,39 @@ ELECTION_NAMES = {"PREFERRED": "a preferred election", "UNCLEAN": "an unclean el
 Answers = Mapping[TopicPartition, Refused | None]
 
 
-def elected(election_type: str, answers: Answers) -> str:
-    """Kafka's lines about the result of an election."""
-    completed = [key for key, refused in answers.items() if refused is None]
-    unneeded = [key for key, refused in answers.items() if refused and refused.code == ErrorCode.ELECTION_NOT_NEEDED]
+def elected(election_type: str, results: Answers) -> str:
+    """Format the results of an election as Kafka's tool prints them."""
+    completed = [partition for partition, refused in results.items() if refused is None]
+    unneeded = [
+        partition for partition, refused in results.items() if refused and refused.code == ErrorCode.ELECTION_NOT_NEEDED
+    ]
     lines = []
     if completed:
         lines.append(f"Successfully completed leader election ({election_type}) for partitions {_names(completed)}")
     if unneeded:
         lines.append(f"Valid replica already elected for partitions {_names(unneeded)}")
-    failed = failures(answers)
-    for key in partition_order(failed):
-        refused = failed[key]
+    failed = failures(results)
+    for partition in partition_order(failed):
+        refused = failed[partition]
         error = f"{exception_class(refused.code)}: {refused.message}"
-        lines.append(f"Error completing leader election ({election_type}) for partition: {key}: {error}")
+        lines.append(f"Error completing leader election ({election_type}) for partition: {partition}: {error}")
     return "".join(f"{line}\n" for line in lines)
 
 
-def failures(answers: Answers) -> Mapping[TopicPartition, Refused]:
-    """The partitions that failed; not those whose leader was already the right one."""
+def failures(results: Answers) -> Mapping[TopicPartition, Refused]:
+    """Return the partitions whose election failed, except those with ELECTION_NOT_NEEDED."""
     return {
-        key: refused for key, refused in answers.items() if refused and refused.code != ErrorCode.ELECTION_NOT_NEEDED
+        partition: refused
+        for partition, refused in results.items()
+        if refused and refused.code != ErrorCode.ELECTION_NOT_NEEDED
     }
 
 
 def preview(election_type: str, preview: ElectionPreview) -> str:
-    """What an election would do."""
+    """Format the leader changes that an election would make."""
     lines = [
-        f"{turn.key}: leader {'none' if turn.leader is None else turn.leader} -> {turn.elected}"
-        for turn in preview.turns
+        f"{change.key}: leader {'none' if change.leader is None else change.leader} -> {change.elected}"
+        for change in preview.turns
     ]
     lines.append(
         f"{count_with_s(len(preview.turns), 'leader')} would change in a leader election ({election_type}); "
@@ -53,32 +57,32 @@ def preview(election_type: str, preview: ElectionPreview) -> str:
 
 
 def skipped(preview: ElectionPreview) -> list[str]:
-    """The partitions that are left out, with the reasons, a line each."""
-    return [f"Skipping {row.topic}-{row.partition}: {row.why}" for row in preview.skipped]
+    """Return a line for each partition that the election skips, with the reason."""
+    return [f"Skipping {skip.topic}-{skip.partition}: {skip.why}" for skip in preview.skipped]
 
 
 def skipped_by_reason(preview: ElectionPreview) -> list[str]:
-    """The partitions that are left out, a line for each reason."""
-    return [f"Skipping {line}" for line in _by_reason({row.key: row.why for row in preview.skipped})]
+    """Return a line for each reason why the election skips partitions."""
+    return [f"Skipping {line}" for line in _by_reason({skip.key: skip.why for skip in preview.skipped})]
 
 
 def losses(preview: ElectionPreview, topics: Iterable[Topic]) -> list[str]:
-    """What an unclean election may lose: a line for each partition, with the replicas that may have more records."""
+    """Describe what an unclean election may lose: a line per partition, with the replicas that were last in sync."""
     partitions = {
         TopicPartition(topic.name, partition.id): partition for topic in topics for partition in topic.partitions
     }
     lines = []
-    for turn in preview.turns:
-        partition = partitions[turn.key]
+    for change in preview.turns:
+        partition = partitions[change.key]
         last_in_sync = partition.isr or partition.elr or partition.last_known_elr
         note = f"; last in sync: {','.join(map(str, last_in_sync))}" if last_in_sync else ""
-        lines.append(f"{turn.key}: leader none -> {turn.elected}, which may lack the newest records{note}")
+        lines.append(f"{change.key}: leader none -> {change.elected}, which may lack the newest records{note}")
     return [*lines, UNCLEAN]
 
 
-def summary(election_type: str, answers: Answers, failure_reasons: Mapping[TopicPartition, str]) -> str:
-    """kcli's own view of the result of an election: a line for each outcome, however many partitions have it."""
-    completed = sorted(key for key, refused in answers.items() if refused is None)
+def summary(election_type: str, results: Answers, failure_reasons: Mapping[TopicPartition, str]) -> str:
+    """Summarize the results of an election in kcli's format: one line per outcome rather than per partition."""
+    completed = sorted(partition for partition, refused in results.items() if refused is None)
     lines = [f"Elected a new leader for {few_of(completed)}."] if completed else []
     lines += [f"Could not elect a leader for {line}" for line in _by_reason(failure_reasons)]
     return "".join(f"{line}\n" for line in lines or [f"No partition needs {ELECTION_NAMES[election_type]}."])
@@ -95,29 +99,31 @@ def _by_reason(reasons: Mapping[TopicPartition, str]) -> list[str]:
     ]
 
 
-def data(election_type: str, answers: Answers, preview: ElectionPreview | None, *, dry_run: bool) -> object:
-    """For --output json: schemas/output/leader-election.schema.json."""
-    codes = {key: refused and refused.code for key, refused in sorted(answers.items())}
+def data(election_type: str, results: Answers, preview: ElectionPreview | None, *, dry_run: bool) -> object:
+    """Return the document for --output json, as defined by schemas/output/leader-election.schema.json."""
+    codes = {partition: refused and refused.code for partition, refused in sorted(results.items())}
     return {
         "electionType": election_type,
         "dryRun": dry_run,
-        "elected": [_row(key) for key, code in codes.items() if code is None],
-        "alreadyValid": [_row(key) for key, code in codes.items() if code == ErrorCode.ELECTION_NOT_NEEDED],
-        "failed": [
-            {**_row(key), "error": refused.name, "message": refused.message}
-            for key, refused in sorted(failures(answers).items())
+        "elected": [_partition_data(partition) for partition, code in codes.items() if code is None],
+        "alreadyValid": [
+            _partition_data(partition) for partition, code in codes.items() if code == ErrorCode.ELECTION_NOT_NEEDED
         ],
-        "skipped": [{**_row(row.key), "why": row.why} for row in (preview.skipped if preview else ())],
+        "failed": [
+            {**_partition_data(partition), "error": refused.name, "message": refused.message}
+            for partition, refused in sorted(failures(results).items())
+        ],
+        "skipped": [{**_partition_data(skip.key), "why": skip.why} for skip in (preview.skipped if preview else ())],
         "moves": [
-            {**_row(turn.key), "leader": turn.leader, "elected": turn.elected}
-            for turn in (preview.turns if preview and dry_run else ())
+            {**_partition_data(change.key), "leader": change.leader, "elected": change.elected}
+            for change in (preview.turns if preview and dry_run else ())
         ],
     }
 
 
-def _row(key: TopicPartition) -> dict[str, object]:
-    return {"topic": key.topic, "partition": key.partition}
+def _partition_data(partition: TopicPartition) -> dict[str, object]:
+    return {"topic": partition.topic, "partition": partition.partition}
 
 
-def _names(keys: Collection[TopicPartition]) -> str:
-    return ", ".join(str(key) for key in partition_order(keys))
+def _names(partitions: Collection[TopicPartition]) -> str:
+    return ", ".join(str(partition) for partition in partition_order(partitions))

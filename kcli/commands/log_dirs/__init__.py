@@ -26,13 +26,13 @@ CLIENT_ID = {"client.id": "log-dirs-tool"}
 
 
 def check_options(given: Given) -> None:
-    """--topic-list and --broker-list are for --describe, as in Kafka."""
+    """Require --describe with --topic-list or --broker-list, as Kafka's tool does."""
     if given.has("topic-list") or given.has("broker-list"):
         given.need("describe")
 
 
 class _Tool(options.Tool):
-    """The only action may be left out; it is a flag, or the first word."""
+    """A command whose only action, describe, is optional and may be given as a flag or as the first argument."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         return super().parse_args(ctx, ["--describe", *args[1:]] if args[:1] == ["describe"] else args)
@@ -71,7 +71,7 @@ def command(admin: Admin, describe: bool, topic_list: str | None, broker_list: s
 def _describe_log_dirs(
     admin: Admin, brokers: Collection[int], *, remote: bool
 ) -> tuple[Mapping[int, tuple[LogDirectory, ...]], Mapping[int, Failure]]:
-    """The directories of each broker, and the failures of those that do not answer."""
+    """Return the log directories by broker, and the errors of the brokers that are unreachable."""
     directories = dict[int, tuple[LogDirectory, ...]]()
     unreachable = dict[int, Failure]()
     for broker in brokers:

@@ -11,12 +11,12 @@ MAX_ID = (1 << 31) - 1
 
 
 def split(text: str) -> tuple[str, ...]:
-    """The different items of `a,b`, without empty ones."""
+    """Split a comma-separated list, dropping duplicates and empty items."""
     return tuple(dict.fromkeys(item for item in text.split(",") if item))
 
 
 def brokers(text: str, existing: Collection[int]) -> tuple[int, ...]:
-    """The brokers that `text` lists, or all. Raises Failure: a broker does not exist."""
+    """Return the broker ids that `text` lists, or all brokers if it is empty. Raises Failure for an unknown broker."""
     requested = []
     for item in split(text):
         if not re.fullmatch(r"[+-]?[0-9]{1,40}", item) or abs(int(item)) > MAX_ID:
@@ -33,15 +33,15 @@ def brokers(text: str, existing: Collection[int]) -> tuple[int, ...]:
 def with_topics(
     directories: Mapping[int, tuple[LogDirectory, ...]], topics: Collection[str]
 ) -> Mapping[int, tuple[LogDirectory, ...]]:
-    """All directories, with the replicas of these topics only; without topics, with all replicas."""
+    """Limit each log directory to the replicas of `topics`; keep all replicas if `topics` is empty."""
     if not topics:
         return directories
     return {
         broker: tuple(
             directory._replace(replicas=tuple(replica for replica in directory.replicas if replica.topic in topics))
-            for directory in row
+            for directory in log_dirs
         )
-        for broker, row in directories.items()
+        for broker, log_dirs in directories.items()
     }
 
 
@@ -49,8 +49,13 @@ def by_topic(directories: Mapping[int, Iterable[LogDirectory]]) -> tuple[TopicSi
     """The size of each topic, the largest first."""
     sizes: dict[str, list[int]] = {}
     lagging: dict[str, int] = {}
-    for replica in (replica for row in directories.values() for directory in row for replica in directory.replicas):
+    for replica in (
+        replica for log_dirs in directories.values() for directory in log_dirs for replica in directory.replicas
+    ):
         sizes.setdefault(replica.topic, []).append(replica.size)
         lagging[replica.topic] = lagging.get(replica.topic, 0) + (replica.lag > 0 or replica.future)
-    totals = (TopicSize(topic, sum(row), len(row), max(row), lagging[topic]) for topic, row in sizes.items())
+    totals = (
+        TopicSize(topic, sum(replica_sizes), len(replica_sizes), max(replica_sizes), lagging[topic])
+        for topic, replica_sizes in sizes.items()
+    )
     return tuple(sorted(totals, key=lambda total: (-total.size, total.topic)))

@@ -17,7 +17,7 @@ UNKNOWN = "-"
 
 
 def description(directories: Directories) -> str:
-    """Kafka's output, in the order of Java's maps."""
+    """Format the output of kafka-log-dirs.sh --describe, in the iteration order of Java's hash maps."""
     ids = number_order(directories)
     document = {"brokers": [{"broker": id_, "logDirs": _kafka_data(directories[id_])} for id_ in ids], "version": 1}
     heading = f"Received log directory information from brokers {','.join(map(str, ids))}"
@@ -50,7 +50,7 @@ def _partitions(replicas: Sequence[StoredReplica]) -> list[dict[str, object]]:
 
 
 def tables(topics: Sequence[TopicSize], directories: Directories) -> str:
-    """A table of topics and one of directories. Names are in the last column, since they may be long."""
+    """Format a table of topics and a table of log directories. Names come last, since they may be long."""
     rows = [
         (
             format_size(topic.size),
@@ -64,7 +64,7 @@ def tables(topics: Sequence[TopicSize], directories: Directories) -> str:
     size, replicas = sum(topic.size for topic in topics), sum(topic.replicas for topic in topics)
     rows.append((format_size(size), str(replicas), "", "", f"({count_of(len(topics), 'topic')})"))
     topic_table = _table(("SIZE", "REPLICAS", "LARGEST", "BEHIND", "TOPIC"), rows)
-    disks = [_disk(broker, directory) for broker, row in sorted(directories.items()) for directory in row]
+    disks = [_disk(broker, directory) for broker, log_dirs in sorted(directories.items()) for directory in log_dirs]
     return f"{topic_table}\n{_table(('SIZE', 'REPLICAS', 'FREE', 'BROKER', 'DIRECTORY'), disks)}"
 
 
@@ -77,16 +77,16 @@ def _disk(broker: int, directory: LogDirectory) -> tuple[str, ...]:
 
 
 def _table(headings: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
-    """Columns are aligned to the right, except for the last one."""
+    """Format a table with all columns but the last right-aligned."""
     return table_text(headings, rows, right=range(len(headings) - 1))
 
 
 def data(directories: Directories, unreachable: Mapping[int, Failure]) -> dict[str, object]:
-    """For --output json."""
+    """Return the document for --output json."""
     return {
         "brokers": [
-            {"broker": broker, "directories": [_directory_data(directory) for directory in row]}
-            for broker, row in sorted(directories.items())
+            {"broker": broker, "directories": [_directory_data(directory) for directory in log_dirs]}
+            for broker, log_dirs in sorted(directories.items())
         ],
         "failed": [{"broker": broker, "message": failure.message} for broker, failure in unreachable.items()],
     }

@@ -1,4 +1,4 @@
-"""kcli manifest check, diff, apply: a manifest alone, compared with a cluster, and applied to it."""
+"""kcli manifest check, diff, apply: validate a manifest offline, compare it with a cluster, or apply it."""
 
 import click
 

@@ -48,13 +48,16 @@ def import_(tool: str, paths: tuple[str, ...]) -> Report:
         lines = [f"Found no topics, ACLs, users or quotas in {tool} format", *problems(left_out)]
         raise Setup("\n".join(lines), "Check that you specified the right tool.")
     document = document_of(conversion.state, None, catalog().releases)
-    comments = [f"Converted from {tool}.", *(f"Not converted: {line}" for row in left_out for line in problems([row]))]
+    comments = [
+        f"Converted from {tool}.",
+        *(f"Not converted: {line}" for problem in left_out for line in problems([problem])),
+    ]
     advice = "\n  ".join(["Not converted (also listed in the manifest):", *problems(left_out)]) if left_out else None
     return Report(render.yaml_text(document, comments), document, advice=advice)
 
 
 def _documents(tool: str, paths: Sequence[str]) -> list[Node]:
-    """Those of the files, and of the files that they include."""
+    """Load the YAML documents of the files at `paths`, and of the files that a kafka-gitops state file includes."""
     files = {os.path.normpath(file): yaml_nodes.load(file) for path in paths for file in yaml_nodes.files_of(path)}
     for file, documents in [*files.items()] if tool == "kafka-gitops" else ():
         for name in kafka_gitops.included_files(documents):

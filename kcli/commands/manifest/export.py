@@ -108,7 +108,7 @@ def export(
 
 
 def _read(admin: Admin, scope: Scope) -> tuple[State, list[str]]:
-    """What lies inside a scope, and a line for each thing that is left out."""
+    """Read the cluster's resources within `scope`; return them with a note for everything that is not exported."""
     named = [ALL_FEATURES] if BROKERS in scope else []
     try:
         state, omitted = read_state_and_omissions(admin, named, scope)
@@ -132,10 +132,13 @@ def _read(admin: Admin, scope: Scope) -> tuple[State, list[str]]:
 
 
 def _matched_only_as_expression(patterns: Sequence[str], topics: Sequence[str]) -> list[str]:
-    """The topics that `kcli topics` would choose for these patterns, and a manifest does not: orders for orders.*"""
+    """Return the topics that `patterns` match as regular expressions but not as manifest wildcards.
+
+    For example, `kcli topics` selects orders for orders.*, and a manifest does not.
+    """
     matched = set[str]()
     for pattern in filter(re.compile(r"[^\w.-]").search, patterns):
-        # Most patterns that begin with a star are no regular expressions at all.
+        # Most patterns that begin with * are not valid regular expressions.
         with suppress(Failure):
             matched.update(filter(topic_matcher(pattern), topics))
     is_included = names.matcher(tuple(patterns))
@@ -159,7 +162,7 @@ def _update(admin: Admin, path: str) -> Report:
         try:
             text = yaml_edits.apply_values(text, document, path)
         except Failure:
-            # Its message has the whole document, with any passwords in it.
+            # The original error message contains the whole document, including any passwords.
             advice = "Values shared through YAML anchors cannot be updated. 'kcli manifest diff' shows the differences."
             raise Failure(f"{path} uses YAML syntax that kcli cannot update", advice) from None
         try:

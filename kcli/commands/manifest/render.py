@@ -1,4 +1,4 @@
-"""Documents of manifests as YAML text, a line for each resource where it fits."""
+"""Renders manifest documents as YAML, with each resource on one line if it fits."""
 
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -13,9 +13,9 @@ from kcli.text.units import count_of
 
 WIDTH = 120
 INDENT = "  "
-# YAML needs a question mark before a name with more bytes.
+# YAML requires the explicit key indicator (?) before a key with more bytes than this.
 MAX_SIMPLE_KEY = 1000
-# Texts that every reader of YAML takes for these texts, also inside of braces.
+# Strings that every YAML parser reads unchanged without quotes, even inside braces.
 PLAIN = re.compile(r"[A-Za-z_][\w.*/+=@ -]*(?<! )|[0-9]+(?:[a-df-np-wyzA-DF-Z%][A-Za-z/]*)|[0-9.]+-IV[0-9]+", re.ASCII)
 RESERVED = frozenset({"y", "n", "yes", "no", "on", "off", "true", "false", "null"})
 
@@ -69,7 +69,7 @@ def _quoted(text: str) -> str:
 
 
 def contents(resources: Mapping[Resource, Collection[str]]) -> str:
-    """Such as "2 topics, 5 ACLs, 1 user"."""
+    """Summarize the resources by kind, such as "2 topics, 5 ACLs, 1 user"."""
     counts = (
         kind.count([fields for resource, fields in resources.items() if resource.section == section])
         for section, kind in KINDS.items()

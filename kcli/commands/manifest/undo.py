@@ -81,16 +81,17 @@ def undo(
         print_message(f"To be undone: {_line(run)}", on_stdout=True)
         plan = applying.validated(admin, lambda: _plan(target, run, mode))
         report = applying.carry_out(target, Job(Task(UNDO, run.id, undoes=run.id), plan, {}, {}), mode)
-        # A run that is still recorded as running was killed, and has left its throttles.
+        # A run that is still recorded as running was killed, and has left its throttles in place.
         if run.outcome == RUNNING and not (mode.dry_run or report.failures):
             replicas.clear_throttles(admin, moved_topics(run.record))
         return report
 
 
 def _still_moving(admin: Admin, run: Run) -> list[str]:
-    """The topics whose replicas the run is still moving.
+    """Return the topics whose replicas the run is still reassigning.
 
-    They look unchanged, so an undo would skip them. The moves of an interrupted undo are taken over instead.
+    These topics look unchanged, so an undo would skip them. Reassignments of an interrupted undo are taken over
+    instead.
     """
     numbers = {name: run.record[Resource(TOPICS, name)][REPLICAS][1] for name in moved_topics(run.record)}
     moves = moves_in_progress(admin).values() if numbers else ()

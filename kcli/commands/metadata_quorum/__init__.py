@@ -96,11 +96,11 @@ def remove_controller(
     admin: Admin, controllers: bool, controller_id: int, controller_directory_id: str, dry_run: bool, unregister: bool
 ) -> Report:
     """Remove a controller from the voters. It becomes an observer."""
-    from kcli.server_files import id_trouble
+    from kcli.server_files import id_error
 
     if controller_id < 0:
         raise Failure(f"Invalid negative --controller-id: {controller_id}")
-    problem = id_trouble(controller_directory_id)
+    problem = id_error(controller_directory_id)
     if problem:
         raise Failure(f"Failed to parse --controller-directory-id: {problem}")
     failures: tuple[str, ...] = ()
@@ -123,7 +123,7 @@ def _remove_voter(admin: Admin, node: int, directory_id: str, *, unregister: boo
 
 
 def _unregister(admin: Admin, node: int) -> tuple[str, ...]:
-    """Unregister a former voter. Returns the lines of a failure, which are printed after those of the removal."""
+    """Unregister a removed voter. Return the error lines on failure, to print after the result of the removal."""
     try:
         admin.unregister_controller(node)
     except Failure as failure:
@@ -135,7 +135,7 @@ def _unregister(admin: Admin, node: int) -> tuple[str, ...]:
 
 @contextmanager
 def _add_advice() -> Iterator[None]:
-    """Add advice to a refusal."""
+    """Add advice for the error code if the controller rejects a voter change."""
     try:
         yield
     except Refused as refused:

@@ -1,4 +1,4 @@
-"""The controllers' quorum: the lag of its followers, and the settings of a controller that is added.
+"""The controllers' quorum: the lag of its followers, and the configs of a controller that is added.
 
 Source: KIP-836 (describe), KIP-853 (adding and removing voters).
 """
@@ -38,7 +38,7 @@ class NewController(NamedTuple):
 
 
 def check_describe(*, status: bool, replication: bool, human_readable: bool) -> None:
-    """The rules of `describe`, in Kafka's order. Raises Failure."""
+    """Validate the options of `describe` in the same order as Kafka's tool. Raises Failure."""
     if status and replication:
         raise Failure("Only one of --status or --replication should be specified with describe sub-command")
     if not (status or replication):
@@ -69,7 +69,7 @@ def max_lag(quorum: Quorum) -> Lag:
 
 
 def age_ms(timestamp_ms: int, now_ms: int, what: str) -> int:
-    """The age of a timestamp; -1 stays -1. Raises Failure: it is in the future, so a clock is wrong."""
+    """Return the age of a timestamp, or -1 for -1. Raises Failure if it is in the future, which means clock drift."""
     if timestamp_ms == -1:
         return -1
     if not 0 < timestamp_ms <= now_ms:
@@ -81,7 +81,7 @@ def age_ms(timestamp_ms: int, now_ms: int, what: str) -> int:
 
 
 def added(settings: Mapping[str, str]) -> NewController:
-    """Read the server.properties of a controller that is to be added. Raises Failure in Kafka's words."""
+    """Parse the server.properties of a controller that is to be added. Raises Failure with Kafka's messages."""
     if "node.id" not in settings:
         raise Failure(f"node.id not found in configuration file. {VALID}")
     if not settings["node.id"].strip().lstrip("-").isdigit():
@@ -100,7 +100,7 @@ def added(settings: Mapping[str, str]) -> NewController:
 
 
 def _endpoints(settings: Mapping[str, str]) -> tuple[tuple[str, str, int], ...]:
-    """The addresses of its controller listeners: the advertised ones, or else those that it listens on."""
+    """Return the endpoints of the controller listeners, from advertised.listeners or else from listeners."""
     names = _words(settings.get("controller.listener.names", ""))
     if not names:
         raise Failure(f"controller.listener.names was not found. {VALID}")

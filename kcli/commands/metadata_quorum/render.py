@@ -39,9 +39,9 @@ def status_data(quorum: Quorum, cluster_id: str | None, lag: int, lag_ms: int) -
 
 
 def replication(quorum: Quorum, leader: QuorumReplica, ages: Sequence[tuple[int, int]] | None) -> str:
-    """The table; every cell is followed by a tab.
+    """Format the replication table of the quorum; every cell is followed by a tab.
 
-    ages  for each of `members`: how long ago its last fetch was, and when it was caught up last; -1: unknown
+    ages  for each of `members`, the ms since its last fetch and since it was last caught up; -1 if unknown
     """
     rows = [HEADINGS]
     for index, (replica, kind) in enumerate(members(quorum)):
@@ -81,10 +81,10 @@ def added(
     node: int, directory_id: str, listeners: Iterable[tuple[str, str, int]], *, dry_run: bool
 ) -> tuple[str, object]:
     """The result of add-controller, as text and data. Each listener is a name, a host and a port."""
-    places = endpoints(listeners)
+    addresses = endpoints(listeners)
     action = "DRY RUN of adding" if dry_run else "Added"
-    text = f"{action} controller {node} with directory id {directory_id} and endpoints: {', '.join(places)}\n"
-    return text, {"controllerId": node, "directoryId": directory_id, "endpoints": places, "dryRun": dry_run}
+    text = f"{action} controller {node} with directory id {directory_id} and endpoints: {', '.join(addresses)}\n"
+    return text, {"controllerId": node, "directoryId": directory_id, "endpoints": addresses, "dryRun": dry_run}
 
 
 def removed(node: int, directory_id: str, *, dry_run: bool, unregistered: bool) -> tuple[str, object]:
@@ -109,8 +109,8 @@ def members(quorum: Quorum) -> list[tuple[QuorumReplica, str]]:
     return kinds + [(replica, OBSERVER) for replica in quorum.observers]
 
 
-def endpoints(places: Iterable[tuple[str, str, int]]) -> list[str]:
-    return [f"{name}://{f'[{host}]' if ':' in host else host}:{port}" for name, host, port in places]
+def endpoints(listeners: Iterable[tuple[str, str, int]]) -> list[str]:
+    return [f"{name}://{f'[{host}]' if ':' in host else host}:{port}" for name, host, port in listeners]
 
 
 def _members(quorum: Quorum, replicas: Sequence[QuorumReplica]) -> str:

@@ -23,8 +23,8 @@ EXAMPLES = """
 REQUIRED = "argument --snapshot/-s is required"
 
 
-def check_options(given: Given) -> None:
-    if given.has("snapshot") and given.has("directory"):
+def check_options(given_options: Given) -> None:
+    if given_options.has("snapshot") and given_options.has("directory"):
         raise Usage("argument --directory/-d: not allowed with argument --snapshot/-s")
 
 
@@ -70,12 +70,12 @@ def command(snapshot: str | None, directory: str | None, words: Sequence[str]) -
 
         prompt.run(root)
         return Report("", None, exit_code=code)
-    answer = Session(root).run(words)
+    result = Session(root).run(words)
     if output == "text":
-        return Report(answer.text, None, failed=bool(answer.errors), exit_code=code)
+        return Report(result.text, None, failed=bool(result.errors), exit_code=code)
     from kcli.commands.metadata_shell import json_data
 
-    return Report("", json_data.of(root, words), tuple(answer.errors), exit_code=code)
+    return Report("", json_data.of(root, words), tuple(result.errors), exit_code=code)
 
 
 def _print_source(path: str) -> None:
@@ -90,7 +90,7 @@ def _print_source(path: str) -> None:
 
 
 def _latest_local() -> str:
-    """The log directory of the local node with the newest metadata. Raises Usage: there is none."""
+    """Return the log directory of the local node with the newest metadata. Raises Usage if there is no such node."""
     from kcli.cluster import local_cluster
     from kcli.server_files import metadata_image
 

@@ -8,7 +8,7 @@ from kcli.server_files.metadata_node import MetadataDirectory
 
 
 def of(root: MetadataDirectory, words: Sequence[str]) -> dict[str, Any]:
-    """The nodes of a command; none for an invalid command, or for paths that do not exist."""
+    """Return the tree nodes that a shell command selects; empty for an invalid command or paths that do not exist."""
     try:
         name, targets = syntax.parse(words, typed=False)
     except syntax.InvalidCommand:

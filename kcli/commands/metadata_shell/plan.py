@@ -1,6 +1,6 @@
 """Finding nodes in the tree of metadata: paths from a working directory, globs, and completion.
 
-A path is a tuple of names from the root. Globs are those of kafka-metadata-shell.sh: `*`, `?`, `{a,b}` and `\\`.
+A path is a tuple of names from the root. Globs are as in kafka-metadata-shell.sh: `*`, `?`, `{a,b}` and `\\`.
 """
 
 import re
@@ -71,7 +71,7 @@ def _names(directory: MetadataDirectory, part: str, pattern: re.Pattern[str] | N
 
 
 def _pattern(part: str) -> re.Pattern[str] | None:
-    """The pattern for one name; None if it is no glob, or an invalid one, and stands for itself."""
+    """Compile one path component as a glob. Returns None if it is to be matched literally: not a glob, or invalid."""
     expression, in_group, is_literal = "", False, True
     characters = iter(part)
     for character in characters:

@@ -66,18 +66,18 @@ def _editor(session: Session) -> "PromptSession[str]":
             prefix, candidates = session.completions(document.text_before_cursor)
             return (Completion(text, start_position=-len(prefix), display=_last_name(text)) for text in candidates)
 
-    shown = create_output()
-    shown.enable_cpr = False  # type: ignore[attr-defined]  # not all terminals report the position of their cursor
+    terminal_output = create_output()
+    terminal_output.enable_cpr = False  # type: ignore[attr-defined]  # not all terminals report the position of their cursor
     return PromptSession(
         PROMPT,
         history=line_history.open_history(HISTORY),
         completer=PathCompleter(),
         complete_while_typing=False,
         complete_style=CompleteStyle.READLINE_LIKE,
-        output=shown,
+        output=terminal_output,
     )
 
 
 def _last_name(path: str) -> str:
-    """The last name of a path, as a shell lists candidates."""
+    """Return the last component of a path, which is how a shell lists completion candidates."""
     return path[path.rstrip("/").rfind("/") + 1 :]

@@ -12,7 +12,7 @@ MIN_COLUMN_WIDTH = 4
 def listing(files: Sequence[str], directories: Sequence[tuple[str, Sequence[str]]], width: int) -> Iterator[str]:
     """The lines of ls: the names of files, then the directories with their contents.
 
-    width  of the screen, for columns; 0: one name per line
+    width  the screen width, for columns; 0 prints one name per line
     """
     yield from _columns(files, width)
     titled, first = bool(files) or len(directories) > 1, not files
@@ -28,7 +28,7 @@ def value(leaf: str | float) -> str:
 
 
 def paths(start: str, node: Node) -> Iterator[str]:
-    """The lines of find: a path and all below it."""
+    """Yield the lines of `find`: a path and all paths below it."""
     yield start
     if isinstance(node, Mapping):
         for name in sorted(node):
@@ -52,7 +52,7 @@ def data(node: Node) -> object:
 
 
 def _columns(names: Sequence[str], width: int) -> Iterator[str]:
-    """As many columns as fit, filled from top to bottom."""
+    """Yield lines with the names in as many columns as fit, filled from top to bottom."""
     for count in range(min(width // MIN_COLUMN_WIDTH, len(names)), 1, -1):
         height = -(-len(names) // count)
         columns = [names[start : start + height] for start in range(0, len(names), height)]

@@ -8,7 +8,7 @@ from kcli.server_files.metadata_node import MetadataDirectory
 
 
 class Answer(NamedTuple):
-    """The output of a command. `errors` has those of its lines that report errors."""
+    """The output of a shell command. `errors` repeats the lines that report errors."""
 
     lines: Sequence[str] = ()
     errors: Sequence[str] = ()
@@ -23,7 +23,7 @@ class Exit(Exception):
 
 
 class Session:
-    """A shell, which is `typed` if it is interactive. `width` returns that of the screen, or 0 without one."""
+    """A metadata shell session; `typed` means interactive. `width` returns the screen width, or 0 without a screen."""
 
     def __init__(self, root: MetadataDirectory, *, typed: bool = False, width: Callable[[], int] = lambda: 0) -> None:
         self.root = root
@@ -132,8 +132,8 @@ class Session:
         return Answer([plan.text(self.working)])
 
     def history(self, targets: Sequence[str]) -> Answer:
-        rows = [f"{number:5}  {line}" for number, line in enumerate(self._typed)]
-        return Answer(rows[max(len(rows) - int(targets[0]), 0) :] if targets else rows)
+        lines = [f"{number:5}  {line}" for number, line in enumerate(self._typed)]
+        return Answer(lines[max(len(lines) - int(targets[0]), 0) :] if targets else lines)
 
     def exit(self, _: Sequence[str]) -> Answer:
         raise Exit

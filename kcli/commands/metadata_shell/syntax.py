@@ -82,7 +82,7 @@ _JUSTIFIED = {"tree": "Show the contents  of  metadata  nodes  in  a tree\n     
 
 
 class InvalidCommand(Exception):
-    """What Kafka's shell prints for a line that it cannot run. `is_help` says whether the line requested help."""
+    """A line that the shell cannot run, with Kafka's message for it. `is_help` says whether the line requested help."""
 
     def __init__(self, message: str, *, is_help: bool = False) -> None:
         super().__init__(message)
@@ -165,6 +165,6 @@ def manual(name: str) -> str:
 def overview() -> str:
     """The output of help."""
     names = "{" + ",".join(COMMANDS) + "}"
-    rows = [f"    {name:<21}{_JUSTIFIED.get(name, command.summary)}" for name, command in COMMANDS.items()]
+    lines = [f"    {name:<21}{_JUSTIFIED.get(name, command.summary)}" for name, command in COMMANDS.items()]
     welcome = "Welcome to the Apache Kafka metadata shell."
-    return "\n".join([welcome, "", f"usage:  {names} ...", "", "positional arguments:", f"  {names}", *rows])
+    return "\n".join([welcome, "", f"usage:  {names} ...", "", "positional arguments:", f"  {names}", *lines])

@@ -1,4 +1,4 @@
-"""kcli perf compare, kcli perf plot: results that performance tools printed with --output json."""
+"""kcli perf compare, kcli perf plot: compare or plot results that the performance tools printed with --output json."""
 
 import os
 
@@ -64,10 +64,14 @@ def plot(file: str, png: str | None) -> None:
     if png is not None:
         draw(run, os.path.basename(file), png)
         return
-    rates = [row["bytes"] / (1 << 20) / row["elapsed_ms"] * 1000 for row in run["series"] if row["elapsed_ms"]]
+    rates = [
+        interval["bytes"] / (1 << 20) / interval["elapsed_ms"] * 1000
+        for interval in run["series"]
+        if interval["elapsed_ms"]
+    ]
     seconds = run["elapsed_ms"] / 1000
     print_result(render.plot(rates, f"{file}: MB/s over {render.number(seconds)} s", "MB/s"), nl=False)
-    if any(longest_ms := [row.get("max_ms", 0.0) for row in run["series"] if row["elapsed_ms"]]):
+    if any(longest_ms := [interval.get("max_ms", 0.0) for interval in run["series"] if interval["elapsed_ms"]]):
         print_result("\n" + render.plot(longest_ms, "The longest latency of each interval", "ms"), nl=False)
     latency = {name: value for name, value in run.get("latency_ms", {}).items() if value is not None}
     if latency:

@@ -1,7 +1,7 @@
-"""Joins the results of runs into one of the same form.
+"""Merges the results of several benchmark runs into one result of the same form.
 
-Histograms are added count by count, so the percentiles are those of all records. The intervals of the runs are put on
-one time axis, by the clocks of their machines; within an interval, records are taken to be spread evenly.
+Histograms are added bucket by bucket, so the percentiles cover all records. The intervals of the runs are put on one
+time axis, by the clocks of their machines; within an interval, records are assumed to be spread evenly.
 """
 
 from bisect import bisect_left, bisect_right
@@ -35,14 +35,14 @@ OWN_OPTIONS = (
     "transactional_id",
 )
 MAX_INTERVALS = 10_000
-# If all runs were active for less of the whole time, the user is warned.
+# The user is warned if the runs overlap for less than this fraction of the total time.
 MIN_OVERLAP = 0.8
 # The options of the runs whose values are added.
 ADDED_OPTIONS = ("num_records", "throughput", "producers", "warmup_records")
 
 
 class _SingleRun(NamedTuple):
-    """A run of one machine, which the file `source` holds, alone or merged. It was first read from `file`."""
+    """One machine's run, held in the file `source` either alone or merged. `file` is its original result file."""
 
     source: str
     file: str
@@ -57,7 +57,7 @@ class _SingleRun(NamedTuple):
 
 
 def merge_runs(runs: Sequence[NamedResult]) -> dict[str, Any]:
-    """Join results, each with the name of its file. Raises Setup if they do not belong together."""
+    """Merge results, each paired with its file name. Raises Setup if they cannot be merged."""
     _check_mergeable(runs)
     results = [result for _, result in runs]
     single_runs = _single_runs(runs)
@@ -75,26 +75,28 @@ def merge_runs(runs: Sequence[NamedResult]) -> dict[str, Any]:
         "tool": results[0]["tool"],
         "at": max(result["at"] for result in results),
         # A comparison warns of an overloaded machine.
-        "machine": max((result["machine"] for result in results), key=lambda row: row["load"] / row["cpus"]),
+        "machine": max(
+            (result["machine"] for result in results), key=lambda machine: machine["load"] / machine["cpus"]
+        ),
         "versions": results[0]["versions"],
         "run": _options([result["run"] for result in results]),
-        "client": _common([result["client"] for result in results]),
+        "client": _common_fields([result["client"] for result in results]),
         "started_ms": started_ms,
         **json_results.rates(_total(results, "records"), _total(results, "bytes"), max(ends_ms)),
     }
     if latencies:
         merged |= {"latency_ms": json_results.latency_data(latencies), "histogram": json_results.histogram(latencies)}
     merged |= _producer_fields(runs, series) if merged["tool"] == PRODUCER else _consumer_fields(results, series)
-    rows = [
+    entries = [
         {"file": run.file, "start_ms": offset_ms, **json_results.rates(run.records, run.bytes, run.elapsed_ms)}
         for run, offset_ms in zip(single_runs, offsets_ms, strict=True)
     ]
     cautions = _cautions(runs, merged, overlap)
-    return merged | {"merged": {"runs": rows, "overlap": overlap, "cautions": cautions}}
+    return merged | {"merged": {"runs": entries, "overlap": overlap, "cautions": cautions}}
 
 
 def summary(merged: Result) -> str:
-    """The lines for standard error."""
+    """Return the summary of a merged result, with its warnings, for standard error."""
     runs, overlap, cautions = (merged["merged"][name] for name in ("runs", "overlap", "cautions"))
     text = f"{len(runs)} runs: {render.number(merged['records_per_s'])} records/s in {_seconds(merged)}"
     if overlap:
@@ -124,18 +126,18 @@ def _check_mergeable(runs: Sequence[NamedResult]) -> None:
 
 
 def _single_runs(runs: Sequence[NamedResult]) -> list[_SingleRun]:
-    """The runs in these results, which may be merged ones. Raises Setup if one would be counted twice."""
+    """Return the individual runs in these results, which may already be merged. Raises Setup for a duplicate run."""
     by_identity: dict[tuple[float, ...], _SingleRun] = {}
     for name, result in runs:
-        for row in result.get("merged", {}).get("runs") or [{**result, "file": name, "start_ms": 0}]:
-            started_ms = _started_ms(name, result) + round(row["start_ms"])
+        for entry in result.get("merged", {}).get("runs") or [{**result, "file": name, "start_ms": 0}]:
+            started_ms = _started_ms(name, result) + round(entry["start_ms"])
             run = _SingleRun(
                 source=name,
-                file=row["file"],
+                file=entry["file"],
                 started_ms=started_ms,
-                elapsed_ms=row["elapsed_ms"],
-                records=row["records"],
-                bytes=row["bytes"],
+                elapsed_ms=entry["elapsed_ms"],
+                records=entry["records"],
+                bytes=entry["bytes"],
             )
             if former := by_identity.get(run.identity):
                 raise Setup(f"{former.source} and {name} hold the same run", "Specify each run only once.")
@@ -144,7 +146,7 @@ def _single_runs(runs: Sequence[NamedResult]) -> list[_SingleRun]:
 
 
 def _started_ms(name: str, result: Result) -> int:
-    """Results of earlier releases have only the second in which they were printed."""
+    """Return a run's start time, estimated for results of earlier releases, which have only the second of their end."""
     if "started_ms" in result:
         return int(result["started_ms"])
     try:
@@ -157,41 +159,47 @@ def _total(results: Sequence[Result], field: str) -> int:
     return sum(int(result[field]) for result in results)
 
 
-def _common(rows: Sequence[Result]) -> dict[str, Any]:
-    return {name: value for name, value in rows[0].items() if all(row.get(name) == value for row in rows)}
+def _common_fields(sections: Sequence[Result]) -> dict[str, Any]:
+    return {
+        name: value for name, value in sections[0].items() if all(section.get(name) == value for section in sections)
+    }
 
 
-def _options(rows: Sequence[Result]) -> dict[str, Any]:
-    """The options that all runs share, and the sums of those that say how much they wrote."""
+def _options(run_options: Sequence[Result]) -> dict[str, Any]:
+    """Return the options that all runs share, plus the sums of ADDED_OPTIONS, such as num_records."""
     added = [
-        name for name in ADDED_OPTIONS if all(isinstance(row.get(name), int | float) and row[name] > 0 for row in rows)
+        name
+        for name in ADDED_OPTIONS
+        if all(isinstance(options.get(name), int | float) and options[name] > 0 for options in run_options)
     ]
-    return _common(rows) | {name: min(sum(row[name] for row in rows), MAX_LONG) for name in added}
+    return _common_fields(run_options) | {
+        name: min(sum(options[name] for options in run_options), MAX_LONG) for name in added
+    }
 
 
 def _windows(result: Result, offset_ms: float) -> list[StatsWindow]:
     return [
         StatsWindow(
-            start_ms=offset_ms + row["start_ms"],
-            elapsed_ms=row["elapsed_ms"],
-            records=row["records"],
-            bytes=row["bytes"],
-            total_ms=(row.get("avg_ms") or 0.0) * row["records"],
-            max_ms=row.get("max_ms", 0.0),
+            start_ms=offset_ms + interval["start_ms"],
+            elapsed_ms=interval["elapsed_ms"],
+            records=interval["records"],
+            bytes=interval["bytes"],
+            total_ms=(interval.get("avg_ms") or 0.0) * interval["records"],
+            max_ms=interval.get("max_ms", 0.0),
         )
-        for row in result["series"]
+        for interval in result["series"]
     ]
 
 
 def _edges(windows: Sequence[StatsWindow], elapsed_ms: float) -> list[float]:
-    """The times between the merged intervals, which are about as long as most intervals of the runs."""
+    """Return the boundaries of the merged intervals, which are about as long as the runs' median interval."""
     lengths_ms = sorted(window.elapsed_ms for window in windows) or [elapsed_ms]
     count = min(ceil(elapsed_ms / max(lengths_ms[len(lengths_ms) // 2], 1.0)), MAX_INTERVALS) or 1
     return [elapsed_ms * index / count for index in range(count + 1)]
 
 
 def _regrouped(windows: Sequence[StatsWindow], edges_ms: Sequence[float]) -> list[StatsWindow]:
-    """The same records in the intervals between these times. Rounding loses no record and no byte."""
+    """Redistribute the windows' records over the intervals between `edges_ms`. Rounding loses no record or byte."""
     intervals = [
         StatsWindow(start_ms=start_ms, elapsed_ms=end_ms - start_ms, records=0, bytes=0, total_ms=0.0, max_ms=0.0)
         for start_ms, end_ms in pairwise(edges_ms)
@@ -209,7 +217,9 @@ def _regrouped(windows: Sequence[StatsWindow], edges_ms: Sequence[float]) -> lis
 
 
 def _joined_latencies(runs: Sequence[NamedResult], summary_field: str, histogram_field: str) -> Latencies | None:
-    """None if a run has no such histogram: percentiles cannot be joined without it."""
+    """Merge the runs' latency histograms; return None if a run has none, since percentiles cannot be merged without
+    it.
+    """
     joined = Latencies()
     for name, result in runs:
         if not result.get(histogram_field):
@@ -243,12 +253,12 @@ def _consumer_fields(results: Sequence[Result], series: Sequence[Result]) -> dic
         "measured": results[0].get("measured", "count"),
         "joined_ms": max(result["joined_ms"] for result in results),
         "timed_out": any(result["timed_out"] for result in results),
-        "series": [{name: row[name] for name in json_results.COUNTS} for row in series],
+        "series": [{name: interval[name] for name in json_results.COUNTS} for interval in series],
     }
 
 
 def _differing_options(results: Sequence[Result]) -> str:
-    """The options and configs that are not the same in all runs, each with its values."""
+    """Describe the options and configs that differ between the runs, each with its values."""
     descriptions = []
     for part in ("run", "client"):
         for name in sorted({name for result in results for name in result[part]} - {*ADDED_OPTIONS, *OWN_OPTIONS}):

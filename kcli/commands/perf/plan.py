@@ -1,7 +1,7 @@
 """Comparing two runs or two searches: ratios, and whether the differences are larger than the noise.
 
 The noise of a rate comes from the run's own intervals: it is twice the standard error of their mean. Latencies have no
-such series: they are called longer or shorter only if the ratio is larger than between two runs of the same kind.
+such series: they count as longer or shorter only if their ratio exceeds what two identical runs usually show.
 """
 
 from collections.abc import Mapping, Sequence
@@ -9,21 +9,21 @@ from math import sqrt
 from typing import Any, NamedTuple
 
 from kcli.commands.perf.max_rate.model import Cause, Outcome
-from kcli.commands.perf.max_rate.render import CAUSES, curve_rows, is_lower_bound
+from kcli.commands.perf.max_rate.render import CAUSES, curve_steps, is_lower_bound
 
 RATES = {"records_per_s": "records/s", "mb_per_s": "MB/s"}
 LATENCIES = {"avg": "avg", "p50": "50th", "p95": "95th", "p99": "99th", "p999": "99.9th", "max": "max"}
 MIN_LATENCY_RATIO = 1.5  # below it, latencies count as equal
-MAX_SPEED_DIFFERENCE = 0.15  # of the machines' CRC-32C speeds, without a caution
+MAX_SPEED_DIFFERENCE = 0.15  # the largest relative difference of the machines' CRC-32C speeds that causes no warning
 
 UNCERTAIN = "too few intervals to say"
 
 
 class ComparedMeasure(NamedTuple):
-    """One measure of both runs.
+    """One metric, compared between two runs.
 
-    ratio  that of the second run to the first
-    noise  that of both runs together, as a fraction
+    ratio  the second run's value divided by the first run's
+    noise  the combined noise of both runs, as a fraction
     """
 
     what: str
@@ -36,7 +36,7 @@ class ComparedMeasure(NamedTuple):
 
 class Comparison(NamedTuple):
     rows: tuple[ComparedMeasure, ...]
-    differences: tuple[tuple[str, str, str], ...]  # options and settings with their values in both runs
+    differences: tuple[tuple[str, str, str], ...]  # options and configs with their values in both runs
     cautions: tuple[str, ...]
 
 
@@ -50,14 +50,14 @@ def compare_runs(first: Mapping[str, Any], second: Mapping[str, Any]) -> Compari
 
 
 def compare_searches(first: Mapping[str, Any], second: Mapping[str, Any]) -> Comparison:
-    """Compare two results of perf max: their highest rates, the latencies at these, and both curves."""
+    """Compare two results of `kcli perf max`: their highest rates, the latencies at those rates, and both curves."""
     margins = [margin for margin in map(_margin, (first, second)) if margin is not None]
     noise = sum(margins) if len(margins) == 2 else None
     highest = _rate("highest records/s", first["records_per_second"], second["records_per_second"], noise)
     rows = [highest._replace(verdict="") if noise is None else highest]
     rows += _latency_rows(first, second, {"latency_ms": "latency", "end_to_end_ms": "end to end"})
     curves = [
-        {step["records_per_second"]: step for step in curve_rows(search) if not is_lower_bound(step)}
+        {step["records_per_second"]: step for step in curve_steps(search) if not is_lower_bound(step)}
         for search in (first, second)
     ]
     for rate in sorted({*curves[0], *curves[1]}):
@@ -76,11 +76,13 @@ def compare_searches(first: Mapping[str, Any], second: Mapping[str, Any]) -> Com
 
 
 def _margin(search: Mapping[str, Any]) -> float | None:
-    """How far above its result a search has missed a rate, as a fraction; None without a result or a miss."""
+    """Return how far the lowest missed rate is above a search's result, as a fraction; None without a result or a
+    miss.
+    """
     rate = search["records_per_second"]
     if not rate or search["limited_by"] in (Cause.NONE, None):
         return None
-    missed_rates = [step["records_per_second"] for step in curve_rows(search) if step["outcome"] != Outcome.MET]
+    missed_rates = [step["records_per_second"] for step in curve_steps(search) if step["outcome"] != Outcome.MET]
     return min((missed / rate - 1 for missed in missed_rates if missed > rate), default=None)
 
 
@@ -130,7 +132,7 @@ def _ratio(first: float | None, second: float | None) -> float | None:
 
 def _noise(series: Sequence[Mapping[str, Any]]) -> float | None:
     """Twice the standard error of the mean rate, as a fraction; None with fewer than three complete intervals."""
-    rates = [row["records"] / row["elapsed_ms"] for row in series[:-1] if row["elapsed_ms"]]
+    rates = [interval["records"] / interval["elapsed_ms"] for interval in series[:-1] if interval["elapsed_ms"]]
     mean = sum(rates) / len(rates) if rates else 0.0
     if len(rates) < 3 or not mean:
         return None
@@ -165,7 +167,8 @@ def _machine_cautions(first: Mapping[str, Any], second: Mapping[str, Any]) -> li
 
 def _cautions(first: Mapping[str, Any], second: Mapping[str, Any], noises: Sequence[float | None]) -> list[str]:
     cautions = _machine_cautions(first, second)
-    if first.get("measured", "count") != second.get("measured", "count"):  # older results have only been counted
+    # Results of older releases always only counted records.
+    if first.get("measured", "count") != second.get("measured", "count"):
         cautions.append("One run decoded the records and the other only counted them, so they are not comparable.")
     if None in noises:
         cautions.append("Longer runs, or a shorter --reporting-interval, would show how much is noise.")

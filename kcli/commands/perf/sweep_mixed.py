@@ -115,7 +115,7 @@ def sweep(
     writing = Writing(runs * records, record_size, duration_ms=runs * limits.duration_ms, is_compressed=is_compressed)
     room = disk_check.check_room(connection, [topic or OWN_TOPIC], writing)
     topic = topic or _create_topic(connection)
-    rows = list[dict[str, Any]]()
+    run_results = list[dict[str, Any]]()
     failures = list[str]()
     complaints = list[str]()
     stopped: BaseException | None = None
@@ -144,7 +144,7 @@ def sweep(
             latencies = result.stats.latencies
             checks = limits.check(latencies, latencies.records, result.stats.bytes, result.elapsed_ms)
             complaints += [f"{name}: {check.complaint}" for check in checks if not check.met]
-            rows.append(
+            run_results.append(
                 {
                     "compression": codec,
                     "acks": run_acks,
@@ -164,11 +164,13 @@ def sweep(
     data = {
         **json_results.machine_data(),
         "run": _run_data(topic, records, record_size, limits),
-        "runs": rows,
+        "runs": run_results,
     }
     code = stopped.exit_code if isinstance(stopped, Stopped) else 0
-    failed = any(row["failed"] for row in rows)
-    return with_complaints(Report(render.sweep(rows), data, tuple(failures), failed=failed, exit_code=code), complaints)
+    failed = any(run_result["failed"] for run_result in run_results)
+    return with_complaints(
+        Report(render.sweep(run_results), data, tuple(failures), failed=failed, exit_code=code), complaints
+    )
 
 
 @click.command(cls=options.Tool, examples="kcli perf mixed --num-records 100000 --throughput 20000")

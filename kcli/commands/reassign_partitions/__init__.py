@@ -65,7 +65,10 @@ TIMEOUT_MS = 10_000
 
 
 class ReassignRequest(NamedTuple):
-    """The options of Kafka's form. Rates and the timeout are text, since Kafka's tool reads them after connecting."""
+    """The options in Kafka's syntax.
+
+    Rates and the timeout are strings, since Kafka's tool parses them after connecting.
+    """
 
     reassignment_json_file: str
     topic: tuple[str, ...]
@@ -88,7 +91,10 @@ class ReassignRequest(NamedTuple):
 
 
 def check_options(given: Given) -> None:
-    """Check which options go together, in Kafka's order. Unlike there, --generate needs no files."""
+    """Validate the combination of options in the same order as Kafka's tool.
+
+    Unlike there, --generate needs no files.
+    """
     if given.has(BROKERS) and given.has(CONTROLLERS):
         raise Usage("Please don't specify both --bootstrap-server and --bootstrap-controller")
     (action,) = filter(given.has, ACTIONS)

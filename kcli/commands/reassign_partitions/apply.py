@@ -1,4 +1,4 @@
-"""kcli reassign apply: carry out a plan, some partitions at a time."""
+"""kcli reassign apply: execute a plan, some partitions at a time."""
 
 import os
 
@@ -45,6 +45,6 @@ def apply(admin: Admin, file: str, apply_options: ApplyOptions, dry_run: bool, y
 
 
 def _read_plan(name: str) -> ReassignmentPlan:
-    """Read a file, or an entry of the journal."""
+    """Read the plan from a file, or from the journal entry with this id."""
     entry = None if os.path.exists(name) else JOURNAL.get(name)
     return read_plan(name) if entry is None else plan_of(entry)

@@ -1,4 +1,4 @@
-"""--cancel, kcli reassign stop: cancel the reassignments of a plan that are still in progress, or all."""
+"""--cancel, kcli reassign stop: cancel a plan's reassignments that are still in progress, or all reassignments."""
 
 from collections.abc import Collection, Iterable, Mapping
 
@@ -32,8 +32,8 @@ def cancel(
     timeout_ms   how long moves between log directories may take to end
     controllers  whether `admin` is connected to controllers
     """
-    keys = {target.key for target in plan.targets}
-    moves = [move for move in admin.list_partition_reassignments() if move.key in keys]
+    partitions = {target.key for target in plan.targets}
+    moves = [move for move in admin.list_partition_reassignments() if move.key in partitions]
     data, error = _cancel_reassignments(admin, plan, moves, controllers=controllers)
     if error:
         return Report(error, data, failed=True)
@@ -57,8 +57,8 @@ def cancel(
 
 def planned_cancellation(admin: Admin, plan: ReassignmentPlan, *, preserve_throttles: bool) -> Report:
     """The dry run of `cancel`."""
-    keys = {target.key for target in plan.targets}
-    changes = _cancellations(move for move in admin.list_partition_reassignments() if move.key in keys)
+    partitions = {target.key for target in plan.targets}
+    changes = _cancellations(move for move in admin.list_partition_reassignments() if move.key in partitions)
     log_dirs = queries.describe_log_dirs(admin, {broker for _, _, broker in plan.directories})
     statuses = log_dir_statuses(plan.directories, log_dirs)
     changes += _log_dir_cancellations(status.replica for status in statuses if status.moving)
@@ -79,14 +79,16 @@ def _log_dir_cancellations(replicas: Iterable[ReplicaKey]) -> list[str]:
 def _cancel_reassignments(
     admin: Admin, plan: ReassignmentPlan, moves: Iterable[Reassignment], *, controllers: bool
 ) -> tuple[dict[str, object], str]:
-    """Returns the data of the report, and the text about refused partitions, if there are any."""
-    keys = {target.key for target in plan.targets}
-    active = {move.key for move in moves if move.key in keys and (move.adding or move.removing)}
+    """Cancel the plan's active reassignments; return the report data, and the error text for any rejected
+    partitions.
+    """
+    partitions = {target.key for target in plan.targets}
+    active = {move.key for move in moves if move.key in partitions and (move.adding or move.removing)}
     responses = admin.alter_partition_reassignments(dict.fromkeys(sorted(active))) if active else {}
-    refused = {key: refusal for key, refusal in responses.items() if refusal is not None}
+    refused = {partition: refusal for partition, refusal in responses.items() if refusal is not None}
     data: dict[str, object] = {
         "action": "cancel",
-        "cancelled": [render.row_data(key) for key in sorted(active - refused.keys())],
+        "cancelled": [render.partition_data(partition) for partition in sorted(active - refused.keys())],
         "failed": render.refusals_data(refused),
         "logDirMoves": [],
         "clearedThrottles": None,
@@ -94,7 +96,7 @@ def _cancel_reassignments(
     if refused:
         return data, f"{render.not_cancelled(refused)}\n"
     if active:
-        record_cancellation(admin.describe_cluster(controllers=controllers).id, keys)
+        record_cancellation(admin.describe_cluster(controllers=controllers).id, partitions)
     print_result(render.cancelled(active), nl=False, text_only=True)
     return data, ""
 
@@ -116,7 +118,7 @@ def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
     half_stopped = stopping.half_stopped_partitions(admin)
     changes = [f"stop the run {run.id}" for run in runs]
     changes += [*_cancellations(moves), *_log_dir_cancellations(relocating)]
-    changes += [f"restore the order of the replicas of {key}" for key in half_stopped]
+    changes += [f"restore the order of the replicas of {partition}" for partition in half_stopped]
     _warn_of_min_isr(admin, moves)
     if dry_run:
         return dry_runs.report([*changes, "clear the throttles"] if changes else [])
@@ -132,7 +134,7 @@ def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
     lines = [f"  the run {run.id} ends" for run in runs]
     lines += [f"  {move.key} stays on {','.join(map(str, orders[move.key]))}" for move in moves]
     lines += [f"  {replica.key} stays in {path} on broker {replica.broker}" for replica, path in relocating.items()]
-    lines += [f"  {key} gets the former order of its replicas" for key in half_stopped]
+    lines += [f"  {partition} gets the former order of its replicas" for partition in half_stopped]
     topics = {move.topic for move in moves} | {topic for topic, _, _ in relocating}
     subject = confirmation.Subject(admin, topics | {topic for topic, _ in half_stopped})
     confirmation.confirm_plan(lines, "Cancel these reassignments?", yes=yes, subject=subject)
@@ -166,7 +168,7 @@ def _stop_report(
     refused = run.refused_cancellations
     data = {
         "action": "cancel",
-        "cancelled": [render.row_data(key) for key in sorted(cancelled)],
+        "cancelled": [render.partition_data(partition) for partition in sorted(cancelled)],
         "failed": render.refusals_data(refused),
         "logDirMoves": render.log_dir_moves_data(present_directories),
         "clearedThrottles": cleared.data,
@@ -178,14 +180,16 @@ def _stop_report(
         text += f"Restored the order of the replicas of {count_of(len(stop.reordered), 'partition')}.\n"
     text += f"{render.not_cancelled(refused)}\n" if refused else ""
     text += render.unthrottled(cleared.places) if cleared.data else ""
-    # That the order of the replicas could not be restored does not undo a cancellation.
-    reasons = {key: reason for key, reason in run.state.failed.items() if key not in refused}
+    # A failure to restore the order of the replicas does not undo a cancellation.
+    reasons = {partition: reason for partition, reason in run.state.failed.items() if partition not in refused}
     unstopped = {
-        key: reason for key, reason in reasons.items() if key not in run.cancelled or key in run.state.cancelling
+        partition: reason
+        for partition, reason in reasons.items()
+        if partition not in run.cancelled or partition in run.state.cancelling
     }
     notes = [
         *render_runs.skipped_partitions(run.decision.skipped),
-        *render_runs.failures({key: reasons[key] for key in reasons.keys() - unstopped.keys()}),
+        *render_runs.failures({partition: reasons[partition] for partition in reasons.keys() - unstopped.keys()}),
         *cleared.notes,
     ]
     failures = (*render_runs.failures(unstopped), *cleared.remaining)

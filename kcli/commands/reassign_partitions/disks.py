@@ -102,17 +102,19 @@ def _read_directories(
 
 
 def _check_snapshot(cluster: ClusterLayout, brokers: Iterable[int]) -> None:
-    """Refuse a snapshot that does not tell where the replicas of these brokers are, or how large they are."""
+    """Reject a snapshot that lacks the log directories or the sizes of these brokers' replicas."""
     log_dirs = {broker: cluster.layout.log_dirs[broker] or () for broker in brokers}
     stored = replica_sizes(log_dirs)
     # The replicas in an offline directory are listed nowhere.
-    online = {broker for broker, directories in log_dirs.items() if not any(row.error_code for row in directories)}
+    online = {
+        broker for broker, directories in log_dirs.items() if not any(directory.error_code for directory in directories)
+    }
     complete = {broker for broker in online if len(log_dirs[broker]) > 1}
-    for key, replicas in cluster.layout.partitions.items():
+    for partition, replicas in cluster.layout.partitions.items():
         for broker in complete.intersection(replicas):
-            if (*key, broker) not in stored or key not in cluster.layout.sizes:
-                field = "directories" if (*key, broker) not in stored else "bytes"
-                message = f"The snapshot has no '{field}' for {key}, which is on broker {broker}"
+            if (*partition, broker) not in stored or partition not in cluster.layout.sizes:
+                field = "directories" if (*partition, broker) not in stored else "bytes"
+                message = f"The snapshot has no '{field}' for {partition}, which is on broker {broker}"
                 raise Failure(message, SNAPSHOT_ADVICE)
 
 
@@ -127,15 +129,15 @@ def _show_and_execute(
     cordons: Cordons = NO_CORDONS,
     notes: Sequence[str] = (),
 ) -> Report:
-    # A log that no partition has is about to be deleted.
+    # A log that is not among its partition's replicas is about to be deleted.
     moves = [move for move in moves if move.broker in cluster.layout.partitions.get(move.key, ())]
     destinations = defaultdict[TopicPartition, dict[int, str]](dict)
     for move in moves:
         destinations[move.key][move.broker] = move.destination
-    former = {key: cluster.layout.partitions[key] for key in destinations}
+    former = {partition: cluster.layout.partitions[partition] for partition in destinations}
     targets = tuple(
-        TargetReplicas(*key, replicas, tuple(destinations[key].get(broker, ANY) for broker in replicas))
-        for key, replicas in former.items()
+        TargetReplicas(*partition, replicas, tuple(destinations[partition].get(broker, ANY) for broker in replicas))
+        for partition, replicas in former.items()
     )
     order = order_by_disks(
         targets, former, cluster.layout.sizes, cluster.layout.log_dirs, cluster.layout.policy.max_disk
@@ -159,7 +161,7 @@ def _show_and_execute(
     print_result(_preview_text(title, _costs(copies, apply_options), changes), nl=False, text_only=True)
     spaces = {(change.broker, change.path): change.spaces[-1] for change in changes if change.spaces}
     warnings = [*full_disk_warnings(spaces, cluster.layout.policy.max_disk)]
-    # A run warns by itself, with the present write rates.
+    # An executed plan prints its own warnings, with the current write rates.
     if apply_options.fixed_rate and not plan_options.is_carried_out:
         warnings += throttle_warnings(copies, apply_options.fixed_rate)
     for line in (*notes, *(f"Warning: {warning}" for warning in warnings)):
@@ -189,7 +191,7 @@ def _directory_changes(
         for directory in (directory for directory in directories if not directory.error_code):
             key = (broker, directory.path)
             count = len(directory.replicas)
-            size = sum(row.size for row in directory.replicas)
+            size = sum(replica.size for replica in directory.replicas)
             space = spaces.get(key)
             change = DirectoryChange(
                 *key,

@@ -17,7 +17,7 @@ from kcli.report import Report
 
 
 def end_demotions(admin: Admin | None, brokers: frozenset[int], plan_options: PlanOptions) -> Report:
-    """Give brokers their previous place among the replicas, and elect them where that is the first."""
+    """Restore demoted brokers to their previous position in the replica lists, and elect them where they come first."""
     admin = _connected(admin, plan_options)
     recorded = maintenance.demotion_entries(demotion.with_original_orders(policy.demotions(admin.cluster_id())))
     demotions = {broker: recorded.get(broker, []) for broker in brokers}
@@ -48,7 +48,7 @@ def end_demotions(admin: Admin | None, brokers: frozenset[int], plan_options: Pl
 
 
 def end_drains(admin: Admin | None, places: Cordons, plan_options: PlanOptions) -> Report:
-    """Remove the cordons of these places, and let plans use them again. No replica moves."""
+    """Remove the cordons from these brokers or log directories, and let plans use them again. No replica moves."""
     admin = _connected(admin, plan_options)
     recorded = policy.drain_entries(admin.cluster_id())
     drains = [

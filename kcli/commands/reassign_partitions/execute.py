@@ -28,11 +28,11 @@ from kcli.report import Report
 class ExecuteOptions(NamedTuple):
     """The options of --execute.
 
-    throttle, log_dir_throttle  bytes per second; negative: do not change the settings
+    throttle, log_dir_throttle  bytes per second; negative: do not change the configs
     timeout_ms                  how long moves between log directories may take to start
-    additional                  also while other reassignments are in progress
-    allow_factor_change         also if the replication factor changes
-    force                       also if the plan is for another cluster, or the cluster has changed since
+    additional                  proceed even while other reassignments are in progress
+    allow_factor_change         proceed even if the replication factor changes
+    force                       proceed even if the plan is for another cluster, or the cluster has changed since
     dry_run                     only check the plan, and show its moves
     """
 
@@ -46,7 +46,7 @@ class ExecuteOptions(NamedTuple):
 
 
 def execute(admin: Admin, plan: ReassignmentPlan, options: ExecuteOptions) -> Report:
-    """Execute a plan, in the steps of Kafka's tool. After a failure, the steps before it stay done."""
+    """Execute a plan in the same steps as Kafka's tool. If a step fails, the earlier steps are not undone."""
     checks.check_plan(plan)
     if not options.dry_run:
         guard.approve_change()  # it may wait for the user, so the cluster is read afterwards
@@ -91,7 +91,7 @@ def execute(admin: Admin, plan: ReassignmentPlan, options: ExecuteOptions) -> Re
         if earlier is None and (not is_sent or is_rejection(failure)):
             _withdraw(admin, entry, plan, claims)
         raise
-    refused = {key: refusal for key, refusal in responses.items() if refusal is not None}
+    refused = {partition: refusal for partition, refusal in responses.items() if refusal is not None}
     if earlier is None and len(refused) == len(responses) and all(map(is_rejection, refused.values())):
         entry = _withdraw(admin, entry, plan, claims)
     data = {
@@ -99,7 +99,7 @@ def execute(admin: Admin, plan: ReassignmentPlan, options: ExecuteOptions) -> Re
         "clusterId": cluster.id,
         "journal": entry,
         "current": render.document(current),
-        "started": [render.row_data(key) for key in sorted(responses) if key not in refused],
+        "started": [render.partition_data(partition) for partition in sorted(responses) if partition not in refused],
         "failed": render.refusals_data(refused),
         "throttle": rate,
         "logDirThrottle": options.log_dir_throttle if options.log_dir_throttle >= 0 else None,
@@ -121,7 +121,10 @@ def execute(admin: Admin, plan: ReassignmentPlan, options: ExecuteOptions) -> Re
 def _earlier_attempt(
     plan: ReassignmentPlan, entry: RecordedReassignment, moves: Iterable[Reassignment]
 ) -> RecordedReassignment | None:
-    """The entry of an --execute of this plan whose moves have begun. Only that one has the replicas from before."""
+    """Return the journal entry of an earlier --execute of this plan whose moves have begun, or None.
+
+    Only that entry has the original replica assignment.
+    """
     earlier = resumed_entry(journal.recent_entries(entry.cluster_id), plan, None)
     if earlier is None or earlier.action != "execute" or len(earlier.plan) != len(plan.targets):
         return None
@@ -149,7 +152,7 @@ def _check_fit(
 
 
 def _warn_of_full_disks(plan: ReassignmentPlan, replicas: Mapping[TopicPartition, Replicas], log_dirs: LogDirs) -> None:
-    """Like Kafka's tool, --execute starts all moves at once, whatever room there is."""
+    """Warn if starting all moves at once could overfill a disk. Like Kafka's tool, --execute starts them regardless."""
     spaces = disk_order.disk_spaces(log_dirs)
     max_disk = plan.max_disk or MAX_DISK
     sizes = {replica.key: size for replica, size in sorted(replica_sizes(log_dirs).items(), key=itemgetter(1))}
@@ -164,7 +167,9 @@ def _warn_of_full_disks(plan: ReassignmentPlan, replicas: Mapping[TopicPartition
 
 
 def _former_targets(current: Iterable[TargetReplicas], moves: Iterable[Reassignment]) -> tuple[TargetReplicas, ...]:
-    """The targets of a rollback: the present replicas, without those that a reassignment is only adding."""
+    """Return the assignment to roll back to: the current replicas, without those that a reassignment is still
+    adding.
+    """
     before = {move.key: replicas_if_cancelled(move) for move in moves}
     return tuple(
         TargetReplicas(*target.key, before[target.key], (ANY,) * len(before[target.key]))
@@ -180,7 +185,10 @@ def _throttle_values(
     replicas: Mapping[TopicPartition, Replicas],
     options: ExecuteOptions,
 ) -> dict[ConfigKey, str]:
-    """The throttles that Kafka's tool sets. They cover all moves in progress, and replace the lists of their topics."""
+    """Return the throttle configs that Kafka's tool sets.
+
+    They cover all moves in progress, and replace topics' replica lists.
+    """
     values = dict[ConfigKey, str]()
     if options.throttle >= 0:
         routes = throttles.replication_routes(moves, plan.targets, replicas)
@@ -214,7 +222,10 @@ def _set_throttles(
 
 
 def _withdraw(admin: Admin, entry: str | None, plan: ReassignmentPlan, claims: Claims) -> str | None:
-    """Restore the throttles of a reassignment that has not started. Returns its entry, if that stays for some."""
+    """Restore the throttles after a reassignment failed to start.
+
+    Return its journal entry if some remain set, else None.
+    """
     if claims:
         try:
             cleared = release(admin, claims, {target.key for target in plan.targets})

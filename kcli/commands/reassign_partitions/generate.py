@@ -38,7 +38,7 @@ def generate(
     document = None
     if topics_file is not None:
         document = read_document(topics_file, "topics-to-move", NOT_JSON, is_valid_topics_document)
-    chosen_brokers = None if broker_list is None else assignment.parse_broker_list(broker_list)
+    selected_brokers = None if broker_list is None else assignment.parse_broker_list(broker_list)
     if topic_names:
         topics = queries.describe_topics(admin, topic_names)
     elif document is None:
@@ -50,10 +50,10 @@ def generate(
     require_replicas(topics, "kcli cannot plan a reassignment")
     replicas = replicas_by_partition(topics)
     cluster = admin.describe_cluster()
-    for broker in sorted({*(chosen_brokers or ())} - {broker.id for broker in cluster.brokers}):
+    for broker in sorted({*(selected_brokers or ())} - {broker.id for broker in cluster.brokers}):
         print_message(f"Broker {broker} is not used: it is not in the cluster, or not alive.")
     log_dirs = queries.log_dirs_of_replicas(admin, cluster, replicas.values())
-    brokers = assignment.usable_brokers(cluster.brokers, chosen_brokers, rack_aware=rack_aware)
+    brokers = assignment.usable_brokers(cluster.brokers, selected_brokers, rack_aware=rack_aware)
     proposed = tuple(sorted(assignment.propose(topics, brokers, random.Random(seed).randrange)))
     current = current_targets(proposed, replicas, log_dirs)
     if plan_file is not None:

@@ -1,4 +1,4 @@
-"""kcli reassign drain, set-rf, balance, place: what each of them plans. `planning.py` does the rest."""
+"""The planning logic of kcli reassign drain, set-rf, balance and place. `planning.py` does the rest."""
 
 from collections.abc import Iterator
 from typing import NamedTuple
@@ -59,7 +59,9 @@ PLACE_EXAMPLES = """
 
 
 def _parse_places(context: click.Context, parameter: click.Parameter, words: tuple[str, ...]) -> Cordons:
-    """The directories to empty, by broker; ALL_LOG_DIRS for a whole one."""
+    """Parse BROKER[:DIRECTORY] arguments into the directories to drain by broker, with ALL_LOG_DIRS for a whole
+    broker.
+    """
     places: dict[int, tuple[str, ...]] = {}
     for word in words:
         number, colon, path = word.partition(":")
@@ -156,7 +158,9 @@ class BalanceRequest(NamedTuple):
     def make_moves(self, layout: ReplicaLayout) -> Moves:
         topics = self.scope.topics(layout)
         if self.by == "replicas":
-            partitions = {key: row for key, row in layout.partitions.items() if key.topic in topics}
+            partitions = {
+                partition: replicas for partition, replicas in layout.partitions.items() if partition.topic in topics
+            }
             balance_counts = equal_counts.balance_leaders if self.leaders_only else equal_counts.balance
             return balance_counts(layout._replace(partitions=partitions))
         with ProgressLine() as progress:
@@ -170,7 +174,9 @@ class BalanceRequest(NamedTuple):
             )
 
     def must_lead(self, layout: ReplicaLayout) -> Iterator[TopicPartition]:
-        """Balanced leaders are the goal of --leaders-only, and the order of replicas only names the preferred ones."""
+        """Yield the partitions whose preferred replica must be elected for --leaders-only, since reordering alone moves
+        no leader.
+        """
         topics = self.scope.topics(layout) if self.leaders_only else set()
         leaders = layout.brokers.keys() - layout.policy.demoted
         for partition, replicas in layout.partitions.items():

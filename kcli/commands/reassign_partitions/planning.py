@@ -1,4 +1,4 @@
-"""What all planners share: their options, and the way from a cluster or a snapshot to a plan that is carried out."""
+"""Shared by all planners: their options, and the steps from reading a cluster or a snapshot to carrying out a plan."""
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import wraps
@@ -13,7 +13,7 @@ from kcli.client.connection import Connection
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import NO_CORDONS, Cordons, ReassignmentPlan
 from kcli.command_line import dry_runs, options, suggestions
-from kcli.command_line.confirmation import Subject, ask
+from kcli.command_line.confirmation import Subject, prompt_yes_no
 from kcli.command_line.progress import ProgressLine
 from kcli.command_line.prompts import can_prompt
 from kcli.commands.reassign_partitions.plan import snapshots
@@ -132,18 +132,18 @@ class PlanOptions(NamedTuple):
 
 
 class Planner(NamedTuple):
-    """What a command plans.
+    """The command-specific parts of planning a reassignment.
 
-    action           its name in the JSON output
+    action           the command's name in the JSON output
     title            what the plan is for
-    skip_leaderless  leave out, and name, partitions that have no leader to copy from; else the run waits for them
+    skip_leaderless  whether to skip and report partitions that have no leader to copy from, instead of waiting
     explain          sentences about the goals that the plan does not reach
-    cordons          what is cordoned before anything moves
+    cordons          the brokers and directories to cordon before anything moves
     demoted          the brokers that the plan demotes
-    only_reorders    whether the plan copies nothing, so that it is also made while partitions move
-    must_lead        the partitions of the planned layout that their preferred replica must lead in the end
-    on_success       is called when the plan has been applied and its goal is reached
-    restrict         adds options of the command to the policy of a layout
+    only_reorders    whether the plan only reorders replicas, and so may be made while partitions move
+    must_lead        returns the partitions that must end up led by their preferred replica
+    on_success       called when the plan has been applied and its goal is reached
+    restrict         adds the command's options to the policy of a layout
     """
 
     action: str
@@ -198,7 +198,10 @@ def planner_options(body: Callable[..., Report]) -> options.Body:
 
 
 def query_cluster(admin: Admin, window_ms: int | None, *, allows_moves: bool = False) -> PlanInput:
-    """The layout of a cluster. Unless `allows_moves`, it fails while partitions move."""
+    """Query a cluster's layout, sizes and produce rates.
+
+    Unless `allows_moves`, fail if reassignments are in progress.
+    """
     moving = _moving_partitions(admin)
     if moving and not allows_moves:
         raise _moves_in_progress(admin, moving)
@@ -244,7 +247,7 @@ def read_snapshot(path: str) -> PlanInput:
 
 
 def read_cluster(admin: Admin | None, plan_options: PlanOptions, *, allows_moves: bool = False) -> PlanInput:
-    """The cluster or the snapshot that the options name, with their limit for disks."""
+    """Read the cluster, or the snapshot that the options specify, and apply the --max-disk limit to its layout."""
     if admin is None:
         with Wait("the snapshot to be read"):
             source = read_snapshot(str(plan_options.snapshot))
@@ -259,7 +262,7 @@ def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOp
     current, min_isr = read_cluster(admin, plan_options, allows_moves=planner.only_reorders)
     layout = planner.restrict(snapshots.with_added_brokers(current.layout, plan_options.add_brokers))
     if rules_file := plan_options.rules_file:
-        # A sick broker must be demoted also if the rules are out of date.
+        # It must be possible to demote an unhealthy broker even if the rules are out of date.
         if not planner.only_reorders:
             replica_placement.check_rules(layout, rules_file.rules)
         layout = replica_placement.with_rules(layout, rules_file.rules)
@@ -269,7 +272,11 @@ def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOp
     leaderless = current.leaderless & moves.keys() if planner.skip_leaderless else frozenset()
     rejected, rejections = obstacles.rejected_moves(layout, moves)
     failures = (*render_runs.skipped(sorted(leaderless)), *rejections)
-    moves = {key: replicas for key, replicas in moves.items() if key not in leaderless and key not in rejected}
+    moves = {
+        partition: replicas
+        for partition, replicas in moves.items()
+        if partition not in leaderless and partition not in rejected
+    }
     with Wait("a safe order of the moves"):
         order = order_moves(layout, moves)
     order.check(layout.policy.max_disk)
@@ -299,7 +306,7 @@ def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOp
         render_preview.preview_text(planner.title, effects, comparison, notes, throttle), nl=False, text_only=True
     )
 
-    former = {key: layout.partitions[key] for key in moves}
+    former = {partition: layout.partitions[partition] for partition in moves}
     plan = ReassignmentPlan(order.targets, current.cluster_id, former, planner.cordons, demoted=planner.demoted)
     data = {"action": planner.action, "preview": render_preview.preview_data(effects, comparison, notes)}
     elections = set[TopicPartition]()
@@ -331,9 +338,9 @@ def write_and_execute(
     elections: frozenset[TopicPartition] = frozenset(),
     on_success: Callable[[], None] = lambda: None,
 ) -> Report:
-    """Do what the options say with a plan whose effects have been shown.
+    """Write a previewed plan to a file, carry it out, or neither, as the options specify.
 
-    elections  the partitions outside the plan whose preferred replica has to take over
+    elections  the partitions outside the plan whose preferred replica must be elected
     """
     new_cordons = cordons.additions(admin, plan.cordons) if admin else []
     for change in new_cordons:
@@ -372,7 +379,7 @@ def write_and_execute(
 
 
 def _pending_elections(admin: Admin, planner: Planner, planned_layout: ReplicaLayout) -> set[TopicPartition]:
-    """The partitions whose preferred replica has to take over, and does not lead now."""
+    """Return the partitions whose preferred replica must become the leader, and is not the leader yet."""
     purpose = EndState(demoted=frozenset(planner.demoted), leaders=frozenset(planner.must_lead(planned_layout)))
     if not (purpose.demoted or purpose.leaders):
         return set()
@@ -385,22 +392,24 @@ def _pending_elections(admin: Admin, planner: Planner, planned_layout: ReplicaLa
 
 
 def _rates_of_copies(admin: Admin, layout: ReplicaLayout, moves: Moves) -> dict[TopicPartition, int]:
-    """What is written now to the partitions that get new replicas."""
-    keys = [key for key, replicas in moves.items() if {*replicas} - {*layout.partitions[key]}]
-    leaders = leaders_by_partition(admin.describe_topics(sorted({topic for topic, _ in keys}))) if keys else {}
-    return current_write_rates(admin, {key: leaders.get(key) for key in keys})
+    """Return the current produce rates of the partitions that get new replicas."""
+    partitions = [partition for partition, replicas in moves.items() if {*replicas} - {*layout.partitions[partition]}]
+    leaders = (
+        leaders_by_partition(admin.describe_topics(sorted({topic for topic, _ in partitions}))) if partitions else {}
+    )
+    return current_write_rates(admin, {partition: leaders.get(partition) for partition in partitions})
 
 
 def _is_confirmed(admin: Admin, plan: ReassignmentPlan, plan_options: PlanOptions) -> bool:
     if not plan_options.is_carried_out:
         return False
-    return plan_options.yes or ask(
+    return plan_options.yes or prompt_yes_no(
         "\nApply this plan?", subject=Subject(admin, {target.topic for target in plan.targets})
     )
 
 
 def _next_step(plan_options: PlanOptions) -> str:
-    """How a plan that was only shown can be carried out."""
+    """Return advice on how to carry out a plan that was only previewed."""
     if plan_options.plan_file is None:
         is_real = plan_options.snapshot is None and not plan_options.add_brokers
         return f"\n{render_preview.DRY_RUN if is_real else render_preview.WHAT_IF}\n"

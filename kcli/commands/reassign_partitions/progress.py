@@ -1,4 +1,4 @@
-"""The progress of reassignments in progress, whoever has started them, for `list` and `verify`."""
+"""Measures the progress of ongoing reassignments, including those of other tools, for `list` and `verify`."""
 
 from collections.abc import Collection, Sequence
 
@@ -14,9 +14,9 @@ from kcli.reassignments.plan.progress import ProgressMeter, sizes_at
 
 
 class MovesProgress:
-    """Measures the moves that each call names. A move that an earlier call has named and a later one has not is done.
+    """Measures the progress of reassignments over repeated calls. A move that disappears between calls counts as done.
 
-    partitions  those of a plan, which count as done unless they move
+    partitions  a plan's partitions, which count as done unless they are moving
     """
 
     def __init__(self, admin: Admin, partitions: Collection[TopicPartition] = ()) -> None:
@@ -26,7 +26,10 @@ class MovesProgress:
         self.problem: str | None = None
 
     def measure(self, moves: Sequence[Reassignment], now_ms: int) -> PlanProgress | None:
-        """None if the sizes are unknown, and `problem` says why. Listing moves takes fewer permissions than this."""
+        """Return the progress of `moves`, or None if their sizes cannot be read, with the reason in `problem`.
+
+        Reading sizes takes more permissions than listing moves.
+        """
         try:
             with self._admin.within(queries.QUERY_TIMEOUT_MS):
                 return self._measure(moves, now_ms)

@@ -1,4 +1,4 @@
-"""kcli reassign history, rollback, unthrottle: earlier reassignments, their undo, and throttles that they left."""
+"""kcli reassign history, rollback, unthrottle: list and undo earlier reassignments, and clear leftover throttles."""
 
 import click
 
@@ -48,7 +48,10 @@ def rollback(admin: Admin, entry: str | None, apply_options: ApplyOptions, dry_r
 
 
 def plan_rollback(cluster_id: str | None, entry_id: str | None) -> tuple[ReassignmentPlan, Task]:
-    """The plan that undoes an entry, by default the last one. For a rollback, that is its own plan again."""
+    """Return the plan that undoes a journal entry, by default the last.
+
+    If that entry is a rollback, its plan is resumed.
+    """
     entry = undone = JOURNAL.find(entry_id, cluster_id)
     title = "Go back to before the last reassignment" if entry_id is None else f"Go back to before {entry_id}"
     if entry.action == "rollback" and (entry_id is None or entry.outcome != "done"):

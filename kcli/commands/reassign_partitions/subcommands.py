@@ -1,4 +1,4 @@
-"""The sub-commands in addition to the options of Kafka's tool. Modules are imported when used, to save time."""
+"""The sub-commands that kcli adds to Kafka's tool. Their modules are imported on demand, to save startup time."""
 
 from kcli.command_line.lazy_subcommands import LazySubcommands
 

@@ -1,4 +1,4 @@
-"""kcli reassign throttle: change the rate of the moves in progress, whoever has started them."""
+"""kcli reassign throttle: change the rate of the moves in progress, even if another tool started them."""
 
 from collections.abc import Iterable
 
@@ -41,14 +41,14 @@ def throttle(admin: Admin, rate: str, dry_run: bool) -> Report:
     bytes_per_s = _parse_positive_rate(rate)
     moves = admin.list_partition_reassignments()
     relocating = log_dir_moves_in_progress(admin)
-    moving_keys = {replica.key for replica in relocating} | {move.key for move in moves}
-    count = len(moving_keys)
+    moving_partitions = {replica.key for replica in relocating} | {move.key for move in moves}
+    count = len(moving_partitions)
     routes = replication_routes(moves, (), {})
     cluster = admin.describe_cluster()
     alive = {broker.id for broker in cluster.brokers}
-    # A run has moments in which its last moves have ended, and the next have not begun. Their lists are still there.
+    # Between two batches of a run, no moves are in progress, but the throttled replica lists are still set.
     brokers = brokers_on(routes) if count else throttles.listed_brokers(admin)
-    unfinished = journal.unfinished_entry(cluster.id, moving_keys)
+    unfinished = journal.unfinished_entry(cluster.id, moving_partitions)
     entries = live_entry.running_entries(cluster.id) or ([unfinished] if unfinished else [])
     if not (count or brokers or entries):
         raise Failure("No reassignment is in progress", "To throttle a new one, start it with --throttle.")
@@ -70,7 +70,10 @@ def throttle(admin: Admin, rate: str, dry_run: bool) -> Report:
 def _record_throttle(
     entries: Iterable[RecordedReassignment], values: ThrottleConfigs, configs: ThrottleConfigs, bytes_per_s: int
 ) -> None:
-    """The entries change first, since a run sets its rate again. They own the new throttle, and restore the old."""
+    """Record the new throttle in the journal entries, before it is set, since a run reapplies its recorded rate.
+
+    The entries then own the new throttle, and restore the previous throttle at the end.
+    """
     for entry in entries:
         guard.approve_change()
         earlier = unreleased_claims(journal.recent_entries(entry.cluster_id))

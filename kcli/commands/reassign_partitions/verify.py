@@ -84,7 +84,11 @@ def verify(admin: Admin, plan: ReassignmentPlan, options: VerifyOptions) -> Repo
         "clearedThrottles": cleared.data,
     }
     exit_code = SUCCESS if status.is_done or not options.strict else IN_PROGRESS if status.is_moving else FAILED
-    missing = [TopicPartition(row.topic, row.partition) for row in status.partitions if not row.replicas]
+    missing = [
+        TopicPartition(partition.topic, partition.partition)
+        for partition in status.partitions
+        if not partition.replicas
+    ]
     return Report(
         "", data, (*render.missing_partitions(missing), *cleared.remaining), exit_code=exit_code, advice=advice
     )
@@ -120,12 +124,14 @@ def list_reassignments(admin: Admin, *, controllers: bool, watch: bool) -> Repor
 
 def _status(admin: Admin, plan: ReassignmentPlan) -> PlanStatus:
     moves = admin.list_partition_reassignments()
-    moves_by_key = {move.key: move for move in moves}
-    topics = sorted({target.topic for target in plan.targets if target.key not in moves_by_key})
+    moves_by_partition = {move.key: move for move in moves}
+    topics = sorted({target.topic for target in plan.targets if target.key not in moves_by_partition})
     replicas = replicas_by_partition(admin.describe_topics(topics)) if topics else {}
     log_dirs = queries.describe_log_dirs(admin, {broker for _, _, broker in plan.directories})
     return PlanStatus(
-        partition_statuses(plan.targets, moves_by_key, replicas), log_dir_statuses(plan.directories, log_dirs), moves
+        partition_statuses(plan.targets, moves_by_partition, replicas),
+        log_dir_statuses(plan.directories, log_dirs),
+        moves,
     )
 
 
@@ -156,8 +162,8 @@ def _unknown_progress(progress: MovesProgress, moves: Sequence[Reassignment]) ->
 
 
 def _copy_progress(admin: Admin, plan: ReassignmentPlan, status: PlanStatus) -> CopyProgress:
-    """How much the reassignments of the plan have copied."""
-    keys = {target.key for target in plan.targets}
-    moves = [move for move in status.moves if move.key in keys]
+    """Return how much data the plan's reassignments have copied."""
+    partitions = {target.key for target in plan.targets}
+    moves = [move for move in status.moves if move.key in partitions]
     topics = admin.describe_topics(sorted({move.topic for move in moves})) if moves else ()
     return queries.measure_copies(admin, moves, leaders_by_partition(topics))

@@ -33,7 +33,7 @@ EXAMPLES = """
 """
 PURPOSE = "Validate that all replicas for a set of topics have the same data."
 NO_TOPICS = "No topics found. [topics-include] if specified, is either filtering out all topics or there is no topic."
-# The most that is read from one broker at a time.
+# The maximum number of bytes to read from one broker at a time.
 MAX_FETCH_BYTES = 64 << 20
 Offsets = dict[TopicPartition, int]
 Replicas = Mapping[TopicPartition, tuple[int, ...]]
@@ -51,9 +51,11 @@ class VerificationRequest(NamedTuple):
     rounds: int | None
 
 
-def check_options(given: Given) -> None:
-    given.forbid("once", "rounds")
-    if (given.values("output") or ["text"])[-1] != "text" and not (given.has("once") or given.has("rounds")):
+def check_options(given_options: Given) -> None:
+    given_options.forbid("once", "rounds")
+    if (given_options.values("output") or ["text"])[-1] != "text" and not (
+        given_options.has("once") or given_options.has("rounds")
+    ):
         raise Usage("--output cannot be used with an endless run", "Add --once or --rounds N.")
 
 
@@ -172,49 +174,51 @@ def _replicas(admin: Admin, expression: str) -> dict[TopicPartition, tuple[int, 
     }
     if not replicas:
         raise Failure(NO_TOPICS)
-    return {key: replicas[key] for key in partition_order(replicas)}
+    return {partition: replicas[partition] for partition in partition_order(replicas)}
 
 
 def _is_compacted(admin: Admin, topic: str) -> bool:
-    """False also if this user may not see the topic's configs."""
+    """Return whether a topic is compacted; False if the user may not describe its configs."""
     resource = ConfigResource("topic", topic)
     configs = admin.describe_configs([resource], ["cleanup.policy"])[resource]
     return not isinstance(configs, Refused) and any("compact" in (config.value or "") for config in configs)
 
 
 def _offsets(admin: Admin, partitions: Collection[TopicPartition], since_ms: int) -> Offsets:
-    """The offset of each partition at a time; its end if no record is so new. Raises Failure."""
-    answers = admin.list_offsets(dict.fromkeys(partitions, since_ms))
+    """Return each partition's offset at a timestamp, or its end offset if no record is that new. Raises Failure."""
+    positions = admin.list_offsets(dict.fromkeys(partitions, since_ms))
     offsets: Offsets = {}
-    for key in partitions:
-        position = answers[key]
+    for partition in partitions:
+        position = positions[partition]
         if isinstance(position, Refused):
-            raise Failure(f"{key}: {position.message}", position.advice)
-        offsets[key] = position.offset
-    without_record = [key for key, offset in offsets.items() if offset < 0]
+            raise Failure(f"{partition}: {position.message}", position.advice)
+        offsets[partition] = position.offset
+    without_record = [partition for partition, offset in offsets.items() if offset < 0]
     return offsets | (_offsets(admin, without_record, LATEST) if without_record else {})
 
 
 def _compare(
     admin: Admin, replicas: Replicas, offsets: Offsets, ends: Offsets, *, max_bytes: int, wait_ms: int
 ) -> Iterator[BatchDifference]:
-    """Read and compare a piece of each replica, and update `offsets` and `ends`."""
+    """Fetch and compare the next batches of each replica, and update `offsets` and `ends`."""
     size = max(1, MAX_FETCH_BYTES // max(1, max_bytes))
     partitions = list(offsets)
-    for keys in (partitions[start : start + size] for start in range(0, len(partitions), size)):
-        pieces: dict[TopicPartition, list[ReplicaBatches]] = {key: [] for key in keys}
-        for broker in sorted({broker for key in keys for broker in replicas[key]}):
-            to_read = {key: offsets[key] for key in keys if broker in replicas[key]}
-            for key, answer in admin.read_replicas(broker, to_read, most_bytes=max_bytes, wait_ms=wait_ms).items():
-                if isinstance(answer, Refused):
-                    raise Failure(f"{key} on broker {broker}: {answer.message}", answer.advice)
-                pieces[key].append(_batches(broker, answer))
+    for chunk in (partitions[start : start + size] for start in range(0, len(partitions), size)):
+        pieces: dict[TopicPartition, list[ReplicaBatches]] = {partition: [] for partition in chunk}
+        for broker in sorted({broker for partition in chunk for broker in replicas[partition]}):
+            to_read = {partition: offsets[partition] for partition in chunk if broker in replicas[partition]}
+            for partition, result in admin.read_replicas(
+                broker, to_read, most_bytes=max_bytes, wait_ms=wait_ms
+            ).items():
+                if isinstance(result, Refused):
+                    raise Failure(f"{partition} on broker {broker}: {result.message}", result.advice)
+                pieces[partition].append(_batches(broker, result))
             # Only the first broker waits for new records.
             wait_ms = 0
-        for key, rows in pieces.items():
-            comparison = plan.compare(key, rows)
-            ends[key] = max(ends[key], *(row.high_watermark for row in rows))
-            offsets[key] = offsets[key] if comparison.next_offset is None else comparison.next_offset
+        for partition, replica_batches in pieces.items():
+            comparison = plan.compare(partition, replica_batches)
+            ends[partition] = max(ends[partition], *(replica.high_watermark for replica in replica_batches))
+            offsets[partition] = offsets[partition] if comparison.next_offset is None else comparison.next_offset
             yield from comparison.differences
 
 

@@ -1,4 +1,4 @@
-"""Comparing the replicas of a partition, as far as all of them were read. Source: ReplicaVerificationTool."""
+"""Compares the replicas of a partition, up to the offset to which all were read. Source: ReplicaVerificationTool."""
 
 from collections.abc import Mapping, Sequence
 
@@ -7,10 +7,12 @@ from kcli.client.model.replicas import BatchComparison, BatchDifference, Largest
 
 
 def compare(partition: TopicPartition, pieces: Sequence[ReplicaBatches]) -> BatchComparison:
-    """Compare pieces that start at the same offset: the batches that all have below their high watermarks."""
-    rows = [[batch for batch in piece.batches if batch.last_offset < piece.high_watermark] for piece in pieces]
+    """Compare replicas' batches, fetched from the same offset, as far as all have them below their high watermarks."""
+    committed_batches = [
+        [batch for batch in piece.batches if batch.last_offset < piece.high_watermark] for piece in pieces
+    ]
     next_offset, differences = None, list[BatchDifference]()
-    for batches in zip(*rows, strict=False):
+    for batches in zip(*committed_batches, strict=False):
         for piece, batch in zip(pieces[1:], batches[1:], strict=True):
             if (batch.last_offset, batch.checksum) != (batches[0].last_offset, batches[0].checksum):
                 replicas = (pieces[0].replica, piece.replica)
@@ -22,6 +24,6 @@ def compare(partition: TopicPartition, pieces: Sequence[ReplicaBatches]) -> Batc
 
 
 def lag(offsets: Mapping[TopicPartition, int], ends: Mapping[TopicPartition, int]) -> LargestLag:
-    """The largest lag; of several equal ones the first, in the order of `offsets`."""
-    lags = (LargestLag(ends[key] - offset, key, offset) for key, offset in offsets.items())
+    """Return the largest lag of any partition; on a tie, the first in the order of `offsets`."""
+    lags = (LargestLag(ends[partition] - offset, partition, offset) for partition, offset in offsets.items())
     return max(lags, key=lambda lag: lag.records)

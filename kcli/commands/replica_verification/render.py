@@ -35,7 +35,7 @@ def lag(lag: LargestLag, partitions: int) -> str:
 
 
 def data(partitions: int, lag: LargestLag, differences: Sequence[BatchDifference]) -> dict[str, object]:
-    """For --output json."""
+    """Return the result of a verification as data for --output json."""
     return {
         "partitions": partitions,
         "maxLag": lag.records,

@@ -1,4 +1,4 @@
-"""kcli schemas: the subjects of a schema registry: Confluent's, Karapace, Apicurio, or that of a local cluster."""
+"""kcli schemas: manage the subjects of a schema registry (Confluent, Karapace, Apicurio, or a local cluster's)."""
 
 import click
 

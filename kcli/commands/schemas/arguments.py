@@ -26,7 +26,7 @@ Readable = RegistryClient | FolderReader
 
 
 class SchemaFile(NamedTuple):
-    """A schema file with its references as they were typed. If `type` is None, it follows from the file."""
+    """A schema file with its references as they were typed. If `type` is None, it is detected from the file."""
 
     path: str
     type: str | None
@@ -39,7 +39,7 @@ def registry(body: Callable[..., object]) -> options.Body:
 
 
 def registry_or_folder(body: Callable[..., object]) -> options.Body:
-    """As `registry`, for subcommands to which the schemas of a clone are enough; the body gets a Readable."""
+    """Like `registry`, for subcommands that also work with a clone's schema directory; the body gets a Readable."""
     return _with_registry(body, readable_registry)
 
 
@@ -78,7 +78,7 @@ def _check_subject(ctx: click.Context, param: click.Parameter, name: str | None)
 
 
 def version(option: str, help_text: str) -> options.Decorator:
-    """The body gets a number, LATEST, or None."""
+    """Add a schema version option; the body gets a number, LATEST, or None."""
     return click.option(
         option, metavar="N", help=help_text, callback=lambda ctx, param, text: plan.parse_version(option, text)
     )
@@ -141,7 +141,7 @@ def _reference(registry: Readable, context: str, name: str, subject: str, versio
 
 
 def latest_version(registry: Readable, subject: str) -> SchemaVersion | None:
-    """None: the subject does not exist, or was deleted."""
+    """Return the subject's latest version, or None if the subject does not exist or was deleted."""
     try:
         return registry.version(subject, LATEST)
     except RegistryRefused as refusal:
@@ -151,7 +151,7 @@ def latest_version(registry: Readable, subject: str) -> SchemaVersion | None:
 
 
 def active_versions(registry: Readable, subject: str) -> list[int]:
-    """Those that are not deleted."""
+    """Return the subject's versions that are not soft-deleted."""
     try:
         return registry.versions(subject)
     except RegistryRefused as refusal:

@@ -151,13 +151,13 @@ def delete(
 
 
 def _refuse_if_referenced(registry: RegistryClient, subject: str, deletion: plan.Deletion, *, is_whole: bool) -> None:
-    """The registry would refuse, too, but not say who refers to it. Raises Setup."""
+    """Raise Setup if other schemas refer to the versions. The registry would also reject this, but not list them."""
     context = qualified(context_of(subject), "")
     for number in deletion.active:
         try:
             ids = registry.referring_ids(subject, number)
         except RegistryRefused as refusal:
-            if refusal.status == NOT_FOUND:  # this registry does not tell
+            if refusal.status == NOT_FOUND:  # this registry does not report references
                 return
             raise
         users = [user for schema_id in ids for user in registry.subjects_of_id(schema_id, context)]

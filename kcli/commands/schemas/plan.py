@@ -23,7 +23,7 @@ _TYPES_OF_ONE_FORMAT = {
 
 
 class Deletion(NamedTuple):
-    """The versions to delete: the `active` ones, and the `hidden` ones, which are softly deleted already."""
+    """The versions to delete: `active` versions, and `hidden` versions, which are already soft-deleted."""
 
     active: list[int]
     hidden: list[int]
@@ -54,7 +54,9 @@ def parse_reference(text: str) -> tuple[str, str, int | str]:
 
 
 def guess_type(path: str, text: str, subject_type: str | None) -> str:
-    """By the file's name, its content, or the subject's latest version; else Avro, as with registries."""
+    """Guess a schema's type from the file's name, its content, or the subject's type; default to Avro, like
+    registries.
+    """
     if path.lower().endswith(".avsc"):
         return AVRO
     if path.lower().endswith(".proto") or _PROTOBUF_START.search(text):
@@ -70,7 +72,7 @@ def guess_type(path: str, text: str, subject_type: str | None) -> str:
 
 
 def used_references(previous: Schema, text: str) -> list[Reference]:
-    """The references of the previous version that a new text still names. An Avro type may lack its namespace there."""
+    """Return the previous version's references that the new schema text still uses, even without an Avro namespace."""
 
     def is_used(name: str) -> bool:
         if previous.type != AVRO:
@@ -90,7 +92,7 @@ def matching(subjects: Collection[str], pattern: str | None) -> list[str]:
 
 
 def did_you_mean(subject: str, subjects: Collection[str]) -> str | None:
-    """A topic's name is a frequent mistake."""
+    """Suggest a subject. A frequent mistake is a topic's name without -key or -value."""
     of_topic = [name for name in (f"{subject}-value", f"{subject}-key") if name in subjects]
     return f"Did you mean {' or '.join(of_topic)}?" if of_topic else spelling.did_you_mean(subject, subjects)
 
@@ -108,7 +110,7 @@ def deletion(
 ) -> Deletion:
     """Plan the deletion of one version, or of all if `version` is None.
 
-    `existing` includes the softly deleted versions. Raises Setup if there is nothing to delete.
+    `existing` includes the soft-deleted versions. Raises Setup if there is nothing to delete.
     """
     if version == LATEST and not active:
         raise Setup(f"{subject} has no latest version: all were deleted", "Specify a version number.")
@@ -125,7 +127,7 @@ def deletion(
 
 
 def number_ranges(numbers: Sequence[int]) -> str:
-    """ "version 3", or "versions 1-4, 7"."""
+    """Format version numbers, such as "version 3" or "versions 1-4, 7"."""
     runs = [[*run] for _, run in groupby(enumerate(sorted(numbers)), lambda pair: pair[1] - pair[0])]
     ranges = ", ".join(str(run[0][1]) if len(run) == 1 else f"{run[0][1]}-{run[-1][1]}" for run in runs)
     return f"version{'' if len(numbers) == 1 else 's'} {ranges}"

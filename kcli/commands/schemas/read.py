@@ -130,14 +130,14 @@ def diff(
 
 
 def _comparable(registry: Readable, schema: Schema) -> Schema:
-    """A schema that kcli cannot read is compared as the registry has it."""
+    """Return a schema in canonical form for comparison, or unchanged if kcli cannot parse it."""
     with suppress(InvalidSchema):
         return _canonical(registry, schema)
     return schema
 
 
 def _canonical(registry: Readable, schema: Schema) -> Schema:
-    """Without differences in layout, comments, and the spelling of names. Raises InvalidSchema."""
+    """Normalize a schema's layout, comments, and the spelling of names. Raises InvalidSchema."""
     imports = {name: imported.text for name, imported in referenced_schemas(registry, schema).items()}
     if schema.type == PROTOBUF:
         from kcli_schemas import proto_compiler, proto_text  # slow to import
@@ -198,7 +198,9 @@ def check(registry: RegistryClient, subject: str, file: SchemaFile, version: int
 
 def _warnings(registry: RegistryClient, old: Schema | None, new: Schema) -> list[str]:
     def types_of(schema: Schema) -> avro_review.AvroTypes:
-        return avro_review.AvroTypes(schema.text, [row.text for row in referenced_schemas(registry, schema).values()])
+        return avro_review.AvroTypes(
+            schema.text, [referenced.text for referenced in referenced_schemas(registry, schema).values()]
+        )
 
     if new.type != AVRO:
         return []

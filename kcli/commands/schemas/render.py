@@ -1,4 +1,4 @@
-"""The texts and the JSON data of kcli schemas."""
+"""The text and JSON output of kcli schemas."""
 
 import difflib
 import re
@@ -72,7 +72,7 @@ def subjects(rows: Sequence[SubjectRow], advice_if_empty: str) -> Report:
 
 
 def readable(schema: Schema) -> str:
-    """JSON is indented; an object or array that fits stays in one line."""
+    """Format a schema for reading: JSON is indented, but an object or array that fits stays on one line."""
     if schema.type != PROTOBUF:
         try:
             return f"{indented(json_text.parse(schema.text, orjson.Fragment))}\n"
@@ -82,7 +82,10 @@ def readable(schema: Schema) -> str:
 
 
 def indented(value: object, margin: str = "", label: str = "") -> str:
-    """The outermost value and lists of objects are always broken into lines, so that a diff shows single fields."""
+    """Indent a JSON value.
+
+    The outermost value and lists of objects always span lines, so a diff shows single fields.
+    """
     if not isinstance(value, dict | list) or not value:
         return f"{margin}{label}{orjson.dumps(value).decode()}"
     if margin and _is_flat(value) and len(line := f"{margin}{label}{_in_one_line(value)}") <= WIDTH:
@@ -122,7 +125,7 @@ def _reference_lines(schema: Schema) -> list[str]:
 def version(shown: SchemaVersion, versions: Sequence[int], compatibility: str | None, *, with_heading: bool) -> Report:
     """Show a version, with only its schema on standard output, so that it can be saved.
 
-    `versions` has those that are not deleted.
+    `versions` has the subject's versions that are not deleted.
     """
     data = {"subject": shown.subject, "version": shown.version, "id": shown.id, "guid": shown.guid}
     facts = {"deleted": shown.version not in versions, "versions": list(versions), "compatibility": compatibility}
@@ -153,7 +156,10 @@ def side(name: str, number: int | None, schema: Schema) -> Side:
 
 
 def diff(subject: str, old: Side, new: Side) -> Report:
-    """A comma at the end of a line is no difference: it only tells that another line follows."""
+    """Report a unified diff of two schemas.
+
+    Trailing commas are ignored, since they only mean that another line follows.
+    """
     old_lines, new_lines = ([line.removesuffix(",") for line in lines] for lines in (old.lines, new.lines))
     text = "".join(f"{line}\n" for line in difflib.unified_diff(old_lines, new_lines, old.name, new.name, lineterm=""))
     data = {"subject": subject, "from": old.version, "to": new.version, "equal": not text, "diff": text}
@@ -161,7 +167,7 @@ def diff(subject: str, old: Side, new: Side) -> Report:
 
 
 def problems(messages: Sequence[str]) -> list[str]:
-    """The sentences in a registry's messages, without its quotation of the old schema."""
+    """Extract the problems from a registry's incompatibility messages, without its quotation of the old schema."""
     return [
         f"{match[2].strip()} [{match[1]}]" if (match := _INCOMPATIBILITY.fullmatch(message)) else message
         for message in messages

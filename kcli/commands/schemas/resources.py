@@ -1,4 +1,7 @@
-"""The versions and the compatibility level of a subject as the resources of a change. They have no journal."""
+"""A schema registry subject's versions and compatibility level, as `Resources` to change.
+
+These changes are not journaled.
+"""
 
 import time
 from collections.abc import Callable, Collection, Mapping
@@ -13,12 +16,12 @@ from kcli.errors import ClusterChanged, Failure, Setup
 from kcli.records.registry import NOT_FOUND, RegistryRefused, Schema
 from kcli.records.registry.client import INSTANCE_FAILED, RegistryClient
 
-# The key of the registry's default level.
+# The key that stands for the registry's default compatibility level.
 DEFAULT = ""
 
 
 def pinned(registry: RegistryClient) -> Callable[[], None]:
-    """The precondition of a change: its registry still belongs to the cluster that it has now, if it names one."""
+    """Return a check that raises if the registry's Kafka cluster id has changed since this call (if it reports one)."""
     cluster_id = registry.kafka_cluster_id()
 
     def check() -> None:
@@ -32,7 +35,7 @@ def pinned(registry: RegistryClient) -> Callable[[], None]:
 
 
 class _OfRegistry(Resources[str, Value]):
-    """The key is a subject."""
+    """Base class for schema registry resources, which are keyed by subject."""
 
     def __init__(self, registry: RegistryClient) -> None:
         self.registry = registry
@@ -44,7 +47,7 @@ class _OfRegistry(Resources[str, Value]):
         time.sleep(seconds)
 
     def within(self, timeout_ms: int) -> AbstractContextManager[None]:
-        """The registry's client has one timeout for all requests."""
+        """Ignore `timeout_ms`: the registry client uses one timeout for all requests."""
         return nullcontext()
 
     def is_rejection(self, failure: Failure) -> bool:
@@ -55,7 +58,10 @@ class _OfRegistry(Resources[str, Value]):
 
 
 class Registration(_OfRegistry[bool]):
-    """The value is whether the subject has the schema. `schema_id` is known once it has."""
+    """Registers a schema under a subject.
+
+    The value is whether the subject has the schema; if so, `schema_id` is set.
+    """
 
     def __init__(self, registry: RegistryClient, schema: Schema, *, normalize: bool) -> None:
         super().__init__(registry)
@@ -71,11 +77,14 @@ class Registration(_OfRegistry[bool]):
         return {subject: version is not None}
 
     def is_unchanged(self, former: bool, actual: bool) -> bool:
-        """A registration replaces nothing."""
+        """Return True: registering a schema overwrites nothing, so a concurrent change does not matter."""
         return True
 
     def is_visible(self, key: str, requested: bool) -> bool:
-        """A registry may add to a schema, and not find it again as it was sent. Its response has the id, though."""
+        """Return whether a lookup must confirm the registration: only if no response has supplied the schema id.
+
+        A registry may add to a schema, and then not find it in the form in which it was sent.
+        """
         return self.schema_id is None
 
     def send(self, values: Mapping[str, bool]) -> Errors[str]:
@@ -85,7 +94,7 @@ class Registration(_OfRegistry[bool]):
 
 
 class Compatibility(_OfRegistry[str | None]):
-    """The value is the level that applies. None lets a subject follow the default."""
+    """A subject's compatibility level. The value is the effective level; setting None reverts to the default."""
 
     def read(self, keys: Collection[str]) -> dict[str, str | None]:
         return {subject: self.registry.compatibility(subject or None) for subject in keys}
@@ -106,7 +115,7 @@ class Compatibility(_OfRegistry[str | None]):
 
 
 class Versions(NamedTuple):
-    """The versions of a subject. `ids` has the schema id of those that a prompt has shown."""
+    """The version numbers of a subject. `ids` has the schema id of each version shown in the confirmation prompt."""
 
     active: frozenset[int]
     existing: frozenset[int]
@@ -117,7 +126,10 @@ NO_VERSIONS = Versions(frozenset(), frozenset(), {})
 
 
 class VersionDeletion(_OfRegistry[Versions]):
-    """The deletion of some versions, or of the whole subject. `deleted` has those that the registry reports."""
+    """Deletes some versions of a subject, or the whole subject.
+
+    `deleted` has the versions that the registry reports deleted.
+    """
 
     def __init__(
         self, registry: RegistryClient, deletion: plan.Deletion, *, is_whole: bool, permanent: bool, is_shown: bool
@@ -135,7 +147,9 @@ class VersionDeletion(_OfRegistry[Versions]):
         return {subject: self.versions(subject, arguments.active_versions(self.registry, subject), existing)}
 
     def versions(self, subject: str, active: Collection[int], existing: Collection[int]) -> Versions:
-        """A number is used again after a permanent deletion, so only the id tells that it is the same schema."""
+        """Return the subject's versions with their schema ids, since a version number is reused after a permanent
+        deletion.
+        """
         numbers = [number for number in self._identified if number in existing]
         ids = {number: self.registry.version(subject, number, deleted=True).id for number in numbers}
         return Versions(frozenset(active), frozenset(existing), ids)
@@ -145,7 +159,7 @@ class VersionDeletion(_OfRegistry[Versions]):
 
     def send(self, values: Mapping[str, Versions]) -> Errors[str]:
         (subject,) = values
-        # Registries demand this order.
+        # Registries require a soft delete before a permanent one.
         for is_permanent in [False] * bool(self._deletion.active) + [True] * self._permanent:
             self.deleted.update(_unless_missing(partial(self._delete, subject, permanent=is_permanent)))
         return {}
@@ -157,7 +171,9 @@ class VersionDeletion(_OfRegistry[Versions]):
 
 
 def _unless_missing(request: Callable[[], list[int]]) -> list[int]:
-    """What a deletion does not find is gone: the client repeats a request that has timed out."""
+    """Return the versions from `request`, or [] on a 404: the client may have retried a deletion that had already
+    succeeded.
+    """
     try:
         return request()
     except RegistryRefused as refusal:

@@ -1,6 +1,6 @@
 """kcli share-groups: list, describe, reset and delete share groups (bin/kafka-share-groups.sh).
 
-Beyond Kafka: exit code 1 for every failure; a reset shows what it does before it asks, and can be undone.
+Beyond Kafka: every failure gives exit code 1; a reset shows a preview before it prompts, and can be undone.
 """
 
 from collections.abc import Sequence
@@ -36,13 +36,13 @@ ACTIONS = {
     "reset-offsets": "Reset the start offsets of an inactive group; requires --dry-run or --execute.",
     "delete-offsets": "Delete an inactive group's offsets for entire topics.",
 }
-# In the order in which Kafka checks for two at once.
+# In the order in which Kafka checks these options for conflicts.
 SCOPES = ("topic", "all-topics", "from-file")
 SCENARIOS = ("from-file", "to-current", "to-datetime", "to-earliest", "to-latest", "to-offset")
 
 
 class _Tool(options.ToolWithSubcommands):
-    """Kafka checks the options of the actions before it counts the actions."""
+    """The share-groups command. Like Kafka, it validates each action's options before requiring exactly one action."""
 
     def _check_options(self, given: Given) -> None:
         check_options(given)
@@ -52,7 +52,7 @@ class _Tool(options.ToolWithSubcommands):
 
 
 def check_options(given: Given) -> None:
-    """Kafka's rules of usage, in its order; --bootstrap-server has a default here."""
+    """Apply Kafka's usage checks, in Kafka's order. Unlike in Kafka, --bootstrap-server has a default."""
     shared.check_views(given)
     if given.has("describe"):
         shared.check_describe(given)

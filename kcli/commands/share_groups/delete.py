@@ -27,9 +27,9 @@ def delete(admin: Admin, request: GroupsRequest) -> Report:
         )
     prompt = Prompt([f"  {name}" for name in empty], "Delete these share groups?", request.yes)
     deletion = ShareGroupDeletion(admin).plan("delete", empty)
-    answers = carry_out(deletion, prompt if request.all_groups else NoPrompt.NO_LOSS)
+    errors = carry_out(deletion, prompt if request.all_groups else NoPrompt.NO_LOSS)
     failed = {name: render.undeletable(name, states.get(name)) for name in names if name not in empty}
-    failed |= {name: java_exception(refused) for name, refused in answers.items() if refused}
+    failed |= {name: java_exception(refused) for name, refused in errors.items() if refused}
     deleted = [name for name in empty if name not in failed]
     reasons_by_group = {name: reason.partition(": ")[2] for name, reason in failed.items()}
     data = {
@@ -48,23 +48,22 @@ def delete_offsets(admin: Admin, request: GroupsRequest) -> Report:
         read_topics = {topic for topic, _ in read_starts(admin, [name]).get(name, {})}
         return dry_runs.report(f"delete the offsets of {name} in {topic}" for topic in topics if topic in read_topics)
     group_error = None
-    answers: dict[str, Refused | None] = {}
+    errors_by_topic: dict[str, Refused | None] = {}
     try:
         errors = carry_out(StartOffsetDeletion(admin, name).plan("delete-offsets", topics), NoPrompt.NO_LOSS)
-        answers = {topic_name: errors[topic_name] for topic_name in topics}
+        errors_by_topic = {topic_name: errors[topic_name] for topic_name in topics}
     except Refused as refused:
         if refused.code == ErrorCode.UNSUPPORTED_VERSION:
             raise
         group_error = refused
-        answers = dict.fromkeys(topics, refused)
-    failed = {topic_name: answer for topic_name, answer in answers.items() if answer}
+        errors_by_topic = dict.fromkeys(topics, refused)
+    failed = {topic_name: error for topic_name, error in errors_by_topic.items() if error}
     data = {
         "action": "delete-offsets",
         "group": name,
-        "deleted": [topic_name for topic_name in answers if topic_name not in failed],
+        "deleted": [topic_name for topic_name in errors_by_topic if topic_name not in failed],
         "failed": [
-            {"topic": topic_name, "error": answer.name, "message": answer.message}
-            for topic_name, answer in failed.items()
+            {"topic": topic_name, "error": error.name, "message": error.message} for topic_name, error in failed.items()
         ],
     }
-    return Report(render.forgotten(answers, group_error), data, failed=bool(failed))
+    return Report(render.deleted_offsets(errors_by_topic, group_error), data, failed=bool(failed))

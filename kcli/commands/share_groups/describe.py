@@ -41,22 +41,22 @@ def describe(admin: Admin, request: GroupsRequest) -> Report:
 
 def describe_groups(admin: Admin, names: Sequence[str], failed: lookup.Failed) -> Mapping[str, Group]:
     """Describe groups; those that do not exist are added to `failed`. Raises Refused: none exists."""
-    answers = admin.describe_share_groups(names) if names else {}
-    return lookup.require_any(admin, {name: answers[name] for name in names}, failed)
+    descriptions = admin.describe_share_groups(names) if names else {}
+    return lookup.require_any(admin, {name: descriptions[name] for name in names}, failed)
 
 
 def start_offsets(admin: Admin, name: str, failed: lookup.Failed) -> dict[TopicPartition, ShareStart | None]:
-    """Where a group starts in each partition; what is refused is added to `failed`."""
-    answer = admin.list_share_group_offsets([name])[name]
-    if isinstance(answer, Refused):
-        failed[name] = answer
+    """Return a share group's start offset in each partition. Group and partition errors are added to `failed`."""
+    result = admin.list_share_group_offsets([name])[name]
+    if isinstance(result, Refused):
+        failed[name] = result
         return {}
-    failed.update({key: start for key, start in answer.items() if isinstance(start, Refused)})
-    return {key: start for key, start in sorted(answer.items()) if not isinstance(start, Refused)}
+    failed.update({partition: start for partition, start in result.items() if isinstance(start, Refused)})
+    return {partition: start for partition, start in sorted(result.items()) if not isinstance(start, Refused)}
 
 
 def _state_note(group: Group) -> str:
-    """What Kafka says before the table of a group without members: on standard error; of a deleted group, here."""
+    """Print Kafka's warning for an empty share group on stderr. Return its error text for a dead group, else ""."""
     if group.state == EMPTY:
         print_message(f"\nShare group '{group.id}' has no active members.")
     return f"\nError: Share group '{group.id}' does not exist.\n" if group.state == DEAD else ""

@@ -13,12 +13,12 @@ from kcli.text.units import count_with_s
 from kcli_protocol.errors import ErrorCode
 
 Starts = Mapping[TopicPartition, ShareStart | None]
-Row = Mapping[str, object]  # of the journal
+Row = Mapping[str, object]  # an entry of the journal
 TOPIC_ERRORS = frozenset({ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.TOPIC_AUTHORIZATION_FAILED})
 
 
 def offsets(group: str, starts: Starts, *, verbose: bool) -> str:
-    """The table of one group."""
+    """Format the table of one share group's start offsets and lag."""
     if not starts:
         return f"\nShare group '{group}' has no offset information.\n"
     rows = [("TOPIC", "PARTITION", "LEADER-EPOCH", "START-OFFSET", "LAG")]
@@ -36,7 +36,7 @@ def offsets(group: str, starts: Starts, *, verbose: bool) -> str:
 
 
 def members(group: Group, *, verbose: bool) -> str:
-    """The table of one group's members; nothing if there are none."""
+    """Format the table of one share group's members, or return an empty string if it has none."""
     if not group.members or group.state == DEAD:
         return ""
     rows = [("GROUP", "CONSUMER-ID", "HOST", "CLIENT-ID", "#PARTITIONS", "MEMBER-EPOCH", "ASSIGNMENT")]
@@ -88,7 +88,10 @@ def group_data(group: Group, starts: Starts | None) -> dict[str, object]:
 
 
 def undeletable(name: str, state: str | None) -> str:
-    """Why a group cannot be deleted. `state` is None if there is no such share group."""
+    """Return Kafka's error message for a group that cannot be deleted.
+
+    `state` is None if there is no such share group.
+    """
     if state is None:
         return f"{exception_class(ErrorCode.GROUP_ID_NOT_FOUND)}: Group '{name}' is not a share group."
     if state == DEAD:
@@ -108,24 +111,24 @@ def deleted(done: Sequence[str], failed: Mapping[str, str], kind: str = "share")
     return "".join(f"{line}\n" for line in lines)
 
 
-def forgotten(answers: Mapping[str, Refused | None], group_error: Refused | None) -> str:
-    """The result of deleting offsets, topic by topic."""
+def deleted_offsets(errors: Mapping[str, Refused | None], group_error: Refused | None) -> str:
+    """Format the result of --delete-offsets, with one row per topic."""
     error = ""
-    first_error = group_error or next((refused for refused in answers.values() if refused), None)
+    first_error = group_error or next((refused for refused in errors.values() if refused), None)
     if first_error and first_error.code in GROUP_ERRORS:
         error = f"\nError: {first_error.message}\n"
     elif first_error and first_error.code not in TOPIC_ERRORS:
         error = f"\nError: Encounter some unknown error: {exception_class(first_error.code)}: {first_error.message}\n"
-    width = _width(answers)
+    width = _width(errors)
     rows = [
         ("TOPIC", "STATUS"),
-        *((topic, f"Error: {refused.message}" if refused else "Successful") for topic, refused in answers.items()),
+        *((topic, f"Error: {refused.message}" if refused else "Successful") for topic, refused in errors.items()),
     ]
     return error + _table(f"{topic:<{width}} {status}" for topic, status in rows)
 
 
 def plan_data(group: str, offsets: Mapping[TopicPartition, int], current: Starts) -> list[dict[str, object]]:
-    """For --output json."""
+    """Return the current and new start offsets of a reset, for --output json."""
     return [
         {
             "group": group,
@@ -138,12 +141,16 @@ def plan_data(group: str, offsets: Mapping[TopicPartition, int], current: Starts
     ]
 
 
-def outlook(group: str, offsets: Mapping[TopicPartition, int], current: Starts, *, as_table: bool = False) -> list[str]:
-    """The records that a group would skip or get again, partition by partition."""
+def reset_preview(
+    group: str, offsets: Mapping[TopicPartition, int], current: Starts, *, as_table: bool = False
+) -> list[str]:
+    """Return lines that show, for each partition, how many records a reset would skip or redeliver."""
     rows = []
-    for key, offset in sorted(offsets.items()):
-        start = current.get(key)
-        rows.append(PreviewRow(group, key, str(start.offset) if start else "none", offset, _effect(start, offset)))
+    for partition, offset in sorted(offsets.items()):
+        start = current.get(partition)
+        rows.append(
+            PreviewRow(group, partition, str(start.offset) if start else "none", offset, _effect(start, offset))
+        )
     return [*preview_lines(rows, as_table=as_table), f"{count_with_s(len(offsets), 'partition')}."]
 
 
@@ -158,17 +165,18 @@ def _effect(start: ShareStart | None, offset: int) -> str:
 
 
 def change(change: ChangeEntry) -> str:
-    """A line of the journal. Older entries lack the new offsets."""
-    new = {_key(row): row["startOffset"] for row in change.new or ()}
+    """Format a journal entry as one line of the history. Older entries lack the new offsets."""
+    new = {_key(entry): entry["startOffset"] for entry in change.new or ()}
     values = [
-        f"{row['topic']}-{row['partition']} {_offsets(row['startOffset'], new, _key(row))}" for row in change.former
+        f"{entry['topic']}-{entry['partition']} {_offsets(entry['startOffset'], new, _key(entry))}"
+        for entry in change.former
     ]
-    groups = ", ".join(dict.fromkeys(str(row["group"]) for row in change.former))
+    groups = ", ".join(dict.fromkeys(str(entry["group"]) for entry in change.former))
     return f"{change.id}  {change.what} of {groups}: {few_of(values)}"
 
 
-def _key(row: Row) -> tuple[object, ...]:
-    return row["group"], row["topic"], row["partition"]
+def _key(entry: Row) -> tuple[object, ...]:
+    return entry["group"], entry["topic"], entry["partition"]
 
 
 def _offsets(former: object, new: Mapping[tuple[object, ...], object], key: tuple[object, ...]) -> str:
@@ -177,7 +185,7 @@ def _offsets(former: object, new: Mapping[tuple[object, ...], object], key: tupl
 
 
 def change_data(change: ChangeEntry) -> dict[str, object]:
-    """For --output json."""
+    """Return a journal entry as data for --output json."""
     return {
         "id": change.id,
         "clusterId": change.cluster_id,
@@ -191,7 +199,7 @@ def change_data(change: ChangeEntry) -> dict[str, object]:
 
 
 def _table(lines: Iterable[str]) -> str:
-    """Kafka's tables begin with an empty line."""
+    """Join lines into a table that begins with an empty line, as Kafka's tables do."""
     return "".join(f"\n{line}" for line in lines) + "\n"
 
 

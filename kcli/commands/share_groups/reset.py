@@ -1,7 +1,7 @@
 """kcli share-groups --reset-offsets: plan new start offsets, show them, set them.
 
-Beyond Kafka: at a terminal it shows what would be skipped or delivered again, and asks; the former offsets go into the
-journal, from which `kcli share-groups undo` restores them.
+Beyond Kafka: at a terminal, the command shows what would be skipped or redelivered, and prompts for confirmation. The
+previous offsets are saved in the journal, from which `kcli share-groups undo` restores them.
 """
 
 from collections.abc import Mapping, Sequence
@@ -41,29 +41,31 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
     pinned.add(partitions)
     reset_scope.require_partitions(admin, partitions)
     if request.scenario.to_current:
-        _require_start_offsets(name, [key for key in partitions if key in current and current[key] is None])
+        _require_start_offsets(
+            name, [partition for partition in partitions if partition in current and current[partition] is None]
+        )
     committed = committed_starts(current)
     new_offsets = scenario.offsets(admin, {name: partitions}, {name: committed}, failed)[name]
-    notes = resets.no_record_warnings(key for key in scenario.without_record if key in new_offsets)
+    notes = resets.no_record_warnings(partition for partition in scenario.without_record if partition in new_offsets)
     if plans_of_file is not None and name not in plans_of_file:
         notes += resets.no_plan_error(name)
     unknown_lines = unknown.error_lines(failed)
-    preview = render.outlook(name, new_offsets, current, as_table=results.has_own_view(request))
-    answers: Mapping[TopicPartition, Refused | None] = {}
+    preview = render.reset_preview(name, new_offsets, current, as_table=results.has_own_view(request))
+    errors: Mapping[TopicPartition, Refused | None] = {}
     if request.execute and new_offsets:
-        known = [key for key in new_offsets if name not in failed and key not in failed]
-        former = {(name, key): start.offset if (start := current.get(key)) else None for key in known}
+        known = [partition for partition in new_offsets if name not in failed and partition not in failed]
+        former = {(name, partition): start.offset if (start := current.get(partition)) else None for partition in known}
         new = flattened({name: new_offsets})
         change = Change[GroupPartition, int | None](
             StartOffsets(admin), former, new, "reset-offsets", pinned.ids, is_derived=request.scenario.is_relative
         )
         prompt = Prompt([*unknown_lines, *preview], "Reset these offsets?", request.yes)
-        answers = by_group(carry_out(change, prompt))[name]
-        if all(answers.values()):
-            raise_first_error(answers)
+        errors = by_group(carry_out(change, prompt))[name]
+        if all(errors.values()):
+            raise_first_error(errors)
     else:
         results.show_dry_run(request, preview)
-    changed = {key: offset for key, offset in sorted(new_offsets.items()) if answers.get(key) is None}
+    changed = {partition: offset for partition, offset in sorted(new_offsets.items()) if errors.get(partition) is None}
     plans = {name: plan.offset_resets(changed, committed)} if changed else {}
     data = {
         "action": "reset-offsets",
@@ -72,32 +74,32 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
         "failed": unknown.errors_data(failed),
     }
     text = offset_files.format_csv(plans, with_group=False) if request.export else resets.table(plans)
-    failures = (*unknown_lines, *resets.failures({name: answers}))
+    failures = (*unknown_lines, *resets.failures({name: errors}))
     report = Report(notes + text, data, failures, failed="Error:" in notes)
     return results.reset_report(report, request, preview, [notes], {name: len(changed)})
 
 
 def committed_starts(starts: describe.Starts) -> dict[TopicPartition, CommittedOffset]:
-    """Start offsets in the form that the plans of all groups use; without partitions that were not read."""
-    return {key: CommittedOffset(start.offset) for key, start in starts.items() if start}
+    """Convert share group start offsets to CommittedOffsets for the reset planner, omitting partitions never read."""
+    return {partition: CommittedOffset(start.offset) for partition, start in starts.items() if start}
 
 
 def _require_start_offsets(name: str, unread: Sequence[TopicPartition]) -> None:
-    """Raise Failure if there are partitions that the group has not read, and whose offset it can therefore not keep."""
+    """Raise Failure if `unread` lists any partitions: --to-current needs an existing start offset."""
     if unread:
-        partitions = few_of([unknown.item_name(key) for key in unread])
+        partitions = few_of([unknown.item_name(partition) for partition in unread])
         advice = "It has not consumed these partitions yet: use --to-earliest, --to-latest or --to-offset."
         raise Failure(f"Share group '{name}' has no start offset in {partitions}", advice)
 
 
 def require_inactive(admin: Admin, name: str) -> bool:
-    """Whether this share group exists. Raises Setup, in Kafka's words: it has members."""
-    answer = admin.describe_share_groups([name])[name]
-    if isinstance(answer, Refused):
-        if answer.code != ErrorCode.GROUP_ID_NOT_FOUND:
-            raise answer
+    """Check that a share group has no members, and return whether it exists. Raises Setup with Kafka's message."""
+    description = admin.describe_share_groups([name])[name]
+    if isinstance(description, Refused):
+        if description.code != ErrorCode.GROUP_ID_NOT_FOUND:
+            raise description
         results.warn_of_new_group(name, "share group", lookup.suggest_group(admin, name))
         return False
-    if answer.state not in (EMPTY, DEAD):
+    if description.state not in (EMPTY, DEAD):
         raise Setup(f"Share group '{name}' is not empty.", "Stop its consumers first.")
     return True

@@ -1,4 +1,4 @@
-"""The start offsets of share groups, and whole groups, as the resources of a change."""
+"""Share groups and their start offsets, as `Resources` that a journaled change reads and writes."""
 
 from abc import abstractmethod
 from collections.abc import Collection, Iterable, Mapping
@@ -32,16 +32,24 @@ class StartOffsets(GroupOffsets[int | None]):
         return errors_of_group(group, offsets, lambda: self.admin.alter_share_group_offsets(group, offsets))
 
     def to_entry(self, former: Starts, new: Starts) -> Document | None:
-        return {"former": _rows(former), "new": _rows({key: new[key] for key in former})} if former else None
+        return (
+            {"former": _to_entries(former), "new": _to_entries({key: new[key] for key in former})} if former else None
+        )
 
     def from_entry(self, entry: ChangeEntry) -> tuple[Starts, Starts]:
-        """A partition that had not been read has no offset to restore."""
-        former = {key: offset for key, offset in _parse_rows(entry.former).items() if offset is not None}
-        return former, _parse_rows(entry.new or ())
+        """Return a journal entry's previous and new start offsets.
+
+        Partitions never read have no previous offset to restore.
+        """
+        former = {key: offset for key, offset in _parse_entries(entry.former).items() if offset is not None}
+        return former, _parse_entries(entry.new or ())
 
 
 class _Deletion(ClusterResources[str, Starts]):
-    """The value has the start offsets that go with a key."""
+    """Base class for deleting share groups or their offsets.
+
+    A key's value is the start offsets that are deleted with it.
+    """
 
     journal = JOURNAL
     may_lag = False
@@ -59,11 +67,11 @@ class _Deletion(ClusterResources[str, Starts]):
         return all(offset is None for offset in actual.values())
 
     def to_entry(self, former: Mapping[str, Starts], new: Mapping[str, Starts]) -> Document | None:
-        return {"former": [row for starts in former.values() for row in _rows(starts)]} if former else None
+        return {"former": [entry for starts in former.values() for entry in _to_entries(starts)]} if former else None
 
 
 class ShareGroupDeletion(_Deletion):
-    """The key is the name of a group."""
+    """Deletes share groups, keyed by group name."""
 
     def read(self, keys: Collection[str]) -> Mapping[str, Starts]:
         return {group: flattened({group: starts}) for group, starts in read_starts(self.admin, keys).items()}
@@ -76,7 +84,7 @@ class ShareGroupDeletion(_Deletion):
 
 
 class StartOffsetDeletion(_Deletion):
-    """The key is a topic of the group."""
+    """Deletes one share group's start offsets, keyed by topic."""
 
     def __init__(self, admin: Admin, group: str) -> None:
         super().__init__(admin)
@@ -100,23 +108,25 @@ class StartOffsetDeletion(_Deletion):
 
 
 def read_starts(admin: Admin, groups: Collection[str]) -> dict[str, dict[TopicPartition, int | None]]:
-    """The start offsets of the groups that brokers report. A group that does not exist has none."""
+    """Return each share group's start offsets. A nonexistent group has none; a group with another error is omitted."""
     starts: dict[str, dict[TopicPartition, int | None]] = {}
-    for group, answer in admin.list_share_group_offsets(sorted(groups)).items():
-        if not isinstance(answer, Refused):
-            known = {key: start for key, start in answer.items() if not isinstance(start, Refused)}
-            starts[group] = {key: start.offset if start else None for key, start in known.items()}
-        elif answer.code == ErrorCode.GROUP_ID_NOT_FOUND:
+    for group, result in admin.list_share_group_offsets(sorted(groups)).items():
+        if not isinstance(result, Refused):
+            known = {partition: start for partition, start in result.items() if not isinstance(start, Refused)}
+            starts[group] = {partition: start.offset if start else None for partition, start in known.items()}
+        elif result.code == ErrorCode.GROUP_ID_NOT_FOUND:
             starts[group] = {}
     return starts
 
 
-def _rows(starts: Starts) -> list[Document]:
+def _to_entries(starts: Starts) -> list[Document]:
     return [
         {"group": group, "topic": topic, "partition": partition, "startOffset": offset}
         for (group, (topic, partition)), offset in sorted(starts.items())
     ]
 
 
-def _parse_rows(rows: Iterable[Document]) -> Starts:
-    return {(row["group"], TopicPartition(row["topic"], row["partition"])): row["startOffset"] for row in rows}
+def _parse_entries(entries: Iterable[Document]) -> Starts:
+    return {
+        (entry["group"], TopicPartition(entry["topic"], entry["partition"])): entry["startOffset"] for entry in entries
+    }

@@ -48,20 +48,20 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
         ]
         return dry_runs.report(changes, failures)
     current = {name: describe.start_offsets(admin, name, {}) if name in existing else {} for name in former}
-    preview = [line for name, offsets in former.items() for line in render.outlook(name, offsets, current[name])]
-    answers = by_group(carry_out_undo(undo_plan, Prompt([*failures, *preview], "Restore these offsets?", yes)))
+    preview = [line for name, offsets in former.items() for line in render.reset_preview(name, offsets, current[name])]
+    errors = by_group(carry_out_undo(undo_plan, Prompt([*failures, *preview], "Restore these offsets?", yes)))
     restored = {
-        name: {key: offset for key, offset in offsets.items() if answers[name].get(key) is None}
+        name: {partition: offset for partition, offset in offsets.items() if errors[name].get(partition) is None}
         for name, offsets in former.items()
     }
-    data = [row for name, offsets in restored.items() for row in render.plan_data(name, offsets, current[name])]
+    data = [entry for name, offsets in restored.items() for entry in render.plan_data(name, offsets, current[name])]
     plans = {
         name: plan.offset_resets(offsets, reset.committed_starts(current[name])) for name, offsets in restored.items()
     }
     return Report(
         resets.table(plans),
         {"action": "undo", "id": change.id, "offsets": data},
-        (*failures, *resets.failures(answers)),
+        (*failures, *resets.failures(errors)),
     )
 
 

@@ -131,7 +131,9 @@ def command(connection: Connection, query: str | None, output: str, request: Sql
 
 
 def _import_libraries() -> None:
-    """Leave out what the libraries would import and kcli sql does not use, which takes a quarter of its start."""
+    """Import the libraries without the modules that kcli sql does not use, which would take a quarter of its startup
+    time.
+    """
     fast_reader.postpone_rest_of_aiokafka()
     import_without("pyarrow", optional="numpy")
 

@@ -40,10 +40,10 @@ def _partitions(admin: Admin, failed: Failed) -> Rows:
     partitions = {
         TopicPartition(topic.name, part.id): part for topic in admin.describe_topics() for part in topic.partitions
     }
-    online = [key for key, partition in partitions.items() if partition.leader is not None]
+    online = [tp for tp, partition in partitions.items() if partition.leader is not None]
     starts, ends = (lag.offsets_at(admin, online, place, failed) for place in (EARLIEST, LATEST))
-    for key, partition in partitions.items():
-        yield *key, partition.leader, partition.replicas, partition.isr, starts.get(key), ends.get(key)
+    for tp, partition in partitions.items():
+        yield *tp, partition.leader, partition.replicas, partition.isr, starts.get(tp), ends.get(tp)
 
 
 def _groups(admin: Admin, failed: Failed) -> Rows:

@@ -1,7 +1,7 @@
-"""The SQL types of keys and values: those that their schemas declare, checked against what the records contain.
+"""Chooses SQL types for keys and values: the types that their schemas declare, checked against the records' contents.
 
-DuckDB makes NULL of a value that does not fit a type. So a type is as wide as the records need, and where values cannot
-fit, a warning counts them.
+DuckDB turns a value that does not fit its type into NULL. Types are therefore as wide as the records need, and a
+warning counts the values that still do not fit.
 """
 
 from collections.abc import Collection, Sequence
@@ -26,9 +26,10 @@ from kcli.errors import Failure
 from kcli.report import printable
 from kcli.text.units import count_of
 
-# An object with more different fields is a map with data as its keys: it stays JSON.
+# An object with more distinct fields than this is really a map with data as its keys, and stays JSON.
 MAX_FIELDS = 1000
-# Schemas whose types use each other can describe any number of columns. Further ones without values are JSON.
+# Mutually recursive schema types can describe any number of columns. Beyond this limit, columns without values are
+# JSON.
 MAX_EMPTY_COLUMNS = 5000
 # The most digits that a DECIMAL, a BIGINT and a DOUBLE hold exactly.
 DECIMAL_DIGITS = 38
@@ -40,7 +41,7 @@ NUMBERS = (INTEGER, DOUBLE, *WIDE_INTEGERS)
 
 
 class Contents(NamedTuple):
-    """The numbers of keys or values that are JSON objects or arrays, other texts, and other bytes."""
+    """How many keys or values are JSON objects or arrays (`documents`), other strings (`texts`), or binary data."""
 
     documents: int
     texts: int
@@ -56,9 +57,9 @@ class Contents(NamedTuple):
 
 
 class Typing(NamedTuple):
-    """What a statement needs of the types.
+    """The requirements that a SQL statement places on column types.
 
-    is_plain          times are texts and maps are objects, as in JSON: the statement does not work otherwise
+    is_plain          times are strings and maps are objects, as in JSON, because the statement fails otherwise
     has_only_doubles  decimals are DOUBLE: a result of the statement has too many digits for DECIMAL
     """
 
@@ -88,11 +89,14 @@ class TypeChooser:
         return self._choose((), declared, observed, (), fields)
 
     def of_texts(self, declared: Declared) -> str:
-        """For keys or values that are no objects or arrays. Keys without a schema are always texts."""
+        """Return the column type for keys or values that are not objects or arrays.
+
+        Keys without a schema are always strings.
+        """
         if self._typing.is_plain:
             return TEXT
         if declared and TEXT not in declared:
-            return self._scalar((), [other for other in declared if isinstance(other, str | Decimal)], TEXT)
+            return self._scalar((), [variant for variant in declared if isinstance(variant, str | Decimal)], TEXT)
         if not declared and self._part == "value" and self._is_used(self._typing.usage.compared, ()):
             survey = self._values.survey(())
             if 2 * survey.finite > survey.values:
@@ -107,11 +111,14 @@ class TypeChooser:
         around: Sequence[Fields] = (),
         used_fields: Collection[str] | None = None,
     ) -> str:
-        """The type of the value at a path. `around` has the records that contain it."""
-        records = [other for other in declared if isinstance(other, Fields)]
-        maps = [other for other in declared if isinstance(other, Entries) and not self._typing.is_plain]
+        """Return the SQL type of the value at `path`.
+
+        `around` has the enclosing record schemas, to detect recursion.
+        """
+        records = [variant for variant in declared if isinstance(variant, Fields)]
+        maps = [variant for variant in declared if isinstance(variant, Entries) and not self._typing.is_plain]
         if observed == JSON and (records or maps):
-            # This is also what DuckDB calls objects that are all empty.
+            # DuckDB also reports JSON for objects that are all empty.
             survey = self._values.survey(path)
             observed = {} if survey.empty_objects == survey.values else JSON
         if observed == UNKNOWN:
@@ -124,16 +131,16 @@ class TypeChooser:
                 [UNKNOWN] if isinstance(newest, Items) else {} if isinstance(newest, Fields | Entries) else UNKNOWN
             )
         if isinstance(observed, list):
-            items = [item for other in declared if isinstance(other, Items) for item in other.declared]
+            items = [item for variant in declared if isinstance(variant, Items) for item in variant.declared]
             return f"{self._choose((*path, Every.ITEM), items, observed[0], around)}[]"
         if isinstance(observed, dict) and maps and not records:
             entry_path = (*path, Every.ENTRY)
-            entries = [entry for other in maps for entry in other.declared]
+            entries = [entry for variant in maps for entry in variant.declared]
             entry = self._values.structure(entry_path) if observed else UNKNOWN
             return f"MAP(VARCHAR, {self._choose(entry_path, entries, entry, around)})"
         if isinstance(observed, dict):
             return self._struct(path, declared, observed, around, used_fields)
-        return self._scalar(path, [other for other in declared if isinstance(other, str | Decimal)], observed)
+        return self._scalar(path, [variant for variant in declared if isinstance(variant, str | Decimal)], observed)
 
     def _struct(
         self,
@@ -143,8 +150,8 @@ class TypeChooser:
         around: Sequence[Fields],
         used_fields: Collection[str] | None,
     ) -> str:
-        records = list(dict.fromkeys(other for other in declared if isinstance(other, Fields)))
-        entries = [entry for other in declared if isinstance(other, Entries) for entry in other.declared]
+        records = list(dict.fromkeys(variant for variant in declared if isinstance(variant, Fields)))
+        entries = [entry for variant in declared if isinstance(variant, Entries) for entry in variant.declared]
         names = self._field_names(records, observed)
         lower_names = {name.lower() for name in names if name}
         used = {name.lower() for name in used_fields or ()}
@@ -157,13 +164,13 @@ class TypeChooser:
             return self._json(path)
         fields = []
         for name in names:
-            alternatives = [other for record in records for other in record.by_name.get(name, ())] or entries
+            alternatives = [variant for record in records for variant in record.by_name.get(name, ())] or entries
             sql_type = self._choose((*path, name), alternatives, observed.get(name, UNKNOWN), (*around, *records))
             fields.append(f"{quote(name)} {sql_type}")
         return f"STRUCT({', '.join(fields)})"
 
     def _field_names(self, records: Sequence[Fields], observed: Collection[str]) -> list[str]:
-        """Those of the schemas in their order, then those that only records have."""
+        """Return a struct's field names: the schemas' fields in order, then the fields found only in the data."""
         spellings = {name.lower(): name for name in observed}
         declared = [
             name
@@ -175,16 +182,16 @@ class TypeChooser:
         return list(dict.fromkeys([*declared, *observed]))
 
     def _scalar(self, path: Path, declared: Sequence[str | Decimal], observed: str) -> str:
-        numbers = [other for other in declared if isinstance(other, Decimal) or other in NUMBERS]
+        numbers = [variant for variant in declared if isinstance(variant, Decimal) or variant in NUMBERS]
         times = [name for name in TIMES if name in declared]
         if observed == UNKNOWN and declared and len(numbers) < len(declared):
-            # No record decides between the versions, so the latest does.
+            # No record shows which schema version applies, so the latest is used.
             if isinstance(declared[0], Decimal):
                 return self._number(path, numbers)
             return self._time(path, times[0]) if declared[0] in times else declared[0]
         if numbers and len(numbers) == len(declared):
             return self._declared_number(path, numbers, observed)
-        if times and observed in (TEXT, JSON) and all(other in times or other == TEXT for other in declared):
+        if times and observed in (TEXT, JSON) and all(variant in times or variant == TEXT for variant in declared):
             return self._time(path, times[0], is_optional=TEXT in declared)
         if times and observed == TEXT:
             return self._time(path, times[0], is_optional=True)
@@ -197,8 +204,8 @@ class TypeChooser:
         return TEXT if observed == UNKNOWN else observed
 
     def _declared_number(self, path: Path, declared: Sequence[str | Decimal], observed: str) -> str:
-        """Most fields need no survey."""
-        if not any(isinstance(other, Decimal) for other in declared):
+        """Return the SQL type of a numeric field, without scanning its values if possible (true for most fields)."""
+        if not any(isinstance(variant, Decimal) for variant in declared):
             if observed == DOUBLE or (observed == UNKNOWN and DOUBLE in declared):
                 return DOUBLE
             if observed in (UNKNOWN, INTEGER) and DOUBLE not in declared:
@@ -210,10 +217,10 @@ class TypeChooser:
         return self._number(path, declared)
 
     def _number(self, path: Path, declared: Sequence[str | Decimal]) -> str:
-        """The type for the numbers of a field, also for those that are written as texts."""
+        """Return the SQL type that fits a field's numbers, including numbers written as strings."""
         survey = self._values.survey(path)
         self._warn_of_nulls(path, survey.values - survey.finite - survey.not_finite, "number")
-        decimals = [other for other in declared if isinstance(other, Decimal)]
+        decimals = [variant for variant in declared if isinstance(variant, Decimal)]
         if survey.not_finite or (decimals and self._typing.has_only_doubles):
             return DOUBLE
         if decimals and DOUBLE not in declared:
@@ -233,9 +240,9 @@ class TypeChooser:
         return DOUBLE
 
     def _time(self, path: Path, sql_type: str, *, is_optional: bool = False) -> str:
-        """The type for a text that a schema declares as a time.
+        """Return the SQL type for a string field that a schema declares as a date or time.
 
-        It `is_optional` if a schema also allows other texts.
+        `is_optional` is true if a schema also allows other strings.
         """
         if self._typing.is_plain or self._is_used(self._typing.usage.as_text, path):
             return TEXT
@@ -248,10 +255,11 @@ class TypeChooser:
         return precise_type if has_nanoseconds and self._values.misfits(path, precise_type) == misfits else sql_type
 
     def _mixed(self, path: Path, numbers: Sequence[str | Decimal], observed: str) -> str:
-        """A field with values of several types shows them all, unless SQL would then compare its numbers as texts.
+        """Return the SQL type for a field with mixed types: one that keeps all values, unless numbers would compare as
+        strings.
 
-        numbers  the numeric types that its schemas have
-        raises   Failure: the statement compares it, and it is not clear whether as numbers or as texts
+        numbers  the numeric types that the field's schemas declare
+        raises   Failure: the statement compares the field, and it is unclear whether as numbers or as strings
         """
         survey = self._values.survey(path)
         count = survey.finite + survey.not_finite if survey.numbers or numbers else 0
@@ -267,7 +275,7 @@ class TypeChooser:
     def _json(self, path: Path) -> str:
         """The column type for a value that stays JSON.
 
-        Raises Failure if the statement would compare numbers inside it as texts.
+        Raises Failure if the statement would compare numbers inside the value as strings.
         """
         names = self._names(path)
         for reference in sorted(self._typing.usage.compared):

@@ -1,4 +1,4 @@
-"""Which records of a partition a WHERE clause can select, by its conditions on partition, offset and timestamp.
+"""Works out which records a WHERE clause can select, from its conditions on partition, offset and timestamp.
 
 The result may include too much, never too little: the query applies its conditions again to what was read.
 """
@@ -11,9 +11,9 @@ from typing import NamedTuple
 from sqlglot import exp
 
 LARGEST = (1 << 63) - 1
-# Computes a constant that is compared with a column: (SQL, column). Times are in ms. None: it is not a constant.
+# Evaluates (SQL expression, column that it is compared with). Returns times in ms, and None for a non-constant.
 Evaluate = Callable[[str, str], float | None]
-# The name of the column of the topic that an expression is, if it is one.
+# Returns the name of the topic's column that an expression refers to, or None if it is not such a column.
 ColumnOf = Callable[[exp.Expr], str | None]
 
 
@@ -61,7 +61,7 @@ MIRRORED: dict[type[exp.Expr], type[exp.Expr]] = {
 
 
 def parse(node: exp.Expr, column_of: ColumnOf, evaluate: Evaluate) -> Condition:
-    """What an expression says about one topic; EVERY_RECORD where that is nothing, or is not understood."""
+    """Parse a WHERE expression into a condition on one topic. Irrelevant or unsupported parts become EVERY_RECORD."""
 
     def compare(column_node: exp.Expr, operator: type[exp.Expr], constant_node: exp.Expr) -> Window:
         column = column_of(column_node)
@@ -91,7 +91,9 @@ def parse(node: exp.Expr, column_of: ColumnOf, evaluate: Evaluate) -> Condition:
 
 
 def window_in(condition: Condition, partition: int) -> Window | None:
-    """The smallest window that has all records of a partition which the condition selects; None if it selects none."""
+    """Return the smallest window that covers all records that the condition selects in a partition, or None if it
+    selects none.
+    """
     if isinstance(condition, Window):
         is_empty = any(interval.first > interval.last for interval in condition)
         return None if is_empty or not condition.partition.first <= partition <= condition.partition.last else condition

@@ -21,7 +21,7 @@ DEFAULT_MEMORY_BYTES = 1_000_000_000
 # Source: "Environment" in DuckDB's guide to performance.
 MEMORY_BYTES_PER_THREAD = 125_000_000
 CLOCK_FUNCTIONS = ("now", "get_current_timestamp", "transaction_timestamp")
-# What a constant becomes in a comparison with a column, as a number.
+# SQL that casts a constant to the type of the column it is compared with, and then to a number.
 AS_NUMBER = {
     "partition": "coalesce({}, NULL::INTEGER)::DOUBLE",
     "offset": "coalesce({}, NULL::BIGINT)::DOUBLE",
@@ -32,9 +32,10 @@ Database = duckdb.DuckDBPyConnection
 
 @contextmanager
 def open_database(memory_bytes: int | None, *, read_only: bool, temp_bytes: int | None = None) -> Iterator[Database]:
-    """What does not fit into `memory_bytes` goes to a folder that only this user can read. Raises Setup.
+    """Open a temporary DuckDB database. Data beyond `memory_bytes` spills to a directory private to this user. Raises
+    Setup.
 
-    temp_bytes  the most that this folder may hold; None: most of its disk
+    temp_bytes  the size limit of the spill directory; None allows most of its disk
     """
     if int(duckdb.__version__.partition(".")[0]) < MIN_MAJOR_VERSION:
         raise missing_libraries("kcli sql", [f"duckdb>={MIN_MAJOR_VERSION}"])
@@ -58,7 +59,7 @@ def open_database(memory_bytes: int | None, *, read_only: bool, temp_bytes: int 
         if temp_bytes is not None:
             database.execute(f"SET max_temp_directory_size = '{temp_bytes} bytes'")
         if read_only:
-            # A query can read all settings, and DuckDB fills some from the environment.
+            # A query can read all configs, and DuckDB fills some from the environment.
             database.execute(f"""
                 SET http_proxy = '';
                 SET http_proxy_username = '';
@@ -91,7 +92,7 @@ def running_statement(database: Database) -> Iterator[None]:
         with stop_on_signals(interrupt):
             yield
     except (duckdb.Error, RuntimeError) as error:
-        if signals:  # DuckDB replaces the exception of the signal's handler by one of its own
+        if signals:  # DuckDB replaces the signal handler's exception with its own
             raise Stopped(signals[0]) from None
         if isinstance(error, duckdb.OutOfMemoryException) or "bad_alloc" in str(error):
             advice = "Increase --memory, or set TMPDIR to a directory with more free space."
@@ -102,7 +103,9 @@ def running_statement(database: Database) -> Iterator[None]:
 
 
 def set_clock(database: Database, now_ms: int) -> None:
-    """Let now() be the same when the records are chosen and when the statement runs, which may be minutes later."""
+    """Pin now() to `now_ms`, so that it is the same when records are selected and when the statement runs, maybe
+    minutes later.
+    """
     for function in CLOCK_FUNCTIONS:
         database.execute(f"CREATE OR REPLACE TEMP MACRO {function}() AS make_timestamptz({now_ms * 1000})")
 
@@ -120,7 +123,7 @@ def evaluate(database: Database, expression: str, column: str) -> float | None:
 
 
 def is_in_transaction(database: Database) -> bool:
-    """Whether the user has begun one. Otherwise, each statement is a transaction of its own."""
+    """Return whether the user has begun a transaction. If not, each statement runs in a separate transaction."""
     first, second = (database.execute("SELECT txid_current()").fetchall() for _ in range(2))
     return first == second
 

@@ -1,7 +1,7 @@
-"""What schemas say about keys and values, in the terms of SQL. They describe the JSON of the notation NUMERIC.
+"""Translates Avro, Protobuf and JSON schemas into SQL types for keys and values that are decoded with Notation.NUMERIC.
 
-A value has a list of alternatives: the branches of a union, and the types that the versions of a subject give it, the
-newest first. A recursive schema becomes a graph with cycles.
+A value has a list of alternative types: the branches of a union, and its types in the versions of a subject, newest
+first. A recursive schema becomes a graph with cycles.
 """
 
 import json
@@ -22,7 +22,7 @@ BOOLEAN = "BOOLEAN"
 INTEGER = "BIGINT"
 DOUBLE = "DOUBLE"
 JSON = "JSON"
-# Of two of these, the earlier one can hold the values of both.
+# Each of these types can hold the values of the types after it.
 TIMES = ("TIMESTAMPTZ", "TIMESTAMP", "DATE", "TIME", "INTERVAL")
 
 
@@ -35,7 +35,7 @@ class Decimal(NamedTuple):
 
 @dataclass(eq=False)
 class Fields:
-    """A record or message. If it `is_on_demand`, its fields are columns only if a statement names them."""
+    """An Avro record or Protobuf message. With `is_on_demand`, a field is a column only if a statement refers to it."""
 
     by_name: dict[str, "Declared"] = field(default_factory=dict)
     is_on_demand: bool = False
@@ -50,7 +50,7 @@ class Items:
 
 @dataclass(eq=False)
 class Entries:
-    """A map with texts as its keys."""
+    """A map with string keys."""
 
     declared: "Declared"
 
@@ -79,8 +79,7 @@ _JSON_FORMATS = {"date-time": "TIMESTAMPTZ", "date": "DATE"}
 def of_avro(text: str, references: Iterable[str] = ()) -> Declared:
     """The types that an Avro schema declares.
 
-    `references` has the texts of the schemas whose types it uses, each after those that it uses itself. Raises
-    InvalidSchema.
+    `references` has the schemas whose types it uses, in dependency order. Raises InvalidSchema.
     """
     named: dict[str, Declared] = {}
     try:
@@ -126,7 +125,7 @@ def _avro_named_type(schema: Mapping[str, Any], enclosing_namespace: str, named:
 
 
 def _avro_simple_type(schema: Mapping[str, Any]) -> str | Decimal | Fields:
-    """An invalid logical type is ignored, as the specification says."""
+    """Return the SQL type of an Avro primitive, enum or fixed. Invalid logical types are ignored, as the spec says."""
     match schema["type"], str(schema.get("logicalType")), schema.get("precision"), schema.get("scale", 0):
         case "bytes" | "fixed", "decimal", int(precision), int(scale) if 0 <= scale <= precision:
             return Decimal(precision - scale, scale)
@@ -200,7 +199,7 @@ def of_json_schema(text: str, references: Mapping[str, str]) -> Declared:
 
 
 def _json_type(schema: Any, resolver: "Resolver[Any]", visited: dict[int, Declared]) -> Declared:
-    """The alternatives that a part of a schema allows. `visited` has those of earlier parts, by their identity."""
+    """Return the types that a JSON subschema allows. `visited` caches the results for earlier subschemas by `id()`."""
     if not isinstance(schema, dict):
         return []
     if id(schema) in visited:
@@ -223,7 +222,7 @@ def _json_type(schema: Any, resolver: "Resolver[Any]", visited: dict[int, Declar
         declared += _json_type(target.contents, target.resolver, visited)
     parts = [part for keyword in ("allOf", "anyOf", "oneOf") for part in schema.get(keyword, ())]
     for part in (*parts, schema.get("then"), schema.get("else")):
-        declared += [other for other in _json_type(part, resolver, visited) if other not in declared]
+        declared += [alternative for alternative in _json_type(part, resolver, visited) if alternative not in declared]
     for name, member in schema.get("properties", {}).items():
         record.by_name[name] = _json_type(member, resolver, visited)
     if "prefixItems" not in schema:

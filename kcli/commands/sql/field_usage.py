@@ -1,4 +1,4 @@
-"""How a statement uses the fields of keys and values. That decides the type of a field that could have several."""
+"""How a statement uses the fields of keys and values, which decides the type of a field that could have several."""
 
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -7,13 +7,13 @@ from typing import NamedTuple
 from sqlglot import exp
 
 PARTS = ("key", "value")
-# Their result depends on the order of values, or they calculate.
+# Expressions that depend on the order of their operands, or do arithmetic with them.
 _COMPARING = (
     *(exp.GT, exp.GTE, exp.LT, exp.LTE, exp.Between, exp.Min, exp.Max, exp.Greatest, exp.Least, exp.Ordered),
     *(exp.Median, exp.Quantile, exp.PercentileCont, exp.PercentileDisc, exp.ArrayMin, exp.ArrayMax),
     *(exp.Sum, exp.Avg, exp.Add, exp.Sub, exp.Mul, exp.Div, exp.Round, exp.Abs),
 )
-# Their result has the values of all their arguments, or those of the first.
+# Expressions whose result has the values of all their arguments, or of their first argument.
 _PASSING_ALL = (exp.Distinct, exp.Coalesce, exp.Unnest, exp.Tuple, exp.Array)
 _PASSING_FIRST = (
     *(exp.Paren, exp.Alias, exp.Nullif, exp.Explode, exp.Window, exp.Filter),
@@ -29,9 +29,9 @@ Names = tuple[str, ...]
 class FieldUsage(NamedTuple):
     """What a statement does with fields.
 
-    words     all its names, in lower case
+    words     all identifiers and literals of the statement, in lowercase
     compared  the fields that it sorts, compares or calculates with
-    as_text   those that it turns into texts, or compares with a part of a date
+    as_text   the fields that it converts to strings, or compares with a partial date
     """
 
     words: frozenset[str] = frozenset()
@@ -40,7 +40,7 @@ class FieldUsage(NamedTuple):
 
 
 def refers_to(reference: Names, field: Names) -> bool:
-    """Whether a reference in a statement names a field, which begins with key or value.
+    """Return whether a reference in a statement denotes `field`, a path that begins with key or value.
 
     A reference may begin with its table, or with an alias.
     """
@@ -75,7 +75,7 @@ def _compared(node: exp.Expr) -> Iterable[exp.Expr]:
 
 
 def sorted_by(ordered: exp.Ordered) -> list[exp.Expr]:
-    """ORDER BY may name columns of the result by their numbers, or all of them."""
+    """Return the expressions that an ORDER BY term sorts by, resolving column numbers and ALL."""
     query = ordered.find_ancestor(exp.Query)
     key = ordered.this
     selects: list[exp.Expr] = list(query.selects) if query else []
@@ -95,7 +95,7 @@ def _used_as_text(node: exp.Expr) -> Iterable[exp.Expr]:
 
 
 def _is_time(text: str) -> bool:
-    """Whether a text is a time that cannot be compared with the text of a field, which has a T before its hour."""
+    """Return whether a literal is a timestamp with a space before the hour, unlike the T in a field's string."""
     return re.match(r"\d{4}-\d\d-\d\d \d", text) is not None
 
 
@@ -105,7 +105,7 @@ def _compared_with_text(node: exp.Expr, matches: Callable[[str], object]) -> Ite
 
 
 def _references(expressions: Iterable[exp.Expr], aliases: Mapping[str, list[exp.Expr]]) -> frozenset[Names]:
-    """The fields whose values these expressions have, also through aliases."""
+    """Return the fields whose values these expressions pass on, directly or through aliases."""
     references: set[Names] = set()
     pending = [names for expression in expressions for names in _names(expression)]
     while pending:

@@ -1,7 +1,7 @@
-"""Rejects a statement that would sort JSON numbers as texts, as DuckDB does: 9 would be greater than 100.
+"""Rejects a statement that would sort JSON numbers as strings, as DuckDB does: 9 would be greater than 100.
 
-`column_types` prevents that for the fields of topics. This finds the rest by asking DuckDB: the results of -> and ->>,
-and the JSON columns of tables that earlier statements have created.
+`column_types` prevents this for the fields of topics. This module finds the other cases by querying DuckDB: the results
+of -> and ->>, and the JSON columns of tables that earlier statements have created.
 """
 
 from collections.abc import Collection, Iterator
@@ -16,7 +16,7 @@ from kcli.report import printable
 
 _CHOOSING = (exp.Min, exp.Max, exp.Greatest, exp.Least, exp.Median, exp.Quantile)
 _COMPARING = (exp.GT, exp.GTE, exp.LT, exp.LTE, exp.Between)
-# Texts that look like numbers count only beside real numbers. A single number has no wrong order.
+# Strings that look like numbers count only if there are real numbers, too. A single number cannot be misordered.
 _HAS_NUMBERS = """
     SELECT bool_or(json_type(item) IN ('BIGINT', 'UBIGINT', 'DOUBLE')) AND count(TRY_CAST(item->>'$' AS DOUBLE)) > 1
     FROM ({})
@@ -51,7 +51,7 @@ def _ordered_operands(tree: exp.Expr) -> Iterator[exp.Expr]:
             operands = [node.expression]
         elif isinstance(node, (*_CHOOSING, *_COMPARING)):
             operands = list(node.iter_expressions())
-        # Beside a number, DuckDB converts JSON to a number.
+        # When comparing with a number, DuckDB converts JSON to a number.
         if isinstance(node, _COMPARING) and any(operand.is_number for operand in operands):
             continue
         for operand in operands:
@@ -60,7 +60,7 @@ def _ordered_operands(tree: exp.Expr) -> Iterator[exp.Expr]:
 
 
 def _sort_keys(ordered: exp.Ordered) -> list[exp.Expr]:
-    """ORDER BY of a query may name the columns of its result."""
+    """Return the expressions that an ORDER BY term sorts by, resolving the aliases of result columns."""
     query = ordered.parent and ordered.parent.parent
     if not isinstance(query, exp.Select):
         return [ordered.this]
@@ -98,6 +98,6 @@ def _has_json_numbers(database: Database, query: str) -> bool:
     try:
         ((_, column_type, *_),) = database.execute(f"DESCRIBE {query}").fetchall()
     except (duckdb.BinderException, duckdb.CatalogException, duckdb.ParserException, ValueError):
-        # The operand has no meaning outside of its place, or the statement has an error, which it reports itself.
+        # The operand is invalid outside of its context, or the statement has an error, which is reported when it runs.
         return False
     return column_type == "JSON" and database.execute(_HAS_NUMBERS.format(query)).fetchall() == [(True,)]

@@ -1,6 +1,6 @@
 """What has to be read for a statement: which tables, and of topics which columns and records.
 
-sqlglot only analyses the statement; DuckDB runs it as it was typed. Where the analysis is not sure, more is read.
+sqlglot only analyzes the statement; DuckDB runs it as it was typed. Where the analysis is uncertain, more is read.
 """
 
 import re
@@ -19,22 +19,22 @@ from kcli.errors import Failure
 
 CLUSTER_SCHEMA = "kcli"
 COLUMNS = ("partition", "offset", "timestamp", "key", "value", "headers")
-# A topic has these only in statements that name them.
+# A topic has these columns only in statements that refer to them.
 EXACT_COLUMNS = ("key_bytes", "value_bytes", "header_list", "key_schema", "value_schema")
 EXPLAIN = re.compile(r"explain\s+(analy[sz]e\s+)?", re.IGNORECASE)
-# With these parts only, each row of the result comes from one record.
+# If a query has only these clauses, each row of its result comes from one record.
 ROW_BY_ROW = frozenset({"expressions", "from_", "where", "limit", "offset"})
 
-# The columns that a statement uses, each with the fields of it that it uses; None: the whole column.
+# The columns that a statement uses, each with the used fields, or None for the whole column.
 Columns = Mapping[str, frozenset[str] | None]
 
 
 class Needs(NamedTuple):
     """What a statement reads.
 
-    topics          each with the records that the statement can select
+    topics          for each topic, the condition on the records that the statement can select
     cluster_tables  names in the schema `kcli`
-    row_limit       reading may stop when the statement returns so many rows; 0: it needs only the types of columns
+    row_limit       reading may stop once the statement returns this many rows; 0: only column types are needed
     """
 
     topics: Mapping[str, Condition]
@@ -45,7 +45,7 @@ class Needs(NamedTuple):
 
 
 def analyse(statement: str, topics: Collection[str], evaluate: Evaluate) -> Needs:
-    """What a statement, whose names are quoted, needs of the topics. Raises Failure if it cannot work on topics."""
+    """Return what a statement with quoted names needs to read. Raises Failure if it cannot work on topics."""
     explain = EXPLAIN.match(statement)
     tree = parse(statement[explain.end() :] if explain else statement)
     if tree is None:
@@ -73,7 +73,7 @@ def analyse(statement: str, topics: Collection[str], evaluate: Evaluate) -> Need
 
 
 def parse(statement: str) -> exp.Expr | None:
-    """None if only DuckDB knows its syntax."""
+    """Parse a statement with sqlglot. Returns None for syntax that only DuckDB knows."""
     try:
         tree = sqlglot.parse_one(statement, dialect="duckdb")
     except (sqlglot.errors.SqlglotError, RecursionError):
@@ -82,7 +82,7 @@ def parse(statement: str) -> exp.Expr | None:
 
 
 def _everything_named(words: list[str], topics: Collection[str]) -> Needs:
-    """For syntax that only DuckDB knows: every word that could be a table is taken for one."""
+    """Return the needs of a statement that sqlglot cannot parse, treating every word as a possible table."""
     lower_words = [word.lower() for word in words]
     named_topics = filter(None, (_find_topic(word, topics) for word in words))
     return Needs(
@@ -94,12 +94,14 @@ def _everything_named(words: list[str], topics: Collection[str]) -> Needs:
 
 
 def _find_topic(name: str, topics: Collection[str]) -> str | None:
-    """The topic of this name; as names in SQL, it may be typed in another case."""
+    """Return the topic with this name, or None. As with other SQL names, the case may differ."""
     return name if name in topics else min((topic for topic in topics if topic.lower() == name.lower()), default=None)
 
 
 def _topic_of(table: exp.Table, topics: Collection[str]) -> str | None:
-    """None: it is a function, a table that the statement defines, or another table."""
+    """Return the topic that a table refers to; None for a function, a table that the statement defines, or a
+    non-topic.
+    """
     if table.db or not isinstance(table.this, exp.Identifier):
         return None
     parent = table.parent.parent if isinstance(table.parent, exp.Schema) else table.parent
@@ -144,7 +146,9 @@ def _selection(table: exp.Table, evaluate: Evaluate) -> Condition:
 
 
 def _is_special_join(join: exp.Join) -> bool:
-    """Whether records that WHERE rejects can decide about other rows, or a column's name may be of the other table."""
+    """Return whether a join prevents filtering by WHERE: rejected records affect other rows, or columns are
+    ambiguous.
+    """
     return bool(join.method or join.args.get("using")) or join.kind in ("SEMI", "ANTI")  # method: ASOF, NATURAL ...
 
 
@@ -168,7 +172,7 @@ def _used_columns(tree: exp.Expr) -> Columns:
 
 
 def _field_after(identifier: exp.Identifier) -> str | None:
-    """For `value` in `orders.value.status.code`: status."""
+    """Return the field after an identifier: `status` for `value` in `orders.value.status.code`."""
     parts = identifier.parent.parts if isinstance(identifier.parent, exp.Column) else []
     return next((part.name for before, part in pairwise(parts) if before is identifier), None)
 
@@ -187,7 +191,10 @@ def _uses_whole_rows(tree: exp.Expr) -> bool:
 
 
 def _row_limit(tree: exp.Expr) -> int | None:
-    """The LIMIT of a query that any records satisfy, whichever are read first. It may still be an aggregate."""
+    """Return the LIMIT of a query for which any matching records will do, or None.
+
+    The query may still be an aggregate.
+    """
     if not isinstance(tree, exp.Select) or any(value and part not in ROW_BY_ROW for part, value in tree.args.items()):
         return None
     if len(list(tree.find_all(exp.Query, exp.Table, exp.Window, exp.TableSample, exp.Pivot))) != 2:  # itself, a table

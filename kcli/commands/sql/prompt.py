@@ -24,7 +24,7 @@ COMMANDS = ("DESCRIBE", "SUMMARIZE", "SHOW TABLES", "COPY", "CREATE TABLE", "INT
 
 
 def run(session: Session, *, read_only: bool) -> None:
-    """Run what the user types, until Ctrl-D. Ctrl-C ends a statement. Raises Failure: no broker answers."""
+    """Run the user's statements until Ctrl-D. Ctrl-C cancels a statement. Raises Failure if no broker responds."""
     cluster_columns = sorted({name for table in TABLES.values() for name in table.column_names} - set(COLUMNS))
     words = [*KEYWORDS, *COMMANDS, *COLUMNS, *EXACT_COLUMNS, *cluster_columns]
     session.refresh_tables()

@@ -17,7 +17,7 @@ from kcli_protocol.errors import Rejected
 from kcli_protocol.records import fast_reader
 from kcli_protocol.records.fast_reader import FastRecord
 
-# Python's objects are converted to Arrow in small portions, so that the next ones reuse their memory.
+# Python objects are converted to Arrow in small chunks, so that the next chunk reuses their memory.
 MAX_UNCONVERTED_BYTES = 1 << 20
 HEADER = pyarrow.struct([("name", pyarrow.string()), ("value", pyarrow.binary())])
 SCHEMA = pyarrow.struct(
@@ -42,7 +42,7 @@ class RecordColumns:
     """The values of some columns of one topic.
 
     count, size  the records since the last `take`, and their uncompressed bytes
-    schemas      those that all keys, and all values, have named so far
+    schemas      the schemas that keys and values have referred to so far
     """
 
     def __init__(self, names: Sequence[str], decoder: RecordDecoder, census: SchemaCensus) -> None:
@@ -51,7 +51,7 @@ class RecordColumns:
         self._values: dict[str, list[object]] = {name: [] for name in names}
         self._converted: list[pyarrow.Table] = []
         self.count = self.size = self._converted_size = 0
-        # The records of one schema share its facts, so their identity is the quickest key.
+        # Records with the same schema share one SchemaFacts object, so its `id()` is the fastest dict key.
         self.schemas: dict[str, dict[int, SchemaFacts]] = {
             part: {} for part in PARTS if part in names or f"{part}_schema" in names
         }
@@ -140,7 +140,7 @@ def _column(
 
 
 def _content(data: bytes | None, decoded: Decoded | None) -> bytes | None:
-    """A key or value that has a schema as JSON, and its plain text if it is a string; others as they are."""
+    """Return a decoded key or value as JSON, or as plain text if it is a string. Data without a schema is unchanged."""
     if decoded is None:
         return data
     if isinstance(decoded.value, str):

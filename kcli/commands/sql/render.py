@@ -1,4 +1,4 @@
-"""Rows of a result as a table, as CSV or as JSON. Their cells are texts; None is NULL."""
+"""Formats result rows as a table, CSV or JSON. Cells are strings; None is NULL."""
 
 import re
 from collections.abc import Sequence
@@ -9,7 +9,7 @@ from kcli.text.tables import table_text
 
 INTEGER_TYPES = ("tinyint", "smallint", "integer", "bigint", "hugeint")
 NUMBER_TYPES = frozenset({*INTEGER_TYPES, *(f"u{name}" for name in INTEGER_TYPES), "float", "double", "decimal"})
-# How a cell begins that a spreadsheet would run.
+# The start of a cell that a spreadsheet would run as a formula.
 FORMULA = re.compile(r"[\t\r]|\s*(?:[=@]|[+-](?![\d.]*\Z))")
 NEEDS_QUOTES = re.compile(r'[,;"\t\r\n]|\A\Z')
 STRING_OR_NOT_FINITE = re.compile(r'"(?:[^"\\]|\\.)*+"|(NaN|-?Infinity)')
@@ -22,7 +22,7 @@ class Column(NamedTuple):
 
 
 def table_page(columns: Sequence[Column], rows: Rows, *, with_heading: bool) -> str:
-    """Line breaks and other control characters are escaped."""
+    """Format rows as a table, with line breaks and other control characters escaped."""
     names = [printable(column.name) for column in columns]
     cells = [
         ["NULL" if cell is None else cell if cell.isprintable() else printable(cell) for cell in row] for row in rows
@@ -32,7 +32,7 @@ def table_page(columns: Sequence[Column], rows: Rows, *, with_heading: bool) -> 
 
 
 def json_page(rows: Rows) -> str:
-    """Each row has one cell, with the JSON of DuckDB. NaN and the infinities become texts, which JSON allows."""
+    """Format rows of one JSON cell each as JSON lines. NaN and the infinities become strings, which JSON allows."""
     text = "".join(f"{line}\n" for (line,) in rows)
     if "NaN" not in text and "Infinity" not in text:
         return text
@@ -40,7 +40,7 @@ def json_page(rows: Rows) -> str:
 
 
 def csv_page(columns: Sequence[Column], rows: Rows, *, with_heading: bool) -> str:
-    """NULL is an empty cell, an empty text is quoted. A text that looks like a formula gets an apostrophe before it."""
+    """Format rows as CSV. NULL is an empty cell, an empty string is quoted, and a formula gets a leading apostrophe."""
     lines = [",".join(_csv_text(column.name) for column in columns)] if with_heading else []
     lines += [
         ",".join(

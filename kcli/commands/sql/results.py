@@ -16,7 +16,7 @@ NESTED_TYPES = frozenset({"struct", "list", "array", "map", "union"})
 
 
 class PartlyPrinted(duckdb.Error):
-    """An error of a statement whose first rows are printed."""
+    """An error that occurred after a statement's first rows were printed."""
 
 
 def run_and_print(database: Database, statement: str, output: str) -> None:
@@ -44,7 +44,7 @@ def run_and_print(database: Database, statement: str, output: str) -> None:
 
 
 def _pages(result: duckdb.DuckDBPyRelation) -> Iterator[list[tuple[str | None, ...]]]:
-    """The rows of a result whose columns are texts: at least one page, which may be empty.
+    """Yield the rows of a result with string columns in pages: at least one page, which may be empty.
 
     DuckDB may return a few rows in several batches. They are joined, because a table's columns are aligned per page.
     """

@@ -30,7 +30,7 @@ SHOW_TABLES = ["show", "tables"]
 class Session:
     """Runs statements, one after the other.
 
-    `table_names` has the topics, the user's own tables and those about the cluster, as of the last statement.
+    `table_names` has the topics, the user's tables and the cluster tables, as of the last statement.
     """
 
     def __init__(
@@ -44,7 +44,7 @@ class Session:
         self.table_names: list[str] = []
 
     def refresh_tables(self) -> frozenset[str]:
-        """Returns the topics whose names no other table has. Raises Failure."""
+        """Update `table_names`, and return the topics that no other table shadows. Raises Failure."""
         others = [*database.user_tables(self._database), *CLUSTER_TABLES]
         other_names = {name.lower() for name in others}
         topics = [topic.name for topic in self._admin.list_topics() if topic.name.lower() not in other_names]
@@ -93,7 +93,7 @@ class Session:
             results.run_and_print(self._database, statement, self._output)
 
     def _read_cluster_tables(self, names: frozenset[str]) -> bool:
-        """Returns whether nothing is missing in them."""
+        """Load the named `kcli.*` tables from the cluster, and return whether they are complete."""
         failed: Failed = {}
         for name in sorted(names & TABLES.keys()):
             rows = list(TABLES[name].read(self._admin, failed))

@@ -19,17 +19,17 @@ class Token(NamedTuple):
 
 
 def quote(name: str) -> str:
-    """A name as an identifier of SQL."""
+    """Quote a name as an SQL identifier."""
     return '"' + name.replace('"', '""') + '"'
 
 
 def literal(text: str) -> str:
-    """A text as a constant of SQL."""
+    """Quote a string as an SQL literal."""
     return "'" + text.replace("'", "''") + "'"
 
 
 def split(text: str) -> list[str]:
-    """The statements of a text, without the semicolons between them and the comments before them."""
+    """Split SQL text into statements, without the semicolons between them and the comments before them."""
     statements: list[str] = []
     start: int | None = None
     for token in _tokens(text):
@@ -42,12 +42,12 @@ def split(text: str) -> list[str]:
 
 
 def is_complete(text: str) -> bool:
-    """Whether a text ends with a semicolon that is not part of a constant or a comment."""
+    """Return whether SQL text ends with a semicolon that is not part of a literal or a comment."""
     return [token.text for token in _tokens(text)[-1:]] == [";"]
 
 
 def words(statement: str) -> list[str]:
-    """The tokens of a statement, with names out of their quotes."""
+    """Return the tokens of a statement, with the quotes around identifiers removed."""
     return [token.text.strip('"') for token in _tokens(statement)]
 
 
@@ -80,7 +80,7 @@ def _is_offset_clause(following: list[Token]) -> bool:
 
 
 def _tokens(text: str) -> list[Token]:
-    """The tokens of a text as DuckDB reads them, without comments."""
+    """Split SQL text into tokens as DuckDB does, without comments."""
     data = text.encode()
     starts = duckdb.tokenize(text)  # positions in bytes
     ends = [start for start, _ in starts[1:]] + [len(data)]

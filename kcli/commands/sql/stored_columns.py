@@ -2,9 +2,9 @@
 
 A key or value becomes three columns: PART_text, or else PART_binary, and PART_is_document for JSON objects and arrays.
 
-Finding the types and running the statement both parse the stored JSON. So an object that has values for all the fields
-that the statement names is stored with these alone. Other objects stay whole: a name that no record has may be mistyped
-or in another case, and then all names are needed.
+Inferring the types and running the statement both parse the stored JSON. So an object that has values for all the
+fields that the statement uses is stored with only those fields. Other objects stay whole: a name that no record has may
+be mistyped or in another case, and then all names are needed.
 """
 
 from collections.abc import Collection
@@ -24,7 +24,7 @@ IS_DOCUMENT = r"""
 
 
 def select(table: str, columns: Columns) -> str:
-    """A query for the records of a table as they are stored. If fields are named, it fails at an invalid object."""
+    """Return a query that converts records to their stored form. If fields are selected, it fails on invalid JSON."""
     steps = [f"* REPLACE ({AS_TIME} AS timestamp)"] if "timestamp" in columns else []
     steps += [step for part in PARTS if part in columns for step in _steps_of_part(part, columns[part])]
     query = f"FROM {table}"
@@ -34,7 +34,7 @@ def select(table: str, columns: Columns) -> str:
 
 
 def _steps_of_part(part: str, fields: Collection[str] | None) -> list[str]:
-    """Lists of columns, each selected from the one before. Numbers and Avro have zero bytes, which no text has."""
+    """Return the chained SELECT lists that store a key or value. Data with zero bytes (numbers, Avro) is binary."""
     as_text = [
         f"*, decode({part}, 'replace') AS decoded",
         f"*, CASE WHEN encode(decoded) = {part} AND NOT contains(decoded, chr(0)) THEN decoded END AS text",
@@ -48,7 +48,7 @@ def _steps_of_part(part: str, fields: Collection[str] | None) -> list[str]:
 
 
 def _steps_of_fields(fields: Collection[str]) -> list[str]:
-    """They add `is_document`, and leave only these fields in `text`. An object is parsed once for both."""
+    """Return SELECT lists that add `is_document` and reduce `text` to these fields, parsing each object only once."""
     members = {name: f"members[{number}]::VARCHAR" for number, name in enumerate(fields, start=1)}
     has_all = " AND ".join(f"{member} <> 'null'" for member in members.values())
     pairs = ", ',', ".join(f"{literal(orjson.dumps(name).decode())}, ':', {member}" for name, member in members.items())

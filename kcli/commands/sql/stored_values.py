@@ -1,4 +1,4 @@
-"""Questions about the keys or values that a statement has read, answered by DuckDB."""
+"""DuckDB queries about the structure and contents of the keys or values that a statement has read."""
 
 import enum
 import re
@@ -9,12 +9,12 @@ import orjson
 
 from kcli.commands.sql.statements import literal
 
-# What lies deeper in a record stays JSON.
+# Anything nested deeper in a record stays JSON.
 MAX_DEPTH = 40
 # The type of a field that no record has a value for.
 UNKNOWN = "NULL"
 NUMBER = r"-?(\d+)(?:\.(\d*?)0*)?(?:[eE]([-+]?\d{1,4}))?"
-# From 2 ** 63 on, and a little below.
+# Matches integers from slightly below 2 ** 63 upward.
 HUGE_NUMBER = r"[:,\[]\s*(9[2-9]\d{17}|\d{20})"
 _STRUCTURE_TOKEN = re.compile(r'"(?:[^"\\]|\\.)*"|.', re.DOTALL)
 
@@ -33,11 +33,11 @@ Path = tuple[str | Every, ...]
 
 
 class Survey(NamedTuple):
-    """The values of a field that are not null.
+    """Statistics about the non-null values of a field.
 
-    numbers              those that are numbers in JSON
-    finite, not_finite   numbers again, with the texts that are numbers; NaN and the infinities are always texts
-    whole_digits, scale  the most digits before and after the point
+    numbers              how many values are JSON numbers
+    finite, not_finite   how many are numbers or numeric strings; NaN and the infinities are always strings
+    whole_digits, scale  the maximum number of digits before and after the decimal point
     """
 
     values: int
@@ -50,7 +50,7 @@ class Survey(NamedTuple):
 
 
 class StoredValues:
-    """Answers questions about the JSON values in a table, which must not change any more.
+    """Cached queries about the JSON values in a table, which must not change afterwards.
 
     `document` is an expression for the value of a row.
     """
@@ -60,10 +60,13 @@ class StoredValues:
         self._answers: dict[str, tuple[Any, ...]] = {}
 
     def structure(self, path: Path) -> Structure:
-        """json_group_structure needs memory for each row, so it gets only one example of each structure."""
+        """Return the JSON structure at a path.
+
+        json_group_structure needs memory per row, so it gets one example of each.
+        """
         by_structure = f"SELECT any_value(item) AS item FROM ({self._items(path)}) GROUP BY json_structure(item)"
         examples = self._scalar_examples(path) or by_structure
-        (text,) = self._ask(f"SELECT json_group_structure(item) FROM ({examples})")
+        (text,) = self._query(f"SELECT json_group_structure(item) FROM ({examples})")
         structure: Structure = UNKNOWN if text is None else orjson.loads(_cut_at_depth(text, MAX_DEPTH - len(path)))
         return structure
 
@@ -75,7 +78,7 @@ class StoredValues:
             SELECT json_type({self.document}, {json_pointer(field)}) AS kind, any_value({self.document}) AS example
             FROM {self._table} GROUP BY kind
         """
-        kinds, examples = self._ask(f"SELECT list(kind), list(example->{json_pointer(field)}) FROM ({by_type})")
+        kinds, examples = self._query(f"SELECT list(kind), list(example->{json_pointer(field)}) FROM ({by_type})")
         if not kinds or {"OBJECT", "ARRAY"} & {*kinds}:
             return None
         return f"SELECT unnest([{', '.join(literal(example or 'null') for example in examples)}])::JSON AS item"
@@ -84,7 +87,7 @@ class StoredValues:
         parts = f"regexp_extract(text, '^{NUMBER}$', ['whole', 'fraction', 'exponent'])"
         exponent = "coalesce(TRY_CAST(parts.exponent AS INTEGER), 0)"
         return Survey(
-            *self._ask(f"""
+            *self._query(f"""
                 SELECT count(text), count(*) FILTER (kind = 'OBJECT' AND text = '{{}}'),
                     count(*) FILTER (kind IN ('BIGINT', 'UBIGINT', 'DOUBLE')), count(*) FILTER (parts.whole <> ''),
                     count(*) FILTER (text IN ('NaN', 'Infinity', '-Infinity')),
@@ -97,16 +100,16 @@ class StoredValues:
     def misfits(self, path: Path, sql_type: str) -> int:
         """The number of values that cannot be converted to a type."""
         texts = f"SELECT item->>'$' AS text FROM ({self._items(path)})"
-        return int(self._ask(f"SELECT count(text) - count(TRY_CAST(text AS {sql_type})) FROM ({texts})")[0])
+        return int(self._query(f"SELECT count(text) - count(TRY_CAST(text AS {sql_type})) FROM ({texts})")[0])
 
     def has_huge_integers(self) -> bool:
         """Whether a number anywhere in the records may be too large for BIGINT. It is quicker than `misfits`."""
         matches = f"regexp_matches({self.document}, {literal(HUGE_NUMBER)})"
-        return bool(self._ask(f"SELECT bool_or({matches}) FROM {self._table}")[0])
+        return bool(self._query(f"SELECT bool_or({matches}) FROM {self._table}")[0])
 
     def has_nanoseconds(self, path: Path) -> bool:
         matches = r"regexp_matches(item->>'$', '\.\d{6}0*[1-9]')"
-        return bool(self._ask(f"SELECT bool_or({matches}) FROM ({self._items(path)})")[0])
+        return bool(self._query(f"SELECT bool_or({matches}) FROM ({self._items(path)})")[0])
 
     def _items(self, path: Path) -> str:
         """A query whose column `item` has the values at a path."""
@@ -118,7 +121,7 @@ class StoredValues:
                 expression = f"({expression}->{json_pointer(step)})"
         return f"SELECT {expression}::JSON AS item FROM {rows}"
 
-    def _ask(self, query: str) -> tuple[Any, ...]:
+    def _query(self, query: str) -> tuple[Any, ...]:
         if query not in self._answers:
             (self._answers[query],) = self._database.execute(query).fetchall()
         return self._answers[query]
@@ -130,7 +133,7 @@ def json_pointer(field: str) -> str:
 
 
 def _cut_at_depth(structure: str, max_depth: int) -> str:
-    """The text of a structure, with the type JSON in place of the arrays and objects that lie deeper."""
+    """Return a JSON structure in which arrays and objects deeper than `max_depth` are replaced with the type JSON."""
     if structure.count("[") + structure.count("{") <= max_depth:
         return structure
     pieces, depth = [], 0

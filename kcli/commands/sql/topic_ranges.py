@@ -1,8 +1,8 @@
 """Turns the conditions of a statement into the offsets that have to be read.
 
-An offset for the start of a time range is exact: brokers return the first record of that time or later. There is none
-for its end, since a record may be older than those before it. Reading goes on for LATE_MS after the end, and to the
-end of the partition if samples show old records there.
+The offset for the start of a time range is exact: brokers return the first record at or after that time. There is no
+exact end offset, since a record may be older than the records before it. Reading continues for LATE_MS after the end,
+and to the end of the partition if samples show old records there.
 """
 
 from collections.abc import Mapping, Sequence
@@ -21,9 +21,9 @@ SAMPLES = 8  # of the records after the end of a time range, in each partition
 
 
 class TopicRanges(NamedTuple):
-    """What to read.
+    """The offset ranges that a statement has to read.
 
-    partitions    those that the conditions select, also if their ranges are empty
+    partitions    the partitions that the conditions select, even if their ranges are empty
     ends_by_time  whether records are left out on the assumption that they are in the order of their timestamps
     """
 
@@ -36,10 +36,14 @@ def find_ranges(
     source: RangeSource, admin: Admin, topics: Mapping[str, Condition], *, read_to_end: bool
 ) -> TopicRanges:
     windows = {
-        key: window for key in source.partitions(topics) if (window := window_in(topics[key.topic], key.partition))
+        partition: window
+        for partition in source.partitions(topics)
+        if (window := window_in(topics[partition.topic], partition.partition))
     }
     ranges = [_within(log, windows[log.key]) for log in source.resolve(list(windows))]
-    start_times = {key: window.timestamp.first for key, window in windows.items() if window.timestamp.first > 0}
+    start_times = {
+        partition: window.timestamp.first for partition, window in windows.items() if window.timestamp.first > 0
+    }
     starts = source.offsets(start_times)
     ranges = [_from(offset_range, starts.get(offset_range.key, 0)) for offset_range in ranges]
     ranges = [offset_range for offset_range in ranges if offset_range.length > 0]
@@ -62,12 +66,12 @@ def _ends_by_time(
 ) -> dict[TopicPartition, int]:
     """The offsets after which ranges seem to have only records that are too new."""
     last_times = {part.key: last for part in ranges if (last := windows[part.key].timestamp.last) < LARGEST}
-    ends = source.offsets({key: max(last + LATE_MS, 0) for key, last in last_times.items()})
+    ends = source.offsets({partition: max(last + LATE_MS, 0) for partition, last in last_times.items()})
     rests = [rest for part in ranges if (rest := _from(part, ends.get(part.key, -1))).length > 0]
     places = {(rest.key, rest.end - 1 - rest.length * index // SAMPLES) for rest in rests for index in range(SAMPLES)}
     unordered = set()
-    for (key, _), batches in (admin.read_records(places) if places else {}).items():
+    for (partition, _), batches in (admin.read_records(places) if places else {}).items():
         timestamp = None if isinstance(batches, Refused) else first_timestamp(memoryview(batches))
-        if timestamp is None or timestamp <= last_times[key]:
-            unordered.add(key)
+        if timestamp is None or timestamp <= last_times[partition]:
+            unordered.add(partition)
     return {rest.key: rest.start for rest in rests if rest.key not in unordered}

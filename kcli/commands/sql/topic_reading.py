@@ -40,11 +40,11 @@ ENDS_BY_TIME = "Reading stops one minute after the time range. To include late r
 
 
 class ReadOptions(NamedTuple):
-    """How topics are read.
+    """Options for how `kcli sql` reads topics.
 
-    max_bytes  statements that need more are refused
-    rate       the most bytes a second
-    yes        whether large reads begin without a question
+    max_bytes  statements that need more are rejected
+    rate       the maximum number of bytes per second
+    yes        whether large reads begin without a prompt
     announces  whether the size of a read is printed before it begins
     """
 
@@ -59,8 +59,8 @@ class ReadOptions(NamedTuple):
 class Chunk(NamedTuple):
     """Records of a topic.
 
-    has_maps        a schema declares its keys or values to be maps
-    records_so_far  counts those of all topics
+    has_maps        whether a schema declares the topic's keys or values to be maps
+    records_so_far  the number of records read from all topics
     """
 
     topic: str
@@ -112,7 +112,7 @@ class TopicReading:
             print_message(line)
 
     def use_doubles(self) -> bool:
-        """Give decimals the type DOUBLE, for results that DECIMAL cannot hold. Returns whether there are any."""
+        """Give decimals the type DOUBLE, for results that DECIMAL cannot hold. Returns whether any column changed."""
         views = self._view_definitions()
         self._has_only_doubles = True
         self._publish()
@@ -200,7 +200,10 @@ class TopicReading:
                 storing.result()
 
     def _load_until_limit(self, chunks: Iterator[Chunk], size: Estimate) -> None:
-        """Try the statement whenever the records have doubled. The user is asked if the first chunk is not enough."""
+        """Load chunks until the LIMIT is met, checking whenever the records double.
+
+        Prompts if one chunk is not enough.
+        """
         next_try = 0
         for chunk in chunks:
             self._store(chunk)
@@ -231,4 +234,6 @@ class TopicReading:
             yield Chunk(topic, records.take(), self._has_maps(topic), count, is_last=True)
 
     def _has_maps(self, topic: str) -> bool:
-        return any(isinstance(other, Entries) for declared in self._declared(topic).values() for other in declared)
+        return any(
+            isinstance(alternative, Entries) for declared in self._declared(topic).values() for alternative in declared
+        )

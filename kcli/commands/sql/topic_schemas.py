@@ -1,4 +1,4 @@
-"""The schemas of topics: the versions of their subjects, and those that the records of a statement name."""
+"""The schemas of topics: the versions of their subjects, and the schemas that a statement's records refer to."""
 
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager
@@ -12,12 +12,12 @@ from kcli.records.serialization import Notation
 from kcli.records.serialization.schema_cache import SchemaFacts
 from kcli_schemas import InvalidSchema
 
-# The latest ones of a subject. Older ones count only if records name them.
+# How many of a subject's latest versions are used. Older versions count only if records refer to them.
 MAX_VERSIONS = 100
 
 
 class TopicSchemas:
-    """Each schema is fetched once. `problems` says which could not be used; the records give the types then."""
+    """Fetches each schema once. `problems` lists unusable schemas, whose types are then inferred from the records."""
 
     def __init__(self, source: SchemaSource) -> None:
         self._source = source
@@ -28,9 +28,9 @@ class TopicSchemas:
         self.problems: list[str] = []
 
     def declared(self, topic: str, part: str, named: Collection[SchemaFacts]) -> Declared:
-        """The alternatives for a topic's keys or values, those of the latest version first.
+        """Return the alternative types of a topic's keys or values, starting with those of the latest schema version.
 
-        `named` are the schemas that the topic's records name.
+        `named` are the schemas that the topic's records refer to.
         """
         subject = subjects.of_topic(topic, part)
         of_records = [schema for facts in named if (schema := self._named_schema(subject, facts))]
@@ -67,13 +67,15 @@ class TopicSchemas:
         if (schema, messages) not in self._declared and not (self._is_down and schema.references):
             self._declared[schema, messages] = []
             with self._reporting(subject):
-                references = {name: other.text for name, other in referenced_schemas(self._source, schema).items()}
+                references = {
+                    name: referenced.text for name, referenced in referenced_schemas(self._source, schema).items()
+                }
                 self._declared[schema, messages] = _declared(schema, references, messages)
         return self._declared.get((schema, messages), [])
 
     @contextmanager
     def _reporting(self, subject: str) -> Iterator[None]:
-        """Leave the block at a failure. A subject or version that does not exist is no problem."""
+        """Catch a failure in this block and add it to `problems`. A missing subject or version is not reported."""
         try:
             yield
         except (Failure, InvalidSchema) as error:
@@ -86,7 +88,7 @@ class TopicSchemas:
 def _declared(schema: Schema, references: dict[str, str], messages: frozenset[str]) -> Declared:
     """The types that a schema declares.
 
-    `messages` are the Protobuf messages that records name. Raises InvalidSchema.
+    `messages` are the Protobuf message types that records refer to. Raises InvalidSchema.
     """
     if schema.type == AVRO:
         return declared_types.of_avro(schema.text, references.values())
@@ -98,13 +100,15 @@ def _declared(schema: Schema, references: dict[str, str], messages: frozenset[st
     compiled = compile_for_records(schema.text, references)
     names = list(ProtobufSchema(compiled, Notation.NUMERIC).message_names)
     declared: Declared = []
-    # The other messages of the file may be parts of these, or records that the statement does not read.
+    # The file's other messages may be nested in these types, or belong to records that the statement does not read.
     for name in names:
         alternatives = declared_types.of_protobuf(compiled.pool.FindMessageTypeByName(name))
         if name in (messages or names[:1]):
             declared += alternatives
         else:
             declared += [
-                Fields(other.by_name, is_on_demand=True) for other in alternatives if isinstance(other, Fields)
+                Fields(alternative.by_name, is_on_demand=True)
+                for alternative in alternatives
+                if isinstance(alternative, Fields)
             ]
     return declared

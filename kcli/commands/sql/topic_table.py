@@ -66,7 +66,7 @@ class TopicTable:
         """Create the view with the topic's name over the records so far; returns warnings for the user.
 
         declared  what the schemas say about keys and values
-        raises    Failure: the statement would compare numbers as texts
+        raises    Failure if the statement would compare numbers as strings
         """
         columns = {
             name: self._typed(name, typing, declared.get(name, [])) if name in PARTS else TypedColumn(quote(name))
@@ -117,7 +117,7 @@ class TopicTable:
         return TypedColumn(expression, chooser.warnings)
 
     def _stored_values(self, document: str) -> StoredValues:
-        """They keep their answers until more records arrive."""
+        """Return the StoredValues for an expression, which caches its query results until more records arrive."""
         return self._values.setdefault(document, StoredValues(self._database, self._stored, document))
 
     def _count(self, aggregates: str) -> tuple[int, ...]:
@@ -141,7 +141,7 @@ def publish_for(
 
     if not typing.usage.compared and not any(any(parts.values()) for parts in declared.values()):
         return publish(typing)
-    # A field that is turned into a text in one place may have to be a time in another.
+    # A field that is converted to a string in one place may have to be a timestamp in another.
     without_texts = typing._replace(usage=typing.usage._replace(as_text=frozenset()))
     for candidate in dict.fromkeys((typing, without_texts, typing._replace(is_plain=True))):
         warnings = publish(candidate)

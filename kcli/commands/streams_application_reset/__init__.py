@@ -1,8 +1,8 @@
 """kcli streams-application-reset: reset a Kafka Streams application (bin/kafka-streams-application-reset.sh).
 
-It commits new offsets for the application's input topics, and deletes the application's internal topics. Beyond Kafka:
-internal topics of other applications, whose ids begin with this one's, are kept; a dry run removes no members, even
-with --force; a person who types the command is shown the lost records and asked; `kcli undo` restores the offsets.
+Commits new offsets for the application's input topics, and deletes its internal topics. Beyond Kafka: the internal
+topics of other applications whose ids begin with this application's id are kept; a dry run removes no members, even
+with --force; an interactive user sees which records would be lost and must confirm; `kcli undo` restores the offsets.
 """
 
 import sys
@@ -62,7 +62,7 @@ class ResetRequest(NamedTuple):
 
 
 def check_options(given: Given) -> None:
-    """Kafka's rules of usage, in its order."""
+    """Apply Kafka's usage checks, in Kafka's order."""
     if not given.has("application-id"):
         raise Usage("Missing required option(s) [application-id]")
     given.exclude(SCENARIOS)
@@ -163,8 +163,7 @@ def command(admin: Admin, request: ResetRequest) -> Report:
     data = {
         "changed": not dry_run,
         "offsets": [
-            {"topic": key.topic, "partition": key.partition, "offset": offset}
-            for key, offset in sorted(offsets.items())
+            {"topic": tp.topic, "partition": tp.partition, "offset": offset} for tp, offset in sorted(offsets.items())
         ],
         "deletedTopics": to_delete,
         "missingTopics": missing,
@@ -175,7 +174,10 @@ def command(admin: Admin, request: ResetRequest) -> Report:
 
 
 def _confirm(change: OffsetChange, topics: Sequence[str], streams_topics: StreamsTopics) -> None:
-    """Show the offsets and the lost records, and prompt. Raises Setup: the user says no, or the preview is outdated."""
+    """Show the new offsets and the records to be lost, and prompt.
+
+    Raises Setup if the user declines or the preview is stale.
+    """
     current = by_group({key: change.former.get(key) for key in change.new})
     lines = render.undo_preview(current, by_group(change.new))
     lines += [f"deletes the topic {topic}" for topic in topics]
@@ -187,16 +189,16 @@ def _confirm(change: OffsetChange, topics: Sequence[str], streams_topics: Stream
 def _other_owners(
     admin: Admin, application: str, internal: Collection[str], *, group_exists: bool
 ) -> tuple[dict[str, str], Failure | None]:
-    """The topics that belong to other applications, each with the id of its owner.
+    """Return the topics in `internal` that belong to other applications, each with its owner's application id.
 
-    Also returns a failure if the cluster does not show who owns the other topics.
+    Also return a Failure if the ownership of the remaining topics cannot be determined.
     """
     if not internal:
         return {}, None
     missing: lookup.Failed = {}
     groups = [group.id for group in admin.list_groups(missing)]
     uncertain = None
-    # A streams group is listed, but it is no consumer group.
+    # A streams group appears in ListGroups, but cannot be described as a consumer group.
     if not group_exists and application not in groups:
         advice = (did_you_mean(application, groups), FORCE_ADVICE)
         uncertain = Failure(
@@ -215,7 +217,7 @@ def _other_owners(
 
 @contextmanager
 def _error_prefix() -> Iterator[None]:
-    """Kafka's tool puts a prefix before its failures."""
+    """Prefix the message of any Failure with "ERROR: ", as Kafka's tool does."""
     try:
         yield
     except Failure as failure:
@@ -228,7 +230,10 @@ def _java_list(names: Iterable[str]) -> str:
 
 
 def _group(admin: Admin, name: str, *, force: bool) -> Group | None:
-    """The application's consumer group; None if there is none. Raises Failure: it is running, without --force."""
+    """Return the application's consumer group, or None if there is none.
+
+    Raises Failure if it is active, unless `force`.
+    """
     group = admin.describe_groups([name])[name]
     if isinstance(group, Refused):
         if group.code == ErrorCode.GROUP_ID_NOT_FOUND:
@@ -247,7 +252,7 @@ def _group(admin: Admin, name: str, *, force: bool) -> Group | None:
 
 
 def _refuse_active_streams_group(admin: Admin, name: str) -> None:
-    """Refuse an application that is running with the streams protocol. Kafka's tool would delete its topics."""
+    """Reject an application that is running with the streams protocol. Kafka's tool would delete its topics."""
     for group in admin.list_groups({}):
         if group.id == name and group.type == STREAMS_TYPE and group.state != EMPTY:
             raise Failure(
@@ -258,7 +263,10 @@ def _refuse_active_streams_group(admin: Admin, name: str) -> None:
 
 
 def _new_offsets(admin: Admin, request: ResetRequest, existing: Collection[str]) -> tuple[Offsets, TopicIds, list[str]]:
-    """Print the new offsets of the group. Returns them, the ids of their topics, and the topics that do not exist."""
+    """Compute and print the group's new offsets.
+
+    Return the offsets, their topics' ids, and the topics that do not exist.
+    """
     group = request.application_id
     inputs = plan.split(request.input_topics)
     intermediate = plan.split(request.intermediate_topics)
@@ -267,7 +275,7 @@ def _new_offsets(admin: Admin, request: ResetRequest, existing: Collection[str])
     for kind, names in (("input", inputs), ("intermediate", intermediate)):
         if absent := [name for name in names if name not in existing]:
             missing += absent
-            # Kafka's tool omits the blank for intermediate topics.
+            # Kafka's tool omits the space for intermediate topics.
             lines = _lines(absent) if kind == "input" else [f"Topic:{name}" for name in absent]
             print_message("\n".join([f"Following {kind} topics are not found, skipping them", *lines]), on_stdout=True)
     topics = [name for name in (*inputs, *intermediate) if name in existing]
@@ -278,12 +286,12 @@ def _new_offsets(admin: Admin, request: ResetRequest, existing: Collection[str])
         [TopicPartition(topic.name, partition.id) for topic in described for partition in topic.partitions]
     )
     offsets: Offsets = {}
-    if input_partitions := [key for key in partitions if key[0] in inputs]:
+    if input_partitions := [tp for tp in partitions if tp[0] in inputs]:
         print_message(f"Following input topics offsets will be reset to (for consumer group {group})", on_stdout=True)
         offsets = new_offsets.new_offsets(admin, group, input_partitions, request.scenario)
-        for key in input_partitions:
-            print_message(f"Topic: {key[0]} Partition: {key[1]} Offset: {offsets[key]}", on_stdout=True)
-    if others := [key for key in partitions if key[0] not in inputs]:
+        for tp in input_partitions:
+            print_message(f"Topic: {tp[0]} Partition: {tp[1]} Offset: {offsets[tp]}", on_stdout=True)
+    if others := [tp for tp in partitions if tp[0] not in inputs]:
         heading = f"Following intermediate topics offsets will be reset to end (for consumer group {group})"
         print_message("\n".join([heading, *_lines(name for name, _ in others)]), on_stdout=True)
         offsets |= new_offsets.list_offsets(admin, others, LATEST)

@@ -34,16 +34,17 @@ def new_offsets(
     if scenario.to_offset is not None:
         offsets = dict.fromkeys(partitions, scenario.to_offset)
     elif scenario.shift_by is not None:
-        answer = admin.list_group_offsets([group])[group]
-        committed = {} if isinstance(answer, Refused) else answer
+        result = admin.list_group_offsets([group])[group]
+        committed = {} if isinstance(result, Refused) else result
         offsets = {
-            key: (committed[key].offset if key in committed else ends[key]) + scenario.shift_by for key in partitions
+            partition: (committed[partition].offset if partition in committed else ends[partition]) + scenario.shift_by
+            for partition in partitions
         }
     elif scenario.from_file is not None:
         offsets = _read_file(scenario.from_file, group, partitions)
     else:
         return starts
-    offsets, notes = plan.within(offsets, starts, ends)
+    offsets, notes = plan.clamp_offsets(offsets, starts, ends)
     for line in notes:
         print_message(line, on_stdout=True)
     return offsets
@@ -56,33 +57,33 @@ def _read_file(path: str, group: str, partitions: Collection[TopicPartition]) ->
     except OSError as error:
         raise Failure(f"Unable to read file {path}", f"{error.strerror}.") from error
     offsets = offset_files.parse_csv(text, path, [group]).get(group, {})
-    if missing := [str(key) for key in sorted(partitions) if key not in offsets]:
+    if missing := [str(partition) for partition in sorted(partitions) if partition not in offsets]:
         advice = "The file must list every partition of the input topics."
         raise Failure(f"{path} has no offset for {few_of(missing)}", advice)
-    return {key: offsets[key] for key in partitions}
+    return {partition: offsets[partition] for partition in partitions}
 
 
 def _at_time(admin: Admin, partitions: Collection[TopicPartition], since_ms: int) -> Offsets:
     positions = admin.list_offsets(dict.fromkeys(partitions, since_ms))
     ends = list_offsets(admin, partitions, LATEST)
     offsets = {}
-    for key in partitions:
-        position = positions[key]
+    for partition in partitions:
+        position = positions[partition]
         if isinstance(position, Refused):
             raise position
-        offsets[key] = position.offset
+        offsets[partition] = position.offset
         if position.offset < 0:
-            offsets[key] = ends[key]
+            offsets[partition] = ends[partition]
             note = "is empty, without a committed record. Falling back to latest known offset."
-            print_message(f"Partition {key.partition} from topic {key.topic} {note}", on_stdout=True)
+            print_message(f"Partition {partition.partition} from topic {partition.topic} {note}", on_stdout=True)
     return offsets
 
 
 def list_offsets(admin: Admin, partitions: Collection[TopicPartition], place: int) -> Offsets:
-    """The offsets at `place`, which is EARLIEST or LATEST. The first refusal is raised."""
+    """Return each partition's EARLIEST or LATEST offset, as `place` specifies. Raises the first partition error."""
     offsets: Offsets = {}
-    for key, position in admin.list_offsets(dict.fromkeys(partitions, place)).items():
+    for partition, position in admin.list_offsets(dict.fromkeys(partitions, place)).items():
         if not isinstance(position, LogPosition):
             raise position
-        offsets[key] = position.offset
+        offsets[partition] = position.offset
     return offsets

@@ -23,14 +23,14 @@ Offsets = Mapping[TopicPartition, int]
 
 
 def split(text: str | None) -> tuple[str, ...]:
-    """The different items of `a,b`, without empty ones."""
+    """Split a comma-separated list into its distinct, non-empty items."""
     return tuple(dict.fromkeys(filter(None, (name.strip() for name in (text or "").split(",")))))
 
 
 def internal_topics(application: str, topics: Iterable[str], user_topics: Collection[str]) -> list[str]:
-    """The topics that are named as internal ones of the application, in the same order.
+    """Return the topics whose names match the application's internal topic pattern, in their original order.
 
-    user_topics  topics that were named as input or intermediate topics
+    user_topics  the input and intermediate topics, which are excluded
     """
     return [
         topic
@@ -40,7 +40,7 @@ def internal_topics(application: str, topics: Iterable[str], user_topics: Collec
 
 
 def other_owners(application: str, topics: Iterable[str], groups: Iterable[str]) -> dict[str, str]:
-    """The topics, of these internal ones, that belong to another application, each with the id of that application.
+    """Return the internal `topics` that belong to another application, each with that application's id.
 
     `shop-v2-store-changelog` begins with `shop-`, but belongs to `shop-v2` if there is such a group. Kafka's tool
     deletes it with the topics of `shop` (KAFKA-14922).
@@ -51,7 +51,9 @@ def other_owners(application: str, topics: Iterable[str], groups: Iterable[str])
 
 
 def _has_store(application: str, topic: str) -> bool:
-    """Whether a topic is named after a store of the application: `shop-store-changelog` is not one of `shop-store`."""
+    """Return whether `topic` has the form APPLICATION-STORE-SUFFIX: `shop-store-changelog` does for `shop`, not for
+    `shop-store`.
+    """
     prefix = f"{application}-"
     return topic.startswith(prefix) and INTERNAL.fullmatch(topic, len(prefix)) is not None
 
@@ -63,13 +65,18 @@ def topics_to_delete(internal: Collection[str], requested: Collection[str]) -> l
     return list(requested or internal)
 
 
-def within(offsets: Offsets, starts: Offsets, ends: Offsets) -> tuple[dict[TopicPartition, int], list[str]]:
-    """Offsets limited to those that exist, and Kafka's notes; it also prints one for the first and the last offset."""
+def clamp_offsets(offsets: Offsets, starts: Offsets, ends: Offsets) -> tuple[dict[TopicPartition, int], list[str]]:
+    """Clamp offsets to each partition's range.
+
+    Also return Kafka's notes, which it prints even for an offset exactly at a limit.
+    """
     limited, notes = {}, []
-    for key, offset in offsets.items():
-        limited[key] = min(max(offset, starts[key]), ends[key])
-        if offset >= ends[key]:
-            notes.append(f"New offset ({offset}) is higher than latest offset. Value will be set to {ends[key]}")
-        elif offset <= starts[key]:
-            notes.append(f"New offset ({offset}) is lower than earliest offset. Value will be set to {starts[key]}")
+    for partition, offset in offsets.items():
+        limited[partition] = min(max(offset, starts[partition]), ends[partition])
+        if offset >= ends[partition]:
+            notes.append(f"New offset ({offset}) is higher than latest offset. Value will be set to {ends[partition]}")
+        elif offset <= starts[partition]:
+            notes.append(
+                f"New offset ({offset}) is lower than earliest offset. Value will be set to {starts[partition]}"
+            )
     return limited, notes

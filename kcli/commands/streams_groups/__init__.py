@@ -1,6 +1,7 @@
 """kcli streams-groups: list, describe, reset and delete groups of Kafka Streams (bin/kafka-streams-groups.sh).
 
-Beyond Kafka: exit code 1 for every failure; a reset shows what it skips and repeats before it asks, and can be undone.
+Beyond Kafka: every failure gives exit code 1; a reset shows what it skips or repeats before prompting, and can be
+undone.
 """
 
 import click
@@ -41,7 +42,10 @@ INTERNAL = "delete-internal-topic"
 
 
 class _Tool(options.Tool):
-    """Kafka checks the options of the actions before it counts the actions."""
+    """The streams-groups command.
+
+    Like Kafka, it validates each action's options before requiring exactly one action.
+    """
 
     def _check_options(self, given: Given) -> None:
         check_options(given)
@@ -51,7 +55,7 @@ class _Tool(options.Tool):
 
 
 def check_options(given: Given) -> None:
-    """Kafka's rules of usage, in its order; --bootstrap-server has a default here."""
+    """Apply Kafka's usage checks, in Kafka's order. Unlike in Kafka, --bootstrap-server has a default."""
     shared.check_views(given)
     if given.has("describe"):
         shared.check_describe(given, shared.STREAMS_VIEWS)

@@ -36,9 +36,9 @@ def delete(admin: Admin, request: GroupsRequest, *, all_internal: bool) -> Repor
     prompt = Prompt([*lines, *streams_topics.preview.lines], "Delete these?", request.yes)
     deletion = GroupDeletion(admin, admin.delete_streams_groups).plan(empty)
     deletion = deletion._replace(precondition=streams_topics.require_still_empty)
-    answers = carry_out(deletion, prompt if request.all_groups or internal else NoPrompt.NO_LOSS)
+    errors = carry_out(deletion, prompt if request.all_groups or internal else NoPrompt.NO_LOSS)
     failed = {name: render.undeletable(name, states.get(name)) for name in names if name not in empty}
-    failed |= {name: java_exception(refused) for name, refused in answers.items() if refused}
+    failed |= {name: java_exception(refused) for name, refused in errors.items() if refused}
     deleted = [name for name in empty if name not in failed]
     refused_topics = delete_internal_topics(
         streams_topics, {name: internal[name] for name in deleted if name in internal}, deletion.resources
@@ -68,7 +68,7 @@ def delete_internal_topics(
 
 
 def failed_topics(refusals: Mapping[str, Mapping[str, Refused]]) -> list[dict[str, object]]:
-    """The data of the topics that could not be deleted. The refusals are keyed by group, then by topic."""
+    """Return the JSON output for the topics that could not be deleted, from errors keyed by group, then by topic."""
     return [
         {"topic": topic, "error": refused.name, "message": refused.message}
         for topics in refusals.values()
@@ -77,7 +77,9 @@ def failed_topics(refusals: Mapping[str, Mapping[str, Refused]]) -> list[dict[st
 
 
 def _internal_topics(admin: Admin, names: Sequence[str]) -> tuple[dict[str, tuple[str, ...]], str]:
-    """The internal topics of groups, and Kafka's notes about those whose names are not those of internal topics."""
+    """Return each group's internal topics to delete, and Kafka's notes on those skipped because of their nonstandard
+    names.
+    """
     groups = describe.describe_groups(admin, names, {}) if names else {}
     topics = {name: plan.own_topics(name, group.internal) for name, group in groups.items()}
     notes = [render.not_inferred(name, topic) for name, (_, others) in topics.items() for topic in others]
@@ -92,5 +94,5 @@ def delete_offsets(admin: Admin, request: GroupsRequest) -> Report:
         )
     sources = describe.describe_groups(admin, [name], {})[name].sources
     committed = lookup.committed_offsets(admin, [name], {})[name]
-    partitions = tuple(sorted(key for key in committed if key.topic in sources))
+    partitions = tuple(sorted(partition for partition in committed if partition.topic in sources))
     return delete_committed.delete_offsets(admin, name, partitions, {}, dry_run=request.dry_run)

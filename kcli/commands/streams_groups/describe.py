@@ -24,18 +24,18 @@ def describe(admin: Admin, request: GroupsRequest, *, topology: bool) -> Report:
     text = []
     data = []
     for name, described in describe_groups(admin, names, failed).items():
-        rows = None
+        progress = None
         if not request.members and request.state is None:
-            rows = _task_progress(admin, described, failed)
+            progress = _task_progress(admin, described, failed)
             if name in failed:
                 continue
         if described.state in (EMPTY, DEAD) and request.state is None:
             print_message(f"Streams group '{name}' has no active members.")
-        elif rows is not None:
-            text.append(render.offsets(name, rows, verbose=request.verbose))
+        elif progress is not None:
+            text.append(render.offsets(name, progress, verbose=request.verbose))
         else:
             text.append((render.members if request.members else render.state)(described, verbose=request.verbose))
-        data.append(render.group_data(described, rows))
+        data.append(render.group_data(described, progress))
     document = {"action": "describe", "groups": data, "failed": unknown.errors_data(failed)}
     return Report("".join(text), document, unknown.error_lines(failed))
 
@@ -53,13 +53,13 @@ def describe_groups(
     admin: Admin, names: Sequence[str], failed: lookup.Failed, *, with_description: bool = False
 ) -> Mapping[str, StreamsGroup]:
     """Describe groups; those that do not exist are added to `failed`. Raises Refused: none exists."""
-    answers = admin.describe_streams_groups(names, with_description=with_description) if names else {}
-    return lookup.require_any(admin, {name: answers[name] for name in names}, failed)
+    descriptions = admin.describe_streams_groups(names, with_description=with_description) if names else {}
+    return lookup.require_any(admin, {name: descriptions[name] for name in names}, failed)
 
 
 def _task_progress(admin: Admin, group: StreamsGroup, failed: lookup.Failed) -> tuple[StreamsProgress, ...]:
     """The offsets and lag of the active tasks."""
-    partitions = sorted({key for member in group.members for key in group.partitions(member)})
+    partitions = sorted({partition for member in group.members for partition in group.partitions(member)})
     committed = lookup.committed_offsets(admin, [group.id], failed)[group.id]
     starts = lookup.list_offsets(admin, partitions, EARLIEST, failed)
     ends = lookup.list_offsets(admin, sorted(starts), LATEST, failed)

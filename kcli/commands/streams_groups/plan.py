@@ -7,7 +7,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset
 from kcli.client.model.streams import StreamsProgress
 
-# The names of an application's internal topics, after its id. Source: KIP-1071.
+# The name patterns of an application's internal topics, which begin with its id. Source: KIP-1071.
 INTERNAL = re.compile(
     r".*-changelog|.*-repartition|.*-subscription-(?:registration|response)-topic"
     r"|.+-KTABLE-FK-JOIN-SUBSCRIPTION-(?:REGISTRATION|RESPONSE)-\d+-topic",
@@ -21,18 +21,18 @@ def task_progress(
     starts: Mapping[TopicPartition, int],
     ends: Mapping[TopicPartition, int],
 ) -> tuple[StreamsProgress, ...]:
-    """The progress in the partitions whose ends are known."""
-    rows = []
-    for key in partitions:
-        if key in ends:
-            offset = committed.get(key)
-            lag = ends[key] - (offset.offset if offset else starts[key])
-            rows.append(StreamsProgress(*key, offset, ends[key], lag))
-    return tuple(rows)
+    """Return the committed offset, log end offset and lag of each partition whose log end offset is known."""
+    progress = []
+    for partition in partitions:
+        if partition in ends:
+            offset = committed.get(partition)
+            lag = ends[partition] - (offset.offset if offset else starts[partition])
+            progress.append(StreamsProgress(*partition, offset, ends[partition], lag))
+    return tuple(progress)
 
 
 def own_topics(group: str, topics: Iterable[str]) -> tuple[tuple[str, ...], tuple[str, ...]]:
-    """The topics that are named like internal topics of the group, and the others."""
-    every = tuple(topics)
-    own = tuple(topic for topic in every if topic.startswith(f"{group}-") and INTERNAL.fullmatch(topic))
-    return own, tuple(topic for topic in every if topic not in own)
+    """Split `topics` into those named like the group's internal topics, and the rest."""
+    all_topics = tuple(topics)
+    own = tuple(topic for topic in all_topics if topic.startswith(f"{group}-") and INTERNAL.fullmatch(topic))
+    return own, tuple(topic for topic in all_topics if topic not in own)

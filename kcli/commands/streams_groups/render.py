@@ -1,4 +1,4 @@
-"""The output of kafka-streams-groups.sh. Blanks at the ends of lines are Kafka's."""
+"""The output of kafka-streams-groups.sh. Trailing spaces match Kafka's."""
 
 from collections.abc import Iterable, Mapping, Sequence
 
@@ -10,7 +10,7 @@ from kcli.topics.render.offsets import java_exception
 from kcli_protocol.errors import ErrorCode
 
 KINDS = ("active", "standby", "warmup")
-PLAN_WIDTH = 30  # of the first columns of a reset, however long the names are
+PLAN_WIDTH = 30  # the width of the first columns of the reset table, however long the names are
 
 
 def offsets(group: str, rows: Sequence[StreamsProgress], *, verbose: bool) -> str:
@@ -62,12 +62,12 @@ def members(group: StreamsGroup, *, verbose: bool) -> str:
 
 
 def _tasks(tasks: StreamsTasks, prefix: str) -> str:
-    """Tasks as "ACTIVE: 0:[0,1]; 1:[0]; ", with the blank at the end."""
+    """Format tasks like "ACTIVE: 0:[0,1]; 1:[0]; ", including the trailing space."""
     return "".join(
         f"{prefix}{kind.upper()}: "
-        + "".join(f"{subtopology}:[{','.join(map(str, partitions))}]; " for subtopology, partitions in rows)
-        for kind, rows in zip(KINDS, tasks, strict=True)
-        if rows
+        + "".join(f"{subtopology}:[{','.join(map(str, partitions))}]; " for subtopology, partitions in subtopologies)
+        for kind, subtopologies in zip(KINDS, tasks, strict=True)
+        if subtopologies
     )
 
 
@@ -99,7 +99,7 @@ def state(group: StreamsGroup, *, verbose: bool) -> str:
 
 
 def plan(plans: Mapping[str, Sequence[OffsetReset]]) -> str:
-    """The new offsets; only the heading if there are none."""
+    """Format the table of a reset's new offsets. If the groups have no new offsets, only the heading is shown."""
     rows = [("GROUP", "TOPIC", "PARTITION", "NEW-OFFSET")] if plans else []
     rows += [
         (name, row.topic, str(row.partition), str(row.new_offset)) for name, resets in plans.items() for row in resets
@@ -114,7 +114,10 @@ def plan(plans: Mapping[str, Sequence[OffsetReset]]) -> str:
 
 
 def undeletable(name: str, state: str | None) -> str:
-    """Why a group cannot be deleted. `state` is None if there is no such streams group."""
+    """Return Kafka's error message for a group that cannot be deleted.
+
+    `state` is None if there is no such streams group.
+    """
     if state is None:
         return f"java.lang.IllegalArgumentException: Group '{name}' does not exist or is not a streams group."
     if state == DEAD:
@@ -130,9 +133,9 @@ def not_inferred(group: str, topic: str) -> str:
 
 
 def deleted(done: Sequence[str], failed: Mapping[str, str], topics: Mapping[str, Mapping[str, Refused]]) -> str:
-    """The result of deleting groups.
+    """Format the result of deleting streams groups.
 
-    topics  for groups whose internal topics were deleted: the topics that were refused
+    topics  for each group whose internal topics were to be deleted, the errors by topic
     """
     names = "', '".join(done)
     lines = [f"Failed to delete internal topic: {topic}" for refusals in topics.values() for topic in refusals]
@@ -155,8 +158,8 @@ def deleted(done: Sequence[str], failed: Mapping[str, str], topics: Mapping[str,
     return "".join(f"{line}\n" for line in lines)
 
 
-def group_data(group: StreamsGroup, rows: Sequence[StreamsProgress] | None) -> dict[str, object]:
-    """A group for --output json. `rows` is None if offsets are not shown."""
+def group_data(group: StreamsGroup, progress: Sequence[StreamsProgress] | None) -> dict[str, object]:
+    """Return a streams group as data for --output json. `progress` is None if offsets are not shown."""
     node = group.coordinator
     document: dict[str, object] = {
         "group": group.id,
@@ -182,24 +185,26 @@ def group_data(group: StreamsGroup, rows: Sequence[StreamsProgress] | None) -> d
             for member in group.members
         ],
     }
-    if rows is not None:
+    if progress is not None:
         document["offsets"] = [
             {
-                "topic": row.topic,
-                "partition": row.partition,
-                "committedOffset": row.committed and row.committed.offset,
-                "logEndOffset": row.end,
-                "lag": row.lag,
+                "topic": partition.topic,
+                "partition": partition.partition,
+                "committedOffset": partition.committed and partition.committed.offset,
+                "logEndOffset": partition.end,
+                "lag": partition.lag,
             }
-            for row in rows
+            for partition in progress
         ]
     return document
 
 
 def _tasks_data(tasks: StreamsTasks) -> dict[str, object]:
     return {
-        kind: [{"subtopology": subtopology, "partitions": list(partitions)} for subtopology, partitions in rows]
-        for kind, rows in zip(KINDS, tasks, strict=True)
+        kind: [
+            {"subtopology": subtopology, "partitions": list(partitions)} for subtopology, partitions in subtopologies
+        ]
+        for kind, subtopologies in zip(KINDS, tasks, strict=True)
     }
 
 

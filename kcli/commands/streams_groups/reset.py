@@ -1,8 +1,8 @@
 """kcli streams-groups --reset-offsets: plan new offsets, show them, commit them; delete internal topics.
 
-Beyond Kafka: at a terminal it shows what each partition would skip or read again, and asks; the former offsets go into
-the journal of `kcli consumer-groups`, whose `undo` restores them. Only topics that are named like internal topics are
-deleted.
+Beyond Kafka: at a terminal, the command shows what each partition would skip or read again, and prompts for
+confirmation. The previous offsets are saved in the journal of `kcli consumer-groups`, whose `undo` restores them. Only
+topics that are named like internal topics are deleted.
 """
 
 from collections.abc import Mapping, Sequence
@@ -55,11 +55,11 @@ def reset_offsets(
     else:
         notes += [render.no_plan_error(name) for name in committed if name not in plans_of_file]
         partitions = {name: tuple(plans_of_file.get(name, ())) for name in committed}
-        reset_scope.require_partitions(admin, {key for keys in partitions.values() for key in keys})
-    pinned.add(key for keys in partitions.values() for key in keys)
+        reset_scope.require_partitions(admin, {tp for tps in partitions.values() for tp in tps})
+    pinned.add(tp for tps in partitions.values() for tp in tps)
     new_offsets = scenario.offsets(admin, partitions, committed, failed)
     notes += [
-        render.no_record_warnings(key for key in scenario.without_record if key in new_offsets[name])
+        render.no_record_warnings(tp for tp in scenario.without_record if tp in new_offsets[name])
         for name in new_offsets
     ]
     plans: Resets = {
@@ -100,16 +100,16 @@ def reset_offsets(
     report = Report("".join(notes) + text, data, (*unknown_lines, *failures), has_errors)
     if internal:
         return report
-    return results.reset_report(report, request, preview, notes, {name: len(rows) for name, rows in plans.items()})
+    return results.reset_report(report, request, preview, notes, {name: len(resets) for name, resets in plans.items()})
 
 
 def _describe_groups(admin: Admin, names: Sequence[str]) -> Mapping[str, StreamsGroup]:
     """Describe the groups, and raise Failure if one of them is not a streams group."""
     groups = {}
-    for name, answer in (admin.describe_streams_groups(names) if names else {}).items():
-        if isinstance(answer, Refused):
-            raise Failure(f"java.util.concurrent.ExecutionException: {java_exception(answer)}")
-        groups[name] = answer
+    for name, description in (admin.describe_streams_groups(names) if names else {}).items():
+        if isinstance(description, Refused):
+            raise Failure(f"java.util.concurrent.ExecutionException: {java_exception(description)}")
+        groups[name] = description
     return {name: groups[name] for name in names}
 
 
@@ -119,7 +119,7 @@ def _partitions(
     """The partitions to reset by group, and Kafka's notes about groups that have not read all requested topics."""
     if request.all_topics:
         return {
-            name: tuple(sorted(key for key in offsets if key.topic in groups[name].sources))
+            name: tuple(sorted(partition for partition in offsets if partition.topic in groups[name].sources))
             for name, offsets in committed.items()
         }, []
     partitions = reset_scope.partitions_of_topics(admin, request.topic)

@@ -55,7 +55,7 @@ def _node_lines(nodes: Sequence[TopologyNode]) -> Iterator[str]:
 
 
 def _predecessors(node: TopologyNode, nodes: Iterable[TopologyNode]) -> list[str]:
-    return sorted(other.name for other in nodes if node.name in other.successors)
+    return sorted(candidate.name for candidate in nodes if node.name in candidate.successors)
 
 
 def _names(names: Collection[str]) -> str:
@@ -63,7 +63,7 @@ def _names(names: Collection[str]) -> str:
 
 
 def topology_data(group: StreamsGroup) -> dict[str, object]:
-    """For --output json."""
+    """Return a streams group's topology as data for --output json."""
     description = group.description
     return {
         "topologyStatus": group.description_status,

@@ -107,47 +107,47 @@ class TopicsRequest(NamedTuple):
         return self.topics_with_overrides or not {plan.UNDER_MIN_ISR, plan.AT_MIN_ISR}.isdisjoint(self.conditions())
 
     def hides_internal(self) -> bool:
-        """Whether one line stands for the internal topics: in kcli's own view, unless they were asked for."""
-        is_asked_for = self.internal or self.topic is not None or self.topic_id is not None
-        return options.shows_terminal_view() and not is_asked_for
+        """Whether internal topics are summarized in one line: in kcli's own view, unless they were requested."""
+        is_requested = self.internal or self.topic is not None or self.topic_id is not None
+        return options.shows_terminal_view() and not is_requested
 
 
-def check_options(given: Given) -> None:
-    """Kafka's rules of usage, in its order."""
-    if given.has("delete-config"):
+def check_options(parsed: Given) -> None:
+    """Check Kafka's usage rules, in Kafka's order."""
+    if parsed.has("delete-config"):
         print_message(DELETE_CONFIG)
-    if given.has("describe") and given.has("if-exists") and not (given.has("topic") or given.has("topic-id")):
+    if parsed.has("describe") and parsed.has("if-exists") and not (parsed.has("topic") or parsed.has("topic-id")):
         raise Usage("--topic or --topic-id is required to describe a topic")
-    if not (given.has("list") or given.has("describe")):
-        given.need("topic")
-    if given.has("alter"):
-        if given.has("config"):
+    if not (parsed.has("list") or parsed.has("describe")):
+        parsed.need("topic")
+    if parsed.has("alter"):
+        if parsed.has("config"):
             raise Usage(
                 'Option combination "[[bootstrap-server], [config]]" can\'t be used with option "[alter]" '
                 "(To alter topic configurations, the kafka-configs tool can be used.)",
                 "Run:",
-                command=_as_configs(given),
+                command=_as_configs(parsed),
             )
-        if given.has("replication-factor") and not given.has("partitions"):
+        if parsed.has("replication-factor") and not parsed.has("partitions"):
             raise Usage(
-                'Missing required argument "[partitions]"', "To change the replicas:", command=_as_set_rf(given)
+                'Missing required argument "[partitions]"', "To change the replicas:", command=_as_set_rf(parsed)
             )
-        given.need("partitions")
-    _check_action(given, "config", "partitions", "replication-factor", "replica-assignment")
-    if given.has("create"):
-        given.forbid("replica-assignment", "partitions", "replication-factor")
+        parsed.need("partitions")
+    _check_action(parsed, "config", "partitions", "replication-factor", "replica-assignment")
+    if parsed.has("create"):
+        parsed.forbid("replica-assignment", "partitions", "replication-factor")
     for problem in plan.CONDITIONS:
-        _check_action(given, problem)
-        given.forbid(problem, "topics-with-overrides")
-    _check_action(given, "topics-with-overrides", "sizes", "internal")
-    given.forbid("internal", "exclude-internal")
-    _check_action(given, "if-exists", "if-not-exists", "exclude-internal", "dry-run", "yes")
+        _check_action(parsed, problem)
+        parsed.forbid(problem, "topics-with-overrides")
+    _check_action(parsed, "topics-with-overrides", "sizes", "internal")
+    parsed.forbid("internal", "exclude-internal")
+    _check_action(parsed, "if-exists", "if-not-exists", "exclude-internal", "dry-run", "yes")
 
 
-def _check_action(given: Given, *names: str) -> None:
+def _check_action(parsed: Given, *names: str) -> None:
     """Raise Usage for the first of these options that was given with an action that does not take it."""
     for name in names:
-        given.forbid(name, *(action for action in ACTIONS if name not in OPTIONS_BY_ACTION[action]))
+        parsed.forbid(name, *(action for action in ACTIONS if name not in OPTIONS_BY_ACTION[action]))
 
 
 @click.command(
@@ -233,7 +233,7 @@ def list_(admin: Admin, request: TopicsRequest) -> Report:
     matches = plan.topic_matcher(request.topic, exclude_internal=request.exclude_internal)
     topics = [listed for listed in admin.list_topics() if matches(listed.name)]
     if request.sizes or options.shows_terminal_view():
-        # Scripts start without kcli's own tables.
+        # Imported late: scripts do not need kcli's own tables.
         from kcli.commands.topics import overview
 
         return overview.topic_list(
@@ -275,16 +275,20 @@ def describe(admin: Admin, request: TopicsRequest) -> Report:
     size_data: Mapping[TopicPartition, Mapping[str, object]] = {}
     sizes = None
     if request.sizes and shown:
-        # Few calls ask for sizes.
+        # Imported late: few calls request sizes.
         from kcli.commands.topics import size_cells
         from kcli.commands.topics.sizes import query_sizes
 
-        leaders = {TopicPartition(topic.topic.name, row.id): row.leader for topic, rows in shown for row in rows}
+        leaders = {
+            TopicPartition(topic.topic.name, partition.id): partition.leader
+            for topic, partitions in shown
+            for partition in partitions
+        }
         sizes, unknown_sizes = query_sizes(admin, leaders)
-        size_data = {key: size_cells.partition_data(size) for key, size in sizes.items()}
+        size_data = {tp: size_cells.partition_data(size) for tp, size in sizes.items()}
         printed += f"\n{size_cells.size_table(sizes, wall_clock_ms())}"
         failures += unknown_sizes
-    data = [render.data(topic, rows, size_data) for topic, rows in shown]
+    data = [render.data(topic, partitions, size_data) for topic, partitions in shown]
     document = {"topics": data} if unknown_reason is None else {"topics": data, "reassignmentsKnown": False}
     if options.shows_terminal_view():
         from kcli.command_line import unknown
@@ -347,7 +351,7 @@ def alter(admin: Admin, request: TopicsRequest) -> Report:
     for topic in topics:
         if ignored := plan.ignored_assignments(topic, replicas):
             print_message(render.ignored_assignments_note(topic.name, ignored))
-    # The option describes all partitions; the brokers want those of the added ones only.
+    # The option lists all partitions; the brokers expect the assignments of the added partitions only.
     assignments = {topic.name: replicas[len(topic.partitions) :] for topic in topics} if replicas else None
     chosen = change.ChosenTopics(topics, by_expression, dry_run=request.dry_run, yes=request.yes)
     _raise_first_refusal(change.grow(admin, chosen, partitions, assignments))
@@ -370,14 +374,14 @@ def delete(admin: Admin, request: TopicsRequest) -> Report:
 
 
 def _reports_change(request: TopicsRequest) -> bool:
-    """Kafka's tool prints nothing after --alter and --delete."""
+    """Whether to print the result of --alter or --delete, for which Kafka's tool prints nothing."""
     return request.dry_run or options.shows_terminal_view()
 
 
 def _topics_to_change(admin: Admin, request: TopicsRequest) -> tuple[tuple[Topic, ...], bool]:
     """The topics to alter or to delete, and whether an expression matched some of them.
 
-    Reports which other matching topics do not change. Raises Failure: there is no topic to change, without --if-exists.
+    Warns about matching topics that are skipped. Raises Failure if there is no topic to change, without --if-exists.
     """
     topic = request.topic
     assert topic is not None
@@ -410,7 +414,7 @@ def _unknown_topic(admin: Admin, topic: str) -> Failure:
 
 
 def _topics_to_describe(admin: Admin, request: TopicsRequest) -> tuple[Topic, ...]:
-    """The topics that the options name. Without --if-exists, it is a failure if there are none."""
+    """Return the topics that the options specify. Without --if-exists, raises Failure if there are none."""
     topic = request.topic
     topic_id = ZERO_ID if request.topic_id is None else plan.parse_topic_id(request.topic_id)
     if topic_id != ZERO_ID:
@@ -432,11 +436,11 @@ def _topics_to_describe(admin: Admin, request: TopicsRequest) -> tuple[Topic, ..
 
 
 def _silent_brokers(admin: Admin) -> tuple[int, ...]:
-    """The brokers that do not answer. Without a controller, the other brokers still consider them alive."""
+    """Return the brokers that do not respond. Without a controller, the other brokers still consider them alive."""
     brokers = [ConfigResource("broker", str(broker.id)) for broker in admin.describe_cluster().brokers]
     with admin.within(SILENCE_MS):
-        answers = admin.describe_configs(brokers, ["broker.id"])
-    codes = {broker: answer.code for broker, answer in answers.items() if isinstance(answer, Refused)}
+        results = admin.describe_configs(brokers, ["broker.id"])
+    codes = {broker: result.code for broker, result in results.items() if isinstance(result, Refused)}
     return tuple(int(broker.name) for broker in brokers if codes.get(broker) == ErrorCode.NETWORK_EXCEPTION)
 
 
@@ -463,14 +467,14 @@ def _describe_details(
     """The topics with configs and reassignments; and why the reassignments are unknown, or None."""
     if not topics:
         return (), None
-    from kcli.commands.topics.reassignments import query_reassignments  # a list of names starts without it
+    from kcli.commands.topics.reassignments import query_reassignments  # imported late: listing names does not need it
 
     reassignments, unknown_reason = query_reassignments(admin)
     return plan.combine_descriptions(topics, lambda name: configs.get(name, ()), reassignments), unknown_reason
 
 
-def _raise_first_refusal(answers: Mapping[str, Refused | None]) -> None:
-    refusals = {name: answer for name in set_order(answers) if (answer := answers[name])}
+def _raise_first_refusal(errors: Mapping[str, Refused | None]) -> None:
+    refusals = {name: error for name in set_order(errors) if (error := errors[name])}
     if refusals:
         first, *others = refusals
         if others:
@@ -478,25 +482,25 @@ def _raise_first_refusal(answers: Mapping[str, Refused | None]) -> None:
         raise refusals[first]
 
 
-def _as_configs(given: Given) -> tuple[str, ...]:
-    """The command that changes settings."""
-    pairs = (text.partition("=") for text in given.values("config"))
+def _as_configs(parsed: Given) -> tuple[str, ...]:
+    """Return the `kcli configs` command that makes the requested config change."""
+    pairs = (text.partition("=") for text in parsed.values("config"))
     new = ",".join(f"{name}=[{value}]" if "," in value else f"{name}={value}" for name, _, value in pairs)
-    return ("configs", "--alter", "--topic", (given.values("topic") or ["TOPIC"])[-1], "--add-config", new)
+    return ("configs", "--alter", "--topic", (parsed.values("topic") or ["TOPIC"])[-1], "--add-config", new)
 
 
-def _as_set_rf(given: Given) -> tuple[str, ...]:
-    """The command that plans another replication factor."""
+def _as_set_rf(parsed: Given) -> tuple[str, ...]:
+    """Return the `kcli reassign set-rf` command that plans the requested replication factor."""
     topic, replicas = (
-        (given.values(name) or [word])[-1] for name, word in (("topic", "TOPIC"), ("replication-factor", "N"))
+        (parsed.values(name) or [word])[-1] for name, word in (("topic", "TOPIC"), ("replication-factor", "N"))
     )
     return ("reassign", "set-rf", "--topic", topic, replicas)
 
 
 def _check_configs(configs: Mapping[str, str]) -> Mapping[str, str]:
-    """The settings of a new topic without units, checked before anything is sent. Raises Failure in Kafka's words."""
+    """Validate a new topic's configs, and return them with units converted. Raises Failure with Kafka's message."""
     if configs:
-        # The table of settings is needed only here.
+        # The table of configs is needed only here.
         from kcli import server_files
 
         configs = server_files.without_units(configs)

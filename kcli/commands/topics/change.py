@@ -23,7 +23,7 @@ from kcli.topics.render import topics as render
 
 
 class ChosenTopics(NamedTuple):
-    """The topics of a change, and how the user has asked for it."""
+    """The topics to change, whether a regular expression matched them, and the --dry-run and --yes options."""
 
     topics: Sequence[Topic]
     by_expression: bool
@@ -72,12 +72,16 @@ def delete(admin: Admin, chosen: ChosenTopics) -> Errors[str]:
 
 
 def _is_attended(chosen: ChosenTopics) -> bool:
-    """Scripts that run on a terminal expect a prompt only for an expression, and for internal topics."""
+    """Whether to prompt. A script on a terminal is prompted only for a regular expression or for internal topics."""
     return prompts.can_prompt() if chosen.by_expression or chosen.internal_warnings else prompts.is_typed()
 
 
 def _prompt(chosen: ChosenTopics, effects: Sequence[str], action: str, declined: str) -> Prompt | NoPrompt:
-    """Internal topics need a yes, even from a script. At a terminal, an expression may match more than was meant."""
+    """Return the prompt for a topic change, or the reason why it needs none.
+
+    Internal topics need confirmation even from a script. On a terminal, so does an expression, which may match more
+    than was meant.
+    """
     if warnings := chosen.internal_warnings:
         question = f"{action} {'it' if len(chosen.topics) == 1 else 'them'}?"
         listing = (

@@ -40,7 +40,7 @@ TOPICS_EXIST = "The topics of that change exist.\n"
 
 
 def _line(change: ChangeEntry) -> str:
-    names = few_of([row["topic"] for row in change.former or change.new])
+    names = few_of([topic["topic"] for topic in change.former or change.new])
     if change.what == ALTER:
         return f"{change.id}  grew {names} to {count_of(change.new[0]['partitionCount'], 'partition')}"
     return f"{change.id}  {'undo: ' if change.what == UNDO else ''}{'deleted' if change.former else 'created'} {names}"
@@ -64,73 +64,78 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
             "Partitions cannot be removed from a topic",
             "To undo an earlier change, specify its id from 'kcli topics history'.",
         )
-    return (_create_again if change.former else _delete_again)(admin, change, dry_run=dry_run, yes=yes)
+    return (_recreate_topics if change.former else _delete_created_topics)(admin, change, dry_run=dry_run, yes=yes)
 
 
-def _create_again(admin: Admin, change: ChangeEntry, *, dry_run: bool, yes: bool) -> Report:
-    """All topics are requested: a lagging broker may still report a deleted one."""
-    rows: dict[str, RecordedTopic] = {row["topic"]: row for row in change.former}
-    current = read_layouts(admin, rows)
-    absent = [name for name in rows if name not in current or current[name]["id"] == rows[name]["id"] != ZERO_ID]
-    differences = _differences(rows, {name: layout for name, layout in current.items() if name not in absent})
-    lines = [*(f"  create {name}: {_layout(rows[name])}" for name in absent), LOST_RECORDS]
+def _recreate_topics(admin: Admin, change: ChangeEntry, *, dry_run: bool, yes: bool) -> Report:
+    """Undo a deletion.
+
+    Creation is requested for all topics, since a lagging broker may still report a deleted topic.
+    """
+    deleted: dict[str, RecordedTopic] = {topic["topic"]: topic for topic in change.former}
+    current = read_layouts(admin, deleted)
+    absent = [name for name in deleted if name not in current or current[name]["id"] == deleted[name]["id"] != ZERO_ID]
+    differences = _differences(deleted, {name: layout for name, layout in current.items() if name not in absent})
+    lines = [*(f"  create {name}: {_layout(deleted[name])}" for name in absent), LOST_RECORDS]
     if dry_run:
         print_differences(WILL_DIFFER, differences)
-        return Report(_outlook(lines) if absent else TOPICS_EXIST, {"restored": absent, "dryRun": True})
-    restoration = TopicRestoration(admin, map(_new_topic, rows.values()))
+        return Report(_dry_run_text(lines) if absent else TOPICS_EXIST, {"restored": absent, "dryRun": True})
+    restoration = TopicRestoration(admin, map(_new_topic, deleted.values()))
     prompt = Prompt([*difference_lines(WILL_DIFFER, differences), *lines], QUESTION, yes)
     raise_first_error(carry_out(restoration.plan(UNDO, change.id), prompt if absent else NoPrompt.NO_LOSS))
     change_history.settle_undo(JOURNAL, change)
     others = read_layouts(admin, restoration.taken) if restoration.taken else {}
-    created = [name for name in rows if name not in restoration.taken]
-    differences = _differences(rows, {name: others.get(name) for name in rows if name in restoration.taken})
+    created = [name for name in deleted if name not in restoration.taken]
+    differences = _differences(deleted, {name: others.get(name) for name in deleted if name in restoration.taken})
     differences += [
-        f"the configs of topic {name}, which are unknown" for name in created if rows[name]["configs"] is None
+        f"the configs of topic {name}, which are unknown" for name in created if deleted[name]["configs"] is None
     ]
     finish_undo(JOURNAL, restoration.entry, differences)
     text = "".join(f"Created topic {name}, without records.\n" for name in created)
-    has_failed = any(not _has_layout(others.get(name), rows[name]) for name in restoration.taken)
+    has_failed = any(not _has_layout(others.get(name), deleted[name]) for name in restoration.taken)
     return Report(
         text or ("" if differences else TOPICS_EXIST), {"restored": created, "dryRun": False}, failed=has_failed
     )
 
 
-def _new_topic(row: RecordedTopic) -> NewTopic:
-    return NewTopic(row["topic"], row["partitionCount"], row["replicationFactor"] or None, (), row["configs"] or {})
+def _new_topic(topic: RecordedTopic) -> NewTopic:
+    return NewTopic(
+        topic["topic"], topic["partitionCount"], topic["replicationFactor"] or None, (), topic["configs"] or {}
+    )
 
 
 def _differences(deleted: Mapping[str, RecordedTopic], current: Mapping[str, RecordedTopic | None]) -> list[str]:
-    """A line for each deleted topic whose name another topic has. None is a topic that the broker does not report."""
+    """Return a line for each deleted topic whose name is now taken. In `current`, None is a topic not yet reported."""
     lines = []
     for name, layout in current.items():
-        row = deleted[name]
-        if not _has_layout(layout, row):
+        original = deleted[name]
+        if not _has_layout(layout, original):
             present = "" if layout is None else f" ({_layout(layout)})"
-            lines.append(f"topic {name} ({_layout(row)}): another topic has this name{present}")
-        elif layout is not None and layout["id"] != row["id"]:
+            lines.append(f"topic {name} ({_layout(original)}): another topic has this name{present}")
+        elif layout is not None and layout["id"] != original["id"]:
             lines.append(f"topic {name}: another topic with the same layout has this name")
     return lines
 
 
 def _has_layout(current: RecordedTopic | None, deleted: RecordedTopic) -> bool:
-    """Whether a topic is the deleted one, or could have been created by an undo."""
+    """Whether a topic has the deleted topic's ID, or its layout and so could have been created by an undo."""
     return current is not None and (
         current["id"] == deleted["id"] != ZERO_ID or {**current, "id": deleted["id"]} == deleted
     )
 
 
-def _layout(row: RecordedTopic) -> str:
-    configs = row["configs"]
+def _layout(topic: RecordedTopic) -> str:
+    configs = topic["configs"]
     overrides = ["its configs are unknown"] if configs is None else map("=".join, configs.items())
     layout = [
-        count_of(row["partitionCount"], "partition"),
-        f"replication factor {row['replicationFactor'] or 'unknown'}",
+        count_of(topic["partitionCount"], "partition"),
+        f"replication factor {topic['replicationFactor'] or 'unknown'}",
     ]
     return ", ".join([*layout, *overrides])
 
 
-def _delete_again(admin: Admin, change: ChangeEntry, *, dry_run: bool, yes: bool) -> Report:
-    ids = {row["topic"]: row["id"] for row in change.new}
+def _delete_created_topics(admin: Admin, change: ChangeEntry, *, dry_run: bool, yes: bool) -> Report:
+    ids = {topic["topic"]: topic["id"] for topic in change.new}
     existing = admin.describe_topics([*ids])
     if unproven := [topic.name for topic in existing if ids[topic.name] == UNKNOWN_ID]:
         raise _not_deleted(unproven[0], f"Cannot determine whether {change.id} created topic {unproven[0]}")
@@ -155,7 +160,7 @@ def _delete_again(admin: Admin, change: ChangeEntry, *, dry_run: bool, yes: bool
     lines = [f"  delete {name}, which has no records" for name in names]
     if dry_run:
         print_differences(WILL_DIFFER, differences)
-        return Report(_outlook(lines), data)
+        return Report(_dry_run_text(lines), data)
     deletion = TopicDeletion(admin, topics).plan(UNDO, change.id)
     deletion = deletion._replace(is_derived=True, precondition=lambda: _require_empty(admin, names))
     prompt = Prompt([*difference_lines(WILL_DIFFER, differences), *lines], QUESTION, yes)
@@ -165,7 +170,10 @@ def _delete_again(admin: Admin, change: ChangeEntry, *, dry_run: bool, yes: bool
 
 
 def _require_reported(admin: Admin, missing: Sequence[str]) -> None:
-    """Check with the controller that topics are gone: a deletion by name could remove records. Raises Failure."""
+    """Raise Failure if the controller knows a topic in `missing` that the broker does not report yet.
+
+    Deleting such a topic by name could remove records.
+    """
     topics = [NewTopic(name, None, None, (), {}) for name in missing]
     results = if_allowed(lambda: admin.create_topics(topics, validate_only=True) if topics else ())
     if not isinstance(results, Unknown):
@@ -192,5 +200,5 @@ def _not_deleted(name: str, reason: str) -> Failure:
     )
 
 
-def _outlook(lines: Sequence[str]) -> str:
+def _dry_run_text(lines: Sequence[str]) -> str:
     return "".join(f"{line}\n" for line in ("This would change:", *lines)) + change_history.NOTHING_CHANGED

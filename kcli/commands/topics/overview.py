@@ -19,9 +19,11 @@ from kcli.topics.render.topics import listing_data
 def topic_list(
     admin: Admin, listed: Sequence[TopicListing], expression: str | None, *, with_sizes: bool, hides_internal: bool
 ) -> Report:
-    """A row for each topic. With `hides_internal`, one line stands for the internal topics."""
-    described = {topic.name: topic for topic in (admin.describe_topics([row.name for row in listed]) if listed else ())}
-    topics = [described[row.name] for row in listed if row.name in described]
+    """Return the report with a row for each topic. With `hides_internal`, one line summarizes the internal topics."""
+    described = {
+        topic.name: topic for topic in (admin.describe_topics([listing.name for listing in listed]) if listed else ())
+    }
+    topics = [described[listing.name] for listing in listed if listing.name in described]
     hidden = [topic for topic in topics if hides_internal and views.is_internal_topic(topic)]
     shown = [topic for topic in topics if topic not in hidden]
     leaders = {
@@ -29,7 +31,7 @@ def topic_list(
     }
     sizes, failures = query_sizes(admin, leaders) if with_sizes else (None, ())
     if not shown and is_on_terminal():
-        lines = views.no_topic(expression, (row.name for row in admin.list_topics()))
+        lines = views.no_topic(expression, (listing.name for listing in admin.list_topics()))
     else:
         has_marks = with_sizes and is_on_terminal()
         uncompacted = _uncompacted_topics(admin, shown) if has_marks else ()
@@ -53,9 +55,9 @@ def description_text(
 
     `has_topics` says whether there were any topics to select from.
     """
-    selected = sorted(selected, key=lambda row: row[0].topic.name)
-    hidden = [row for row in selected if hides_internal and views.is_internal_topic(row[0].topic)]
-    shown = [row for row in selected if row not in hidden]
+    selected = sorted(selected, key=lambda selection: selection[0].topic.name)
+    hidden = [selection for selection in selected if hides_internal and views.is_internal_topic(selection[0].topic)]
+    shown = [selection for selection in selected if selection not in hidden]
     now_ms = wall_clock_ms()
     if not has_topics:
         sections = [views.no_topic(None, ())]
@@ -66,20 +68,24 @@ def description_text(
     elif conditions:
         sections = [views.partition_table(shown, sizes, now_ms, with_topic=True)] if shown else []
     else:
-        sections = [views.description(row, sizes, now_ms, with_partitions=not only_configs) for row in shown]
+        sections = [
+            views.description(selection, sizes, now_ms, with_partitions=not only_configs) for selection in shown
+        ]
     sections.append(views.internal_summary([partitions for _, partitions in hidden]))
     return "\n".join(_text(lines) for lines in sections if lines)
 
 
 def _with_reassignments(admin: Admin, topics: Sequence[Topic]) -> Sequence[TopicDescription]:
-    """The controller is asked only if a replica is out of sync, as a reassignment's new replicas are."""
-    is_in_sync = all(len(row.isr) == len(row.replicas) for topic in topics for row in topic.partitions)
+    """Describe topics with their reassignments, which are queried only if a replica is out of sync, as new ones are."""
+    is_in_sync = all(
+        len(partition.isr) == len(partition.replicas) for topic in topics for partition in topic.partitions
+    )
     reassignments = () if is_in_sync else query_reassignments(admin)[0]
     return combine_descriptions(topics, lambda name: (), reassignments)
 
 
 def _uncompacted_topics(admin: Admin, topics: Iterable[Topic]) -> set[str]:
-    """Topics whose configs this user may not read are left out: they may be compacted."""
+    """Return the topics known not to be compacted. A topic whose configs this user may not read is omitted."""
     responses = admin.describe_configs([ConfigResource("topic", topic.name) for topic in topics], [POLICY])
     return {
         resource.name

@@ -12,7 +12,10 @@ TIMEOUT_MS = 2000
 
 
 def query_reassignments(admin: Admin) -> tuple[Iterable[Reassignment], str | None]:
-    """The reassignments, and why they are unknown. As in Kafka's tool, a lack of permission or support is no reason."""
+    """Return the reassignments, and why they are unknown, or None.
+
+    As in Kafka's tool, a lack of authorization or support is not reported.
+    """
     try:
         with admin.within(TIMEOUT_MS):
             return admin.list_partition_reassignments(), None

@@ -44,7 +44,7 @@ class PartitionSize(NamedTuple):
 
 
 class TopicSize(NamedTuple):
-    """The sums over the partitions of a topic. A value is None if it is unknown for one of them."""
+    """The totals over the partitions of a topic. A total is None if it is unknown for any partition."""
 
     records: int | None
     bytes: int | None
@@ -72,12 +72,12 @@ def size_table(sizes: Mapping[TopicPartition, PartitionSize], now_ms: int) -> st
 
 
 def partition_cells(size: PartitionSize, now_ms: int) -> tuple[str, ...]:
-    """The first and the last offset, the bytes, and the last write."""
+    """Return the table cells for a partition: first offset, last offset, bytes, and last write time."""
     return *_offset_cells(size), _bytes_cell(size.bytes), _write_cell(size.last_write_ms, now_ms)
 
 
 def topic_cells(partitions: Sequence[PartitionSize], now_ms: int, *, may_be_compacted: bool) -> tuple[str, ...]:
-    """The records, the bytes, and the last write.
+    """Return the table cells for a topic: record count, bytes, and last write time.
 
     On a terminal, a sum that lacks partitions is marked as a lower bound. A compacted topic may have fewer records than
     offsets, so its count is an upper bound, or unknown if it lacks partitions, too.

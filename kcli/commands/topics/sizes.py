@@ -17,31 +17,31 @@ from kcli_protocol.special_timestamps import EARLIEST, LATEST, MAX_TIMESTAMP
 def query_sizes(
     admin: Admin, leaders: Mapping[TopicPartition, int | None]
 ) -> tuple[dict[TopicPartition, PartitionSize], tuple[str, ...]]:
-    """The sizes of these partitions, and lines that say what has failed. What is not offered is merely unknown."""
-    led = [key for key, leader in leaders.items() if leader is not None]
+    """Return the sizes of these partitions, and error lines. A value that brokers do not support is just unknown."""
+    led = [partition for partition, leader in leaders.items() if leader is not None]
     failed: dict[FailedItem, Refused] = {
-        key: Refused(ErrorCode.LEADER_NOT_AVAILABLE) for key, leader in leaders.items() if leader is None
+        partition: Refused(ErrorCode.LEADER_NOT_AVAILABLE) for partition, leader in leaders.items() if leader is None
     }
     starts, ends, newest = (_positions(admin, led, time, failed) for time in (EARLIEST, LATEST, MAX_TIMESTAMP))
     stored = _leader_bytes(admin, leaders, failed)
     sizes = {
-        key: PartitionSize(
-            starts[key].offset if key in starts else None,
-            ends[key].offset if key in ends else None,
-            stored.get(key),
-            newest[key].timestamp_ms if key in newest else None,
+        partition: PartitionSize(
+            starts[partition].offset if partition in starts else None,
+            ends[partition].offset if partition in ends else None,
+            stored.get(partition),
+            newest[partition].timestamp_ms if partition in newest else None,
         )
-        for key in leaders
+        for partition in leaders
     }
     return sizes, unknown.error_lines(real_failures(admin, failed))
 
 
 def _positions(
-    admin: Admin, keys: Sequence[TopicPartition], time: int, failed: dict[FailedItem, Refused]
+    admin: Admin, partitions: Sequence[TopicPartition], time: int, failed: dict[FailedItem, Refused]
 ) -> dict[TopicPartition, LogPosition]:
-    answers = admin.list_offsets(dict.fromkeys(keys, time)) if keys else {}
-    failed.update({key: answer for key, answer in answers.items() if isinstance(answer, Refused)})
-    return {key: answer for key, answer in answers.items() if not isinstance(answer, Refused)}
+    results = admin.list_offsets(dict.fromkeys(partitions, time)) if partitions else {}
+    failed.update({partition: result for partition, result in results.items() if isinstance(result, Refused)})
+    return {partition: result for partition, result in results.items() if not isinstance(result, Refused)}
 
 
 def _leader_bytes(
@@ -58,5 +58,5 @@ def _leader_bytes(
         else:
             replicas = (replica for directory in directories for replica in directory.replicas if not replica.future)
             sizes = {TopicPartition(replica.topic, replica.partition): replica.size for replica in replicas}
-            stored |= {key: size for key, size in sizes.items() if leaders.get(key) == broker}
+            stored |= {partition: size for partition, size in sizes.items() if leaders.get(partition) == broker}
     return stored

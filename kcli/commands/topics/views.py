@@ -87,7 +87,7 @@ def partition_table(selected: Iterable[Selected], sizes: Sizes | None, now_ms: i
 
 
 def internal_summary(partitions_by_topic: Sequence[Sequence[Partition]]) -> list[str]:
-    """One sentence in place of the rows of internal topics; none if there are no such topics."""
+    """Return one sentence that replaces the rows of internal topics; empty if there are no such topics."""
     if not partitions_by_topic:
         return []
     partitions = [partition for topic_partitions in partitions_by_topic for partition in topic_partitions]
@@ -96,7 +96,7 @@ def internal_summary(partitions_by_topic: Sequence[Sequence[Partition]]) -> list
 
 
 def no_topic(expression: str | None, existing: Iterable[str]) -> list[str]:
-    """Why a list is empty, with the topics that the expression may have meant."""
+    """Return the lines that explain an empty topic list, with the topics that the expression may have meant."""
     if expression is None:
         return ["No topics are visible to this user."]
     advice = similar_topics(expression, existing)
@@ -105,7 +105,7 @@ def no_topic(expression: str | None, existing: Iterable[str]) -> list[str]:
 
 
 def similar_topics(expression: str, existing: Iterable[str]) -> str | None:
-    """Advice for an expression that matches no whole name."""
+    """Suggest similar topics for an expression that matches no topic name; None if there are none."""
     # What remains of `orders*` or `orders.*` is a part of a name.
     similar = similar_names(re.sub(r"\.?[*+]|[$^]", "", expression), existing)
     if not similar:
@@ -137,8 +137,10 @@ def _replica_counts(partitions: Iterable[Partition]) -> str:
 
 
 def _problem_counts(partitions: Iterable[Partition]) -> str:
-    """For example "1 with no leader, 2 out of sync"; empty if all partitions are healthy."""
-    counts = Counter(NO_LEADER if row.leader is None else OUT_OF_SYNC for row in partitions if _is_unhealthy(row))
+    """Summarize unhealthy partitions, such as "1 with no leader, 2 out of sync"; empty if all are healthy."""
+    counts = Counter(
+        NO_LEADER if partition.leader is None else OUT_OF_SYNC for partition in partitions if _is_unhealthy(partition)
+    )
     labels = {NO_LEADER: f"with {NO_LEADER}", OUT_OF_SYNC: OUT_OF_SYNC}
     return ", ".join(f"{counts[problem]} {label}" for problem, label in labels.items() if counts[problem])
 
@@ -148,7 +150,7 @@ def _is_unhealthy(partition: Partition) -> bool:
 
 
 def _without_new_replicas(described: TopicDescription, partition: Partition) -> Partition:
-    """Replicas that a reassignment is adding are expected to be out of sync."""
+    """Return the partition without the replicas that a reassignment is adding, which are expected to be out of sync."""
     move = described.moves.get(partition.id)
     adding = move.adding if move else ()
     return partition._replace(replicas=tuple(broker for broker in partition.replicas if broker not in adding))

@@ -128,12 +128,12 @@ def abort(
     dry_run: bool,
 ) -> Report:
     """Abort a hanging transaction in one partition."""
-    key = TopicPartition(topic, partition)
+    tp = TopicPartition(topic, partition)
     if start_offset is not None:
         if not dry_run:
             # The prompt of a protected context may wait for hours, so the transaction is looked up after it.
             guard.approve_change()
-        producer = plan.find_open_transaction(_producers(admin, key, None), key, start_offset)
+        producer = plan.find_open_transaction(_producers(admin, tp, None), tp, start_offset)
         producer_id = producer.producer_id
         producer_epoch = producer.epoch
         coordinator_epoch = producer.coordinator_epoch
@@ -146,7 +146,7 @@ def abort(
     if dry_run:
         return dry_runs.report([f"abort the transaction of producer {producer_id} in {topic}-{partition}"])
     with _explain_failure(f"abort transaction of producer {producer_id} on partition {topic}-{partition}"):
-        admin.abort_transaction(key, producer_id, producer_epoch, max(0, coordinator_epoch))
+        admin.abort_transaction(tp, producer_id, producer_epoch, max(0, coordinator_epoch))
     return Report("", {"action": "abort", "topic": topic, "partition": partition, "producerId": producer_id})
 
 
@@ -178,9 +178,9 @@ def find_hanging(
         )
     if topic is None and partition is not None:
         raise Failure("The --partition argument requires --topic to be provided")
-    answers = admin.describe_producers(_partitions(admin, broker_id, topic, partition), broker_id)
-    failed: Failed = {key: answer for key, answer in answers.items() if isinstance(answer, Refused)}
-    producers = {key: answer for key, answer in answers.items() if not isinstance(answer, Refused)}
+    results = admin.describe_producers(_partitions(admin, broker_id, topic, partition), broker_id)
+    failed: Failed = {tp: result for tp, result in results.items() if isinstance(result, Refused)}
+    producers = {tp: result for tp, result in results.items() if not isinstance(result, Refused)}
     now_ms = wall_clock_ms()
     candidates = plan.long_open_transactions(producers, now_ms, max_transaction_timeout)
     missing: Failed = {}
@@ -188,14 +188,18 @@ def find_hanging(
     listed = admin.list_transactions(missing, producers=producer_ids) if producer_ids else ()
     transactions, unknown_producers = _describe_transactions(admin, listed)
     hanging = plan.hanging_transactions(candidates, listed, transactions, now_ms)
-    # A coordinator that does not answer may know these transactions: aborting them could break their atomicity.
-    uncertain = [row for row in hanging if missing or row.producer.producer_id in unknown_producers]
+    # An unreachable coordinator may know these transactions: aborting them could break their atomicity.
+    uncertain = [
+        transaction for transaction in hanging if missing or transaction.producer.producer_id in unknown_producers
+    ]
     failed |= why_missing(missing, IDS) if uncertain else {}
     failed |= {
-        TopicPartition(row.topic, row.partition): Refused(ErrorCode.COORDINATOR_NOT_AVAILABLE, UNCERTAIN)
-        for row in uncertain
+        TopicPartition(transaction.topic, transaction.partition): Refused(
+            ErrorCode.COORDINATOR_NOT_AVAILABLE, UNCERTAIN
+        )
+        for transaction in uncertain
     }
-    hanging = tuple(row for row in hanging if row not in uncertain)
+    hanging = tuple(transaction for transaction in hanging if transaction not in uncertain)
     if hanging and hidden.may_hide_transactions(admin):
         print_message(f"{hidden.HIDDEN_TRANSACTIONS}, so these transactions may be active instead of hanging.")
     return Report(render.hanging(hanging), render.hanging_data(hanging, failed), unknown.error_lines(failed))
@@ -207,12 +211,12 @@ def _describe_transactions(
     """The transactions by id, and the producers whose transactions could not be described."""
     transactions = dict[str, Transaction]()
     unknown_producers = set[int]()
-    answers = admin.describe_transactions([listing.id for listing in listed]) if listed else {}
+    descriptions = admin.describe_transactions([listing.id for listing in listed]) if listed else {}
     for listing in listed:
-        answer = answers[listing.id]
-        if not isinstance(answer, Refused):
-            transactions[listing.id] = answer
-        elif answer.code != ErrorCode.TRANSACTIONAL_ID_NOT_FOUND:
+        description = descriptions[listing.id]
+        if not isinstance(description, Refused):
+            transactions[listing.id] = description
+        elif description.code != ErrorCode.TRANSACTIONAL_ID_NOT_FOUND:
             unknown_producers.add(listing.producer_id)
     return transactions, unknown_producers
 
@@ -244,18 +248,18 @@ def _partitions(
     return plan.partitions_on(topics, broker)
 
 
-def _producers(admin: Admin, key: TopicPartition, broker: int | None) -> tuple[ActiveProducer, ...]:
+def _producers(admin: Admin, partition: TopicPartition, broker: int | None) -> tuple[ActiveProducer, ...]:
     replica = "leader" if broker is None else f"broker {broker}"
-    with _explain_failure(f"describe producers for partition {key} on {replica}"):
-        answer = admin.describe_producers([key], broker)[key]
-        if isinstance(answer, Refused):
-            raise answer
-    return answer
+    with _explain_failure(f"describe producers for partition {partition} on {replica}"):
+        result = admin.describe_producers([partition], broker)[partition]
+        if isinstance(result, Refused):
+            raise result
+    return result
 
 
 @contextmanager
 def _explain_failure(action: str) -> Iterator[None]:
-    """Say what has failed when a broker refuses or does not answer."""
+    """Prefix the message of any Failure in the block with "Failed to `action`"."""
     try:
         yield
     except Failure as failure:

@@ -11,11 +11,19 @@ NONE = "None"
 
 def listing(transactions: Sequence[TransactionListing]) -> str:
     heading = ("TransactionalId", "Coordinator", "ProducerId", "TransactionState")
-    return _table([heading, *((row.id, row.coordinator, row.producer_id, row.state) for row in transactions)])
+    return _table(
+        [
+            heading,
+            *(
+                (transaction.id, transaction.coordinator, transaction.producer_id, transaction.state)
+                for transaction in transactions
+            ),
+        ]
+    )
 
 
 def listing_data(transactions: Sequence[TransactionListing], failed: Failed) -> dict[str, object]:
-    """For --output json."""
+    """Return the document for `list --output json`."""
     return {
         "action": "list",
         "transactions": [
@@ -37,7 +45,7 @@ def description(transaction: Transaction, now_ms: int) -> str:
         "CurrentTransactionStartTimeMs", "TransactionDurationMs", "TopicPartitions",
     )  # fmt: skip
     times = (NONE, NONE) if transaction.start_ms is None else (transaction.start_ms, now_ms - transaction.start_ms)
-    partitions = ",".join(str(key) for key in transaction.partitions)
+    partitions = ",".join(str(partition) for partition in transaction.partitions)
     first_cells = (
         transaction.coordinator,
         transaction.id,
@@ -50,7 +58,7 @@ def description(transaction: Transaction, now_ms: int) -> str:
 
 
 def description_data(transaction: Transaction, now_ms: int) -> dict[str, object]:
-    """For --output json."""
+    """Return the document for `describe --output json`."""
     return {
         "action": "describe",
         "transactionalId": transaction.id,
@@ -70,11 +78,13 @@ def producers(producers: Sequence[ActiveProducer]) -> str:
         "ProducerId", "ProducerEpoch", "LatestCoordinatorEpoch", "LastSequence", "LastTimestamp",
         "CurrentTransactionStartOffset",
     )  # fmt: skip
-    return _table([heading, *((*row[:5], NONE if row.start is None else row.start) for row in producers)])
+    return _table(
+        [heading, *((*producer[:5], NONE if producer.start is None else producer.start) for producer in producers)]
+    )
 
 
 def producers_data(producers: Sequence[ActiveProducer]) -> dict[str, object]:
-    """For --output json."""
+    """Return the document for `describe-producers --output json`."""
     return {"action": "describe-producers", "producers": [_producer_data(producer) for producer in producers]}
 
 
@@ -98,7 +108,7 @@ def hanging(transactions: Sequence[HangingTransaction]) -> str:
 
 
 def hanging_data(transactions: Sequence[HangingTransaction], failed: Failed) -> dict[str, object]:
-    """For --output json."""
+    """Return the document for `find-hanging --output json`."""
     return {
         "action": "find-hanging",
         "transactions": [

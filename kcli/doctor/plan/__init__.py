@@ -45,7 +45,7 @@ FAULTS = "faults"
 REASSIGNMENTS = "reassignments"
 REPLICAS = "replicas"
 PLACEMENT = "placement of replicas"
-# Parts that may be reported as unknown. A broker that does not answer is not an unknown part but a finding.
+# Parts that may be reported as unknown. A broker that does not respond is not an unknown part but a finding.
 OPTIONAL_PARTS = (
     TOPICS, GROUPS, TRANSACTIONS, DIRECTORIES, SETTINGS, QUOTAS, DEAD_LETTERS, QUORUM, CLOCKS, CERTIFICATES, MACHINE,
     RATES, TOPIC_USE, FAULTS,
@@ -140,13 +140,13 @@ def parts_needed(checks: Collection[str]) -> frozenset[str]:
 
 
 def run_checks(snapshot: Snapshot, checks: Collection[str], named: Collection[str] = ()) -> tuple[Finding, ...]:
-    """The findings of these checks: the most serious first, and causes before their effects.
+    """Run `checks` and return their findings: the most serious first, and causes before their effects.
 
-    If no broker answers, the checks of the connection run too: they say why.
-    Only `named` checks give tentative findings.
+    If no broker responds, the connection checks also run, to explain why. Tentative findings are kept only for the
+    checks in `named`, which the user selected explicitly.
     """
     checks = checks if snapshot.cluster else (*checks, *CONNECTION_CHECKS)
-    # Other checks find what they can in the remaining parts; these would take unknown replicas for missing ones.
+    # Other checks work with the remaining parts, but these would mistake unreported replicas for missing replicas.
     unfounded = checks_needing({REPLICAS, PLACEMENT}.intersection(snapshot.not_offered), checks)
     checks = [name for name in checks if name not in unfounded]
     findings = [finding for name in CHECKS if name in checks for finding in CHECKS[name].find(snapshot)]
@@ -161,5 +161,5 @@ def checks_affected(snapshot: Snapshot, checks: Collection[str]) -> dict[str, tu
 
 
 def checks_needing(parts: Collection[str], checks: Collection[str]) -> tuple[str, ...]:
-    """Those of the checks that need any of these parts."""
+    """Return the checks among `checks` that need any of these parts of a snapshot."""
     return tuple(name for name in CHECKS if name in checks and any(part in parts for part in CHECKS[name].needs))

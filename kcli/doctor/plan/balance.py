@@ -11,24 +11,24 @@ from kcli.doctor.plan.naming import partition_names
 from kcli.reassignments.plan.balancing.skew import in_uneven_racks
 from kcli.reassignments.plan.directories import cordoned_brokers
 
-# Of a broker's leaderships: above this share the controller acts (leader.imbalance.per.broker.percentage).
+# The fraction of a broker's leaderships above which the controller rebalances (leader.imbalance.per.broker.percentage).
 MAX_IMBALANCE = 0.10
 AUTO_REBALANCE = "auto.leader.rebalance.enable"
 
 
 def leaders(snapshot: Snapshot) -> Iterator[Finding]:
-    """Partitions that their preferred replica could lead: its broker is alive, and it is in sync."""
-    partitions = [(key, row) for key, row in snapshot.partitions if row.replicas]
+    """Report partitions that are not led by their preferred replica, although that replica is alive and in sync."""
+    partitions = [(tp, partition) for tp, partition in snapshot.partitions if partition.replicas]
     preferred_leaders = {
-        key: row.replicas[0]
-        for key, row in partitions
-        if row.leader not in (None, row.replicas[0])
-        and row.replicas[0] in snapshot.alive
-        and row.replicas[0] in row.isr
+        tp: partition.replicas[0]
+        for tp, partition in partitions
+        if partition.leader not in (None, partition.replicas[0])
+        and partition.replicas[0] in snapshot.alive
+        and partition.replicas[0] in partition.isr
     }
     if not preferred_leaders or snapshot.has_no_controller:  # without a controller there are no elections
         return
-    preferred = Counter(row.replicas[0] for _, row in partitions)
+    preferred = Counter(partition.replicas[0] for _, partition in partitions)
     lost = Counter(preferred_leaders.values())
     is_imbalanced = any(lost[broker] > MAX_IMBALANCE * preferred[broker] for broker in lost)
     facts: dict[str, Fact] = {
@@ -58,7 +58,7 @@ def leaders(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def cordons(snapshot: Snapshot) -> Iterator[Finding]:
-    """Cordons are meant to be temporary, and are easily forgotten."""
+    """Report cordoned log directories, since cordons are meant to be temporary and are easily forgotten."""
     closed_brokers = cordoned_brokers(snapshot.directories)
     for broker, directories in sorted(snapshot.directories.items()):
         if cordoned := [directory for directory in directories if directory.is_cordoned]:
@@ -95,24 +95,26 @@ def racks(snapshot: Snapshot) -> Iterator[Finding]:
         yield Finding("racks", WARNING, message, {"brokers": without_rack}, advice)
     if len({*rack_of.values()}) < 2:
         return
-    moving = {TopicPartition(row.topic.name, partition) for row in snapshot.topics or () for partition in row.moves}
+    moving = {
+        TopicPartition(topic.topic.name, partition) for topic in snapshot.topics or () for partition in topic.moves
+    }
     rack_counts = {
-        key: len({rack_of.get(broker) or broker for broker in row.replicas})
-        for key, row in snapshot.partitions
-        if key not in moving
+        tp: len({rack_of.get(broker) or broker for broker in partition.replicas})
+        for tp, partition in snapshot.partitions
+        if tp not in moving
     }
     layout = replica_layout(snapshot)
-    if all(count == len(layout.partitions[key]) for key, count in rack_counts.items()):
+    if all(count == len(layout.partitions[tp]) for tp, count in rack_counts.items()):
         return
     uneven = rack_counts.keys() & in_uneven_racks(layout)
-    in_one_rack = {key for key in uneven if rack_counts[key] == 1}
+    in_one_rack = {tp for tp in uneven if rack_counts[tp] == 1}
     messages = {
         "All replicas are in a single rack: {partitions}.": in_one_rack,
         "Replicas are spread unevenly across racks: {partitions}.": uneven - in_one_rack,
     }
-    for message, keys in messages.items():
-        if keys:
-            facts: dict[str, Fact] = {"partitions": partition_names(keys)}
+    for message, partitions in messages.items():
+        if partitions:
+            facts: dict[str, Fact] = {"partitions": partition_names(partitions)}
             advice = "To preview a rack-aware reassignment:"
             yield Finding(
                 check="racks",

@@ -27,9 +27,10 @@ NEARLY_FULL = 0.85
 
 HOUR_MS = 3_600_000
 DAY_MS = 86_400_000
-FORECAST_MS = HOUR_MS  # between two measurements: the growth of a minute does not tell when a disk will be full
+# The minimum time between measurements: one minute's growth does not predict when a disk will be full.
+FORECAST_MS = HOUR_MS
 SOON_MS = 7 * DAY_MS
-SAME_DISK = 0.01  # of a disk: brokers on the same disk may report a free space that differs by this much
+SAME_DISK = 0.01  # fraction of a disk by which the free space that brokers on the same disk report may differ
 # Fractions of a process's limit of open files.
 MANY_FILES = 0.8
 TOO_MANY_FILES = 0.95
@@ -41,7 +42,7 @@ LogDirectoryKey = tuple[int, str]  # a broker, and the path of a log directory
 
 
 def measure_disk_space(snapshot: Snapshot) -> Mapping[LogDirectoryKey, DiskSpace]:
-    """The space of all log directories, from which a later check forecasts when disks will be full."""
+    """Return the free and used space of all log directories, so that a later check can forecast when disks fill up."""
     return {
         (broker, directory.path): DiskSpace(snapshot.seen_ms, directory.usable_bytes, _log_bytes(directory))
         for broker, directories in snapshot.directories.items()
@@ -123,7 +124,7 @@ def _full_disk(snapshot: Snapshot, directories: Mapping[LogDirectoryKey, LogDire
 
 
 def _time_until_full(snapshot: Snapshot, disk: LogDirectory, earlier: DiskSpace) -> int | None:
-    """The time in ms until a disk is full; None if the measurements are too close, or the disk does not fill."""
+    """Return the ms until a disk is full; None if the measurements are too close together, or usage is not growing."""
     passed_ms = snapshot.seen_ms - earlier.seen_ms
     growth = earlier.usable_bytes - disk.usable_bytes
     return disk.usable_bytes * passed_ms // growth if passed_ms >= FORECAST_MS and growth > 0 else None

@@ -28,10 +28,10 @@ from kcli.groups.render import stuck as stuck_text
 
 CONSOLE_CONSUMER = re.compile(r"console-consumer-\d+")  # the group of a console consumer without --group
 REBALANCING = ("PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling")
-OLD_MS = 600_000  # live consumers ask for records at least every five minutes (max.poll.interval.ms)
+OLD_MS = 600_000  # live consumers poll at least every five minutes (max.poll.interval.ms)
 MIN_INTERVAL_MS = 10_000  # between two snapshots that are compared: consumers commit every 5 s by default
-MAX_GROUPS = 10  # that get a finding of their own; the others are counted
-SOON = 0.2  # of retention.ms or retention.bytes
+MAX_GROUPS = 10  # groups that get a separate finding; the rest are only counted
+SOON = 0.2  # fraction of retention.ms or retention.bytes
 MAX_SOON_MS = 86_400_000
 
 
@@ -96,7 +96,10 @@ def _stuck_partitions(group: GroupProgress) -> list[StuckPartition]:
 
 
 def _stuck_group(group: GroupProgress, snapshot: Snapshot) -> Iterator[Finding]:
-    """A finding for each record. If the group lags behind, these explain that, and are at least as serious."""
+    """Yield a finding for each partition in which the group is stuck.
+
+    If the group also lags, these findings explain the lag, and are at least as severe as the lag finding.
+    """
     lag_severity = _lagging_group(group, snapshot).severity if _is_lagging(group) else None
     for finding in map(_stuck_partition, _stuck_partitions(group)):
         if lag_severity is None:
@@ -107,7 +110,7 @@ def _stuck_group(group: GroupProgress, snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _stuck_partition(stuck: StuckPartition) -> Finding:
-    """A long transaction or a guess is no alarm, and is shown only if the check is named."""
+    """Return the finding for a stuck partition. It is tentative if the cause is a long transaction or only a guess."""
     place = stuck.place
     (topic, index) = stuck.place.partition
     facts: dict[str, Fact] = {
@@ -183,16 +186,16 @@ def _describe_members(group: GroupProgress) -> tuple[str, ...]:
 
 
 def _lag(group: GroupProgress) -> int:
-    return sum(row.end - max(row.start, row.committed) for row in group.unread)
+    return sum(unread.end - max(unread.start, unread.committed) for unread in group.unread)
 
 
 def _is_lagging(group: GroupProgress) -> bool:
     return any(map(_is_old, group.unread))
 
 
-def _is_old(row: UnreadPartition) -> bool:
-    """Whether a record has been unread for long. With an impossible timestamp that is unknown: see `retention`."""
-    return row.is_old and (row.since_ms is None or is_plausible(row.since_ms))
+def _is_old(unread: UnreadPartition) -> bool:
+    """Return whether the oldest unread record is old. False for an implausible timestamp, which `retention` reports."""
+    return unread.is_old and (unread.since_ms is None or is_plausible(unread.since_ms))
 
 
 def _by_age(group: GroupProgress) -> tuple[bool, int, str]:
@@ -201,19 +204,23 @@ def _by_age(group: GroupProgress) -> tuple[bool, int, str]:
 
 
 def _oldest_unread_ms(group: GroupProgress) -> int | None:
-    """When the group's oldest unread record was written, or None if that record was not read."""
-    return min((row.since_ms for row in group.unread if row.since_ms is not None and _is_old(row)), default=None)
+    """Return the timestamp of the group's oldest unread record, or None if the doctor did not fetch that record."""
+    return min(
+        (unread.since_ms for unread in group.unread if unread.since_ms is not None and _is_old(unread)), default=None
+    )
 
 
 def _same_group(group: GroupProgress, snapshot: Snapshot, earlier: Snapshot | None) -> GroupProgress | None:
-    """The group in an earlier snapshot; None if it is not there, or that snapshot is too recent."""
+    """Return the group's state in an earlier snapshot; None if the group is missing or the snapshot is too recent."""
     if earlier is None or earlier.groups is None or snapshot.seen_ms - earlier.seen_ms < MIN_INTERVAL_MS:
         return None
-    return next((other for other in earlier.groups if other.group == group.group), None)
+    return next((candidate for candidate in earlier.groups if candidate.group == group.group), None)
 
 
 def _is_stuck_in_rebalance(group: GroupProgress, snapshot: Snapshot) -> bool:
-    """Whether it was rebalancing in both snapshots and committed nothing in between, though it has records to read."""
+    """Return whether the group is rebalancing in both snapshots and committed nothing in between, despite having
+    lag.
+    """
     previous = _same_group(group, snapshot, snapshot.earlier.previous)
     if previous is None or previous.state not in REBALANCING or group.state not in REBALANCING:
         return False
@@ -222,23 +229,25 @@ def _is_stuck_in_rebalance(group: GroupProgress, snapshot: Snapshot) -> bool:
 
 
 def retention(snapshot: Snapshot) -> Iterator[Finding]:
-    """Records that are deleted because of their age or their partition's size; compacted topics keep the newest."""
+    """Report unread records that retention has deleted or will soon delete, except in compact-only topics."""
     yield from _wrong_timestamps(snapshot)
     sizes = _partition_sizes(snapshot)
     for group in snapshot.groups or ():
-        rows = [row for row in group.unread if _cleanup_policy(snapshot, row.topic) != "compact"]
+        unread_partitions = [unread for unread in group.unread if _cleanup_policy(snapshot, unread.topic) != "compact"]
         if not CONSOLE_CONSUMER.fullmatch(group.group):
-            yield from _lost_records(group, rows)
-            if finding := _expiring_records(group, rows, snapshot) or _displaced_records(group, rows, snapshot, sizes):
+            yield from _lost_records(group, unread_partitions)
+            if finding := _expiring_records(group, unread_partitions, snapshot) or _displaced_records(
+                group, unread_partitions, snapshot, sizes
+            ):
                 yield finding
 
 
 def _wrong_timestamps(snapshot: Snapshot) -> Iterator[Finding]:
-    """Topics with impossible timestamps, as far as a group has unread records there."""
+    """Report topics in which a group's oldest unread record has an implausible timestamp."""
     newest: dict[str, int] = defaultdict(int)
-    for row in (row for group in snapshot.groups or () for row in group.unread):
-        if row.since_ms is not None and not is_plausible(row.since_ms):
-            newest[row.topic] = max(row.since_ms, newest[row.topic])
+    for unread in (unread for group in snapshot.groups or () for unread in group.unread):
+        if unread.since_ms is not None and not is_plausible(unread.since_ms):
+            newest[unread.topic] = max(unread.since_ms, newest[unread.topic])
     if newest:
         is_deleted = any(_cleanup_policy(snapshot, topic) != "compact" for topic in newest)
         facts: dict[str, Fact] = {"topics": names(sorted(newest)), "at": Timestamp(max(newest.values()))}
@@ -258,29 +267,36 @@ def _wrong_timestamps(snapshot: Snapshot) -> Iterator[Finding]:
         )
 
 
-def _lost_records(group: GroupProgress, rows: Iterable[UnreadPartition]) -> Iterator[Finding]:
-    lost = [row for row in rows if row.committed < row.start]
+def _lost_records(group: GroupProgress, unread_partitions: Iterable[UnreadPartition]) -> Iterator[Finding]:
+    lost = [unread for unread in unread_partitions if unread.committed < unread.start]
     if lost:
         facts: dict[str, Fact] = {
             "group": Name(group.group),
-            "count": sum(row.start - row.committed for row in lost),
-            "partitions": partition_names(TopicPartition(row.topic, row.partition) for row in lost),
+            "count": sum(unread.start - unread.committed for unread in lost),
+            "partitions": partition_names(TopicPartition(unread.topic, unread.partition) for unread in lost),
         }
         message = "Group {group} missed {count record}, deleted before they were consumed: {partitions}."
         advice = "Raise retention.ms or retention.bytes to cover the longest expected consumer downtime."
         yield Finding("retention", CRITICAL if group.members else WARNING, message, facts, advice)
 
 
-def _expiring_records(group: GroupProgress, rows: Iterable[UnreadPartition], snapshot: Snapshot) -> Finding | None:
-    """Unread records that will soon exceed retention.ms."""
+def _expiring_records(
+    group: GroupProgress, unread_partitions: Iterable[UnreadPartition], snapshot: Snapshot
+) -> Finding | None:
+    """Return a finding if unread records will soon exceed retention.ms."""
     expiring = []
-    for row in rows:
-        retention_ms = _limit(snapshot, row.topic, "retention.ms")
-        if retention_ms is None or row.since_ms is None or not is_plausible(row.since_ms) or row.committed < row.start:
+    for unread in unread_partitions:
+        retention_ms = _limit(snapshot, unread.topic, "retention.ms")
+        if (
+            retention_ms is None
+            or unread.since_ms is None
+            or not is_plausible(unread.since_ms)
+            or unread.committed < unread.start
+        ):
             continue
-        deleted_at_ms = row.since_ms + retention_ms
+        deleted_at_ms = unread.since_ms + retention_ms
         if deleted_at_ms - snapshot.now_ms < min(SOON * retention_ms, MAX_SOON_MS):
-            expiring.append((deleted_at_ms, row.topic, retention_ms))
+            expiring.append((deleted_at_ms, unread.topic, retention_ms))
     if not expiring:
         return None
     deleted_at_ms, topic, retention_ms = min(expiring)
@@ -300,15 +316,18 @@ def _expiring_records(group: GroupProgress, rows: Iterable[UnreadPartition], sna
 
 
 def _displaced_records(
-    group: GroupProgress, rows: Iterable[UnreadPartition], snapshot: Snapshot, sizes: Mapping[TopicPartition, int]
+    group: GroupProgress,
+    unread_partitions: Iterable[UnreadPartition],
+    snapshot: Snapshot,
+    sizes: Mapping[TopicPartition, int],
 ) -> Finding | None:
-    """Unread records that will be deleted when a little more is written, because of retention.bytes."""
+    """Return a finding if retention.bytes will delete unread records once a little more is produced."""
     nearly_full = []
-    for row in rows:
-        partition = TopicPartition(row.topic, row.partition)
-        limit = _limit(snapshot, row.topic, "retention.bytes")
-        if limit is not None and partition in sizes and row.start <= row.committed < row.end:
-            bytes_left = limit - sizes[partition] * (row.end - row.committed) // (row.end - row.start)
+    for unread in unread_partitions:
+        partition = TopicPartition(unread.topic, unread.partition)
+        limit = _limit(snapshot, unread.topic, "retention.bytes")
+        if limit is not None and partition in sizes and unread.start <= unread.committed < unread.end:
+            bytes_left = limit - sizes[partition] * (unread.end - unread.committed) // (unread.end - unread.start)
             if bytes_left < SOON * limit:
                 nearly_full.append((max(0, bytes_left), partition))
     if not nearly_full:
@@ -326,7 +345,7 @@ def _displaced_records(
 
 
 def _partition_sizes(snapshot: Snapshot) -> dict[TopicPartition, int]:
-    """The size of each partition in bytes: that of its largest replica."""
+    """Return the size of each partition's largest replica, in bytes."""
     sizes: dict[TopicPartition, int] = {}
     for directories in snapshot.directories.values():
         for replica in (replica for directory in directories for replica in directory.replicas):
@@ -340,6 +359,6 @@ def _cleanup_policy(snapshot: Snapshot, topic: str) -> str | None:
 
 
 def _limit(snapshot: Snapshot, topic: str, setting: str) -> int | None:
-    """A limit of a topic; None if there is none, or it is unknown."""
+    """Return a topic's retention.ms or retention.bytes; None if it is unlimited or unknown."""
     value = int(snapshot.topic_settings.get(topic, {}).get(setting) or -1)
     return None if value < 0 else value

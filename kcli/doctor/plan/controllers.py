@@ -64,7 +64,10 @@ def quorum(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def late_controllers(snapshot: Snapshot) -> list[int]:
-    """The controllers that are down or lag behind. Before Kafka 3.3 there is no clock to tell."""
+    """Return the controllers that are down or lagging.
+
+    Empty before Kafka 3.3, which reports no timestamps for voters.
+    """
     return late_voters(snapshot.quorum, LOST_VOTER_MS) if snapshot.quorum and snapshot.controller_clock else []
 
 

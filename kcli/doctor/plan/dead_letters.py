@@ -1,4 +1,4 @@
-"""The check of dead-letter topics. If one is not right, brokers drop the letters, and tell no client (KIP-1191)."""
+"""The check of dead-letter topics. If one is misconfigured, brokers silently drop its records (KIP-1191)."""
 
 import re
 from collections.abc import Iterator, Sequence
@@ -45,7 +45,7 @@ def dead_letters(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _topic_findings(snapshot: Snapshot, setups: Sequence[DeadLetterSetup]) -> Iterator[Finding]:
-    """The problems of one dead-letter topic, given the setups of the groups that name it."""
+    """Yield the problems of one dead-letter topic, given the setups of the groups that use it."""
     topic = setups[0].topic
     settings = setups[0].topic_settings
     facts: dict[str, Fact] = {"groups": names(setup.group for setup in setups), "topic": Name(topic)}
@@ -118,6 +118,6 @@ def _create_topic(topic: str) -> tuple[str, ...]:
 
 
 def _broker_values(snapshot: Snapshot, name: str) -> set[str]:
-    """The values that brokers have for a setting; empty if it is not known."""
+    """The values that brokers have for a config; empty if it is not known."""
     settings = (by_name[name] for by_name in snapshot.broker_settings.values() if name in by_name)
     return {setting.value for setting in settings if setting.value is not None}

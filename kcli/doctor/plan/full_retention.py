@@ -13,7 +13,7 @@ from kcli.reassignments.plan.balancing.shares import fair_shares
 TOPIC_SETTINGS = ("remote.storage.enable", "local.retention.ms", "local.retention.bytes")
 # The value of local.retention.ms and local.retention.bytes that stands for the topic's whole retention.
 WHOLE_RETENTION = -2
-# The rate of a log that holds the writes of fewer seconds may be that of a burst, such as a test or an import.
+# If a log holds fewer seconds of writes than this, its rate may come from a burst, such as a test or an import.
 MIN_HISTORY_S = 3000
 NAMED_TOPICS = 3
 ADVICE = "Expand the disks, add brokers, or shorten the retention of the largest topics: {topics}."
@@ -23,7 +23,11 @@ Sizes = Mapping[TopicPartition, int]
 def capacity(snapshot: Snapshot) -> Iterator[Finding]:
     layout = replica_layout(snapshot)
     space = _space_for_logs(snapshot, layout)
-    steady_rates = {key: rate for key, rate in layout.rates.items() if layout.sizes.get(key, 0) >= rate * MIN_HISTORY_S}
+    steady_rates = {
+        partition: rate
+        for partition, rate in layout.rates.items()
+        if layout.sizes.get(partition, 0) >= rate * MIN_HISTORY_S
+    }
     if finding := _shortage(layout, space, _full_sizes(snapshot, layout.sizes, steady_rates)):
         yield finding
     elif finding := _shortage(layout, space, _full_sizes(snapshot, layout.sizes, layout.rates)):
@@ -40,9 +44,10 @@ def capacity(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _space_for_logs(snapshot: Snapshot, layout: ReplicaLayout) -> dict[int, int]:
-    """What each broker's logs take now, and what is free; other files on its disks are expected to stay."""
+    """Return each broker's space for logs: their current size plus free space. Other files are expected to stay."""
     return {
-        broker: disk.free + sum(row.size for directory in snapshot.directories[broker] for row in directory.replicas)
+        broker: disk.free
+        + sum(replica.size for directory in snapshot.directories[broker] for replica in directory.replicas)
         for broker, disk in sorted(layout.disks.items())
     }
 
@@ -64,25 +69,28 @@ def _limits(settings: Mapping[str, str | None]) -> tuple[int, int] | None:
 
 
 def _full_sizes(snapshot: Snapshot, sizes: Sizes, rates: Sizes) -> dict[TopicPartition, int]:
-    """The size to which each partition grows. One that is compacted, unlimited or not in `rates` keeps its size."""
+    """Return each partition's size at full retention.
+
+    Compacted, unlimited and unmeasured partitions keep their size.
+    """
     full_sizes = dict(sizes)
-    for key, rate in rates.items():
-        settings = snapshot.topic_settings.get(key.topic, {})
+    for partition, rate in rates.items():
+        settings = snapshot.topic_settings.get(partition.topic, {})
         if rate and "compact" not in (settings.get("cleanup.policy") or "") and (limits := _limits(settings)):
             max_ms, max_bytes = limits
             bounds = [bound for bound in (rate * max_ms // 1000, max_bytes) if bound >= 0]
-            full_sizes[key] = max(sizes.get(key, 0), min(bounds, default=0))
+            full_sizes[partition] = max(sizes.get(partition, 0), min(bounds, default=0))
     return full_sizes
 
 
 def _shortage(layout: ReplicaLayout, space: Mapping[int, int], sizes: Sizes) -> Finding | None:
-    """The brokers that run out of space; if none does, a loss of a broker or rack that the others cannot bear."""
+    """Return a finding if brokers run out of space, either as they are or after the loss of a broker or rack."""
     needs = Counter[int]()
     topic_sizes = Counter[str]()
-    for key, replicas in layout.partitions.items():
-        topic_sizes[key.topic] += sizes.get(key, 0) * len(replicas)
+    for partition, replicas in layout.partitions.items():
+        topic_sizes[partition.topic] += sizes.get(partition, 0) * len(replicas)
         for broker in replicas:
-            needs[broker] += sizes.get(key, 0)
+            needs[broker] += sizes.get(partition, 0)
     facts: dict[str, Fact] = {"topics": names(topic for topic, size in topic_sizes.most_common(NAMED_TOPICS) if size)}
     if short := _short_brokers(needs, space):
         facts |= {**_need_facts(short[0], needs, space), "brokers": sorted(short), "others": sorted(short[1:])}
@@ -102,7 +110,7 @@ def _shortage(layout: ReplicaLayout, space: Mapping[int, int], sizes: Sizes) -> 
 
 
 def _short_brokers(needs: Mapping[int, int], space: Mapping[int, int]) -> list[int]:
-    """The brokers that need more than they have, the one that lacks most first."""
+    """Return the brokers that need more space than they have, largest shortfall first."""
     short = [broker for broker in space if needs.get(broker, 0) > space[broker]]
     return sorted(short, key=lambda broker: space[broker] - needs[broker])
 
@@ -114,10 +122,12 @@ def _need_facts(broker: int, needs: Mapping[int, int], space: Mapping[int, int])
 def _needs_after_losses(
     layout: ReplicaLayout, space: Mapping[int, int], sizes: Sizes
 ) -> Iterator[tuple[str, dict[str, Fact], dict[int, int]]]:
-    """For the loss of each broker, then of each rack: a phrase, its facts, and the fair shares of the others."""
+    """Yield, for the loss of each broker and then each rack: a phrase, its facts, and the other brokers' fair
+    shares.
+    """
     size_by_factor = defaultdict[int, float](float)
-    for key, replicas in layout.partitions.items():
-        size_by_factor[len(replicas)] += sizes.get(key, 0)
+    for partition, replicas in layout.partitions.items():
+        size_by_factor[len(replicas)] += sizes.get(partition, 0)
     rack_of = {broker: layout.brokers[broker].rack or broker for broker in space}
     racks = [*dict.fromkeys(rack_of.values())]
 

@@ -1,4 +1,4 @@
-"""A snapshot as the planners of `kcli reassign` see a cluster."""
+"""Converts a doctor snapshot into the cluster layout that the planners of `kcli reassign` use."""
 
 from kcli.doctor.model import Snapshot
 from kcli.reassignments.layout import build_layout

@@ -7,9 +7,9 @@ from kcli.doctor.model import Name
 
 
 def partition_names(partitions: Iterable[TopicPartition]) -> list[Name]:
-    """The names of partitions as Kafka writes them, such as orders-0. Those of internal topics come last."""
+    """Return partition names as Kafka writes them, such as orders-0, sorted with internal topics last."""
     in_order = sorted(partitions, key=lambda partition: (partition.topic.startswith("__"), partition))
-    return [Name(str(key)) for key in in_order]
+    return [Name(str(tp)) for tp in in_order]
 
 
 def names(texts: Iterable[str]) -> list[Name]:
@@ -22,5 +22,5 @@ def topic_regex(topics: Iterable[str]) -> str:
 
 
 def alter_topic(topic: str, option: str, change: str) -> tuple[str, ...]:
-    """The command that changes a setting of a topic. `option` is --add-config or --delete-config."""
+    """The command that changes a config of a topic. `option` is --add-config or --delete-config."""
     return "configs", "--alter", "--entity-type", "topics", "--entity-name", topic, option, change

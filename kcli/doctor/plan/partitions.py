@@ -16,7 +16,7 @@ TOPICS_PER_COMMAND = 20
 # Since Kafka 3.7 brokers accept writes if all replicas of a partition are in sync, even if min.insync.replicas is
 # larger. These brokers support version 10 of Produce. Source: KAFKA-15583, KIP-951.
 PRODUCE_OF_3_7 = 10
-REPLICATION_OF_INTERNAL_TOPICS = {  # the setting with the replication factor that each will be created with
+REPLICATION_OF_INTERNAL_TOPICS = {  # the config with the replication factor that each will be created with
     "__consumer_offsets": "offsets.topic.replication.factor",
     "__transaction_state": "transaction.state.log.replication.factor",
 }
@@ -40,20 +40,22 @@ class LeaderlessPartition(NamedTuple):
 
 
 def offline(snapshot: Snapshot) -> Iterator[Finding]:
-    """Partitions without a leader, by the brokers that could lead them; and those whose leader is out of reach."""
+    """Report partitions whose leader is unreachable, and leaderless partitions grouped by the brokers that could
+    lead.
+    """
     for broker in sorted(snapshot.unreachable):
-        if led := [key for key, row in snapshot.partitions if row.leader == broker]:
+        if led := [tp for tp, partition in snapshot.partitions if partition.leader == broker]:
             message = "The leader, broker {broker}, is unreachable from this machine: {partitions}."
             facts: dict[str, Fact] = {"broker": broker, "partitions": partition_names(led)}
             yield Finding("offline", CRITICAL, message, facts)
     causes: dict[LeaderlessPartition, list[TopicPartition]] = defaultdict(list)
-    for key, partition in _unhealthy(snapshot, plan.UNAVAILABLE):
+    for tp, partition in _unhealthy(snapshot, plan.UNAVAILABLE):
         complete = partition.isr or partition.elr or partition.last_known_elr or ()
         brokers = complete or partition.replicas
         has_others = not _usable_brokers(snapshot).isdisjoint({*partition.replicas} - {*brokers})
-        causes[LeaderlessPartition(tuple(sorted(brokers)), bool(complete), has_others)].append(key)
-    for cause, keys in causes.items():
-        yield _leaderless(sorted(keys), cause, snapshot)
+        causes[LeaderlessPartition(tuple(sorted(brokers)), bool(complete), has_others)].append(tp)
+    for cause, partitions in causes.items():
+        yield _leaderless(sorted(partitions), cause, snapshot)
 
 
 def _leaderless(partitions: list[TopicPartition], cause: LeaderlessPartition, snapshot: Snapshot) -> Finding:
@@ -90,10 +92,15 @@ def _leaderless(partitions: list[TopicPartition], cause: LeaderlessPartition, sn
 
 
 def under_min_isr(snapshot: Snapshot) -> Iterator[Finding]:
-    """Partitions with a leader and too few replicas in sync. `brokers` and `replication` report the causes."""
-    refusing = {key: partition for key, partition in _refusing_writes(snapshot) if partition.leader is not None}
+    """Report partitions with a leader and an ISR below min.insync.replicas.
+
+    `brokers` and `replication` report causes.
+    """
+    refusing = {tp: partition for tp, partition in _refusing_writes(snapshot) if partition.leader is not None}
     if refusing:
-        missing = sorted({broker for row in refusing.values() for broker in {*row.replicas} - {*row.isr}})
+        missing = sorted(
+            {broker for partition in refusing.values() for broker in {*partition.replicas} - {*partition.isr}}
+        )
         facts: dict[str, Fact] = {"partitions": partition_names(refusing), "missing": missing}
         message = "Writes with acks=all fail because fewer replicas than min.insync.replicas are in sync: {partitions}."
         yield Finding("min-isr", CRITICAL, message, facts, "Bring the replicas on {missing broker} back into sync.")
@@ -102,28 +109,37 @@ def under_min_isr(snapshot: Snapshot) -> Iterator[Finding]:
 def brokers_blocking_partitions(snapshot: Snapshot) -> frozenset[int]:
     """The brokers whose missing replicas leave partitions without a leader, or without writes with acks=all."""
     leaderless = (partition for _, partition in _unhealthy(snapshot, plan.UNAVAILABLE))
-    brokers = {broker for row in leaderless for broker in row.isr or row.elr or row.last_known_elr or row.replicas}
-    return frozenset(brokers).union(*({*row.replicas} - {*row.isr} for _, row in _refusing_writes(snapshot)))
+    brokers = {
+        broker
+        for partition in leaderless
+        for broker in partition.isr or partition.elr or partition.last_known_elr or partition.replicas
+    }
+    return frozenset(brokers).union(
+        *({*partition.replicas} - {*partition.isr} for _, partition in _refusing_writes(snapshot))
+    )
 
 
 def _refusing_writes(snapshot: Snapshot) -> Iterator[tuple[TopicPartition, Partition]]:
     """Partitions with fewer replicas in sync than writes with acks=all need."""
     min_isr = {topic.topic.name: topic.min_isr for topic in snapshot.topics or ()}
-    for key, partition in snapshot.partitions:
+    for tp, partition in snapshot.partitions:
         is_known = partition.leader not in snapshot.unreachable  # otherwise `offline` reports it
-        if is_known and len(partition.isr) < min(min_isr[key.topic], len(partition.replicas)):
-            yield key, partition
+        if is_known and len(partition.isr) < min(min_isr[tp.topic], len(partition.replicas)):
+            yield tp, partition
 
 
 def _usable_brokers(snapshot: Snapshot) -> frozenset[int]:
-    """Brokers that are alive and can be reached: one that has just died still counts as alive for a while."""
+    """Return the brokers that are alive and reachable.
+
+    A broker that has just died still counts as alive for a while.
+    """
     return snapshot.alive - snapshot.unreachable
 
 
 def under_replicated(snapshot: Snapshot) -> Iterator[Finding]:
-    """Replicas that are not in sync, by broker: dead brokers, and live ones that lag behind."""
-    for broker, keys in sorted(out_of_sync(snapshot).items()):
-        facts: dict[str, Fact] = {"broker": broker, "partitions": partition_names(keys), "count": len(keys)}
+    """Report out-of-sync replicas by broker: both dead brokers and live brokers that lag behind."""
+    for broker, partitions in sorted(out_of_sync(snapshot).items()):
+        facts: dict[str, Fact] = {"broker": broker, "partitions": partition_names(partitions), "count": len(partitions)}
         if broker in _usable_brokers(snapshot):
             message = "Out of sync on broker {broker}: {partitions}."
             has_failed_disk = any(directory.error_code for directory in snapshot.directories.get(broker, ()))
@@ -149,15 +165,15 @@ def under_replicated(snapshot: Snapshot) -> Iterator[Finding]:
 def out_of_sync(snapshot: Snapshot) -> dict[int, list[TopicPartition]]:
     """For each broker, the partitions that have a leader, and in which its replica is not in sync."""
     partitions: dict[int, list[TopicPartition]] = defaultdict(list)
-    for key, partition in _unhealthy(snapshot, plan.UNDER_REPLICATED):
+    for tp, partition in _unhealthy(snapshot, plan.UNDER_REPLICATED):
         has_leader = partition.leader is not None and partition.leader not in snapshot.unreachable  # else see `offline`
         for broker in {*partition.replicas} - {*partition.isr} if has_leader else ():
-            partitions[broker].append(key)
+            partitions[broker].append(tp)
     return partitions
 
 
 def replication(snapshot: Snapshot) -> Iterator[Finding]:
-    """Topics by their replication factor and min.insync.replicas. A single broker can only have one replica."""
+    """Report topics with an unsafe replication factor or min.insync.replicas. One replica is fine with one broker."""
     has_old_brokers = any(
         ApiKey.PRODUCE in apis and apis[ApiKey.PRODUCE][1] < PRODUCE_OF_3_7 for apis in snapshot.versions.values()
     )
@@ -226,7 +242,9 @@ def replication(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def internal(snapshot: Snapshot) -> Iterator[Finding]:
-    """The brokers' own topics. A missing one will be created with the replication factor that is set for it."""
+    """Report internal topics with a single replica, and missing ones whose configured replication factor is too
+    high.
+    """
     existing = {topic.topic.name: topic for topic in snapshot.topics or ()}
     unsafe = sorted(name for name, topic in existing.items() if topic.topic.internal and _has_one_replica(topic))
     if unsafe and len(snapshot.alive) > 1:
@@ -245,7 +263,9 @@ def internal(snapshot: Snapshot) -> Iterator[Finding]:
         )
     brokers = _count_registered(snapshot)
     for topic, setting in REPLICATION_OF_INTERNAL_TOPICS.items():
-        factors = [int(rows[setting].value or 0) for rows in snapshot.broker_settings.values() if setting in rows]
+        factors = [
+            int(configs[setting].value or 0) for configs in snapshot.broker_settings.values() if setting in configs
+        ]
         factor = max(factors, default=0)
         if topic not in existing and factor > brokers:
             facts = {"topic": Name(topic), "factor": factor, "brokers": brokers, "setting": setting}
@@ -259,7 +279,10 @@ def internal(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _count_registered(snapshot: Snapshot) -> int:
-    """The number of brokers, dead ones included; older clusters list only live ones, but replicas name the others."""
+    """Count the brokers, including dead brokers.
+
+    Older clusters list only live brokers, so replicas are counted, too.
+    """
     with_replicas = {broker for _, partition in snapshot.partitions for broker in partition.replicas}
     return len(with_replicas | {broker.id for broker in snapshot.brokers}) if snapshot.cluster else 0
 
@@ -279,7 +302,7 @@ def _set_min_isr(topics: Iterable[str], min_isr: int) -> tuple[tuple[str, ...], 
 
 
 def _add_replicas(snapshot: Snapshot, topics: list[str]) -> tuple[tuple[str, ...], ...]:
-    """Commands that show what it takes to give topics more replicas."""
+    """Return the commands that preview a higher replication factor for these topics."""
     factor = str(min(SAFE_FACTOR, _count_registered(snapshot)))
     return tuple(
         ("reassign", "set-rf", "--topic", topic_regex(topics[start : start + TOPICS_PER_COMMAND]), factor)

@@ -1,4 +1,4 @@
-"""The check of client quotas: those that are so small that clients hardly make progress."""
+"""The check for client quotas that are so small that clients hardly make progress."""
 
 from collections.abc import Iterator
 
@@ -11,7 +11,10 @@ ENTITY_TYPES = {"user": "users", "client-id": "clients"}
 
 
 def quotas(snapshot: Snapshot) -> Iterator[Finding]:
-    """Clients that a quota throttles wait without a message, and brokers do not say which ones wait."""
+    """Report very small byte rate quotas.
+
+    Throttled clients wait silently, and brokers do not report which clients wait.
+    """
     for entity, limits in sorted(snapshot.quotas.items(), key=repr):
         for quota, requests in RATES.items():
             rate = limits.get(quota)
@@ -35,7 +38,7 @@ def _fact_name(kind: str) -> str:
 
 
 def _description(entity: Entity) -> str:
-    """The clients that a quota applies to: "user {user}, each client-id without a quota of its own"."""
+    """Describe the clients that a quota entity applies to, as a message template such as "user {user}"."""
     return ", ".join(
         f"each {kind} without a quota of its own" if name is None else f"{kind} {{{_fact_name(kind)}}}"
         for kind, name in entity

@@ -1,4 +1,4 @@
-"""Checks of the connection to the brokers: addresses, logins, whether brokers are alive, and their versions."""
+"""Checks of the connection to the brokers: addresses, authentication, whether brokers are alive, and their versions."""
 
 from collections.abc import Iterator, Mapping
 
@@ -74,7 +74,7 @@ def listeners(snapshot: Snapshot) -> Iterator[Finding]:
 def _wrong_advertised_address(check: str, message: str, broker: Broker, snapshot: Snapshot) -> Finding:
     facts: dict[str, Fact] = {"broker": broker.id, "address": _address(broker)}
     working_address = next((address for address, problem in snapshot.addresses.items() if problem is None), None)
-    if working_address is not None and len(snapshot.alive) == 1:  # the only broker: so it is the one that answered
+    if working_address is not None and len(snapshot.alive) == 1:  # the only broker, so it is the broker that responded
         facts["setting"] = f"advertised.listeners={snapshot.protocol}://{working_address}"
         advice = "Set {setting} in its server.properties and restart it. "
         advice += "Remote clients need an address that is reachable from their machines."
@@ -109,7 +109,7 @@ def login(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _original_error(check: str, message: str, problem: ConnectionProblem, facts: Mapping[str, Fact]) -> Finding:
-    """A finding with the words of the error itself. They are facts, because they may contain anything."""
+    """Build a finding that quotes the connection error. Its text is passed as facts, since it may contain anything."""
     error: dict[str, Fact] = {"reason": problem.message.rstrip("."), "todo": problem.advice or ""}
     return Finding(check, CRITICAL, message, {**facts, **error}, "{todo}" if problem.advice else None)
 
@@ -156,7 +156,7 @@ def brokers(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _dead_broker_remedy(broker: int, snapshot: Snapshot) -> tuple[str, tuple[tuple[str, ...], ...]]:
-    """The advice and its commands. The first one is harmless, since that is the one that gets pasted."""
+    """Return the advice and commands for a dead broker. The first command is harmless, since users tend to paste it."""
     if broker in snapshot.start_commands:
         return "Start it:", (snapshot.start_commands[broker],)
     advice = "Start it. The first command lists the affected partitions. Use the second, which plans to move its "

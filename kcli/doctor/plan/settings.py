@@ -1,4 +1,4 @@
-"""The check of dangerous settings: one rule for each, and settings that should be the same on all brokers."""
+"""The check of dangerous configs: one rule for each, and configs that should be the same on all brokers."""
 
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping
@@ -20,11 +20,11 @@ TOLERANCE = 1.1  # by default a batch may be 12 bytes larger than a fetch
 
 
 class SettingRule(NamedTuple):
-    """A dangerous setting.
+    """A dangerous config.
 
-    is_broken  takes the name of a topic or broker and its settings
-    message    names the topics or brokers as {them}
-    change     the option and the value of `kcli configs --alter` that correct the setting of a topic
+    is_broken  takes the name of a topic or broker and its configs
+    message    refers to the topics or brokers as {them}
+    change     the option and the value of `kcli configs --alter` that correct the config of a topic
     """
 
     is_broken: Callable[[str, Values], bool]
@@ -35,7 +35,7 @@ class SettingRule(NamedTuple):
 
 
 def _number(values: Values, name: str, default: int) -> int:
-    """A setting; `default` if it is unknown, or -1 for no limit."""
+    """Return a config as an integer, or `default` if it is unknown or negative (no limit)."""
     value = int(values.get(name) or -1)
     return default if value < 0 else value
 
@@ -86,7 +86,7 @@ BROKER_RULES = (
         "Raise replica.fetch.max.bytes in server.properties as well.",
     ),
 )
-# Settings that should be the same on all brokers: the leader of a partition, or the creator of a topic, uses its own.
+# Configs that should be the same on all brokers: a partition's leader, or a topic's creator, uses its local value.
 SHARED_SETTINGS = (
     "auto.create.topics.enable",
     "default.replication.factor",
@@ -98,7 +98,7 @@ SHARED_SETTINGS = (
     UNCLEAN,
 )
 TOPIC_SETTINGS = (UNCLEAN, POLICY, FLUSH, "retention.ms", "retention.bytes", "segment.bytes")
-# Three settings for the same limit, and the ms in each unit. The first one that is set wins.
+# Three configs for the same limit, and the ms in each unit. The first one that is set wins.
 RETENTION_UNITS = {"log.retention.ms": 1, "log.retention.minutes": 60_000, "log.retention.hours": 3_600_000}
 BROKER_SETTINGS = (*SHARED_SETTINGS, *RETENTION_UNITS, "replica.fetch.max.bytes", "auto.leader.rebalance.enable")
 
@@ -168,7 +168,7 @@ def _value(settings: Mapping[str, Setting], name: str) -> str | None:
 
 
 def _retention_ms(settings: Mapping[str, Setting]) -> str | None:
-    """How long a broker keeps records, in ms, whichever setting says so, or None if that is unknown."""
+    """Return a broker's log retention in ms, from whichever log.retention.* config is set, or None if it is unknown."""
     for name, unit_ms in RETENTION_UNITS.items():
         if (value := _value(settings, name)) is not None:
             return str(int(value) * unit_ms) if int(value) >= 0 else "-1"

@@ -18,13 +18,13 @@ MAX_RATIO = 1.25
 # Between the highest and the lowest count, over the mean; with few partitions, ratios mean little.
 MAX_COUNT_SPREAD = 0.3
 MAX_COUNT_DIFFERENCE = 10
-# For each load: an excess that is not worth a reassignment, in bytes or bytes per second, and the message.
+# For each load: the largest excess (bytes or bytes per second) that is not worth a reassignment, and the message.
 LOADS = {
     "disk": (50_000_000, "Broker {broker} stores {load}; its fair share is {share}."),
     "traffic": (500_000, "Broker {broker} receives {load}/s; its fair share is {share}/s."),
     "leader traffic": (500_000, "Broker {broker} leads partitions that receive {load}/s; its fair share is {share}/s."),
 }
-# Up to this size the planner is asked whether it can help. Above it that takes long, and it nearly always can.
+# Up to this size, the planner is run to see whether it can help. Above it that is slow, and it nearly always can.
 MAX_PLANNED_PARTITIONS = 500
 BALANCE_ADVICE = "To preview a rebalance:"
 BALANCE = ("reassign", "balance")
@@ -32,7 +32,10 @@ BALANCE_LEADERS = ("reassign", "balance", "--leaders-only", "--yes")
 
 
 def skew(snapshot: Snapshot) -> Iterator[Finding]:
-    """The most important imbalance of replicas or preferred leaders; the current leaders are for `leaders`."""
+    """Report the most important imbalance of replicas or preferred leaders.
+
+    The `leaders` check covers current leaders.
+    """
     layout = replica_layout(snapshot)
     is_moving = any(topic.moves for topic in snapshot.topics or ())
     if len(layout.open_brokers) < 2 or not layout.partitions or is_moving:
@@ -71,7 +74,9 @@ def _imbalances(layout: ReplicaLayout) -> Iterator[Finding]:
             )
     replica_lists = layout.partitions.values()
     facts = _uneven_counts(
-        layout.open_brokers, measured.replicas.count_spread, (broker for row in replica_lists for broker in row)
+        layout.open_brokers,
+        measured.replicas.count_spread,
+        (broker for replicas in replica_lists for broker in replicas),
     )
     if facts and can_improve(lambda skew: skew.replicas.count_spread):
         message = "Too many replicas are on {brokers broker}: {most}, while other brokers have {least}."
@@ -79,7 +84,9 @@ def _imbalances(layout: ReplicaLayout) -> Iterator[Finding]:
             check="skew", severity=NOTE, message=message, facts=facts, advice=BALANCE_ADVICE, commands=(BALANCE,)
         )
     leaders = layout.open_brokers - layout.policy.demoted
-    facts = _uneven_counts(leaders, measured.leaders.count_spread, (row[0] for row in replica_lists if row))
+    facts = _uneven_counts(
+        leaders, measured.leaders.count_spread, (replicas[0] for replicas in replica_lists if replicas)
+    )
     if facts and can_improve(lambda skew: skew.leaders.count_spread, leaders_only=True):
         message = "Too many leaders are on {brokers broker}: {most}, while other brokers have {least}."
         yield Finding(
@@ -94,7 +101,10 @@ def _imbalances(layout: ReplicaLayout) -> Iterator[Finding]:
 
 
 def _is_serious(overload: Overload) -> bool:
-    """No plan relieves a broker whose load is a single partition."""
+    """Return whether an overload is worth a reassignment.
+
+    No plan relieves a broker whose load is a single partition.
+    """
     excess = (overload.ratio - 1) * overload.share
     is_divisible = overload.amount * MAX_RATIO < overload.ratio * overload.share
     return overload.ratio > MAX_RATIO and excess > LOADS[overload.load][0] and is_divisible

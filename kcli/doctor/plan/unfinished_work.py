@@ -22,7 +22,10 @@ LONG_MS = 5 * MINUTE_MS  # for a transaction whose producer still writes
 
 
 def reassignments(snapshot: Snapshot) -> Iterator[Finding]:
-    """A reassignment ends when its new replicas are in sync, and in some releases also those that it keeps."""
+    """Report ongoing reassignments, and those blocked by dead brokers.
+
+    A reassignment ends when its new replicas, and in some releases also its retained replicas, are in sync.
+    """
     blocked: dict[tuple[int, ...], list[TopicPartition]] = defaultdict(list)
     moves = [move for topic in snapshot.topics or () for move in topic.moves.values()]
     for move in moves:
@@ -86,7 +89,7 @@ def _throttles(start: str, throttled: LeftoverThrottles, advice: str | None, com
 
 
 def transactions(snapshot: Snapshot) -> Iterator[Finding]:
-    """Open transactions hold up readers of committed records, and log compaction."""
+    """Report hanging and long open transactions, which hold up read_committed consumers and log compaction."""
     if hanging := snapshot.hanging_transactions:
         message = "Hanging transactions, open for up to {oldest}, are blocking read_committed consumers: {partitions}."
         facts: dict[str, Fact] = {

@@ -1,4 +1,4 @@
-"""The check for topics that nobody writes or reads. It advises no deletion: too much cannot be known."""
+"""The check for topics that no client writes or reads. It never advises deletion: too much cannot be known."""
 
 from collections.abc import Iterator
 
@@ -21,7 +21,9 @@ def unused(snapshot: Snapshot) -> Iterator[Finding]:
         if are_sizes_known(snapshot):
             layout = replica_layout(snapshot)
             sizes = (
-                size * len(layout.partitions.get(key, ())) for key, size in layout.sizes.items() if key.topic in old
+                size * len(layout.partitions.get(partition, ()))
+                for partition, size in layout.sizes.items()
+                if partition.topic in old
             )
             message = f"{message} Their replicas use {{size}}."
             facts = {**facts, "size": ByteSize(sum(sizes))}

@@ -26,7 +26,7 @@ Scope = tuple[str, tuple[int, ...] | None]  # a topic and its partitions; None: 
 
 
 def incomplete_list_errors(errors: Mapping[FailedItem, Refused], what: str = "groups") -> dict[FailedItem, Refused]:
-    """Errors that say why groups (or `what`) may be missing in a list: their coordinator is down, or has no leader."""
+    """Reword `errors` to say that a listing may lack groups (or `what`) whose coordinator is down or has no leader."""
     no_leader = f"{what} may be missing because their coordinator has no leader"
     return {
         item: Refused(
@@ -37,7 +37,7 @@ def incomplete_list_errors(errors: Mapping[FailedItem, Refused], what: str = "gr
 
 
 def filter_by_type(groups: Iterable[GroupListing], type_: str | None, protocol: str | None) -> tuple[GroupListing, ...]:
-    """The groups of a type, in any case, and of a protocol, exactly as it is written. None matches all."""
+    """Filter groups by type (case-insensitive) and protocol (case-sensitive). None matches all."""
     return tuple(
         group
         for group in groups
@@ -46,7 +46,7 @@ def filter_by_type(groups: Iterable[GroupListing], type_: str | None, protocol: 
 
 
 def only_consumer_groups(groups: Iterable[GroupListing]) -> tuple[GroupListing, ...]:
-    """The groups of consumers: of both protocols, and those that only have committed offsets."""
+    """Return the consumer groups of both protocols, including groups that only commit offsets."""
     return tuple(
         group
         for group in groups
@@ -55,12 +55,12 @@ def only_consumer_groups(groups: Iterable[GroupListing]) -> tuple[GroupListing, 
 
 
 def parse_states(text: str, known: Sequence[str] = STATES) -> frozenset[str]:
-    """Parse `stable, empty`, in any case. Raises Usage with Kafka's message."""
+    """Parse a case-insensitive list of group states, such as `stable, empty`. Raises Usage with Kafka's message."""
     return _parse_list(text, known, f"Invalid state list '{text}'. Valid states are: {', '.join(known)}")
 
 
 def parse_types(text: str) -> frozenset[str]:
-    """Parse `classic, consumer`, in any case. Raises Usage with Kafka's message."""
+    """Parse a case-insensitive list of group types, such as `classic, consumer`. Raises Usage with Kafka's message."""
     error = f"Invalid types list '{text}'. Valid types are: {', '.join(CONSUMER_TYPES)}"
     return _parse_list(text, CONSUMER_TYPES, error)
 
@@ -95,12 +95,12 @@ def parse_scopes(texts: Iterable[str]) -> tuple[Scope, ...]:
 
 
 def partitions_in(scopes: Iterable[Scope], topics: Iterable[Topic]) -> tuple[TopicPartition, ...]:
-    """All partitions in these scopes, each once. Scopes with whole topics need the existing `topics`."""
+    """Return the distinct partitions that the --topic values select. A whole topic is expanded by using `topics`."""
     all_partitions = {topic.name: tuple(partition.id for partition in topic.partitions) for topic in topics}
-    rows = [
+    partitions = [
         TopicPartition(topic, index) for topic, indexes in scopes for index in indexes or all_partitions.get(topic, ())
     ]
-    return tuple(dict.fromkeys(rows))
+    return tuple(dict.fromkeys(partitions))
 
 
 def partition_progress(

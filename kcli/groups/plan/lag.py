@@ -14,12 +14,12 @@ from kcli.groups.plan.unread_records import KnownLog, count_unread, is_plausible
 from kcli.text.units import count_with_s
 from kcli_protocol.errors import ErrorCode
 
-COMMIT_INTERVAL_MS = 5_000  # the default of consumers: what they have read since is not visible
+COMMIT_INTERVAL_MS = 5_000  # consumers' default; records consumed since the last commit still count as lag
 Offsets = Mapping[TopicPartition, CommittedOffset]
 
 
 class OffsetSnapshot(NamedTuple):
-    """The committed offsets of each group and the ends of partitions at a time, in ms by a monotonic clock."""
+    """The committed offsets of each group and the end offsets of partitions, at `now_ms` on a monotonic clock."""
 
     now_ms: int
     committed: Mapping[str, Offsets]
@@ -27,12 +27,12 @@ class OffsetSnapshot(NamedTuple):
 
 
 def unread_offsets(snapshot: OffsetSnapshot) -> dict[TopicPartition, list[int]]:
-    """For each partition that a group has not read completely, the committed offsets of such groups, in order."""
+    """Return, by partition, the sorted committed offsets of all groups that have not reached its end offset."""
     offsets: dict[TopicPartition, set[int]] = {}
     for committed in snapshot.committed.values():
-        for partition, row in committed.items():
-            if partition in snapshot.ends and row.offset < snapshot.ends[partition]:
-                offsets.setdefault(partition, set()).add(row.offset)
+        for partition, commit in committed.items():
+            if partition in snapshot.ends and commit.offset < snapshot.ends[partition]:
+                offsets.setdefault(partition, set()).add(commit.offset)
     return {partition: sorted(offsets[partition]) for partition in sorted(offsets)}
 
 
@@ -53,8 +53,8 @@ def offsets_beyond_end(snapshot: OffsetSnapshot) -> dict[FailedItem, Refused]:
     return {
         partition: Refused(ErrorCode.OFFSET_OUT_OF_RANGE, reason)
         for committed in snapshot.committed.values()
-        for partition, row in committed.items()
-        if partition in snapshot.ends and row.offset > snapshot.ends[partition]
+        for partition, commit in committed.items()
+        if partition in snapshot.ends and commit.offset > snapshot.ends[partition]
     }
 
 
@@ -84,7 +84,7 @@ def group_lags(
 
     before  an earlier snapshot; None: rates are unknown
     logs    what is known of the partitions that a group has not read completely
-    now_ms  the time since 1970
+    now_ms  the wall-clock time, in ms since the epoch
     """
     lags = []
     for name, group in groups.items():
@@ -103,7 +103,7 @@ def group_lags(
 
 
 def worst_first(lags: Iterable[GroupLag]) -> tuple[GroupLag, ...]:
-    """First groups whose lag is unknown, then those with the largest lag in time, then in records."""
+    """Sort groups with unknown lag first, then by descending time lag, then by descending record lag."""
     return tuple(
         sorted(
             lags,
@@ -154,7 +154,7 @@ def future_timestamps(
 
 
 def exceeded_limits(lags: Sequence[GroupLag], max_lag: int | None, max_seconds: float | None) -> tuple[str, ...]:
-    """A line for each group and limit that it exceeds."""
+    """Return a message for each limit (records or seconds) that a group's lag exceeds."""
     lines = []
     for group in lags:
         if max_lag is not None and (group.lag or 0) > max_lag:
@@ -168,14 +168,14 @@ def exceeded_limits(lags: Sequence[GroupLag], max_lag: int | None, max_seconds: 
 
 
 def unknown_lags(lags: Iterable[GroupLag], max_lag: int | None, max_seconds: float | None) -> dict[str, list[str]]:
-    """Partitions whose lag is unknown, so that they may exceed a limit, by the reason."""
+    """Return the partitions whose lag cannot be checked against the limits, grouped by the reason."""
     partitions: dict[str, list[str]] = {}
     for group in lags:
-        for row in group.partitions or ():
-            name = f"{group.group} at {row.topic}-{row.partition}"
-            if row.lag is None and row.committed is None and (max_lag, max_seconds) != (None, None):
+        for partition in group.partitions or ():
+            name = f"{group.group} at {partition.topic}-{partition.partition}"
+            if partition.lag is None and partition.committed is None and (max_lag, max_seconds) != (None, None):
                 partitions.setdefault("no committed offset yet", []).append(name)
-            elif row.lag and row.lag_ms is None and max_seconds is not None:
+            elif partition.lag and partition.lag_ms is None and max_seconds is not None:
                 partitions.setdefault("the age of its oldest unread record is unknown", []).append(name)
     return partitions
 
@@ -183,17 +183,22 @@ def unknown_lags(lags: Iterable[GroupLag], max_lag: int | None, max_seconds: flo
 def _rates(
     group: str, before: OffsetSnapshot | None, after: OffsetSnapshot, *, has_members: bool
 ) -> tuple[float | None, float | None, bool]:
-    """Records per second that are written and read, over the partitions in both snapshots; None if unknown.
+    """Return the produce rate, the consume rate, and whether the group is falling behind.
 
-    And whether less is read than written, by more than members may have read and not committed yet.
+    Rates are in records per second over the partitions in both snapshots, or None if unknown. A group falls behind if
+    its lag grows by more than its members may have consumed but not yet committed.
     """
     if before is None or group not in before.committed or after.now_ms <= before.now_ms:
         return None, None, False
     passed_ms = after.now_ms - before.now_ms
     earlier = before.committed[group]
     later = after.committed[group]
-    written = [after.ends[key] - before.ends[key] for key in later if key in after.ends and key in before.ends]
-    read = [later[key].offset - earlier[key].offset for key in later if key in earlier]
+    written = [
+        after.ends[partition] - before.ends[partition]
+        for partition in later
+        if partition in after.ends and partition in before.ends
+    ]
+    read = [later[partition].offset - earlier[partition].offset for partition in later if partition in earlier]
     rate_in = sum(written) * 1000 / passed_ms if written else None
     if not read or (has_members and not any(read) and passed_ms < 2 * COMMIT_INTERVAL_MS):
         return rate_in, None, False

@@ -1,7 +1,7 @@
 """Plans of new offsets as CSV files: topic,partition,offset for one group; group,topic,partition,offset for several.
 
 Spreadsheets and editors write CSV differently. Byte order marks, semicolons or tabs, spaces, a header, empty lines
-and numbers like 5.00 are accepted. Anything else is refused, with its line and its text.
+and numbers like 5.00 are accepted. Anything else is rejected, with its line and its text.
 """
 
 import csv
@@ -19,7 +19,7 @@ MAX_UNQUOTED = 24  # characters: a longer field is quoted, as in Kafka's tool
 COLUMNS = {3: "topic,partition,offset", 4: "group,topic,partition,offset"}
 HEADINGS = frozenset({"offset", "new-offset"})
 SEPARATORS = ",;\t"
-# Python parses no more than 4,300 digits. Three zeros after a point or a comma may be thousands, so two are the limit.
+# Python parses at most 4,300 digits. Three zeros after a point or comma may be thousands, so at most two match.
 WHOLE_NUMBER = re.compile(r"([0-9]{1,40})(?:[.,]00?)?|(0)(?:[.,]0+)?[eE]\+0+")
 SCIENTIFIC = re.compile(r"[0-9.,]+[eE]\+?[0-9]+")
 GROUPED_DIGITS = re.compile(r"[0-9]{1,3}(?:[,.'\u2019\s][0-9]{3})+")
@@ -32,9 +32,11 @@ Plan = dict[TopicPartition, int]
 def format_csv(plans: Mapping[str, Sequence[OffsetReset]], *, with_group: bool) -> str:
     """A plan as CSV, with an empty line at the end, as Kafka's tool prints it."""
     lines = [
-        ",".join([*([_quote(group)] if with_group else []), _quote(row.topic), str(row.partition), str(row.new_offset)])
-        for group, rows in plans.items()
-        for row in rows
+        ",".join(
+            [*([_quote(group)] if with_group else []), _quote(reset.topic), str(reset.partition), str(reset.new_offset)]
+        )
+        for group, resets in plans.items()
+        for reset in resets
     ]
     return "".join(f"{line}\n" for line in lines) + "\n"
 
@@ -46,7 +48,7 @@ def _quote(text: str) -> str:
 
 
 def decode_text(data: bytes, file_name: str) -> str:
-    """The text of a file. Raises Failure: it is too large, or its encoding is unknown."""
+    """Decode a CSV file as UTF-8 or UTF-16. Raises Failure if it is too large or has another encoding."""
     if len(data) > MAX_BYTES:
         raise Failure(f"{file_name} is larger than {MAX_BYTES >> 20} MB, which is too large for an offset reset plan")
     # UTF-16 is recognized by its byte order mark, or by the zero bytes between ASCII letters.
@@ -96,7 +98,7 @@ def parse_csv(text: str, file_name: str, groups: Sequence[str]) -> dict[str, Pla
 
 
 def _detect_columns(line: str, place: str, widths: Sequence[int]) -> tuple[str, int]:
-    """The separator of the columns, and their number."""
+    """Detect the CSV separator and the number of columns from the first line."""
     counts = []
     for separator in SEPARATORS:
         try:
@@ -111,7 +113,7 @@ def _detect_columns(line: str, place: str, widths: Sequence[int]) -> tuple[str, 
 
 
 def _trim(fields: list[str]) -> list[str]:
-    """The fields without spaces around them, and without empty ones at the end."""
+    """Strip whitespace from each field, and drop trailing empty fields."""
     row = [field.strip() for field in fields]
     while row and not row[-1]:
         row.pop()

@@ -21,7 +21,7 @@ Plan = dict[TopicPartition, int]
 
 
 class ScenarioOptions(NamedTuple):
-    """The options that choose the new offsets. Not every tool has those with a default."""
+    """The --reset-offsets options that select the new offsets. Fields with a default are missing in some tools."""
 
     to_offset: int | None
     to_earliest: bool
@@ -34,11 +34,11 @@ class ScenarioOptions(NamedTuple):
 
     @property
     def is_relative(self) -> bool:
-        """Whether the new offsets depend on the committed ones."""
+        """Whether the new offsets depend on the committed offsets (--to-current, --shift-by)."""
         return self.to_current or self.shift_by is not None
 
     def resolve_latest(self) -> Self:
-        """The same options, with --to-latest in the place of `--to-datetime latest`."""
+        """Return the options with `--to-datetime latest` replaced by --to-latest."""
         is_latest = (self.to_datetime or "").strip().lower() == "latest"
         return self._replace(to_datetime=None, to_latest=True) if is_latest else self
 
@@ -66,7 +66,7 @@ def parse_duration(text: str) -> int:
 
 
 def limit_to_log(plan: Plan, starts: Plan, ends: Plan) -> tuple[Plan, dict[TopicPartition, str]]:
-    """Offsets limited to those that exist in the partitions, with Kafka's message for each that was changed."""
+    """Clamp each offset to its partition's start and end; also return Kafka's message for each clamped offset."""
     limited: Plan = {}
     messages = {}
     for partition, offset in plan.items():
@@ -85,7 +85,7 @@ def limit_to_log(plan: Plan, starts: Plan, ends: Plan) -> tuple[Plan, dict[Topic
 def shift_offsets(
     partitions: Iterable[TopicPartition], committed: Mapping[TopicPartition, CommittedOffset], by: int
 ) -> Plan:
-    """The committed offsets plus a number. Raises Usage: a partition has no committed offset."""
+    """Return the committed offsets shifted by `by`. Raises Usage if a partition has no committed offset."""
     plan = {}
     for partition in partitions:
         if partition not in committed:
@@ -96,7 +96,7 @@ def shift_offsets(
 
 
 def offsets_at_time(positions: Mapping[TopicPartition, LogPosition], ends: Plan) -> tuple[Plan, list[TopicPartition]]:
-    """The offsets that were found for a time, and the partitions without one, whose ends are used instead."""
+    """Return the offsets found for a timestamp, and the partitions with no such offset, which get their end offset."""
     without = [partition for partition, position in positions.items() if position.offset < 0 and partition in ends]
     plan = {partition: position.offset for partition, position in positions.items() if position.offset >= 0}
     return plan | {partition: ends[partition] for partition in without}, without
@@ -105,14 +105,14 @@ def offsets_at_time(positions: Mapping[TopicPartition, LogPosition], ends: Plan)
 def skipped_records(
     plans: Mapping[str, Iterable[OffsetReset]], starts: Mapping[TopicPartition, int]
 ) -> dict[str, dict[TopicPartition, int]]:
-    """By group and partition, how many records would be skipped; partitions without any are left out."""
+    """Return how many records a reset would skip, by group and partition. Partitions that skip none are omitted."""
     skipped: dict[str, dict[TopicPartition, int]] = {}
-    for group, rows in plans.items():
-        for row in rows:
-            partition = TopicPartition(row.topic, row.partition)
-            next_offset = max(starts.get(partition, row.new_offset), row.current.offset if row.current else 0)
-            if row.new_offset > next_offset:
-                skipped.setdefault(group, {})[partition] = row.new_offset - next_offset
+    for group, resets in plans.items():
+        for reset in resets:
+            partition = TopicPartition(reset.topic, reset.partition)
+            next_offset = max(starts.get(partition, reset.new_offset), reset.current.offset if reset.current else 0)
+            if reset.new_offset > next_offset:
+                skipped.setdefault(group, {})[partition] = reset.new_offset - next_offset
     return skipped
 
 

@@ -1,7 +1,7 @@
-"""Where a group is stuck, and how the record there differs from its neighbours.
+"""Finds where a group is stuck, and how the record at that offset differs from its neighbors.
 
 Committed offsets alone prove little: consumers commit at intervals, and a busy partition lags without being stuck. So
-`standstills` only names the places that are worth a look, and `diagnose` judges each by its records.
+`standstills` only lists the candidates, and `diagnose` judges each candidate by its records.
 """
 
 from collections import Counter
@@ -12,20 +12,20 @@ from typing import NamedTuple
 from kcli.client.model import TopicPartition
 from kcli.groups.plan.lag import COMMIT_INTERVAL_MS
 
-# A consumer that works has committed in this time.
+# A working consumer commits at least once in this time.
 STILL_MS = 2 * COMMIT_INTERVAL_MS
-# How long the first unread record of a partition has waited is measured in these steps: 10 s, 40 s, and so on.
+# The age of a partition's first unread record is measured in these steps: 10 s, 40 s, and so on.
 AGES_MS = tuple(STILL_MS * 4**step for step in range(8))
-# A record is compared with so many on each side.
+# A record is compared with this many records on each side.
 NEIGHBOURS = 10
-# A consumer that commits after each poll stands some records before the one at which it fails.
+# A consumer that commits after each poll has its committed offset up to this many records before the failing record.
 LOOKAHEAD = 100
-# What this share of the neighbours has is usual.
+# A format counts as usual if this fraction of the neighboring records has it.
 USUAL_SHARE = 0.8
 LARGE_FACTOR = 10
 MIN_LARGE_BYTES = 1024
 
-# The forms of keys and values that name no schema.
+# The formats of keys and values that have no schema id.
 NULL = "null"
 JSON = "json"
 OTHER = "other"
@@ -38,7 +38,7 @@ SIZE = "size"
 
 
 class SchemaId(NamedTuple):
-    """The form of a key or value that names a schema by its number or its GUID."""
+    """The format of a key or value that references a schema by its id or GUID."""
 
     id: int | str
 
@@ -47,7 +47,7 @@ Form = SchemaId | str
 
 
 class RecordOutline(NamedTuple):
-    """What is compared of a record. `size` is that of its key and value."""
+    """The properties of a record that are compared with its neighbors. `size` counts the key and value."""
 
     offset: int
     timestamp_ms: int
@@ -68,11 +68,11 @@ class GroupOffsets(NamedTuple):
 
 
 class Standstill(NamedTuple):
-    """A partition with unread records in which a group has not been seen to move.
+    """A partition with unread records in which a group's committed offset has not been seen to advance.
 
     watched_ms  for how long the offset has been seen to stay the same
-    ahead       the number of its other partitions in which the group has moved, keeps up, or is far less behind
-    standing    the number of its other partitions that are like this one
+    ahead       the number of other partitions in which the group has advanced, keeps up, or is far less behind
+    standing    the number of other partitions in which the group is similarly stalled
     """
 
     group: str
@@ -90,26 +90,29 @@ class Standstill(NamedTuple):
 
     @property
     def is_proven(self) -> bool:
-        """Whether a commit would have been seen if the group worked on this partition."""
+        """Whether the stall is confirmed: the group has no members, or was watched long enough to see a commit."""
         return not self.members or self.watched_ms >= STILL_MS
 
     @property
     def is_singled_out(self) -> bool:
-        """Whether the group is not as far behind in all its partitions, as one is that catches up."""
+        """Whether this partition lags more than others of the group, or is its only stalled partition.
+
+        A group that is merely catching up is equally far behind in all partitions.
+        """
         return self.ahead > 0 or not self.standing
 
     @property
     def stands_out(self) -> bool:
-        """Whether most of the group has moved on, or its members were watched and have no other partition."""
+        """Whether the group has advanced in most other partitions, or has only this partition and a confirmed stall."""
         is_only_one = not self.ahead and not self.standing
         return self.ahead > self.standing or (is_only_one and self.members > 0 and self.is_proven)
 
 
 class Surroundings(NamedTuple):
-    """What the log says about the place of a standstill.
+    """The log around the offset at which a group has stalled.
 
-    records        those around it, by offset; None: they cannot be read, and `problem` says why
-    stable_offset  where the first open transaction begins, or else the end; None: unknown
+    records        the nearby records, in offset order; None: they cannot be read, and `problem` says why
+    stable_offset  the last stable offset; None: unknown
     """
 
     records: Sequence[RecordOutline] | None
@@ -118,11 +121,11 @@ class Surroundings(NamedTuple):
 
 
 class Difference(NamedTuple):
-    """How a record differs from its neighbours.
+    """How a record differs from its neighbors.
 
     part           "key" or "value"; None for the size
-    actual, usual  the schema ids, or the sizes in bytes; None where there is no such thing
-    is_lasting     whether the next record is like it, so that skipping it does not help
+    actual, usual  the schema ids, or the sizes in bytes; None if there is no schema id
+    is_lasting     whether the following records differ in the same way, so that skipping one does not help
     """
 
     kind: str
@@ -134,11 +137,11 @@ class Difference(NamedTuple):
 
 
 class StuckPartition(NamedTuple):
-    """A standstill with its likely cause.
+    """A partition in which a group has stalled, with the likely cause.
 
-    record      the first record that differs, or else the first unread one; None: see `problem`
-    skipped     the number of records from the group's offset up to and including that one
-    is_blocked  whether an open transaction begins there
+    record      the first unusual record, or else the first unread record; None: see `problem`
+    skipped     the number of records from the group's offset up to and including `record`
+    is_blocked  whether an open transaction begins at the group's offset
     """
 
     place: Standstill
@@ -150,12 +153,12 @@ class StuckPartition(NamedTuple):
 
     @property
     def is_only_stopped(self) -> bool:
-        """Whether nothing is known but that the group has no members."""
+        """Whether the only known cause is that the group has no members."""
         return not self.place.members and self.difference is None and not self.is_blocked
 
     @property
     def is_certain(self) -> bool:
-        """Whether the group is stuck. Otherwise it may only be between two commits."""
+        """Whether the group is certainly stuck, rather than possibly just between two commits."""
         is_odd = self.difference is not None and self.skipped == 1 and self.place.is_singled_out
         return self.place.is_proven or is_odd or self.is_blocked
 
@@ -163,39 +166,43 @@ class StuckPartition(NamedTuple):
 def unmoved_offsets(offsets: GroupOffsets, ends: Mapping[TopicPartition, int]) -> dict[TopicPartition, int]:
     """The committed offsets of a group that have unread records, and have not been seen to change."""
     return {
-        key: offset
-        for key, offset in offsets.committed.items()
-        if ends.get(key, 0) > offset == offsets.earlier.get(key, offset)
+        partition: offset
+        for partition, offset in offsets.committed.items()
+        if ends.get(partition, 0) > offset == offsets.earlier.get(partition, offset)
     }
 
 
 def standstills(
     offsets: GroupOffsets, ends: Mapping[TopicPartition, int], old_ends: Mapping[TopicPartition, Sequence[int]]
 ) -> list[Standstill]:
-    """The places of a group that are worth a look, the one with most unread records first.
+    """Return the partitions in which a group may be stuck, the largest lag first.
 
-    While producers write, every partition has a few unread records. So partitions are compared by how long those have
-    waited: the group is ahead where they are recent, or at least two of AGES_MS younger.
+    While producers write, every partition has a few unread records. So partitions are compared by the age of these
+    records: the group is ahead where they are recent, or at least two steps of AGES_MS younger.
 
-    old_ends  for each of AGES_MS, the offset before which the records of a partition are at least so old
+    old_ends  for each of AGES_MS, the offset before which a partition's records are at least that old
     """
-    partition_count = sum(bool(ends.get(key)) for key in offsets.committed)
+    partition_count = sum(bool(ends.get(partition)) for partition in offsets.committed)
     unmoved = unmoved_offsets(offsets, ends)
-    ages = {key: sum(offset < end for end in old_ends.get(key, ())) for key, offset in unmoved.items()}
+    ages = {
+        partition: sum(offset < end for end in old_ends.get(partition, ())) for partition, offset in unmoved.items()
+    }
     # A group without members does not keep up with recent records either.
-    standing = {key: age for key, age in ages.items() if age or not offsets.members}
+    standing = {partition: age for partition, age in ages.items() if age or not offsets.members}
     partitions_by_age = Counter(standing.values())
     places = []
-    for key, age in standing.items():
-        alike = sum(count for other, count in partitions_by_age.items() if other >= age - 1 or not offsets.members)
-        watched_ms = offsets.watched_ms if key in offsets.earlier else 0
+    for partition, age in standing.items():
+        alike = sum(
+            count for other_age, count in partitions_by_age.items() if other_age >= age - 1 or not offsets.members
+        )
+        watched_ms = offsets.watched_ms if partition in offsets.earlier else 0
         places.append(
             Standstill(
                 offsets.group,
                 offsets.members,
-                key,
-                offset=unmoved[key],
-                end=ends[key],
+                partition,
+                offset=unmoved[partition],
+                end=ends[partition],
                 watched_ms=watched_ms,
                 ahead=partition_count - alike,
                 standing=alike - 1,
@@ -205,7 +212,7 @@ def standstills(
 
 
 def diagnose(place: Standstill, log: Surroundings, now_ms: int) -> StuckPartition | None:
-    """The cause of a standstill; None if nothing speaks for the group being stuck there."""
+    """Return the likely cause of a stall, or None if there is no evidence that the group is stuck."""
     records = log.records or ()
     unread = [record for record in records if place.offset <= record.offset < place.end]
     # The marker at the end of a transaction has an offset, too, which consumers need not commit.
@@ -225,7 +232,7 @@ def diagnose(place: Standstill, log: Surroundings, now_ms: int) -> StuckPartitio
 
 
 def differences(records: Sequence[RecordOutline], index: int) -> Iterator[Difference]:
-    """How one of these records differs from those around it, the most telling difference first."""
+    """Yield the ways in which `records[index]` differs from its neighbors, the most significant first."""
     record = records[index]
     before = records[max(0, index - NEIGHBOURS) : index]
     after = records[index + 1 :]
@@ -234,21 +241,21 @@ def differences(records: Sequence[RecordOutline], index: int) -> Iterator[Differ
         return
     for part in ("value", "key"):
         form: Form = getattr(record, part)
-        # The group has coped with the records before it. At the start of a log, those after it have to do.
-        forms = Counter[Form](getattr(other, part) for other in before or neighbours)
+        # The group has processed the preceding records. At the start of a log, use the following records instead.
+        forms = Counter[Form](getattr(neighbor, part) for neighbor in before or neighbours)
         ((usual, count),) = forms.most_common(1)
-        if form != usual and count >= USUAL_SHARE * forms.total() and (kind := _kind(form, usual, forms)):
-            is_lasting = bool(after) and all(getattr(other, part) == form for other in after[:NEIGHBOURS])
+        if form != usual and count >= USUAL_SHARE * forms.total() and (kind := _difference_kind(form, usual, forms)):
+            is_lasting = bool(after) and all(getattr(neighbor, part) == form for neighbor in after[:NEIGHBOURS])
             yield Difference(
                 kind, record.offset, part=part, actual=_schema_id(form), usual=_schema_id(usual), is_lasting=is_lasting
             )
-    sizes = [other.size for other in neighbours]
+    sizes = [neighbor.size for neighbor in neighbours]
     if record.size >= max(MIN_LARGE_BYTES, LARGE_FACTOR * median_low(sizes), 2 * max(sizes)):
         yield Difference(SIZE, record.offset, None, record.size, median_low(sizes))
 
 
-def _kind(form: Form, usual: Form, known: Mapping[Form, int]) -> str | None:
-    """What a consumer of the usual form may not cope with. None: such a consumer takes any bytes."""
+def _difference_kind(form: Form, usual: Form, known: Mapping[Form, int]) -> str | None:
+    """Return the kind of difference that may break a consumer of the `usual` format, or None if it is harmless."""
     if form == NULL:
         return MISSING
     if isinstance(form, SchemaId):

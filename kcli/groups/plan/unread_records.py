@@ -33,7 +33,7 @@ class LogBatch(NamedTuple):
     records: Sequence[tuple[int, int]] | None = None
 
     def rest(self, offset: int) -> tuple[int, int]:
-        """The number of records from an offset on, and the timestamp of the first of them."""
+        """Return the number of the batch's records from `offset` on, and the timestamp of the first such record."""
         if offset <= self.start or not self.size:
             return self.size, self.first_ms
         if self.records is None:
@@ -66,7 +66,7 @@ class KnownLog(NamedTuple):
     """What is known of a partition's log.
 
     pieces     the known parts of the log, in the order of their offsets
-    newest_ms  its newest timestamp, if that was requested
+    newest_ms  the log's largest timestamp, if it was requested
     """
 
     start: int
@@ -83,8 +83,8 @@ class KnownLog(NamedTuple):
 class UnreadRecords(NamedTuple):
     """How many records a group has not read, and since when.
 
-    exact     whether they were counted; otherwise offsets were counted after the piece that was read
-    since_ms  the timestamp of the oldest one; None: it is unknown, or there are none
+    exact     whether all records were counted; otherwise offsets were counted after the part that was read
+    since_ms  the timestamp of the oldest unread record; None: it is unknown, or there is none
     """
 
     records: int

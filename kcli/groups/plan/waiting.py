@@ -1,6 +1,6 @@
-"""What a group still lacks before it is stable, or has consumed its records.
+"""Why a group is not yet stable, or has not yet consumed its records.
 
-Each function returns an obstacle, which is a part of a sentence for the message of a time-out, or None.
+Each check returns an obstacle, which is a phrase for the timeout message, or None.
 """
 
 from collections.abc import Iterable
@@ -14,13 +14,13 @@ from kcli.text.units import count_of
 
 
 class GroupState(NamedTuple):
-    """A group of any type.
+    """The state of a consumer, share or streams group, reduced to what a wait needs.
 
-    client_ids          one for each member
-    topics              those that members are known to read
-    repartition_topics  those of them that the members write themselves
-    is_assigned         whether each member has got its part of the latest assignment
-    owned_partitions    those that members have been given
+    client_ids          the client id of each member
+    topics              the topics that members are known to read
+    repartition_topics  the subset of `topics` that the members write themselves
+    is_assigned         whether each member has received its part of the latest assignment
+    owned_partitions    the partitions that are assigned to members
     """
 
     state: str
@@ -49,7 +49,7 @@ def state_of(group: Group | StreamsGroup) -> GroupState:
     owned_partitions = frozenset(partition for member in group.members for partition in member.assignment)
     is_share_group = group.type == SHARE_TYPE
     if is_share_group:
-        # It is stable from its first member on, while the state of its partitions is still being created.
+        # A share group is Stable once a member has joined, even while its share partitions are being initialized.
         is_assigned = is_assigned and all(member.assignment for member in group.members)
     return GroupState(
         state=group.state,
@@ -64,7 +64,7 @@ def state_of(group: Group | StreamsGroup) -> GroupState:
 
 
 def obstacle_to_stability(group: GroupState, members: int | None) -> str | None:
-    """Why a group is not stable with this number of members. None stands for at least one member, 0 for none."""
+    """Return why a group is not stable with `members` members (None: at least one; 0: empty), or None if it is."""
     has_members = bool(group.client_ids) if members is None else len(group.client_ids) == members
     if has_members and (group.state == EMPTY or (group.state == STABLE and group.is_assigned)):
         return None
@@ -75,14 +75,17 @@ def obstacle_to_stability(group: GroupState, members: int | None) -> str | None:
 
 
 def obstacle_in_assignment(group: GroupState, subscribed: Iterable[TopicPartition]) -> str | None:
-    """Which partitions have no owner. A cooperative group is stable even between the two rounds of its rebalance."""
-    unowned = [str(key) for key in subscribed if key not in group.owned_partitions]
+    """Return a phrase listing subscribed partitions without an owner, or None.
+
+    A cooperative group is Stable even between the two rounds of a rebalance.
+    """
+    unowned = [str(partition) for partition in subscribed if partition not in group.owned_partitions]
     members = count_of(len(group.client_ids), "member")
     return f"it is {group.state} with {members}, but no member owns {few_of(unowned)}" if unowned else None
 
 
 def first_unfinished(offset: int, finished: Iterable[tuple[int, int]]) -> int:
-    """The first offset from `offset` on that is in none of these ranges, each with its first and last offset."""
+    """Return the first offset at or after `offset` that is in none of the inclusive `finished` ranges."""
     for first, last in sorted(finished):
         if first <= offset <= last:
             offset = last + 1
@@ -90,11 +93,11 @@ def first_unfinished(offset: int, finished: Iterable[tuple[int, int]]) -> int:
 
 
 class LogEntry(NamedTuple):
-    """A batch that a group has not passed yet.
+    """A record batch or transaction marker after a group's offset.
 
-    record_count  of its records that the group has to read; 0 for a marker
+    record_count  the number of its records that the group must read; 0 for a marker
     producer_id   None: it is not part of a transaction
-    commits       for a marker, whether it commits; None: it is no marker
+    commits       whether a marker is a commit marker; None: this is not a marker
     """
 
     record_count: int
@@ -103,7 +106,9 @@ class LogEntry(NamedTuple):
 
 
 def obstacle_in_log(entries: Iterable[LogEntry], entries_after_end: Iterable[LogEntry]) -> str | None:
-    """Why the rest of a log is not consumed. Markers, aborted records and gaps need no commit, and often get none.
+    """Return why the rest of a log counts as unconsumed, or None.
+
+    Markers, aborted records and gaps need no offset commit, and often get none.
 
     entries_after_end  were written after the wait began; they are read only to learn how transactions have ended
     """

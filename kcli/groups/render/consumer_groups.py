@@ -1,4 +1,4 @@
-"""The output of kafka-consumer-groups.sh. Lines of most tables begin with the newline, as Kafka's do."""
+"""The output of kafka-consumer-groups.sh. As in Kafka, most tables put the newline before each line."""
 
 from collections.abc import Iterable, Mapping, Sequence
 
@@ -18,7 +18,7 @@ def names(groups: Iterable[GroupListing]) -> str:
 
 
 def listing(groups: Sequence[GroupListing], *, types: bool, states: bool) -> str:
-    """With a heading, and the requested columns."""
+    """Format the --list table, with a heading and the requested type and state columns."""
     width = max([NARROW, *(len(group.id) for group in groups)]) + LIST_GAP
 
     def line(group: GroupListing) -> str:
@@ -39,7 +39,7 @@ def rebalancing(group: str) -> str:
 
 
 def offsets(group: str, rows: Sequence[PartitionProgress], *, verbose: bool) -> str:
-    """The table of one group; empty without rows."""
+    """Format the --describe --offsets table of one group; return "" if there are no rows."""
     if not rows:
         return ""
     offset_cells: list[tuple[str, ...]] = [
@@ -137,10 +137,10 @@ def state(group: Group, *, verbose: bool) -> str:
     return f"\n{heading}\n{row}\n"
 
 
-def deleted(answers: Mapping[str, Refused | None]) -> str:
-    """The result of deleting groups."""
-    failed = {name: error for name, error in answers.items() if error is not None}
-    successful = ", ".join(f"'{name}'" for name, error in answers.items() if error is None)
+def deleted(results: Mapping[str, Refused | None]) -> str:
+    """Format the results of --delete."""
+    failed = {name: error for name, error in results.items() if error is not None}
+    successful = ", ".join(f"'{name}'" for name, error in results.items() if error is None)
     if not failed:
         return f"Deletion of requested consumer groups ({successful}) was successful.\n"
     lines = ["", "Error: Deletion of some consumer groups failed:"]
@@ -172,12 +172,12 @@ GROUP_ERRORS = frozenset(
 
 def deleted_offsets(
     group: str,
-    answers: Mapping[TopicPartition, Refused | None],
+    results: Mapping[TopicPartition, Refused | None],
     unknown: Mapping[str, Refused],
     group_error: Refused | None,
 ) -> str:
-    """The result of deleting offsets. The `unknown` topics do not exist, so their partitions are unknown."""
-    first_error = group_error or next((error for error in answers.values() if error is not None), None)
+    """Format the results of --delete-offsets. `unknown` has the topics that do not exist, listed without partitions."""
+    first_error = group_error or next((error for error in results.values() if error is not None), None)
     if first_error is None:
         result = f"Request succeeded for deleting offsets from group {group}."
     elif first_error.code in PARTITION_ERRORS:
@@ -186,7 +186,7 @@ def deleted_offsets(
         result = f"\nError: {first_error.message}"
     else:
         result = f"\nError: Encountered some unknown error: {first_error.name}"
-    rows = [(topic, str(index), group_error or error) for (topic, index), error in answers.items()]
+    rows = [(topic, str(index), group_error or error) for (topic, index), error in results.items()]
     rows += [(topic, MISSING, error) for topic, error in unknown.items()]
     width = _width(["TOPIC", *(topic for topic, _, _ in rows)])
     lines = [f"\n{'TOPIC':<{width}} {'PARTITION':<10} {'STATUS':<{NARROW}}"]
@@ -205,12 +205,12 @@ def assignment(partitions: Sequence[TopicPartition]) -> str:
 
 
 def listing_data(groups: Sequence[GroupListing]) -> list[dict[str, object]]:
-    """For --output json."""
+    """Return the group list for --output json."""
     return [{"group": group.id, "type": group.type, "state": group.state} for group in groups]
 
 
 def group_data(group: Group, rows: Sequence[PartitionProgress] | None) -> dict[str, object]:
-    """For --output json. `rows` None: the offsets were not requested."""
+    """Return a group's description for --output json. `rows` is None if the offsets were not requested."""
     coordinator = group.coordinator
     data: dict[str, object] = {
         "group": group.id,
@@ -242,7 +242,7 @@ def _progress_data(row: PartitionProgress) -> dict[str, object]:
 
 
 def _member_data(member: GroupMember) -> dict[str, object]:
-    def rows(partitions: Sequence[TopicPartition]) -> list[dict[str, object]]:
+    def partition_entries(partitions: Sequence[TopicPartition]) -> list[dict[str, object]]:
         return [{"topic": topic, "partition": index} for topic, index in partitions]
 
     return {
@@ -251,8 +251,8 @@ def _member_data(member: GroupMember) -> dict[str, object]:
         "clientId": member.client_id,
         "host": member.host,
         "memberEpoch": member.epoch,
-        "assignment": rows(member.assignment),
-        "targetAssignment": rows(member.target),
+        "assignment": partition_entries(member.assignment),
+        "targetAssignment": partition_entries(member.target),
         "upgraded": member.upgraded,
     }
 

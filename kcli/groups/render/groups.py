@@ -7,11 +7,11 @@ from kcli.command_line import unknown
 from kcli.command_line.unknown import Failed
 
 HEADINGS = GroupListing("GROUP", "TYPE", "PROTOCOL", "")
-MIN_WIDTH = 20  # of all columns; they are as wide as the longest text
+MIN_WIDTH = 20  # the minimum for all columns, which are as wide as the longest cell
 
 
 def listing(groups: Sequence[GroupListing]) -> str:
-    """A heading, and a line for each group, with the space at its end that Kafka's tool prints."""
+    """Format a heading and a line for each group, with the trailing space that Kafka's tool prints."""
     texts = [text for group in groups for text in (group.id, group.type, group.protocol)]
     width = max([MIN_WIDTH, *map(len, texts)])
     return "".join(_line(row, width) + ("\n" if row is HEADINGS else " \n") for row in (HEADINGS, *groups))
@@ -29,13 +29,13 @@ def states(groups: Sequence[GroupListing]) -> str:
 
 
 def states_data(groups: Sequence[GroupListing]) -> list[dict[str, object]]:
-    """For --output json."""
+    """Return the names and states of groups for --output json."""
     return [{"group": group.id, "state": group.state} for group in groups]
 
 
 def listing_data(groups: Sequence[GroupListing], failed: Failed) -> dict[str, object]:
-    """For --output json."""
-    rows = [
+    """Return the group list and its errors for --output json."""
+    entries = [
         {"group": group.id, "type": group.type, "protocol": group.protocol, "state": group.state} for group in groups
     ]
-    return {"groups": rows, "failed": unknown.errors_data(failed)}
+    return {"groups": entries, "failed": unknown.errors_data(failed)}

@@ -28,7 +28,7 @@ Rows = list[tuple[str, ...]]
 
 
 class Window(NamedTuple):
-    """The size of a terminal. `lines` None: the table may be longer, because the user can scroll."""
+    """The size of a terminal. `lines` is None if the height is unlimited because the user can scroll."""
 
     columns: int
     lines: int | None
@@ -76,8 +76,14 @@ def partitions(lags: Sequence[GroupLag], format_time: Callable[[int], str], wind
 
 def unreadable_topics(lags: Sequence[GroupLag], failed: Failed) -> str | None:
     """A note about the topics that this user may describe but not read. Other read errors are in `failed`."""
-    rows = [row for lag in lags for row in lag.partitions or () if not row.readable]
-    topics = sorted({row.topic for row in rows if TopicPartition(row.topic, row.partition) not in failed})
+    partitions = [partition for lag in lags for partition in lag.partitions or () if not partition.readable]
+    topics = sorted(
+        {
+            partition.topic
+            for partition in partitions
+            if TopicPartition(partition.topic, partition.partition) not in failed
+        }
+    )
     if not topics:
         return None
     return f"This user may not read {few_of(topics)}, so the lag counts offsets, not records, and its age is unknown."
@@ -87,8 +93,8 @@ def rate(records: float | None) -> str:
     return MISSING if records is None else f"{records:.1f}" if abs(records) < 100 else f"{records:.0f}"
 
 
-def _largest_first(row: PartitionLag) -> tuple[bool, int, int]:
-    return row.lag is not None, -(row.lag_ms or 0), -(row.lag or 0)
+def _largest_first(partition: PartitionLag) -> tuple[bool, int, int]:
+    return partition.lag is not None, -(partition.lag_ms or 0), -(partition.lag or 0)
 
 
 def _group_lag(lag: GroupLag) -> str:
@@ -108,7 +114,7 @@ def _duration(seconds: float | None) -> str:
 
 
 def data(lags: Sequence[GroupLag], exceeded: Sequence[str], failed: Failed) -> dict[str, object]:
-    """For --output json, under schemas/output/lag.schema.json."""
+    """Return the document for --output json, as defined by schemas/output/lag.schema.json."""
     return {
         "groups": [{**group_data(lag), "partitions": partitions_data(lag)} for lag in lags],
         "exceeded": list(exceeded),
@@ -117,7 +123,7 @@ def data(lags: Sequence[GroupLag], exceeded: Sequence[str], failed: Failed) -> d
 
 
 def group_data(lag: GroupLag) -> dict[str, object]:
-    """A group without its partitions."""
+    """Return a group's lag as JSON data, without its partitions."""
     return {
         "group": lag.group,
         "state": lag.state,
@@ -135,16 +141,16 @@ def group_data(lag: GroupLag) -> dict[str, object]:
 def partitions_data(lag: GroupLag) -> list[dict[str, object]]:
     return [
         {
-            "topic": row.topic,
-            "partition": row.partition,
-            "committedOffset": row.committed,
-            "logEndOffset": row.end,
-            "lag": row.lag,
-            "lagIsExact": row.lag is not None and row.exact,
-            "lagSeconds": None if row.lag_ms is None else row.lag_ms / 1000,
-            "unreadSince": row.since_ms,
+            "topic": partition.topic,
+            "partition": partition.partition,
+            "committedOffset": partition.committed,
+            "logEndOffset": partition.end,
+            "lag": partition.lag,
+            "lagIsExact": partition.lag is not None and partition.exact,
+            "lagSeconds": None if partition.lag_ms is None else partition.lag_ms / 1000,
+            "unreadSince": partition.since_ms,
         }
-        for row in lag.partitions or ()
+        for partition in lag.partitions or ()
     ]
 
 
@@ -161,7 +167,7 @@ def _table(rows: Rows, window: Window | None) -> str:
 
 
 def _fit_width(rows: Rows, columns: int) -> Rows:
-    """Rows that fit: without the column SINCE, because BEHIND says the same, and if necessary with shorter names."""
+    """Fit rows into `columns`: drop UNREAD SINCE, which BEHIND implies, and then shorten names if necessary."""
 
     def excess() -> int:
         return sum(column_widths(rows)) + len(GAP) * (len(rows[0]) - 1) - columns
@@ -183,7 +189,7 @@ def _fit_width(rows: Rows, columns: int) -> Rows:
 
 
 def _shorten(name: str, length: int) -> str:
-    """Leave out the middle, because similar names usually differ at their ends."""
+    """Shorten a name by eliding its middle, because similar names usually differ at their ends."""
     if len(name) <= length:
         return name
     front = (length - len(DOTS)) // 2

@@ -17,10 +17,10 @@ MISSING = "-"
 
 
 class PartitionRow(NamedTuple):
-    """A group's position in a partition. None is unknown, or there is no offset yet.
+    """A group's position in a partition. A field is None if it is unknown, or there is no offset yet.
 
-    offset   the committed offset; of a share group, the start offset
-    members  those to which the partition is assigned: a share group may have several
+    offset   the committed offset, or a share group's start offset
+    members  the members to which the partition is assigned; a share group may have several
     """
 
     key: TopicPartition
@@ -32,7 +32,7 @@ class PartitionRow(NamedTuple):
 
 
 class GroupOverview(NamedTuple):
-    """`partitions` is None if they were not requested."""
+    """A group with its positions in partitions. `partitions` is None if offsets were not requested."""
 
     group: Group
     partitions: Sequence[PartitionRow] | None
@@ -60,7 +60,7 @@ def descriptions(overviews: Iterable[GroupOverview], *, with_members: bool) -> s
 
 
 def overview_data(overview: GroupOverview) -> dict[str, object]:
-    """For --output json, under schemas/output/groups.schema.json."""
+    """Return a group's overview for --output json, as defined by schemas/output/groups.schema.json."""
     group, partitions = overview
     data: dict[str, object] = {
         "group": group.id,
@@ -143,12 +143,12 @@ def _client(member: GroupMember) -> str:
 
 
 def _host(member: GroupMember) -> str:
-    """Brokers report an address as Java prints it: /10.0.0.7."""
+    """Return a member's host without the leading slash that Java prints (/10.0.0.7)."""
     return member.host.removeprefix("/")
 
 
 def _assignment(partitions: Iterable[TopicPartition]) -> str:
-    """For example "orders:0,1 pays:2", as --topic takes them."""
+    """Format partitions in the syntax of --topic, such as "orders:0,1 pays:2"."""
     indexes: dict[str, list[str]] = {}
     for topic, index in sorted(partitions):
         indexes.setdefault(topic, []).append(str(index))

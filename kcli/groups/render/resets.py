@@ -27,7 +27,7 @@ class PreviewRow(NamedTuple):
 
 
 def table(plans: Plans) -> str:
-    """The new offsets, below a heading; only an empty line without groups."""
+    """Format the new offsets as Kafka's table; without groups, return only an empty line."""
     rows = [("GROUP", "TOPIC", "PARTITION", "NEW-OFFSET")] if plans else []
     rows += [
         (group, reset.topic, str(reset.partition), str(reset.new_offset))
@@ -51,7 +51,7 @@ def active_group_error(group: str, state: str) -> str:
 
 
 def has_members_error(group: str, state: str) -> str:
-    """The same in kcli's words."""
+    """Return kcli's message for a group that has members and therefore cannot be reset."""
     return f"Error: Group {group} is {state}, and has members. Stop them, or preview with --dry-run.\n"
 
 
@@ -69,11 +69,11 @@ def no_record_warnings(partitions: Iterable[TopicPartition]) -> str:
 
 
 def skipped_record_notes(skipped: Mapping[str, Mapping[TopicPartition, int]]) -> tuple[str, ...]:
-    """Explains for each group that it goes to the end of partitions; Kafka's tool only calls these empty."""
+    """Explain for each group that it skips to the end of partitions, which Kafka's tool only reports as empty."""
     return tuple(
-        f"{group}: no record has that timestamp or a later one, so {sum(rows.values())} unread record(s) are skipped: "
-        + few_of([str(key) for key in rows])
-        for group, rows in skipped.items()
+        f"{group}: no record has that timestamp or a later one, so {sum(counts.values())} unread record(s) are skipped: "
+        + few_of([str(partition) for partition in counts])
+        for group, counts in skipped.items()
     )
 
 
@@ -97,13 +97,14 @@ def reset_preview(plans: Plans, *, as_table: bool = False) -> list[str]:
 
 
 def preview_lines(rows: Sequence[PreviewRow], *, as_table: bool) -> list[str]:
-    """A table has the column GROUP only if there are several."""
+    """Format the preview of a reset as lines or as a table, which has a GROUP column only for several groups."""
     if not as_table:
-        return [f"{group}  {key}: {old} -> {new}, {effect}" for group, key, old, new, effect in rows]
+        return [f"{group}  {partition}: {old} -> {new}, {effect}" for group, partition, old, new, effect in rows]
     first = 0 if len({row.group for row in rows}) > 1 else 1
     headings = ("GROUP", "TOPIC", "PARTITION", "OFFSET", "NEW-OFFSET", "EFFECT")[first:]
     cells = [
-        (group, key.topic, str(key.partition), old, str(new), effect)[first:] for group, key, old, new, effect in rows
+        (group, partition.topic, str(partition.partition), old, str(new), effect)[first:]
+        for group, partition, old, new, effect in rows
     ]
     return table_lines(headings, cells, right=range(2 - first, 5 - first))
 
@@ -123,19 +124,19 @@ def _effect(reset: OffsetReset) -> str:
 def undo_preview(current: Offsets, restored: Offsets) -> list[str]:
     """What an undo does, with a line for each partition."""
     return [
-        f"{group}  {key}: {_offset(current[group][key])} -> {_offset(offset)}"
+        f"{group}  {partition}: {_offset(current[group][partition])} -> {_offset(offset)}"
         for group, offsets in restored.items()
-        for key, offset in sorted(offsets.items())
+        for partition, offset in sorted(offsets.items())
     ]
 
 
 def planned_offsets(current: Offsets, restored: Offsets) -> list[str]:
     """The changes of an undo, for its dry run."""
     return [
-        f"set the offset of {group} in {key} from {_offset(current[group][key])} to {_offset(offset)}"
+        f"set the offset of {group} in {partition} from {_offset(current[group][partition])} to {_offset(offset)}"
         for group, offsets in restored.items()
-        for key, offset in sorted(offsets.items())
-        if offset != current[group][key]
+        for partition, offset in sorted(offsets.items())
+        if offset != current[group][partition]
     ]
 
 
@@ -154,20 +155,24 @@ def _recorded_offsets(change: ChangeEntry) -> str:
     former = parse_offset_rows(change.former)
     new = parse_offset_rows(change.new or ())
     return few_of(
-        [_recorded(key, rows[key], new.get(group, {})) for group, rows in former.items() for key in sorted(rows)]
+        [
+            _recorded(partition, offsets[partition], new.get(group, {}))
+            for group, offsets in former.items()
+            for partition in sorted(offsets)
+        ]
     )
 
 
 def _recorded(
-    key: TopicPartition, former: CommittedOffset | None, new: Mapping[TopicPartition, CommittedOffset | None]
+    partition: TopicPartition, former: CommittedOffset | None, new: Mapping[TopicPartition, CommittedOffset | None]
 ) -> str:
-    """The change of a partition's offset, as far as the journal has it."""
-    change = f"{_offset(former)} -> {_offset(new[key])}" if key in new else f"was {_offset(former)}"
-    return f"{key} {change}"
+    """Format the change of a partition's offset, or only the previous offset if the journal lacks the new offset."""
+    change = f"{_offset(former)} -> {_offset(new[partition])}" if partition in new else f"was {_offset(former)}"
+    return f"{partition} {change}"
 
 
 def plan_data(plans: Plans) -> list[dict[str, object]]:
-    """For --output json."""
+    """Return the planned offset resets as data for --output json."""
     return [
         {
             "group": group,
@@ -184,7 +189,7 @@ def plan_data(plans: Plans) -> list[dict[str, object]]:
 
 
 def change_data(change: ChangeEntry) -> dict[str, object]:
-    """For --output json."""
+    """Return a journal entry of an offset change as data for --output json."""
     return {
         "id": change.id,
         "clusterId": change.cluster_id,
@@ -198,7 +203,7 @@ def change_data(change: ChangeEntry) -> dict[str, object]:
 
 
 def offset_rows(offsets: Offsets) -> list[dict[str, object]]:
-    """Offsets as the journal stores them; a null offset: there was no committed offset."""
+    """Convert offsets to the journal's format, where a null offset means that none was committed."""
     return [
         {
             "group": group,
@@ -208,26 +213,28 @@ def offset_rows(offsets: Offsets) -> list[dict[str, object]]:
             "leaderEpoch": committed.leader_epoch if committed else -1,
             "metadata": committed.metadata if committed else "",
         }
-        for group, rows in offsets.items()
-        for (topic, index), committed in sorted(rows.items())
+        for group, group_offsets in offsets.items()
+        for (topic, index), committed in sorted(group_offsets.items())
     ]
 
 
-def parse_offset_rows(rows: Iterable[Document]) -> Offsets:
+def parse_offset_rows(entries: Iterable[Document]) -> Offsets:
     offsets: dict[str, dict[TopicPartition, CommittedOffset | None]] = {}
-    for row in rows:
+    for entry in entries:
         committed = (
-            None if row["offset"] is None else CommittedOffset(row["offset"], row["leaderEpoch"], row["metadata"])
+            None
+            if entry["offset"] is None
+            else CommittedOffset(entry["offset"], entry["leaderEpoch"], entry["metadata"])
         )
-        offsets.setdefault(row["group"], {})[TopicPartition(row["topic"], row["partition"])] = committed
+        offsets.setdefault(entry["group"], {})[TopicPartition(entry["topic"], entry["partition"])] = committed
     return offsets
 
 
-def failures(answers: Mapping[str, Mapping[TopicPartition, Refused | None]]) -> tuple[str, ...]:
+def failures(results: Mapping[str, Mapping[TopicPartition, Refused | None]]) -> tuple[str, ...]:
     """The errors, with a line for each group and reason."""
     lines = []
-    for group, rows in answers.items():
-        errors = {partition: rows[partition] for partition in sorted(rows)}
+    for group, group_results in results.items():
+        errors = {partition: group_results[partition] for partition in sorted(group_results)}
         refused = {partition: error for partition, error in errors.items() if error is not None}
         lines += [f"{group}  {line}" for line in unknown.error_lines(refused)]
     return tuple(lines)

@@ -16,7 +16,7 @@ MAX_TOPIC_LENGTH = 249
 
 
 def message(stuck: StuckPartition, group: str, partition: str, lag: str) -> str:
-    """Where the group stands and what is there, with these words for the group, the partition and its lag."""
+    """Describe where a group is stuck and why, with these already formatted group, partition and lag."""
     place = stuck.place
     if not place.members:
         verb = "has no members, and has stopped"
@@ -58,7 +58,7 @@ def _difference(difference: Difference, record: str) -> str:
 
 
 def remedy(stuck: StuckPartition) -> tuple[str, tuple[Words, ...]]:
-    """What to do, and the commands for it, without the options that name the cluster."""
+    """Return advice for a stuck partition and its commands, without the options that specify the cluster."""
     place = stuck.place
     (topic, index) = stuck.place.partition
     partition = ("--topic", topic, "--partition", str(index))
@@ -72,7 +72,7 @@ def remedy(stuck: StuckPartition) -> tuple[str, tuple[Words, ...]]:
     show = ("console-consumer", *partition, "--offset", str(offset), "--max-messages", "1")
     if stuck.difference and stuck.difference.is_lasting:
         return "Update the consumers to handle such records. To see this one:", (show,)
-    # Without consumers nothing shows that they fail at this record. It may be the one after a skip.
+    # Without consumers there is no evidence that they fail at this record. It may be the first record after a skip.
     if stuck.is_only_stopped:
         return "Start its consumers.", ()
     if not place.members:
@@ -101,7 +101,11 @@ def text(partitions: Sequence[StuckPartition], cluster_options: Sequence[str], c
     for stuck in partitions[:MAX_SHOWN]:
         advice, commands = remedy(stuck)
         lines += ["", *wrap_sentence(_named_message(stuck), columns), *wrap_sentence(advice, columns)]
-        lines += (row for words in commands for row in wrap_command(advice_line(words, cluster_options), columns, "  "))
+        lines += (
+            wrapped
+            for words in commands
+            for wrapped in wrap_command(advice_line(words, cluster_options), columns, "  ")
+        )
     if omitted := len(partitions[MAX_SHOWN:]):
         lines += ["", f"--output json lists {count_of(omitted, 'more stuck partition')}."]
     return "\n".join(lines)
@@ -110,7 +114,7 @@ def text(partitions: Sequence[StuckPartition], cluster_options: Sequence[str], c
 def data(
     stuck: StuckPartition, cluster_options: Sequence[str], format_count: Callable[[int], str] = str
 ) -> dict[str, object]:
-    """For --output json, under schemas/output/lag.schema.json, and for the page."""
+    """Return a stuck partition as data for --output json (schemas/output/lag.schema.json) and the monitor's page."""
     (topic, index) = stuck.place.partition
     (advice, commands) = remedy(stuck)
     return {

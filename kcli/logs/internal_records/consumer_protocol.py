@@ -15,14 +15,18 @@ _KINDS = {"subscription": Subscription, "assignment": Assignment}
 
 
 def with_decoded_members(group: dict[str, Any]) -> dict[str, Any]:
-    """The value of a group's record, with subscriptions and assignments as JSON; unreadable ones are unchanged."""
+    """Return a group metadata record's value with its subscriptions and assignments decoded; unreadable ones stay as
+    is.
+    """
     if group.get("protocolType") != PROTOCOL_TYPE or "members" not in group:
         return group
-    members = [{name: _opened(name, content) for name, content in member.items()} for member in group["members"]]
+    members = [
+        {name: _decode_member_field(name, content) for name, content in member.items()} for member in group["members"]
+    ]
     return group | {"members": members}
 
 
-def _opened(name: str, content: Any) -> Any:
+def _decode_member_field(name: str, content: Any) -> Any:
     if name not in _KINDS:
         return content
     data = base64.b64decode(content)

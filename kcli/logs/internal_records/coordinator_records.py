@@ -40,7 +40,7 @@ class CoordinatorRecord(NamedTuple):
 
 
 def read_coordinator_record(log: str, key: bytes, value: bytes | None) -> CoordinatorRecord | None:
-    """Decode a record of one of these logs.
+    """Decode a coordinator record of the internal topic `log`: GROUPS, TRANSACTIONS or SHARE_STATE.
 
     Returns None if Kafka 4.4.0 does not know its type. Raises Failure if it is invalid.
     """
@@ -60,7 +60,7 @@ def read_coordinator_record(log: str, key: bytes, value: bytes | None) -> Coordi
 
 
 def _decode(name: str, fields: str, part: str, version: int, data: bytes) -> dict[str, Any]:
-    """The key or the value as JSON. Raises Failure, in Kafka's words."""
+    """Decode a record's key or value to JSON. Raises Failure with Kafka's message."""
     try:
         return tolerant_reader.read_struct(name, fields, data, _NUMBER.size)[0]
     except Failure as error:

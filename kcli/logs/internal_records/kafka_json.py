@@ -15,7 +15,7 @@ from kcli_protocol.schema import Struct
 from kcli_protocol.schema_text import parse
 
 _WORD = re.compile(r"\w+")
-# Tagged fields are encoded last. In JSON these are before the first of the given fields.
+# Tagged fields are encoded last. In JSON, each of these comes before the first of the fields listed for it.
 _BEFORE = {
     "previous_producer_id": ("producer_epoch",),
     "next_producer_id": ("producer_epoch",),

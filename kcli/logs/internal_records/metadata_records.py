@@ -11,6 +11,6 @@ _TYPES = {number: (kind.__name__, versions) for kind, (number, versions) in FORM
 
 
 def read_metadata_record(value: bytes) -> dict[str, Any]:
-    """Decode a record: its type, version and data. Raises Failure, in Kafka's words."""
+    """Decode a metadata record to its type, version and data. Raises Failure with Kafka's message."""
     record = typed_records.read_typed_record(value, _TYPES)
     return {"type": _HUMP.sub("_", record.name).upper(), "version": record.version, "data": record.data}

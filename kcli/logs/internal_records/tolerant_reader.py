@@ -1,6 +1,6 @@
-"""Reads damaged messages as Kafka's own readers do: invalid UTF-8 is replaced, and errors have Kafka's messages.
+"""Reads corrupt messages as Kafka's own readers do: invalid UTF-8 is replaced, and errors have Kafka's messages.
 
-Slow: only used for messages that the compiled reader of `kafka_json` refuses.
+Slow: only used for messages that the compiled reader of `kafka_json` rejects.
 Source: the generated message classes of Apache Kafka 4.4.0.
 """
 

@@ -1,4 +1,4 @@
-"""The kinds of resources that a manifest can have, one file for each. `kind.py` says what a kind has to provide.
+"""The kinds of resources that a manifest can have, one file for each. `kind.py` defines their interface.
 
 Only `read_cluster` and `send` talk to a cluster, through the Admin that they are given. All other methods are pure.
 """
@@ -27,17 +27,17 @@ SCOPE_KEYS = tuple(dict.fromkeys([TOPICS, USERS, GROUPS, *(key for kind in KINDS
 
 
 def key_of(resource: Resource) -> str:
-    """The name of a resource as files write it."""
+    """Return a resource's name as it is written in manifest files."""
     return KINDS[resource.section].key_of(resource.name)
 
 
 def title(resource: Resource) -> str:
-    """A resource in messages: "topic orders"."""
+    """Return a resource's name for messages, such as "topic orders"."""
     return KINDS[resource.section].title(resource.name)
 
 
 def shown(resource: Resource, field: str, value: str | None) -> str:
-    """A value in messages."""
+    """Format a field's value for messages."""
     return "not set" if value is None else printable(KINDS[resource.section].short_value(field, value)) or '""'
 
 
@@ -50,7 +50,7 @@ def is_internal(resource: Resource) -> bool:
 
 
 def config_resource(resource: Resource) -> ConfigResource:
-    """A topic, group or broker as the requests about settings name it."""
+    """Return the ConfigResource for a manifest's topic, group or broker."""
     kind = KINDS[resource.section]
     assert isinstance(kind, SettingsKind), resource
     return kind.config_resource(resource.name)

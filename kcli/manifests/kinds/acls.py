@@ -32,7 +32,7 @@ class Acls(Kind):
     fields_are_added = True
 
     def name_of(self, key: str) -> str:
-        """A key without a type of principal names a user."""
+        """Return the principal for a manifest key. A key without a principal type is a user name."""
         return key if ":" in key else names.USER_TYPE + key
 
     def key_of(self, name: str) -> str:
@@ -94,7 +94,7 @@ class Acls(Kind):
 
 
 def _with_spellings(admin: Admin, acls: Sequence[Acl], principals: Collection[str]) -> Sequence[Acl]:
-    """All ACLs, in which these principals are spelled as in the manifest.
+    """Return all ACLs, with `principals` spelled as in the manifest.
 
     Confluent Cloud reports an account by its number, unless the request specifies its name.
     """
@@ -113,7 +113,7 @@ def _with_spellings(admin: Admin, acls: Sequence[Acl], principals: Collection[st
 
 
 def _why_useless(acl: Acl) -> str | None:
-    """Why an ACL can never match a request. Brokers store such ACLs, so an export may have them."""
+    """Return why an ACL can never match a request, or None. Brokers store such ACLs, so an export may contain them."""
     (resource_type, name, _) = acl.pattern
     host = acl.entry.host
     if acl.entry.operation not in ("ALL", *OPERATIONS[resource_type]):

@@ -1,4 +1,4 @@
-"""Brokers in a manifest. A name is a broker's id or ALL_BROKERS, and the fields are dynamic settings."""
+"""Brokers in a manifest. A name is a broker's id or ALL_BROKERS, and the fields are dynamic configs."""
 
 import re
 from collections.abc import Mapping
@@ -36,7 +36,7 @@ class Brokers(SettingsKind):
         return super().read_file(reader, node, path)
 
     def unknown_setting(self, catalog: Catalog, name: str) -> tuple[str, Severity]:
-        """This is always an error: brokers accept any name for themselves, and then hide its value."""
+        """Report an unknown broker config as an error, because brokers accept any name and then hide its value."""
         message, _ = super().unknown_setting(catalog, name)
         return message, Severity.ERROR
 
@@ -47,6 +47,8 @@ class Brokers(SettingsKind):
         return self.read_settings(admin, query, self.select(query, all_names))
 
     def removal(self, name: str, desired: Values | None, current: Values) -> Edit:
-        """Controllers set min.insync.replicas for all brokers themselves, and refuse to remove it (KIP-966)."""
+        """Return the configs to prune, except the cluster-wide min.insync.replicas, which controllers set and never
+        remove (KIP-966).
+        """
         protected_settings = {MIN_ISR: ""} if name == ALL_BROKERS else {}
         return super().removal(name, {**protected_settings, **(desired or {})}, current)

@@ -42,7 +42,7 @@ class Features(Kind):
         return {ALL_FEATURES.name: {feature.name: str(feature.level) for feature in admin.describe_features().features}}
 
     def removal(self, name: str, desired: Values | None, current: Values) -> Edit:
-        """A feature that the manifest does not name keeps its level."""
+        """Prune nothing: a feature that the manifest does not list keeps its level."""
         return {}
 
     def step(self, field: str, old: str | None, new: str | None) -> Step:

@@ -1,4 +1,4 @@
-"""Groups in a manifest. The fields of a group are its own settings."""
+"""Groups in a manifest. A group's fields are its dynamic configs."""
 
 from collections.abc import Iterable, Mapping
 from typing import ClassVar

@@ -1,4 +1,4 @@
-"""What a kind of resource provides, with the behaviour that most kinds share."""
+"""The interface of a kind of resource, with the behavior that most kinds share."""
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
@@ -12,7 +12,7 @@ from kcli.manifests.notation import names, values
 from kcli.manifests.notation.node_reader import MAX_NAME_BYTES, NodeReader
 from kcli.report import printable
 
-# Each refusal comes with the part of a change that was not made.
+# Each rejection comes with the part of a change that was not made.
 Refusals = list[tuple[Change, Refused]]
 # New credentials, by user and mechanism.
 Credentials = Mapping[tuple[str, str], NewScram]
@@ -22,7 +22,7 @@ class Query(NamedTuple):
     """Which resources of one kind are to be read from a cluster.
 
     names    the resources that are needed even if they lie outside the scope
-    omitted  gets a line for each thing that the cluster has and a manifest cannot say
+    omitted  receives a line for each thing in the cluster that a manifest cannot express
     """
 
     names: Collection[str]
@@ -49,7 +49,7 @@ class Kind(ABC):
     section            the top-level name in a manifest
     noun               what messages call one resource
     scope_keys         the lists of `manages` that can cover its resources
-    activities         its steps, each with the words that announce it
+    activities         its steps, each with the progress message that announces it
     validated_steps    the steps that Kafka's protocol can validate without carrying them out
     fields_are_added   whether a plan shows a new field as added, and not as a changed default
     """
@@ -63,18 +63,19 @@ class Kind(ABC):
 
     @abstractmethod
     def read_file(self, reader: NodeReader, node: Node, path: Path) -> Values:
-        """The fields of one resource in a manifest. The last part of `path` is the resource's key."""
+        """Parse the fields of one resource in a manifest. The last part of `path` is the resource's key."""
 
     @abstractmethod
     def read_cluster(self, admin: Admin, query: Query) -> Mapping[str, Values]:
-        """The fields of the queried resources by their names, and perhaps those of others.
+        """Read the queried resources from the cluster, and return their fields by name. Other resources may be
+        included.
 
         Raises Failure: the cluster does not report them.
         """
 
     @abstractmethod
     def step(self, field: str, old: str | None, new: str | None) -> Step:
-        """The step in which a field gets a new value. None stands for a field that is not set."""
+        """Return the step in which a field changes from `old` to `new`. None stands for a field that is not set."""
 
     @abstractmethod
     def send(self, admin: Admin, batch: Batch) -> Refusals:
@@ -83,15 +84,15 @@ class Kind(ABC):
     # Names
 
     def name_of(self, key: str) -> str:
-        """The name of the resource that a key in a file means. Raises ValueError: the key is malformed."""
+        """Return the resource name for a key in a manifest file. Raises ValueError: the key is malformed."""
         return key
 
     def key_of(self, name: str) -> str:
-        """The key by which files name a resource."""
+        """Return the key under which manifest files list a resource."""
         return name
 
     def field_of(self, key: str) -> str:
-        """The field that a key below a resource means; a field may have several spellings."""
+        """Return the canonical field name for a key below a resource. A field may have several spellings."""
         return key
 
     def short_field(self, field: str) -> str:
@@ -99,20 +100,20 @@ class Kind(ABC):
         return field
 
     def short_value(self, field: str, value: str) -> str:
-        """An exact value as kcli writes it into files and plans."""
+        """Format a field's canonical value as kcli writes it in files and plans."""
         return values.short_value(field, value)
 
     def title(self, name: str) -> str:
         return f"{self.noun} {printable(self.key_of(name))}"
 
     def count(self, resources: Collection[Collection[str]]) -> tuple[int, str]:
-        """The number and the noun by which a summary counts resources with these fields."""
+        """Return the count and the noun for a summary of resources, each given by its field names."""
         return len(resources), self.noun
 
     # What a manifest manages
 
     def owner(self, name: str) -> tuple[str, str]:
-        """The list of `manages` that decides about a resource, and the resource's name there."""
+        """Return the list in `manages` that governs a resource, and the resource's name in that list."""
         return self.section, name
 
     def is_internal(self, name: str) -> bool:
@@ -120,18 +121,21 @@ class Kind(ABC):
         return False
 
     def is_managed(self, scope: Scope | None, name: str) -> bool:
-        """Whether a resource lies inside `manages`."""
+        """Return whether the manifest's `manages` scope covers a resource."""
         if scope is None or self.is_internal(name):
             return False
         scope_key, owner = self.owner(name)
         return names.matcher(scope.get(scope_key, ()))(owner)
 
     def is_covered(self, scope: Scope) -> bool:
-        """Whether any resource of this kind may lie inside `manages`."""
+        """Return whether the manifest's `manages` scope could cover any resource of this kind."""
         return any(map(scope.get, self.scope_keys))
 
     def select(self, query: Query, list_names: Callable[[], Iterable[str]]) -> list[str]:
-        """The names that a query asks for. `list_names` is called only if the scope has patterns for this kind."""
+        """Return the names of the resources to read for a query.
+
+        `list_names` is called only if the scope covers this kind.
+        """
         listed = list_names() if self.is_covered(query.scope) else ()
         return sorted({*query.names, *(name for name in listed if self.is_managed(query.scope, name))})
 
@@ -151,11 +155,14 @@ class Kind(ABC):
         return resources
 
     def name_problem(self, name: str) -> str | None:
-        """Why a manifest cannot have a resource of this name."""
+        """Return why a manifest cannot have a resource of this name, or None if it can."""
         return None
 
     def _scope_problem(self, scope: Scope | None, name: str) -> str | None:
-        """An internal resource may be named, although `manages` never covers it."""
+        """Return an error if a resource is outside `manages`.
+
+        Internal resources are allowed, although it never covers them.
+        """
         if scope is None or self.is_internal(name) or self.is_managed(scope, name):
             return None
         scope_key, owner = self.owner(name)
@@ -166,11 +173,11 @@ class Kind(ABC):
     # Plans
 
     def edit(self, desired: Values, current: Values | None, *, set_passwords: bool) -> Edit:
-        """The fields that have to be set. `current` is None if the cluster does not have the resource."""
+        """Return the fields that have to be set. `current` is None if the cluster does not have the resource."""
         return {field: value for field, value in desired.items() if (current or {}).get(field) != value}
 
     def removal(self, name: str, desired: Values | None, current: Values) -> Edit:
-        """The fields that a prune removes. `desired` is None if the manifest does not have the resource."""
+        """Return the fields that --prune removes. `desired` is None if the manifest does not have the resource."""
         return dict.fromkeys(field for field in current if field not in (desired or {}))
 
     def steps(self, current: Values, edit: Edit) -> Mapping[Step, Edit]:
@@ -181,23 +188,25 @@ class Kind(ABC):
         return steps
 
     def why_refused(self, change: Change, *, set_passwords: bool) -> Iterable[str]:
-        """The reasons for which kcli does not make a change, as whole sentences."""
+        """Return the reasons why kcli will not make a change, as whole sentences."""
         return ()
 
     def why_permanent(self, field: str, old: str | None) -> str | None:
-        """Why an undo cannot give a field its former value, in words that can follow "Cannot be restored"."""
+        """Return why undo cannot restore a field's previous value, in words that follow "Cannot be restored", or
+        None.
+        """
         return None
 
 
 def replaced_values(change: Change) -> Iterator[tuple[str, str, str]]:
-    """The fields that have a value before and after a change, each with both values."""
+    """Yield (field, old, new) for each field that has a value both before and after a change."""
     for field, new in change.new.items():
         if (old := change.old[field]) is not None and new is not None:
             yield field, old, new
 
 
 def refusals_of(changes: Sequence[Change], responses: Sequence[object]) -> Refusals:
-    """The changes whose responses are refusals. Both sequences have the same order."""
+    """Return (change, error) for each change whose response is an error. Both sequences have the same order."""
     results = zip(changes, responses, strict=True)
     return [(change, response) for change, response in results if isinstance(response, Refused)]
 

@@ -51,7 +51,7 @@ class Quotas(Kind):
         return size if size == value else f"{size}/s"
 
     def owner(self, name: str) -> tuple[str, str]:
-        """A user owns the quotas whose entities name that user."""
+        """Return the `manages` list and name for a quota: `users` if its entity includes a user, otherwise `quotas`."""
         user = dict(parse_entity(name)).get(USER)
         return (QUOTAS, name) if user is None else (USERS, user)
 
@@ -84,19 +84,22 @@ class Quotas(Kind):
 
 
 def parse_entity(key: str) -> Entity:
-    """Read a user's name, or parts such as `user=ann client-id=web`. Raises ValueError: Kafka has no such entity."""
+    """Parse a quota entity: a user name, or parts such as `user=ann client-id=web`.
+
+    Raises ValueError if it is invalid.
+    """
     if not key.startswith(ENTITY_STARTS):
         return ((USER, None if key == DEFAULT_ENTITY else key),)
-    rows = ENTITY_PART.findall(key)
-    parts = {entity_type: None if word == DEFAULT_ENTITY else unquote(word) for entity_type, word in rows}
+    matches = ENTITY_PART.findall(key)
+    parts = {entity_type: None if word == DEFAULT_ENTITY else unquote(word) for entity_type, word in matches}
     entity_types = tuple(entity_type for entity_type in (USER, CLIENT, IP) if entity_type in parts)
-    if ENTITY_PART.sub("", key) or len(rows) > len(parts) or entity_types not in ENTITY_TYPES:
+    if ENTITY_PART.sub("", key) or len(matches) > len(parts) or entity_types not in ENTITY_TYPES:
         raise ValueError("expected a user name, client-id=NAME, user=NAME client-id=NAME, or ip=ADDRESS")
     return tuple((entity_type, parts[entity_type]) for entity_type in entity_types)
 
 
 def entity_key(entity: Entity) -> str:
-    """The one spelling of an entity, which `parse_entity` reads."""
+    """Format a quota entity in its canonical spelling, which `parse_entity` reads."""
     parts = dict(entity)
     user = parts.get(USER)
     if parts.keys() == {USER} and user not in ("", DEFAULT_ENTITY) and not (user or "").startswith(ENTITY_STARTS):
@@ -111,7 +114,7 @@ def _entity_word(name: str | None) -> str:
 
 
 def exact_quota(name: str, text: str) -> str:
-    """The one spelling of the value of a quota with Kafka's name `name`. Raises ValueError: it is no number or rate."""
+    """Return the canonical spelling of a value of the quota `name`. Raises ValueError if it is not a number or rate."""
     text = text.strip().removesuffix("%" if name == QUOTA_NAMES["requests"] else "/s")
     has_unit = name.endswith("_byte_rate") and not values.NUMBER.fullmatch(text)
     return _quota_text(float(values.read_size(text) if has_unit else values.read_number(text)))

@@ -1,4 +1,4 @@
-"""What topics, groups and brokers share: their fields are settings, which the same requests read and change."""
+"""The base class for topics, groups and brokers, whose fields are configs that the same requests read and change."""
 
 from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
@@ -17,7 +17,7 @@ from kcli.text.spelling import did_you_mean
 from kcli_protocol.errors import ErrorCode
 
 THROTTLES = frozenset({*throttles.TOPIC_SETTINGS, *throttles.BROKER_SETTINGS})
-# Settings of topics that older releases of Kafka have, and the prefixes of those of other brokers.
+# Topic configs of older Kafka releases, and the config prefixes of other broker implementations.
 FOREIGN_SETTINGS = (
     "message.format.version",
     "message.timestamp.difference.max.ms",
@@ -26,15 +26,15 @@ FOREIGN_SETTINGS = (
     "redpanda.",
     "listener.name.",
 )
-# Thousands of topics may have the same misspelt setting, and the search for a similar name is slow.
+# Thousands of topics may have the same misspelled config, and the search for a similar name is slow.
 _cached_advice = lru_cache(values.CACHED)(did_you_mean)
 
 
 class SettingsKind(Kind):
-    """A kind whose resources have settings. Its noun is also the resource type in Kafka's requests.
+    """A kind whose resources have configs. Its noun is also the resource type in Kafka's requests.
 
-    settings_step  the step in which its settings change
-    other_fields   the fields that a file can give besides settings
+    settings_step  the step in which its configs change
+    other_fields   the fields that a file can give besides configs
     """
 
     settings_step: ClassVar[Step]
@@ -44,7 +44,9 @@ class SettingsKind(Kind):
         return ConfigResource(self.noun, name)
 
     def own_source(self, name: str) -> str:
-        """The source that brokers report for a setting which the resource does not inherit."""
+        """Return the config source that brokers report for a config set on the resource itself rather than
+        inherited.
+        """
         return f"DYNAMIC_{self.noun.upper()}_CONFIG"
 
     def read_file(self, reader: NodeReader, node: Node, path: Path) -> Values:
@@ -59,7 +61,7 @@ class SettingsKind(Kind):
         return settings
 
     def exact_field(self, catalog: Catalog, name: str, text: str) -> str:
-        """The exact value of a field. Raises ValueError: a manifest cannot have this field, or this value."""
+        """Return a field's canonical value. Raises ValueError if a manifest cannot have this field or this value."""
         if name == ID:
             raise ValueError("this is not a valid config name")
         if name in THROTTLES:
@@ -70,13 +72,13 @@ class SettingsKind(Kind):
         return values.exact_setting(name, text, setting_type)
 
     def unknown_setting(self, catalog: Catalog, name: str) -> tuple[str, Severity]:
-        """The message about a setting that Apache Kafka lacks. It is more serious if a known name is similar."""
+        """Return the message and severity for a config that Apache Kafka lacks. A likely misspelling is more severe."""
         message = "Apache Kafka has no such config."
         advice = _cached_advice(name, (*catalog.types[self.section], *self.other_fields))
         return (f"{message} {advice}", Severity.DOUBT) if advice else (message, Severity.WARNING)
 
     def read_settings(self, admin: Admin, query: Query, names: Collection[str]) -> dict[str, dict[str, str]]:
-        """The settings of the resources themselves, without inherited ones. Topics that are gone are left out."""
+        """Read the configs set on the resources themselves, without inherited ones. Deleted topics are omitted."""
         responses = admin.describe_configs([*map(self.config_resource, names)], defaults=()) if names else {}
         settings = {}
         for name in names:
@@ -98,7 +100,7 @@ class SettingsKind(Kind):
                 query.omitted.append(f"{self.title(name)}: {setting.name} is sensitive")
                 continue
             own[setting.name] = setting.value
-            # Another broker may have another type for this setting. Then its text is compared.
+            # Another broker implementation may use another type for this config. The raw string is then compared.
             with suppress(ValueError):
                 own[setting.name] = values.exact_setting(setting.name, setting.value, types.get(setting.name))
         return own

@@ -1,4 +1,4 @@
-"""Topics in a manifest. The fields of a topic are PARTITIONS, REPLICAS and its own settings.
+"""Topics in a manifest. The fields of a topic are PARTITIONS, REPLICAS and its own configs.
 
 In a cluster it also has an ID. An edit of the ID creates or deletes the topic.
 """
@@ -75,7 +75,7 @@ class Topics(SettingsKind):
         return None
 
     def read_section(self, reader: NodeReader, document: Mapping[str, Node], scope: Scope | None) -> State:
-        """`defaults` and `require` apply to every topic, so they are read first."""
+        """Read the topics of a manifest, after `defaults` and `require`, which apply to every topic."""
         if "defaults" in document:
             reader.defaults = super().read_file(reader, document["defaults"], ("defaults",))
         self._read_rules(reader, document.get("require"))
@@ -167,7 +167,10 @@ class Topics(SettingsKind):
         return None
 
     def send(self, admin: Admin, batch: Batch) -> Refusals:
-        """Changes of replicas do not come here: they take a whole reassignment, which `replicas.py` carries out."""
+        """Send a batch of topic changes.
+
+        Replica changes are not sent here: `replicas.py` runs a reassignment for them.
+        """
         changes = batch.changes
         validate_only = batch.validate_only
         if batch.step == Step.CREATE_TOPICS:
@@ -184,7 +187,10 @@ class Topics(SettingsKind):
 
 
 def moves_in_progress(admin: Admin) -> dict[TopicPartition, Reassignment]:
-    """The running reassignments. A user who has rights only on topics sees none, and cannot move replicas either."""
+    """Return the ongoing reassignments.
+
+    A user with only topic permissions sees none, and cannot move replicas either.
+    """
     try:
         return {move.key: move for move in admin.list_partition_reassignments()}
     except Refused as refused:
@@ -194,12 +200,14 @@ def moves_in_progress(admin: Admin) -> dict[TopicPartition, Reassignment]:
 
 
 def _replicas(topic: Topic, moves: Mapping[TopicPartition, Reassignment]) -> str:
-    """The number of replicas without those that are still being copied."""
+    """Return a topic's replication factor, or its range if partitions differ, not counting replicas still being
+    added.
+    """
     counts = {
         len(move.replicas) - len(move.adding)
-        if (move := moves.get(TopicPartition(topic.name, row.id)))
-        else len(row.replicas)
-        for row in topic.partitions
+        if (move := moves.get(TopicPartition(topic.name, partition.id)))
+        else len(partition.replicas)
+        for partition in topic.partitions
     }
     if 0 in counts:
         return UNKNOWN_REPLICAS

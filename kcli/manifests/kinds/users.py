@@ -26,7 +26,10 @@ class Users(Kind):
         return field.lower()
 
     def read_file(self, reader: NodeReader, node: Node, path: Path) -> Values:
-        """No message here quotes a value, since that may be a password."""
+        """Parse a user's SCRAM mechanisms and iterations.
+
+        No error message quotes a value, since it may be a password.
+        """
         iterations = {}
         for mechanism, child in reader.known_entries(node, path, [*MECHANISMS]).items():
             here = (*path, mechanism.lower())
@@ -59,7 +62,10 @@ class Users(Kind):
         return users
 
     def edit(self, desired: Values, current: Values | None, *, set_passwords: bool) -> Edit:
-        """Brokers do not report passwords, so an existing one is set again only on request."""
+        """Return the credentials to set.
+
+        Brokers do not report passwords, so existing ones are reset only with `set_passwords`.
+        """
         existing = current or {}
         return {
             mechanism: iterations or existing.get(mechanism, str(MIN_ITERATIONS))
@@ -78,7 +84,7 @@ class Users(Kind):
             )
 
     def send(self, admin: Admin, batch: Batch) -> Refusals:
-        """Kafka refuses a request that has the same user twice, even with different mechanisms."""
+        """Send one request per user and mechanism, since Kafka rejects a request that has the same user twice."""
 
         def alter(change: Change) -> None:
             user = change.resource.name

@@ -1,1 +1,1 @@
-"""How manifests write things, as pure functions: names, values with units, ACLs as sentences, and rules."""
+"""The notation of manifests, as pure functions: names, values with units, ACLs as sentences, and rules."""

@@ -27,7 +27,7 @@ CACHED = 1 << 16
 
 
 def _plain(word: str) -> str:
-    """A word in the one spelling that describe-configs, DescribeConfigs and DESCRIBE_CONFIGS share."""
+    """Normalize a word, so that describe-configs, DescribeConfigs and DESCRIBE_CONFIGS are equal."""
     return word.replace("-", "").replace("_", "").upper()
 
 
@@ -40,12 +40,12 @@ OPERATION_NAMES = {_plain(name): name for name in ALL_OPERATIONS}
 
 
 def kind_of(word: str) -> str | None:
-    """Kafka's name of a resource type in any spelling."""
+    """Return Kafka's name for an ACL resource type given in any spelling, or None if it is unknown."""
     return KINDS.get(_plain(word))
 
 
 def operation_of(word: str) -> str:
-    """Kafka's name of an operation in any spelling. Raises ValueError."""
+    """Return Kafka's name for an ACL operation given in any spelling. Raises ValueError."""
     if _plain(word) not in OPERATION_NAMES:
         advice = did_you_mean(word, map(_word, (*ALL_OPERATIONS, *USUAL_OPERATION))) or FORM
         raise ValueError(f"'{word}' is not an operation. {advice}")
@@ -53,7 +53,7 @@ def operation_of(word: str) -> str:
 
 
 def parse(principal: str, sentence: str) -> list[Acl]:
-    """The ACLs of a sentence, one for each operation. Raises ValueError."""
+    """Parse an ACL sentence such as "read+write orders" into ACLs, one for each operation. Raises ValueError."""
     pattern, operations, host, permission = _parse(sentence)
     return [Acl(pattern, AclEntry(principal, host, operation, permission)) for operation in operations]
 
@@ -99,12 +99,15 @@ def _pattern(kind: str, word: str) -> ResourcePattern:
 
 
 def sentence_of(acl: Acl) -> str:
-    """The one sentence by which an ACL is compared; it leaves out the principal."""
+    """Return an ACL's canonical sentence, such as "read orders", by which it is compared. The principal is omitted."""
     return _sentence(acl.pattern, (acl.entry.operation,), acl.entry.host, acl.entry.permission)
 
 
 def join(sentences: Iterable[str]) -> list[str]:
-    """Few sentences for the same ACLs: one for all operations on a resource. Sorted: topics first, denials last."""
+    """Merge ACL sentences so that each resource has one for all its operations.
+
+    Sorted with topics first and denials last.
+    """
     operations = dict[tuple[str, ResourcePattern, str], set[str]]()
     for pattern, names, host, permission in map(_parse, sentences):
         operations.setdefault((permission, pattern, host), set()).update(names)
@@ -134,7 +137,7 @@ def _sentence(pattern: ResourcePattern, operations: tuple[str, ...], host: str, 
 
 
 def is_denial(sentence: str) -> bool:
-    """Whether a sentence that `sentence_of` has made denies a right."""
+    """Return whether a sentence from `sentence_of` is a DENY ACL."""
     return sentence.startswith("deny ")
 
 

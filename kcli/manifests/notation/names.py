@@ -12,14 +12,17 @@ CACHED_SCOPES = 64
 
 
 def quote(name: str) -> str:
-    """A name as one word: in the quotes of JSON if it has blanks, quotes, stars or invisible characters."""
+    """Return a name as one word, JSON-quoted if it has whitespace, quotes, stars or unprintable characters."""
     if PLAIN_WORD.fullmatch(name) and name.isprintable():
         return name
     return json.dumps(name, ensure_ascii=not name.isprintable())
 
 
 def unquote(word: str) -> str:
-    """The name that `quote` has made this word from. Raises ValueError: its quotes are malformed."""
+    """Return the name in a word that may be JSON-quoted; the inverse of `quote`.
+
+    Raises ValueError for malformed quotes.
+    """
     if not word.startswith('"'):
         return word
     try:
@@ -32,14 +35,17 @@ def unquote(word: str) -> str:
 
 
 def principal_key(principal: str) -> str:
-    """A principal as files and messages write it: a user without the type, unless that would be ambiguous."""
+    """Return a principal as files and messages write it: without `User:`, unless that would be ambiguous."""
     name = principal.removeprefix(USER_TYPE)
     return principal if ":" in name or not name else name
 
 
 @lru_cache(CACHED_SCOPES)
 def matcher(patterns: tuple[str, ...]) -> Callable[[str], bool]:
-    """A test for names. A star stands for any text, and a pattern that begins with ! leaves names out."""
+    """Return a predicate that matches names against patterns.
+
+    `*` matches any string, and a leading `!` excludes names.
+    """
     included = _any_of([pattern for pattern in patterns if not pattern.startswith("!")])
     excluded = _any_of([pattern[1:] for pattern in patterns if pattern.startswith("!")])
     return lambda name: included(name) and not excluded(name)

@@ -1,4 +1,4 @@
-"""Takes texts, lists and mappings out of the nodes of a manifest, and collects the mistakes that it meets."""
+"""Extracts strings, lists and mappings from the YAML nodes of a manifest, and collects the errors that it finds."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
@@ -8,12 +8,12 @@ from kcli.text.spelling import did_you_mean
 
 # Top-level names with this prefix are for the user's own use, such as anchors.
 EXTENSION_PREFIX = "x-"
-# Kafka's protocol cannot carry a longer text.
+# Kafka's protocol cannot carry a longer string.
 MAX_NAME_BYTES = 32_767
 
 
 class NodeReader:
-    """Reads the nodes of one manifest. After a mistake it goes on, so that all mistakes are reported together.
+    """Reads the nodes of one manifest. It continues after an error, so that all errors are reported together.
 
     passwords  the node of each user's password for each mechanism
     defaults   the fields that topics have unless they say otherwise
@@ -42,7 +42,7 @@ class NodeReader:
         return {}
 
     def known_entries(self, node: Node, path: Path, known: Sequence[str]) -> Mapping[str, Node]:
-        """The entries of a mapping that have one of these names. The others are reported."""
+        """Return the entries of a mapping whose keys are in `known`, and report the other keys as errors."""
         children = self.mapping(node, path)
         for key, child in children.items():
             if key not in known and (path or not key.startswith(EXTENSION_PREFIX)):
@@ -64,15 +64,15 @@ class NodeReader:
         return node.value
 
     def texts(self, node: Node, path: Path) -> Iterator[tuple[str, Node]]:
-        """The items of a list; a single value is a list of one."""
+        """Yield (string, node) for each item of a list. A single value counts as a list of one item."""
         for item in node.value if isinstance(node.value, tuple) else () if node.value is None else (node,):
             if (text := self.text(item, path)) is not None:
                 yield text, item
 
     def fields(self, node: Node | None, path: Path, exact: Callable[[str, str], str]) -> dict[str, str]:
-        """The fields of a mapping, without those that are null. A list stands for its items with commas between.
+        """Return a mapping's non-null fields as canonical strings. A list becomes its items joined with commas.
 
-        exact  makes the exact value from a name and a text, or raises ValueError
+        exact  returns the canonical value for a field name and a string, or raises ValueError
         """
         fields = {}
         for name, child in self.mapping(node, path).items():

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from kcli.manifests.model import PARTITIONS, REPLICAS, TOPICS, Catalog
 from kcli.manifests.notation import names, values
 
-# The field of the rule about the names of topics.
+# The field name of the rule for topic names.
 NAME = "name"
 ORDERINGS: dict[str, Callable[[float, float], bool]] = {
     ">=": operator.ge,
@@ -47,7 +47,7 @@ def parse_rule(field: str, text: str, catalog: Catalog) -> Rule:
 
 
 def is_met(rule: Rule, value: str | None) -> bool:
-    """Whether a value meets a rule. None, a value that is left to the brokers, meets only a rule with !=."""
+    """Whether a value meets a rule. None, which leaves the value to the brokers, meets only a rule with !=."""
     if value is None:
         return rule.comparison == "!="
     if rule.comparison in ORDERINGS:

@@ -1,4 +1,6 @@
-"""Values as people write them (7d, 20MB/s), and their exact forms, which brokers get and which can be compared."""
+"""Converts between human-readable values (7d, 20MB/s) and their canonical forms, which are compared and sent to
+brokers.
+"""
 
 import math
 import re
@@ -27,9 +29,9 @@ CACHED = 4096
 
 @lru_cache(CACHED)
 def exact_setting(name: str, text: str, kind: str | None) -> str:
-    """The one spelling of a setting's value. `kind` is its type, if the catalog has it.
+    """Return the canonical form of a config's value. `kind` is the config's type, if the catalog has it.
 
-    Raises ValueError: the text is no value of that type.
+    Raises ValueError if `text` is not a value of that type.
     """
     text = text.strip()
     if kind in ("int", "long", "short") or (kind is None and name.endswith((".ms", ".bytes"))):
@@ -83,20 +85,20 @@ def read_number(text: str) -> float:
 
 
 def whole_number(text: str, lowest: int, highest: int) -> str:
-    """The one spelling of a number in this range. Raises ValueError: the text is something else."""
+    """Return the canonical form of an integer from `lowest` to `highest`. Raises ValueError for anything else."""
     if not INTEGER.fullmatch(text.strip()) or not lowest <= int(text) <= highest:
         raise ValueError(f"expected an integer from {lowest} to {highest}")
     return str(int(text))
 
 
 def in_order(fields: Iterable[str]) -> list[str]:
-    """The fields of a resource as kcli lists them: partitions and replicas first, and no id."""
+    """Sort a resource's fields for display: partitions and replicas first, and without the id."""
     return sorted({*fields} - {ID}, key=lambda field: (field != PARTITIONS, field != REPLICAS, field))
 
 
 @lru_cache(CACHED)
 def short_value(field: str, value: str) -> str:
-    """An exact value as kcli writes it into files and plans. Reading it gives the same value: nothing is rounded."""
+    """Format a canonical value with a unit, for files and plans. Nothing is rounded, so it parses to the same value."""
     if not INTEGER.fullmatch(value):
         return value
     if value == UNLIMITED and field.endswith(("retention.ms", "retention.bytes")):

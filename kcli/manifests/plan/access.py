@@ -1,7 +1,7 @@
-"""Which of the clients that work now would lose access by a plan.
+"""Finds the currently working clients that would lose access under a plan.
 
-Brokers report the members of groups with their addresses, but not as whom they have logged in, and they do not list
-producers. So a client is attributed to each principal whose ACLs allow what it does.
+Brokers report the members of groups with their addresses, but not their principals, and they do not list producers. So
+a client is attributed to each principal whose ACLs allow what it does.
 """
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
@@ -20,11 +20,11 @@ TAKING_STEPS = (Step.DENY, Step.REVOKE, Step.DELETE_PASSWORDS)
 
 
 class Use(NamedTuple):
-    """Something that clients do now.
+    """An operation that clients currently perform on a resource.
 
-    clients  who does it, for messages: "group billing (app-1 at 10.0.0.7)"
+    clients  a description of the clients, for messages: "group billing (app-1 at 10.0.0.7)"
     hosts    their addresses; EVERY if they are unknown
-    group    the group as whose members they do it
+    group    the consumer group of the clients, if any
     """
 
     operation: str
@@ -36,7 +36,7 @@ class Use(NamedTuple):
 
 
 class AclIndex:
-    """ACLs by their resources, so that a question does not take longer with their number."""
+    """An index of ACLs by resource pattern, so that the time of an access check does not grow with their number."""
 
     def __init__(self, acls: Iterable[Acl]) -> None:
         self._by_pattern = dict[ResourcePattern, dict[str, list[Acl]]]()
@@ -50,12 +50,17 @@ class AclIndex:
         return [self._by_pattern[pattern] for pattern in patterns if pattern in self._by_pattern]
 
     def principals(self, kind: str, name: str) -> set[str]:
-        """Those that have an ACL for a resource."""
+        """Return the principals that have an ACL for a resource."""
         return {principal for acls in self._matching(kind, name) for principal in acls}
 
     def allows(self, question: AccessQuestion) -> bool:
         matching = self._matching(question.kind, question.name)
-        acls = (acl for rows in matching for who in (question.principal, EVERYBODY) for acl in rows.get(who, ()))
+        acls = (
+            acl
+            for by_principal in matching
+            for principal in (question.principal, EVERYBODY)
+            for acl in by_principal.get(principal, ())
+        )
         return bool(check_acls(acls, question).allowed)
 
 
@@ -78,8 +83,8 @@ class AccessChange:
         self.after = AclIndex((before | added) - removed)
         self.taken_away = AclIndex([*removed, *(acl for acl in added if acl.entry.permission == acl_sentences.DENY)])
 
-    def losers(self, use: Use) -> list[str]:
-        """The principals that may do this now, and not afterwards."""
+    def principals_losing_access(self, use: Use) -> list[str]:
+        """Return the principals that are allowed this use now, but not after the plan."""
         candidates = self.taken_away.principals(use.kind, use.name)
         if EVERYBODY in candidates:
             candidates |= self.before.principals(use.kind, use.name) | self.before.principals("GROUP", use.group or "")
@@ -114,10 +119,10 @@ def _users_without_passwords(state: State, changes: Sequence[Change]) -> list[st
 
 
 def warnings(access: AccessChange, uses: Collection[Use], *, may_allow_without_acl: bool) -> Iterator[str]:
-    """A line for each client and principal that loses something."""
+    """Yield a warning for each client and principal that loses access."""
     lost = dict[tuple[str, str, str], list[str]]()
     for use in uses:
-        for principal in access.losers(use):
+        for principal in access.principals_losing_access(use):
             lost.setdefault((use.clients, principal, use.operation), []).append(_resource(use))
     for (clients, principal, operation), resources in sorted(lost.items()):
         who = "any user" if principal == EVERYBODY else names.principal_key(principal)
@@ -131,7 +136,7 @@ def warnings(access: AccessChange, uses: Collection[Use], *, may_allow_without_a
 
 
 def own_losses(principal: str | None, changes: Iterable[Change]) -> Iterator[str]:
-    """A warning if a plan may lock out whoever carries it out."""
+    """Yield a warning if a plan may lock out the principal that applies it."""
     own = (Resource(ACLS, principal or ""), Resource(USERS, (principal or "").removeprefix(names.USER_TYPE)))
     for change in changes:
         is_new_password = change.step == Step.SET_PASSWORDS and any(change.old.values())
@@ -143,7 +148,9 @@ def own_losses(principal: str | None, changes: Iterable[Change]) -> Iterator[str
 
 
 def unseen_losses(state: State, changes: Sequence[Change]) -> Iterator[str]:
-    """Warnings about clients that no request shows: super users, who have no ACLs, and the brokers themselves."""
+    """Yield warnings about clients that brokers do not list: super users, who have no ACLs, and the brokers
+    themselves.
+    """
     if users := _users_without_passwords(state, changes):
         yield printable(f"SCRAM authentication will fail for: {few_of(users)}. Brokers do not report who is connected.")
     for change in changes:

@@ -14,7 +14,7 @@ from kcli.text.units import count_of, format_size
 
 
 def of_losses(losses: Losses, *, names_topics: bool) -> Cost:
-    """The cost of new configs of a topic, or of brokers, for which the notes list the affected topics."""
+    """Return the cost of a config change in lost records. With `names_topics`, the notes list the affected topics."""
     topics = losses.topics.values()
     notes = [
         f"brokers delete records that are older than {short_value(RETENTION_MS, str(age_ms))}: {number(expired)} now"
@@ -37,18 +37,24 @@ def of_losses(losses: Losses, *, names_topics: bool) -> Cost:
 
 
 def of_moves(layout: ReplicaLayout, moves: Mapping[TopicPartition, Replicas]) -> dict[str, Cost]:
-    """The cost for each topic."""
+    """Return each topic's cost of these replica moves, in bytes to copy."""
     by_topic = dict[str, list[TopicPartition]]()
-    for key in moves:
-        by_topic.setdefault(key.topic, []).append(key)
+    for partition in moves:
+        by_topic.setdefault(partition.topic, []).append(partition)
     costs = {}
-    for topic, keys in by_topic.items():
-        copies = {key: count for key in keys if (count := len({*moves[key]} - {*layout.partitions[key]}))}
+    for topic, partitions in by_topic.items():
+        copies = {
+            partition: count
+            for partition in partitions
+            if (count := len({*moves[partition]} - {*layout.partitions[partition]}))
+        }
         is_known = copies.keys() <= layout.sizes.keys()
-        size = sum(layout.sizes[key] * count for key, count in copies.items()) if is_known else None
+        size = sum(layout.sizes[partition] * count for partition, count in copies.items()) if is_known else None
         amount = "an unknown number of bytes" if size is None else format_size(size)
         notes = [f"copies {amount} to {count_of(sum(copies.values()), 'new replica')}"] if copies else []
-        if offline := sorted({broker for key in keys for broker in layout.partitions[key]} - layout.brokers.keys()):
+        if offline := sorted(
+            {broker for partition in partitions for broker in layout.partitions[partition]} - layout.brokers.keys()
+        ):
             notes.append(f"drops its replicas on offline brokers: {few_of(offline)}")
         costs[topic] = Cost(bytes_to_copy=size, notes=tuple(notes))
     return costs

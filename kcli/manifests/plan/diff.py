@@ -28,14 +28,14 @@ from kcli.text.units import count_of
 
 
 def check_cluster(manifest: Manifest, cluster_id: str | None) -> None:
-    """Make sure that a manifest is meant for this cluster. Raises Setup: it names another one."""
+    """Raise Setup if the manifest specifies the ID of another cluster."""
     if manifest.cluster_id not in (None, cluster_id):
         message = f"The manifest is for cluster {manifest.cluster_id}, not {cluster_id}"
         raise Setup(message, "Check --bootstrap-server or --context.")
 
 
 def make_plan(manifest: Manifest, state: State, *, prune: bool = False, set_passwords: bool = False) -> Plan:
-    """The changes that give a cluster what a manifest says. `state` has all that the manifest names or manages."""
+    """Plan the changes that make a cluster match a manifest. `state` has all that the manifest declares or manages."""
     edits = {
         resource: KINDS[resource.section].edit(desired, state.get(resource), set_passwords=set_passwords)
         for resource, desired in manifest.resources.items()
@@ -94,7 +94,7 @@ def _notes(manifest: Manifest, state: State, set_passwords: bool) -> Iterator[st
 
 
 def _other_principals(manifest: Manifest, state: State) -> list[str]:
-    """Those that the manifest knows nothing of, and that are allowed something on one of its topics."""
+    """Return the principals outside the manifest that have an ALLOW ACL on one of its topics."""
     topics = {name for section, name in manifest.resources if section == TOPICS}
     others = {
         resource: sentences
@@ -117,12 +117,12 @@ def _other_principals(manifest: Manifest, state: State) -> list[str]:
 
 
 def still_to_do(changes: Iterable[Change], seen: State, state: State) -> tuple[list[Change], list[str]]:
-    """The changes to send, and a line for each thing that somebody else has changed to another value meanwhile.
+    """Return the changes still to send, and a line for each value that another client has changed since planning.
 
-    A change that seems to be made already is left out only if a second request would fail.
+    A change that seems to be applied already is omitted only if a second request would fail.
 
     seen   the state that the changes were planned from
-    state  that of their resources now
+    state  the current state of their resources
     """
     remaining = list[Change]()
     conflicts = list[str]()
@@ -149,7 +149,7 @@ def still_to_do(changes: Iterable[Change], seen: State, state: State) -> tuple[l
 
 
 def differences(expected: Edits, state: State) -> list[str]:
-    """A line for each value that a cluster does not have. UNSPECIFIED ids and iterations stand for any."""
+    """Return a line for each expected value that the cluster lacks. UNSPECIFIED ids and iterations match any value."""
     lines = []
     for resource, fields in expected.items():
         current = state.get(resource, {})
@@ -165,7 +165,7 @@ def differences(expected: Edits, state: State) -> list[str]:
 
 
 def outcome(changes: Sequence[Change], base: Edits) -> Edits:
-    """The values after some changes, added to `base`."""
+    """Return `base` updated with the new values of `changes`."""
     result = {resource: dict(fields) for resource, fields in base.items()}
     for change in changes:
         result.setdefault(change.resource, {}).update(change.new)

@@ -1,4 +1,6 @@
-"""Several files as one document: variables are replaced, other spellings of names unified, later values override."""
+"""Merges several manifest files into one document: variables are expanded, names normalized, and later values
+override.
+"""
 
 import re
 from collections.abc import Mapping, Sequence
@@ -11,9 +13,9 @@ VARIABLE_NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 
 
 def expand(text: str, environment: Mapping[str, str]) -> str:
-    """Replace ${NAME}; $${ stands for ${. Raises ValueError, which quotes nothing of the text but a variable's name.
+    """Replace ${NAME}; $${ stands for ${. Raises ValueError, whose message quotes only the variable's name.
 
-    An empty variable is refused, too: it would turn "${TEAM}*" into a pattern for everything.
+    An empty variable is rejected, too: it would turn "${TEAM}*" into a pattern for everything.
     """
 
     def value(match: re.Match[str]) -> str:
@@ -29,12 +31,12 @@ def expand(text: str, environment: Mapping[str, str]) -> str:
 
 
 def escape(text: str) -> str:
-    """The text that `expand` turns into this one."""
+    """Escape `${`, so that `expand` returns `text` unchanged."""
     return text.replace("${", "$${")
 
 
 def unified_key(path: Path, key: str) -> str:
-    """The one spelling of a name below a path. Raises ValueError."""
+    """Return the canonical form of a mapping key below `path`. Raises ValueError."""
     if path in (("defaults",), ("require",)):
         return KINDS[TOPICS].field_of(key)
     kind = KINDS.get(path[0]) if path else None
@@ -44,9 +46,9 @@ def unified_key(path: Path, key: str) -> str:
 
 
 def combine(sources: Sequence[Sequence[Node]], environment: Mapping[str, str]) -> tuple[Node, list[Problem]]:
-    """One document, and what is wrong with the others.
+    """Merge the documents into one; return it with the problems that were found.
 
-    sources  the documents of each file or folder on the command line. The lists of one source add up; a list of a
+    sources  the documents of each file or directory on the command line. The lists of one source add up; a list of a
              later source replaces that of an earlier one
     """
     problems = list[Problem]()
@@ -65,7 +67,7 @@ def combine(sources: Sequence[Sequence[Node]], environment: Mapping[str, str]) -
 
 
 def _prepare(node: Node, path: Path, environment: Mapping[str, str], problems: list[Problem]) -> Node:
-    """A node with unified names, and without variables except in passwords."""
+    """Return the node with its keys normalized, and its variables expanded except in passwords."""
     if isinstance(node.value, tuple):
         return node._replace(value=tuple(_prepare(item, path, environment, problems) for item in node.value))
     if isinstance(node.value, str):

@@ -1,4 +1,4 @@
-"""What a prune must not delete: things that are missing from the files only by accident, and the logins it needs."""
+"""Safeguards for --prune: it must not delete what the files lack only by accident, or credentials that are in use."""
 
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
@@ -19,11 +19,11 @@ EXPORT_COMMENT = "Exported by kcli. Keep `manages` at the end: a file that is cu
 MAY_BE_CUT = "`manages` is not at the end of its file, so a truncated file would go undetected. Move it to the end."
 
 
-class Login(NamedTuple):
-    """How kcli itself has logged in.
+class Authentication(NamedTuple):
+    """The principal and SASL mechanism with which kcli, or the brokers, authenticate.
 
     principal  None if only the brokers know it
-    mechanism  that of SASL, in capitals; None if it is unknown
+    mechanism  the SASL mechanism, in uppercase; None if it is unknown
     """
 
     principal: str | None
@@ -31,11 +31,11 @@ class Login(NamedTuple):
 
 
 def gaps_of(file: str, text: str, documents: Sequence[Node]) -> Iterator[Gap]:
-    """The signs that a file has lost a part."""
+    """Yield each sign that a manifest file is incomplete, such as an empty file or a section without a value."""
     roots = [document.value for document in documents if isinstance(document.value, dict)]
     if not documents:
         yield Gap(f"{file} is empty. Restore it, or remove it.")
-    elif has_lost_its_end(text, documents):
+    elif is_truncated_export(text, documents):
         yield Gap(f"{file} is an export that has lost `manages`. If it is complete, remove its first line.")
     for root in roots:
         for section in filter(root.__contains__, KINDS):
@@ -43,18 +43,18 @@ def gaps_of(file: str, text: str, documents: Sequence[Node]) -> Iterator[Gap]:
                 message = (
                     f"{file}, line {root[section].line}: {section} has no value. For an empty section, write {{}}."
                 )
-                # Behind the last name of a file, other sections may be missing, too.
+                # After the last key of a file, other sections may be missing, too.
                 yield Gap(message, None if section == [*root][-1] else section)
 
 
-def has_lost_its_end(text: str, documents: Sequence[Node]) -> bool:
-    """Whether a file has an export that lacks `manages`."""
+def is_truncated_export(text: str, documents: Sequence[Node]) -> bool:
+    """Whether a file contains an export that lacks its final `manages` section."""
     endings = sum(isinstance(document.value, dict) and MANAGES in document.value for document in documents)
     return text.count(f"# {EXPORT_COMMENT}") > endings
 
 
-def with_safeguards(plan: Plan, manifest: Manifest, own: Login, brokers: Login) -> Plan:
-    """The plan of a prune, with refusals if it may delete what the user cannot have meant."""
+def with_safeguards(plan: Plan, manifest: Manifest, own: Authentication, brokers: Authentication) -> Plan:
+    """Return the plan of a prune, with a rejection for each deletion that the user cannot have meant."""
     removals = [change for change in plan.changes if None in change.new.values()]
     sections = {change.resource.section for change in removals}
     refusals = [gap.message for gap in manifest.gaps if removals and gap.section in (None, *sections)]
@@ -67,7 +67,10 @@ def with_safeguards(plan: Plan, manifest: Manifest, own: Login, brokers: Login) 
 
 
 def _emptied_sections(manifest: Manifest, removals: Sequence[Change]) -> Iterator[str]:
-    """Only `{}` says that a section is meant to be empty: no failed write, merge or pipe leaves that behind."""
+    """Yield a rejection for each section that --prune would empty without an explicit `{}`.
+
+    Only `{}` shows that a section is meant to be empty: no failed write, merge or pipe leaves that behind.
+    """
     declared_sections = {resource.section for resource in manifest.resources if not kinds.is_internal(resource)}
     for section in KINDS:
         deleted = {title(change.resource): None for change in removals if change.resource.section == section}
@@ -80,18 +83,21 @@ def _emptied_sections(manifest: Manifest, removals: Sequence[Change]) -> Iterato
             yield f"{message} If there should be none, write {section}: {{}}"
 
 
-def _lost_passwords(removals: Sequence[Change], own: Login, brokers: Login) -> Iterator[str]:
+def _lost_passwords(removals: Sequence[Change], own: Authentication, brokers: Authentication) -> Iterator[str]:
     for change in removals:
         user = change.resource.name
-        for login, who in ((own, "You are authenticated"), (brokers, "The brokers authenticate")):
-            is_used = login.principal == names.USER_TYPE + user and login.mechanism in (None, *change.new)
+        for authentication, who in ((own, "You are authenticated"), (brokers, "The brokers authenticate")):
+            is_used = authentication.principal == names.USER_TYPE + user and authentication.mechanism in (
+                None,
+                *change.new,
+            )
             if change.resource.section == USERS and is_used:
                 yield f"{who} as {user}, whose password --prune would delete. {_advice(change.resource)}"
                 break
 
 
 def _lost_rights(plan: Plan, principal: str | None) -> Iterator[str]:
-    """Rights that other ACLs give afterwards are not lost."""
+    """Yield a rejection for each revoked ACL that this user or the brokers need, unless another ACL grants the same."""
     revocations = [change for change in plan.changes if change.step == Step.REVOKE]
     if not revocations:
         return
@@ -108,13 +114,13 @@ def _lost_rights(plan: Plan, principal: str | None) -> Iterator[str]:
 
 
 def _who_needs(acl: Acl, principal: str | None) -> str | None:
-    """Whether this command or the brokers may depend on an ACL, as the beginning of a sentence."""
+    """Return the start of a sentence saying that this command or the brokers may need an ACL; None if neither does."""
     on_cluster = acl.entry.operation if acl.pattern.kind == "CLUSTER" else None
     if acl.entry.principal == principal:
         return "your principal has the permission"
     if on_cluster in ("ALL", "CLUSTER_ACTION"):
         return "brokers may need the permission"
-    # Whoever revokes ACLs has this right. With a certificate or a token, only the brokers know who that is.
+    # A user who revokes ACLs has this permission. With a certificate or a token, only the brokers know the principal.
     if on_cluster == "ALTER" and (principal is None or acl.entry.principal == EVERYBODY):
         return "your principal may depend on the permission"
     return None

@@ -1,4 +1,4 @@
-"""From the nodes of files to a Manifest, with all mistakes that can be found without a cluster.
+"""Builds a Manifest from parsed YAML nodes, with all the mistakes that can be found without a cluster.
 
 schemas/manifest.schema.json describes the same form for editors. It is not used here: checking 5,000 topics against it
 takes longer than all the rest, and its errors have no lines.
@@ -17,9 +17,9 @@ KEYS = ("cluster", "manages", "require", "defaults", *KINDS)
 
 
 def read_manifest(sources: Sequence[Sequence[Node]], environment: Mapping[str, str], catalog: Catalog) -> Manifest:
-    """What files say together. If its problems include errors, it is incomplete.
+    """Return the manifest that the files declare together. If its problems include errors, it is incomplete.
 
-    sources  the documents of each file or folder on the command line
+    sources  the documents of each file or directory on the command line
     """
     combined, problems = layers.combine(sources, environment)
     reader = NodeReader(catalog, problems)

@@ -33,10 +33,10 @@ Record = Mapping[Resource, Fields]
 
 
 def with_changes(record: Record, changes: Iterable[Change]) -> Record:
-    """The record of a run after more changes.
+    """Return the record of a run with `changes` added.
 
-    A run that was killed may have recorded changes that it never sent; then the value that is seen later counts. But
-    replicas that are only partly added keep the number from before.
+    A run that was killed may have recorded changes that it never sent; then the value that is seen later counts. But a
+    topic whose replicas are only partly added keeps its earlier replication factor.
     """
     result = dict(record)
     for change in changes:
@@ -51,7 +51,9 @@ def with_changes(record: Record, changes: Iterable[Change]) -> Record:
 
 
 def with_topic_ids(record: Record, state: State) -> Record:
-    """The record with the ids that it lacks: `undo` must not touch another topic of the same name."""
+    """Return the record with its missing topic IDs filled in, so that `undo` cannot touch another topic of that
+    name.
+    """
     result = dict(record)
     for resource, fields in record.items():
         if resource.section == TOPICS and resource in state:
@@ -83,7 +85,10 @@ def unreported_values(record: Record, state: State) -> Edits:
 
 
 def plan_undo(record: Record, state: State) -> Plan:
-    """The changes that restore former values. What others have changed since is left as it is; `notes` name it."""
+    """Plan the changes that restore the previous values.
+
+    Values changed again since are skipped and listed in `notes`.
+    """
     edits = dict[Resource, Edit]()
     notes = list[str]()
     for resource, fields in record.items():
@@ -138,10 +143,10 @@ def _undo_fields(resource: Resource, fields: Fields, current: Values) -> tuple[E
 
 
 def without_losses(plan: Plan, entry: str, *, prune: bool) -> Plan:
-    """The plan of an undo that keeps the topics which have got records since they were created.
+    """Return the undo plan without the deletions of topics that have received records since they were created.
 
-    plan   with costs
-    prune  whether only internal topics are kept
+    plan   the plan, with its costs
+    prune  delete such topics anyway, except for internal topics
     """
     staying = set[tuple[Step, Resource]]()
     notes = list[str]()

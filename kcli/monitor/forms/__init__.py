@@ -1,4 +1,7 @@
-"""Turns the forms of the page into kcli commands, which do all the work: previews, changes, journals and undo. Pure."""
+"""Turns the web page's forms into kcli commands, which do all the work: previews, changes, journals and undo.
+
+No I/O.
+"""
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 
@@ -19,7 +22,7 @@ FORMS: Mapping[str, Callable[[Fields], FormCommand]] = {
 
 
 def form_command(fields: Fields) -> FormCommand:
-    """The command for the form that the field `form` names. Raises Usage: a field is missing or wrong."""
+    """Return the command for the form specified by the field `form`. Raises Usage: a field is missing or invalid."""
     build_command = FORMS.get(fields.get("form", ""))
     if build_command is None:
         raise Usage("There is no such form")
@@ -30,7 +33,10 @@ def form_command(fields: Fields) -> FormCommand:
 
 
 def fix_command(findings: Iterable[Finding], line: str, cluster_options: Sequence[str]) -> FormCommand:
-    """The command of a fixable finding, as the page shows it. Raises Usage: no such finding exists any more."""
+    """Return the command of the fixable finding that the page displayed as `line`.
+
+    Raises Usage: the finding no longer exists.
+    """
     for finding in findings:
         for words in finding.commands if finding.fixable else ():
             if shell_commands.line(words, cluster_options) == line:

@@ -18,7 +18,7 @@ from kcli.monitor.forms.command import (
 )
 
 ENTRY = re.compile(r"[0-9][0-9-]*")
-# By the folder of a journal.
+# The undo command for each journal directory.
 UNDO_COMMANDS = {
     **{tool: (tool, "undo") for tool in ("topics", "configs", "acls", "consumer-groups", "features")},
     "reassign-partitions": ("reassign", "rollback", "--watch"),
@@ -50,7 +50,7 @@ def _reassignment(words: Words, fields: Fields) -> FormCommand:
 
 
 def throttled(command: FormCommand, fields: Fields) -> FormCommand:
-    """A command that moves replicas, with the limit in the field `throttle`."""
+    """Add --throttle to a reassignment command, if the form's `throttle` field is set."""
     rate = text(fields, "throttle")
     if not rate:
         return command
@@ -59,7 +59,8 @@ def throttled(command: FormCommand, fields: Fields) -> FormCommand:
 
 
 def _stop_moves(fields: Fields) -> FormCommand:
-    return FormCommand(("reassign", "stop"), stops="reassign")  # which would go on with their next batches
+    # Running reassign commands would otherwise start their next batches.
+    return FormCommand(("reassign", "stop"), stops="reassign")
 
 
 def _feature(fields: Fields) -> FormCommand:
@@ -70,7 +71,7 @@ def _feature(fields: Fields) -> FormCommand:
 
 
 def _undo(fields: Fields) -> FormCommand:
-    """Without an entry: the last change."""
+    """Return the command that undoes the form's journal entry, or the last change if no entry is specified."""
     words = choice(fields, "journal", UNDO_COMMANDS, "Choose the kind of change")
     entry = text(fields, "entry")
     if entry and not ENTRY.fullmatch(entry):

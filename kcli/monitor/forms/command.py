@@ -1,4 +1,4 @@
-"""The command that a form stands for, and how the fields of forms become its words."""
+"""The kcli command that a web form stands for, and helpers that turn form fields into its arguments."""
 
 import re
 from collections.abc import Mapping, Sequence
@@ -15,13 +15,13 @@ Fields = Mapping[str, str]
 Words = tuple[str, ...]
 Choice = TypeVar("Choice")
 
-SECRET_FILE = "@./secret.txt"  # stands for a password in the words; kcli reads the file that follows the @
+SECRET_FILE = "@./secret.txt"  # a placeholder for a password in the arguments; kcli reads the file that follows the @
 NUMBER = re.compile(r"-?[0-9]{1,19}")
-# A smaller number without a unit is hardly meant as milliseconds or bytes. Where nothing names the unit, as the name
-# of a setting does, a duration may also be meant in seconds.
+# A smaller number without a unit is unlikely to mean milliseconds or bytes. Where no config name implies the unit, a
+# duration might also be meant in seconds.
 MIN_BARE_NUMBER = 1_000
 MIN_BARE_DURATION_MS = 3_600_000
-# As the console producer's name of a schema: that of the subject which is named after the topic.
+# The console producer's keyword for the latest schema of the subject that is named after the topic.
 LATEST_SCHEMA = "topic"
 
 
@@ -36,16 +36,16 @@ class OutgoingRecord(NamedTuple):
 
 
 class FormCommand(NamedTuple):
-    """A kcli command without the options that name the cluster. It never changes anything before the user says yes.
+    """A kcli command without the cluster options. It never changes anything before the user confirms.
 
-    question   what the monitor asks before it runs the command; None: the command shows its plan and asks by itself
+    question   the monitor's confirmation prompt; None if the command shows its plan and prompts by itself
     dry_run    whether the command is run with --dry-run before that question
-    confirmed  options that are added after the answer, such as that the command does not ask again
+    confirmed  options that are added after confirmation, such as --yes to avoid a second prompt
     stdin      the line that the command reads
     secret     the content of SECRET_FILE; it is never shown or logged
     can_undo   whether `undo` can revert what the command writes to its journal
-    stops      the name of other commands of the monitor that are stopped when this one is confirmed
-    meaning    sentences that say what the typed values come to
+    stops      the kcli command whose running instances are stopped when this command is confirmed
+    meaning    sentences that explain the effect of the entered values
     sends      the record in `stdin`, which is checked before the question
     resets     the group whose offsets it resets
     approved_context  the protected context whose name the user has typed
@@ -64,15 +64,15 @@ class FormCommand(NamedTuple):
     resets: str | None = None
     approved_context: str | None = None
 
-    def asking_about(self, cluster: str) -> "FormCommand":
-        """The same command, with the cluster in its question."""
+    def with_cluster_in_prompt(self, cluster: str) -> "FormCommand":
+        """Return a copy of this command whose confirmation prompt mentions the cluster."""
         if self.question is None:
             return self
         question, _, warning = self.question.rpartition("?")
         return self._replace(question=f"{question} at {cluster}?{warning}")
 
     def line(self, cluster_options: Sequence[str]) -> str:
-        """The command for a shell."""
+        """Return the command as a shell command line."""
         pipe = "" if self.stdin is None else f"printf '%s\\n' {shell_commands.quoted(self.stdin)} | "
         return pipe + shell_commands.line(self.words, cluster_options)
 
@@ -80,19 +80,24 @@ class FormCommand(NamedTuple):
 def previewed(
     words: Words, question: str, *, confirmed: Words = (), can_undo: bool = True, meaning: Words = ()
 ) -> FormCommand:
-    """A command whose preview is its --dry-run."""
+    """Return a FormCommand that runs with --dry-run as a preview before its confirmation prompt."""
     return FormCommand(words, question, dry_run=True, confirmed=confirmed, can_undo=can_undo, meaning=meaning)
 
 
 def option(name: str, value: str) -> Words:
-    """An option with its value, in one word if the value could be taken for an option; nothing for an empty value."""
+    """Return the arguments for an option: `name=value` if the value begins with a dash, and none if the value is
+    empty.
+    """
     if not value:
         return ()
     return (f"{name}={value}",) if value.startswith("-") else (name, value)
 
 
 def text(fields: Fields, name: str, missing: str | None = None) -> str:
-    """A typed text without blanks around it. `missing` is the message if it is empty, or None if it may be."""
+    """Return a form field, stripped of whitespace.
+
+    If it is empty and `missing` is set, raise Usage with that message.
+    """
     value = fields.get(name, "").strip()
     if not value and missing:
         raise Usage(missing)
@@ -100,7 +105,9 @@ def text(fields: Fields, name: str, missing: str | None = None) -> str:
 
 
 def exact_name(fields: Fields, name: str, missing: str) -> str:
-    """The name of something that exists; blanks are part of it."""
+    """Return a required field that holds an existing name, without stripping whitespace, which may be part of the
+    name.
+    """
     if not fields.get(name):
         raise Usage(missing)
     return fields[name]
@@ -120,7 +127,9 @@ def choice(fields: Fields, name: str, choices: Mapping[str, Choice], missing: st
 
 
 def topic_name(fields: Fields, name: str = "topic") -> str:
-    """The name of one topic. Nothing else is accepted, because tools take other texts for regular expressions."""
+    """Return a field that must be one legal topic name, since the tools would treat other strings as regular
+    expressions.
+    """
     topic = text(fields, name, "Enter the name of a topic")
     if not LEGAL.fullmatch(topic):
         raise Usage("The name of a topic has only letters, digits, '.', '_' and '-'")
@@ -128,15 +137,17 @@ def topic_name(fields: Fields, name: str = "topic") -> str:
 
 
 def point_in_time(fields: Fields, name: str, missing: str | None = None) -> str:
-    """A time as kcli's options take it, but no number that means a time in 1970."""
+    """Return a field with a time in the form that kcli's options accept, rejecting a number that would mean a time in
+    1970.
+    """
     value = text(fields, name, missing)
-    if doubt := timestamps.doubtful_text(value):
-        raise Usage(f"{doubt.message} {doubt.advice}")
+    if warning := timestamps.doubtful_text(value):
+        raise Usage(f"{warning.message} {warning.advice}")
     return value
 
 
 def milliseconds(value: str, min_bare_number: int = MIN_BARE_DURATION_MS) -> int:
-    """A duration such as 7d or 90 min; `forever` is -1."""
+    """Parse a duration such as 7d or 90 min into milliseconds; `forever` is -1."""
     if value.lower() == "forever":
         return -1
     if NUMBER.fullmatch(value):
@@ -150,7 +161,7 @@ def milliseconds(value: str, min_bare_number: int = MIN_BARE_DURATION_MS) -> int
 
 
 def byte_count(value: str) -> int:
-    """A size such as 50MB."""
+    """Parse a size such as 50MB into bytes."""
     if NUMBER.fullmatch(value) and 0 < int(value) < MIN_BARE_NUMBER:
         raise Usage(f"Add a unit to {value}: {value}GB, {value}MB, {value}kB or {value}B")
     try:

@@ -1,11 +1,11 @@
-"""The form that sends dead letters back to the topics that they came from."""
+"""The form that replays dead-letter records to the topics that they came from."""
 
 from kcli.errors import Usage
 from kcli.monitor.forms.command import Fields, FormCommand, Words, number, option, point_in_time, text, topic_name
 
 
-def letter_options(fields: Fields) -> Words:
-    """The options that choose letters, for their summary and for a replay."""
+def dead_letter_options(fields: Fields) -> Words:
+    """Return the options that select dead-letter records, for their summary or a replay."""
     partition = number(fields, "partition")
     offset = number(fields, "offset")
     if bool(partition) != bool(offset):
@@ -23,7 +23,7 @@ def letter_options(fields: Fields) -> Words:
 
 def _replay(fields: Fields) -> FormCommand:
     flags = (f"--{name}" for name in ("again", "overwrite") if fields.get(name))
-    words = ("dead-letters", "replay", *letter_options(fields), *option("--max", number(fields, "max")), *flags)
+    words = ("dead-letters", "replay", *dead_letter_options(fields), *option("--max", number(fields, "max")), *flags)
     return FormCommand(words, can_undo=False)
 
 

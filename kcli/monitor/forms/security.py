@@ -34,7 +34,7 @@ from kcli.monitor.forms.command import (
 from kcli.monitor.forms.settings import alter_setting
 from kcli.monitor.security_rows import DEFAULT
 
-BROKERS_LIMIT = "-1"  # as a period of a token
+BROKERS_LIMIT = "-1"  # as a token period, this means the brokers' configured limit
 
 
 def _set_password(fields: Fields) -> FormCommand:
@@ -56,7 +56,10 @@ def _mechanism(fields: Fields) -> str:
 
 
 def _add_acl(fields: Fields) -> FormCommand:
-    """`may` is produce or consume, which stand for all that such a client needs; or else ALLOW or DENY."""
+    """Return the command that adds ACLs.
+
+    The field `may` is ALLOW, DENY, or produce or consume for all ACLs such a client needs.
+    """
     principal = _principal(text(fields, "principal", "Enter a user"))
     purpose = fields.get("may")
     if purpose not in ("produce", "consume"):
@@ -74,7 +77,7 @@ def _add_acl(fields: Fields) -> FormCommand:
 
 
 def _acl_sentences(fields: Fields, principal: str, operations: Mapping[str, Sequence[str]]) -> Words:
-    """The sentences of the ACLs that a form asks for. `operations` are by the kind of resource."""
+    """Return a sentence describing each ACL that a form requests. `operations` is keyed by resource type."""
     permission = "DENY" if fields["may"] == "DENY" else "ALLOW"
     host = text(fields, "host") or EVERY
     match = "PREFIXED" if fields.get("prefixed") else "LITERAL"
@@ -127,12 +130,12 @@ def _kind(fields: Fields) -> str:
 
 
 def _principal(name: str) -> str:
-    """A name without a type is that of a user."""
+    """Return `name` as a principal, adding `User:` if it has no type."""
     return name if ":" in name else f"User:{name}"
 
 
 def access_question(fields: Fields) -> AccessQuestion:
-    """The question of the form "May X do Y?". Raises Usage."""
+    """Parse the form "May X do Y?" into an AccessQuestion. Raises Usage."""
     principal = _principal(text(fields, "principal", "Enter a user"))
     kind = _kind(fields)
     operation = choice(fields, "operation", {name: name for name in OPERATIONS[kind]}, "Choose an operation")

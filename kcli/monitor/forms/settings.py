@@ -1,4 +1,4 @@
-"""Forms that change the settings of topics and brokers, and log levels."""
+"""Forms that change the configs of topics and brokers, and log levels."""
 
 import re
 
@@ -29,14 +29,14 @@ NO_LIMIT = (1 << 63) - 1
 
 
 def setting_value(name: str, value: str) -> str:
-    """The value for a broker: durations and sizes are typed with their units."""
+    """Convert an entered config value to the broker's format: durations and sizes with units become plain numbers."""
     if name.endswith(".ms"):
         return str(milliseconds(value, MIN_BARE_NUMBER))
     return str(byte_count(value)) if name.endswith((".bytes", "_byte_rate")) else value
 
 
 def setting_meaning(name: str, value: str) -> Words:
-    """What a broker's value of a duration or a size comes to; nothing for other settings."""
+    """Return a sentence that explains a duration or size config in readable units; nothing for other configs."""
     if name in RETENTION_MS:
         if int(value) < 0:
             return ("Records are not deleted because of their age.",)

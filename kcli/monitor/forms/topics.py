@@ -62,7 +62,10 @@ def _empty(fields: Fields) -> FormCommand:
 
 
 def _send(fields: Fields) -> FormCommand:
-    """A key or value is sent as `text`, as `base64`, as `null`, or as JSON that is encoded with a `schema`."""
+    """Return the command that produces a record.
+
+    Key and value are each `text`, `base64`, `null`, or JSON for a `schema`.
+    """
     topic = topic_name(fields)
     partition = number(fields, "partition")
     record: dict[str, JsonValue] = {"partition": int(partition)} if partition else {}
@@ -74,7 +77,7 @@ def _send(fields: Fields) -> FormCommand:
 
 
 def _schema(fields: Fields, part: str) -> tuple[str, str | None]:
-    """The field `keySchema` or `valueSchema`: an id, then the type of a Protobuf message.
+    """Parse the field `keySchema` or `valueSchema`: a schema id, optionally followed by a Protobuf message type.
 
     An empty field stands for the topic's latest schema.
     """
@@ -85,7 +88,10 @@ def _schema(fields: Fields, part: str) -> tuple[str, str | None]:
 
 
 def _send_again(fields: Fields) -> FormCommand:
-    """`record` is a line of console-consumer --output json. In another topic, its key chooses its partition."""
+    """Return the command that produces a record again. In another topic, the key determines the partition.
+
+    The field `record` is a line of console-consumer --output json.
+    """
     record = _json(fields.get("record", ""), "The record")
     if not isinstance(record, dict):
         raise Usage("The record is not a JSON object")
@@ -120,7 +126,7 @@ def _content(fields: Fields, part: str) -> dict[str, JsonValue]:
 
 
 def _headers(fields: Fields) -> JsonValue:
-    """Lines of NAME=VALUE; or, for what these cannot express, the JSON list that the console consumer prints."""
+    """Parse the `headers` field: lines of NAME=VALUE, or the JSON list that the console consumer prints."""
     if text(fields, "headers").startswith("["):
         return _json(fields["headers"], "The list of headers")
     return [{"key": name, "value": value} for name, value in _pairs(fields, "headers")]

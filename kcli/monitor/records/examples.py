@@ -1,4 +1,4 @@
-"""An example of the JSON that a schema accepts, as a beginning for the form that sends a record. Pure."""
+"""Generates example JSON for a schema, as a starting point in the form that sends a record. Pure."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -26,7 +26,7 @@ BY_FORMAT: Mapping[str, JsonValue] = {
 
 
 class AvroExample:
-    """Types that another subject defines are null."""
+    """Generates an example value for an Avro schema. Types that another subject defines become null."""
 
     def __init__(self) -> None:
         self._named: dict[str, Any] = {}
@@ -59,7 +59,7 @@ class AvroExample:
 
 
 def json_schema_example(schema: Any) -> JsonValue:
-    """References are not followed, and limits such as patterns are not heeded."""
+    """Generate an example value for a JSON Schema. References and constraints such as patterns are ignored."""
     if not isinstance(schema, dict):
         return None
     fixed = [schema[name] for name in ("const", "default") if name in schema]

@@ -1,4 +1,4 @@
-"""A record as a row of the page: its texts, and what the console consumer prints for it."""
+"""A record as a row of the page: its key, value and headers as text, and what the console consumer prints for it."""
 
 import base64
 from collections.abc import Sequence
@@ -13,7 +13,7 @@ from kcli.records.serialization.decoder import RecordDecoder
 from kcli.text import shell_commands
 from kcli_protocol.records.batch import Record
 
-MAX_WHOLE_BYTES = 16_000  # of a larger record, a row has only the beginnings
+MAX_WHOLE_BYTES = 16_000  # the row of a larger record has truncated contents
 CUT_CHARACTERS, CUT_HEADERS = 2_000, 20
 
 
@@ -25,7 +25,7 @@ class RecordRows:
         self._json = DecodingFormatter(Json(), decoder)
 
     def row(self, partition: int, has_append_time: bool, record: Record) -> Row:
-        """`json` is null if the texts are cut."""
+        """Return a record's row for the page. Its `json` is null if the contents are truncated."""
         (printed,) = self._json.decoded([record], self._topic, partition)
         decoded = (printed.decoded_key, printed.decoded_value) if isinstance(printed, DecodedRecord) else (None, None)
         key, value = _content(record.key, decoded[0]), _content(record.value, decoded[1])
@@ -47,14 +47,14 @@ class RecordRows:
             "key": key,
             "value": value,
             "headers": headers,
-            "letter": _letter(record),
+            "letter": _dead_letter_origin(record),
             "json": line and line.rstrip("\n"),
             "line": shell_commands.line(words, self._cluster_options),
         }
 
 
-def _letter(record: Record) -> Row | None:
-    """Where a dead letter comes from, and the headers that describe its failure; None if no header names an origin."""
+def _dead_letter_origin(record: Record) -> Row | None:
+    """Return a dead-letter record's origin and its error headers, or None if no header specifies an origin."""
     cause = HeaderReader().cause(record.headers)
     if cause.origin is None:
         return None
@@ -63,7 +63,7 @@ def _letter(record: Record) -> Row | None:
 
 
 def _content(data: bytes | None, decoded: DecodedPart | None) -> Row:
-    """`as` says how the text stands for the bytes, in the terms of the form that sends records."""
+    """Return a key, value or header as text. `as` says how the text encodes the bytes, as in the form for sending."""
     if data is None:
         return {"as": "null", "text": None}
     if decoded is not None:
@@ -76,7 +76,7 @@ def _content(data: bytes | None, decoded: DecodedPart | None) -> Row:
 
 
 def _text(name: str) -> str:
-    """The name of a header, which may not be UTF-8."""
+    """Escape the bytes of a header name that are not UTF-8."""
     return name.encode(errors="surrogateescape").decode(errors="backslashreplace")
 
 

@@ -25,7 +25,7 @@ from kcli.records.serialization.decoder import record_decoder
 from kcli.text import shell_commands
 from kcli_protocol.records.batch import Record
 
-EVENT_INTERVAL_S = 0.25  # also without news: the caller can stop a search only between two events
+EVENT_INTERVAL_S = 0.25  # even without new records: the caller can stop a search only between two events
 # A forgotten page must not consume forever.
 SEARCH_LIMIT_S = 60.0
 LIVE_LIMIT_S = 1800.0
@@ -41,7 +41,7 @@ class RecordSearch:
 
     leaderless  partitions that are left out, so that they do not hold up the others
     single      whether only the first record is needed, and all of it however large it is
-    make_row    returns what an event has for a record, if that is not the row of the page
+    make_row    converts a record for an event, instead of the default row of the page
     """
 
     def __init__(
@@ -58,7 +58,7 @@ class RecordSearch:
         self._leaderless = leaderless
         self._limit = 1 if single else PAGE_SIZE
         self._bounds = parse_bounds(selection.since or None, selection.until or None)
-        # Each counts what it cannot decode: of the records that are searched, and of those that are shown.
+        # Each decoder counts what it cannot decode: one for the searched records, one for the shown records.
         self._filter_decoder = record_decoder(self._connection)
         self._row_decoder = record_decoder(self._connection)
         self._filter = record_filter(
@@ -78,29 +78,29 @@ class RecordSearch:
         selection = self._selection
         yield {"line": self._line}
         with RangeSource(self._connection, committed=selection.committed, notice=self._notices.append) as source:
-            keys, left_out = self._partitions(source)
+            partitions, left_out = self._partitions(source)
             if left_out:
                 yield {"notices": [f"Not searched, for lack of a leader: {few_of(left_out)}."], "partial": True}
             if selection.order == LIVE:
-                yield from self._follow(source, [part._replace(start=part.end) for part in source.resolve(keys)])
+                yield from self._follow(source, [part._replace(start=part.end) for part in source.resolve(partitions)])
             elif cursor:
-                yield from self._search(source, *_parse_cursor(cursor, selection.topic, keys))
+                yield from self._search(source, *_parse_cursor(cursor, selection.topic, partitions))
             else:
-                ranges = source.resolve(keys, self._bounds)
+                ranges = source.resolve(partitions, self._bounds)
                 ranges = [part._replace(start=min(part.end, max(part.start, selection.offset or 0))) for part in ranges]
-                self._notices += source.open_transactions(keys)
+                self._notices += source.open_transactions(partitions)
                 yield from self._search(source, sum(part.length for part in ranges), ranges)
         of_shown = self._row_decoder.problems()
         of_searched = [line for line in self._filter_decoder.problems() if line not in of_shown]
         yield {"notices": [*of_shown, *(f"Among the searched records: {line}" for line in of_searched)]}
 
     def _partitions(self, source: RangeSource) -> tuple[list[TopicPartition], list[str]]:
-        """Those to read, and the names of those without a leader."""
+        """Return the partitions to read, and the names of the partitions that are left out for lack of a leader."""
         topic = self._selection.topic
         partition = self._selection.partition
-        keys = source.partitions([topic], () if partition is None else [partition])
-        left_out = [str(key) for key in keys if key.partition in self._leaderless]
-        return [key for key in keys if key.partition not in self._leaderless], left_out
+        partitions = source.partitions([topic], () if partition is None else [partition])
+        left_out = [str(tp) for tp in partitions if tp.partition in self._leaderless]
+        return [tp for tp in partitions if tp.partition not in self._leaderless], left_out
 
     def _search(self, source: RangeSource, total: int, ranges: Sequence[OffsetRange]) -> Iterator[Row]:
         search = MatchSearch(source, ranges, self._limit, self._matching, backwards=self._selection.order == NEWEST)
@@ -125,7 +125,10 @@ class RecordSearch:
                 return
 
     def _follow(self, source: RangeSource, ranges: Sequence[OffsetRange]) -> Iterator[Row]:
-        """Of more matches than a page between two events, the older ones are counted as `skipped`."""
+        """Stream new matching records.
+
+        If more than a page arrives between two events, the oldest count as `skipped`.
+        """
         reader = source.read(ranges, follow=True, rate=LIVE_BYTES_PER_S)
         deadline_s = time.monotonic() + LIVE_LIMIT_S
         skipped = 0
@@ -164,13 +167,13 @@ def _cursor(total: int, remaining: Sequence[OffsetRange]) -> str:
     return ",".join([str(total), *ranges]) if ranges else ""
 
 
-def _parse_cursor(cursor: str, topic: str, keys: Collection[TopicPartition]) -> tuple[int, list[OffsetRange]]:
-    """The total of the search, and what is left of it, without the rest of other partitions. Raises Usage."""
+def _parse_cursor(cursor: str, topic: str, partitions: Collection[TopicPartition]) -> tuple[int, list[OffsetRange]]:
+    """Parse a search cursor into the total and the remaining ranges, limited to these partitions. Raises Usage."""
     total, *parts = cursor.split(",")
     try:
         numbers = [[int(number[:MAX_DIGITS]) for number in part.split(":")] for part in parts]
         ranges = [OffsetRange(topic, partition, start, end) for partition, start, end in numbers]
-        readable = {*keys}
+        readable = {*partitions}
         left_out = sum(part.length for part in ranges if part.key not in readable)
         return int(total[:MAX_DIGITS]) - left_out, [part for part in ranges if part.key in readable]
     except ValueError:

@@ -1,4 +1,4 @@
-"""Which records a user asks for, and the console consumer's command for the same ones."""
+"""The records that a user selects in the monitor, and the console consumer command for the same records."""
 
 from typing import NamedTuple
 
@@ -12,10 +12,10 @@ PAGE_SIZE = 50  # records, after which a search pauses
 
 
 class Selection(NamedTuple):
-    """Texts are as the options of the console consumer take them; empty ones select everything.
+    """A selection of records. Strings are as in the console consumer's options; empty strings select everything.
 
     order   NEWEST or OLDEST first, or LIVE: the records that arrive from now on
-    offset  of the first record in this order, with a partition
+    offset  the offset of the first record; requires a partition
     """
 
     topic: str
@@ -35,7 +35,7 @@ class Selection(NamedTuple):
         return bool(self.key or self.text or self.header)
 
     def command(self) -> Words:
-        """The command prints the records of each partition in the order of their offsets."""
+        """Return the equivalent console consumer command, which prints each partition's records in offset order."""
         return (
             *("console-consumer", *option("--topic", self.topic)),
             *option("--partition", "" if self.partition is None else str(self.partition)),

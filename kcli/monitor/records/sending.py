@@ -1,4 +1,4 @@
-"""Helps with a record that the page sends: an example from its schema, and checks before the user is asked."""
+"""Helps with a record that the page sends: an example from its schema, and checks before the user is prompted."""
 
 from collections.abc import Iterator
 from http import HTTPStatus
@@ -28,9 +28,9 @@ def latest_schema(source: SchemaSource, subject: str) -> SchemaVersion | None:
 
 
 def example(source: SchemaSource, version: SchemaVersion) -> str | None:
-    """JSON with the fields of a schema.
+    """Return example JSON with the fields of a schema.
 
-    Returns None if kcli cannot use the schema, which the check of a record explains.
+    Returns None if kcli cannot use the schema; `check_record` reports the reason.
     """
     try:
         codec = schema_encoder(source, f"{version.subject}@{version.version}").codec
@@ -46,7 +46,7 @@ def example(source: SchemaSource, version: SchemaVersion) -> str | None:
 def check_record(outgoing: OutgoingRecord, line: str, topic: Topic | None, connection: Connection) -> Iterator[str]:
     """Encode a line as the producer will, and yield what the user should know. Raises Failure: it cannot be sent.
 
-    topic  None: it does not exist
+    topic  None if the topic does not exist
     """
     try:
         record = JsonRecordParser(encoded=outgoing.schemas).parse(line.encode(), 1)

@@ -1,4 +1,4 @@
-"""kcli monitor --terminal: the views of the page that matter most, updated live. It fits 80 columns and 24 lines."""
+"""kcli monitor --terminal: the main views of the web page, updated live. They fit 80 columns and 24 lines."""
 
 from collections.abc import Callable
 from functools import partial
@@ -77,7 +77,7 @@ def _key_bindings(screen: Screen) -> KeyBindings:
         "left": screen.close_row,
         "/": screen.begin_typing,
         "l": screen.toggle_live,
-        "m": screen.records.search_on,
+        "m": screen.records.continue_search,
     }
     editing: dict[str, Callable[[], object]] = {
         "enter": screen.end_typing,

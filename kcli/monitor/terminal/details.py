@@ -21,7 +21,8 @@ def group(state: ClusterState, group_lag: GroupLag, window: Window) -> list[str]
     """One group with its partitions and its members."""
     described = state.poll.groups.get(group_lag.group)
     members = [
-        f"{member.client_id} at {member.host}: " + (", ".join(str(key) for key in member.assignment) or "no partitions")
+        f"{member.client_id} at {member.host}: "
+        + (", ".join(str(partition) for partition in member.assignment) or "no partitions")
         for member in (described.members if described else ())
     ]
     unlimited = window._replace(lines=None)
@@ -36,7 +37,10 @@ def group(state: ClusterState, group_lag: GroupLag, window: Window) -> list[str]
 
 
 def records(rows: Sequence[Row]) -> list[str]:
-    """The head of a table, and a line for each record. Among values with a schema, those without one are marked."""
+    """Return a table heading and a line for each record.
+
+    If some values have a schema, values without one are marked.
+    """
     expects_schemas = any(row["value"].get("schema") for row in rows)
     table = [("TIME", "PLACE", "KEY", "VALUE")]
     for row in rows:
@@ -51,7 +55,7 @@ def records(rows: Sequence[Row]) -> list[str]:
 
 
 def record(row: Row, window: Window) -> list[str]:
-    """All of one record. Long lines are continued without changing a character."""
+    """Return the lines that show a record in full. Long lines are split without changing any character."""
     lines = [f"Partition {row['partition']}, offset {row['offset']}, {_local_time(row['time'])}"]
     for title, content in (("KEY", row["key"]), ("VALUE", row["value"])):
         schema = " ".join(map(str, content.get("schema", {}).values()))

@@ -1,4 +1,4 @@
-"""The records of the terminal's view: a search in a thread of its own, and its result as lines."""
+"""The terminal's records view: runs a search in a dedicated thread, and formats its results as lines."""
 
 import threading
 from collections.abc import Collection
@@ -16,7 +16,7 @@ MAX_RECORDS = 1_000
 
 
 class _Search:
-    """One selection. Its thread replaces the fields as a whole."""
+    """A background search for one selection of records. Its thread replaces field values, never mutating them."""
 
     def __init__(self, search: RecordSearch, selection: Selection) -> None:
         self.selection, self.is_stopped, self.is_running = selection, False, False
@@ -65,7 +65,7 @@ class RecordFeed:
 
     @property
     def problem(self) -> str:
-        """Why the search has ended, or what it has left out."""
+        """Why the search failed, or what it has skipped."""
         return printable(self._current.problem) if self._current else ""
 
     def start(self, cluster: MonitoredCluster, selection: Selection, leaderless: Collection[int]) -> None:
@@ -73,7 +73,7 @@ class RecordFeed:
         self._current = _Search(RecordSearch(cluster, selection, leaderless), selection)
         self._current.start()
 
-    def search_on(self) -> None:
+    def continue_search(self) -> None:
         if self._current and not self._current.is_running and self._current.progress.get("cursor"):
             self._current.start()
 
@@ -82,14 +82,14 @@ class RecordFeed:
             self._current.is_stopped = True
 
     def lines(self) -> list[str]:
-        """What was searched, the head of the table, and the records."""
+        """Return a summary of the search, the table heading, and the records."""
         if self._current is None:
             return ["Choose a topic in view 3, and press Enter."]
         search = self._current
-        return [printable(f"{search.selection.topic}: {_account(search)}"), *details.records(search.records)]
+        return [printable(f"{search.selection.topic}: {_progress_text(search)}"), *details.records(search.records)]
 
 
-def _account(search: _Search) -> str:
+def _progress_text(search: _Search) -> str:
     progress = search.progress
     if not progress:
         return "reading …" if search.is_running else "nothing was read."

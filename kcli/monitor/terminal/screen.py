@@ -1,4 +1,4 @@
-"""What the terminal shows: the view, the place in it, and what the user types."""
+"""The state of the terminal UI: the current view, the position in it, and the user's input."""
 
 import time
 from collections.abc import Callable, Sequence
@@ -26,12 +26,12 @@ HELP = {
     GROUPS: "/ filter  Enter open",
     RECORDS: "/ search  Enter open  l live  m more",
 }
-FIXED_LINES = {BROKERS: 1, TOPICS: 1, GROUPS: 1, RECORDS: 2}  # that do not scroll
+FIXED_LINES = {BROKERS: 1, TOPICS: 1, GROUPS: 1, RECORDS: 2}  # the number of heading lines, which do not scroll
 Item = TypeVar("Item")
 
 
 class Screen:
-    """What the terminal shows.
+    """The state and content of the monitor's terminal UI.
 
     typed   the text of a filter while the user types it, else None
     window  returns the size between the two bars
@@ -41,7 +41,7 @@ class Screen:
         self._poll_loop, self._original_cluster, self._window = poll_loop, cluster, window
         self.records = RecordFeed()
         self.typed: str | None = None
-        self._view, self._position = OVERVIEW, 0  # the first visible row; in a list, the chosen one
+        self._view, self._position = OVERVIEW, 0  # the first visible row; in a list, the selected row
         # The lines of the group or record that is open, and the position in the list to return to.
         self._opened: Callable[[], list[str]] | None = None
         self._list_position = 0
@@ -59,7 +59,7 @@ class Screen:
         self._position = max(0, min(self._position + step, len(rows) - 1))
 
     def open_row(self) -> None:
-        """Show the records of the chosen topic, or all of the chosen group or record."""
+        """Show the records of the selected topic, or the details of the selected group or record."""
         state = self._poll_loop.status.state
         if state is None or self._opened:
             return
@@ -153,7 +153,7 @@ class Screen:
         return [topic.name for topic in state.poll.topics if self._filters[TOPICS].lower() in topic.name.lower()]
 
     def _lines(self) -> tuple[list[str], list[str]]:
-        """The lines that stay in their place, and the rows below them."""
+        """Return the fixed lines at the top, and the scrollable rows below them."""
         state, error, window = self._poll_loop.status.state, self._poll_loop.error, self._window()
         errors = text.wrapped([f"critical  {printable(error.message)}"], window) if error else []
         if self._view == RECORDS and self.records.problem:

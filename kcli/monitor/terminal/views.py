@@ -1,4 +1,4 @@
-"""The terminal's views as lines of text. Pure."""
+"""The terminal's views as lines of text. Does no I/O."""
 
 from collections.abc import Sequence
 
@@ -31,17 +31,17 @@ def overview(
 
 
 def brokers(state: ClusterState) -> list[str]:
-    """Those that are down first."""
+    """Return the table of brokers, with brokers that are down first."""
     leader = state.poll.quorum.leader if state.poll.quorum else None
     rows = [
         (
-            f"{row['id']}{' (controller)' if row['id'] == leader else ''}",
-            "up" if row["alive"] else "down",
-            *(f"{row[field]:,}" for field in ("leads", "replicas", "replicasOutOfSync")),
-            text.format_bytes(total(directory["usedBytes"] for directory in row["directories"] or ())),
-            *(text.format_bytes(row[field]) for field in ("bytesInPerSecond", "bytesOutPerSecond")),
+            f"{broker['id']}{' (controller)' if broker['id'] == leader else ''}",
+            "up" if broker["alive"] else "down",
+            *(f"{broker[field]:,}" for field in ("leads", "replicas", "replicasOutOfSync")),
+            text.format_bytes(total(directory["usedBytes"] for directory in broker["directories"] or ())),
+            *(text.format_bytes(broker[field]) for field in ("bytesInPerSecond", "bytesOutPerSecond")),
         )
-        for row in sorted(json_output.brokers(state), key=lambda row: row["alive"])
+        for broker in sorted(json_output.brokers(state), key=lambda broker: broker["alive"])
     ]
     return _table(("BROKER", "STATE", "LEADERS", "REPLICAS", "OUT OF SYNC", "LOGS", "IN/S", "OUT/S"), rows)
 
@@ -53,7 +53,9 @@ def topics(state: ClusterState, names: Sequence[str], window: Window) -> list[st
     for name in names:
         partitions = by_name[name].partitions
         rates = state.topics[name]
-        unhealthy = sum(row.leader is None or health_summary.is_out_of_sync(row) for row in partitions)
+        unhealthy = sum(
+            partition.leader is None or health_summary.is_out_of_sync(partition) for partition in partitions
+        )
         rows.append(
             (
                 name if len(name) <= width else f"{name[: width // 2 - 1]}…{name[-(width // 2) :]}",
@@ -73,10 +75,10 @@ def findings(doctor_result: DoctorResult | None, cluster_options: Sequence[str],
     return text.wrapped([*lines, *doctor_result.unknown], window) or ["The checks have found no problems."]
 
 
-def _cut(lines: Sequence[str], most: int, where: str) -> list[str]:
-    return [*lines] if len(lines) <= max(most, 2) else [*lines[: max(most, 2) - 1], f"… {where}"]
+def _cut(lines: Sequence[str], max_lines: int, where: str) -> list[str]:
+    return [*lines] if len(lines) <= max(max_lines, 2) else [*lines[: max(max_lines, 2) - 1], f"… {where}"]
 
 
 def _table(head: Sequence[str], rows: Sequence[Sequence[str]]) -> list[str]:
-    """The first column is aligned to the left, the others to the right."""
+    """Format a table with the first column left-aligned and the others right-aligned."""
     return table_lines(head, rows, right=range(1, len(head)))

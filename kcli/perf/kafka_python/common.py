@@ -1,4 +1,4 @@
-"""What the producer's and the consumer's run share."""
+"""Helpers that kafka-python's producer run and consumer run share."""
 
 import time
 from collections.abc import Callable, Iterator, Sequence

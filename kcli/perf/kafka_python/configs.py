@@ -22,7 +22,7 @@ from kcli_security.security_error import SecurityError
 Arguments = dict[str, Any]
 
 CONNECTION_PREFIXES = ("bootstrap.servers", "config.providers", "sasl.", "security.", "ssl.")
-# kcli has already checked that these have Kafka's default, which is also how kafka-python behaves.
+# kcli has already checked that these configs have Kafka's default, which is also how kafka-python behaves.
 AT_DEFAULT = UNSUPPORTED.keys() - {"partitioner.class"}
 TEXT_CONFIGS = frozenset(
     {
@@ -36,7 +36,7 @@ CODEC_PACKAGES = {"snappy": "python-snappy", "lz4": "lz4", "zstd": "zstandard"}
 
 
 def producer_arguments(connection: Connection) -> Arguments:
-    """Raises Setup for a config that the installed kafka-python lacks."""
+    """Return the arguments for KafkaProducer. Raises Setup for a config that the installed kafka-python lacks."""
     arguments = _arguments(connection, known_settings.PRODUCERS, kafka.KafkaProducer.DEFAULT_CONFIG)
     compression = arguments.get("compression_type")
     if compression in CODEC_PACKAGES and not getattr(codec, f"has_{compression}")():
@@ -48,7 +48,7 @@ def producer_arguments(connection: Connection) -> Arguments:
 
 
 def consumer_arguments(connection: Connection, group: str | None) -> Arguments:
-    """Raises Setup for a config that the installed kafka-python lacks."""
+    """Return the arguments for KafkaConsumer. Raises Setup for a config that the installed kafka-python lacks."""
     names = known_settings.CONSUMERS - {"group.id"}
     if group is None:
         names -= known_settings.GROUP_MEMBER_SETTINGS - {"max.poll.records"}
@@ -58,7 +58,7 @@ def consumer_arguments(connection: Connection, group: str | None) -> Arguments:
 
 
 def _arguments(connection: Connection, client_configs: Collection[str], defaults: Mapping[str, object]) -> Arguments:
-    """`client_configs` are those that apply to this kind of client. The command has warned about all others."""
+    """Translate the configs in `client_configs` to kafka-python arguments. The command has warned about the rest."""
     settings = connection.settings
     names = {
         name: name.replace(".", "_")
@@ -102,7 +102,7 @@ def _security_arguments(connection: Connection) -> Arguments:
 
 
 def _sasl_arguments(settings: Mapping[str, str], host: str) -> Arguments:
-    mechanism = sasl.log_in(settings, host).mechanism  # this call also checks the configs
+    mechanism = sasl.start_authentication(settings, host).mechanism  # this call also checks the configs
     options = sasl.jaas_options(settings, settings.get("sasl.mechanism", mechanism))
     arguments: Arguments = {"sasl_mechanism": mechanism}
     if mechanism == oauthbearer.MECHANISM:

@@ -40,7 +40,7 @@ def run_consumer(
     on_progress: Callable[[int, int, float], None],
     metered: bool,
 ) -> ConsumerResult:
-    """Raises Failure if the run cannot start; later errors are in the result."""
+    """Measure kafka-python's consumer. Raises Failure if the run cannot start; later errors are in the result."""
     selection = task.selection
     # The topic must exist, because kafka-python would let the brokers create it.
     check_cluster(connection, [selection.topic] if selection.topic else [], create=selection.create, notice=notice)
@@ -84,7 +84,7 @@ def _poll(consumer: KafkaConsumer, stats: ConsumerStats) -> None:
 
 
 def _commit_and_close(consumer: KafkaConsumer) -> None:
-    """Raises Failure if the offsets cannot be committed; `KafkaConsumer.close` would only log that."""
+    """Commit offsets and close the consumer. Raises Failure if the commit fails, which `close` would only log."""
 
     def close() -> None:
         try:

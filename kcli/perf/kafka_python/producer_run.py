@@ -1,4 +1,4 @@
-"""A measured run of kafka-python's producer. As in an application, each record has its own call and callback."""
+"""A measured run of kafka-python's producer. As in an application, each record has a separate call and callback."""
 
 import time
 from collections import deque
@@ -30,11 +30,11 @@ from kcli.perf.producer_run import (
 
 # Since 2.2, kafka-python has no buffer.memory. The run applies that limit, and counts this much for a record's future.
 FUTURE_BYTES = 1024
-CHECK_MS = 50.0  # how often a waiting run counts responses and looks for signals
+CHECK_MS = 50.0  # how often a waiting run counts responses and checks for signals
 
 
 class KafkaPythonProducerRun:
-    """One run. `ProducerStats` describes the callbacks."""
+    """A measured run of kafka-python's producer. `ProducerStats` describes the callbacks."""
 
     def __init__(
         self,
@@ -65,7 +65,7 @@ class KafkaPythonProducerRun:
         self._stop = DeferredStop(wake=lambda: None)
 
     def run(self) -> ProducerResult:
-        """Raises Failure if the run cannot start; later errors are in the result."""
+        """Run the measurement. Raises Failure if the run cannot start; later errors are in the result."""
         check_cluster(self._connection, self._load.topics, create=True, notice=self._notice)
         with errors_as_failures():
             self._producer = KafkaProducer(**self._arguments)

@@ -1,8 +1,8 @@
 """`--throttle auto`: the highest rate of copying at which all other replicas keep up.
 
-The rate begins above the write rate. It rises at each step at which the copies make use of it, quickly at first and
-slowly once it has been too high. It is halved when a follower lags, but stays above the write rate, or the moves would
-never end. Lag is seen in the sizes of replicas, long before a follower would leave the ISR.
+The rate begins above the write rate. It rises at each step in which the copies use it, quickly at first and slowly once
+it has been too high. It is halved when a follower lags, but stays above the write rate, or the moves would never end.
+Lag is detected from the sizes of replicas, long before a follower would leave the ISR.
 """
 
 from collections import Counter
@@ -14,10 +14,10 @@ from kcli.client.model.moves import ReplicaKey
 from kcli.reassignments.plan.copies import MAX_WRITE_SHARE, Copy, Link
 
 STEP_MS = 5_000
-# The bytes per second that are left for copying beside the writes: at the start, and at least.
+# The bytes per second that are left for copying on top of the writes: at the start, and as a minimum.
 FIRST_SPARE_RATE = 10_000_000
 MIN_SPARE_RATE = 1_000_000
-# Writes vary, so the lowest rate is this multiple of them.
+# Writes vary, so the lowest throttle is this multiple of the write rate.
 WRITE_MARGIN = 1.2
 FAST_RISE = 1.5
 SLOW_RISE = 1.1
@@ -26,7 +26,7 @@ FALL = 0.5
 REST_STEPS = 3
 # Copies that use less than this share of the rate are limited by something else.
 MIN_USED_SHARE = 0.5
-# Brokers do not answer at the same moment, so a follower may seem to miss this much of what its leaders have appended.
+# Brokers do not respond at the same moment, so a follower may seem to miss this much of what its leaders have appended.
 TOLERATED_SHARE = 0.2
 TOLERATED_BYTES = 1_000_000
 
@@ -40,7 +40,7 @@ class ReplicaSizes(NamedTuple):
 
 
 class Traffic(NamedTuple):
-    """What has happened during a step.
+    """The traffic measured during one step of the automatic throttle.
 
     writes   the bytes per second that writes take from the busiest throttle
     copied   the bytes per second that the busiest broker has sent to new replicas, or received for them
@@ -66,11 +66,11 @@ class AutoThrottle(NamedTuple):
 
     @staticmethod
     def above(writes: int) -> "AutoThrottle":
-        """The first state. `writes` is the bytes per second that writes take from the busiest throttle."""
+        """Return the initial throttle. `writes` is the bytes per second that writes take from the busiest throttle."""
         return AutoThrottle(int(writes / MAX_WRITE_SHARE) + FIRST_SPARE_RATE)
 
     def after(self, traffic: Traffic) -> "AutoThrottle":
-        """The state for the next step."""
+        """Return the throttle for the next step, given the traffic of the last step."""
         lowest = int(traffic.writes * WRITE_MARGIN) + MIN_SPARE_RATE
         used = traffic.copied + traffic.writes
         if traffic.lagging:
@@ -81,7 +81,7 @@ class AutoThrottle(NamedTuple):
 
 
 def lagging_brokers(topics: Iterable[Topic], before: ReplicaSizes, after: ReplicaSizes) -> list[int]:
-    """The brokers whose followers in sync have appended clearly less than their leaders."""
+    """Return the brokers whose in-sync followers have appended clearly less than their leaders."""
     appended = Counter[int]()
     missed = Counter[int]()
     for topic in topics:
@@ -101,7 +101,9 @@ def lagging_brokers(topics: Iterable[Topic], before: ReplicaSizes, after: Replic
 
 
 def _growth(replica: ReplicaKey, before: ReplicaSizes, after: ReplicaSizes) -> int | None:
-    """None if a size is unknown, or if retention or compaction has made the replica smaller."""
+    """Return how many bytes a replica has grown; None if a size is unknown, or retention or compaction has shrunk
+    it.
+    """
     if replica not in before.sizes or replica not in after.sizes or after.sizes[replica] < before.sizes[replica]:
         return None
     return after.sizes[replica] - before.sizes[replica]

@@ -48,7 +48,7 @@ def unhealthy_brokers(layout: ReplicaLayout, with_unlisted_replicas: Collection[
 
 
 def problem_sentences(layout: ReplicaLayout, brokers: Iterable[int]) -> Iterator[str]:
-    """The problem of each of these unhealthy brokers, with its remedy."""
+    """Yield a sentence for each of these unhealthy brokers, with its problem and the remedy."""
     ordered = sorted(brokers)
     for broker in ordered[:_MAX_EXPLAINED]:
         problem = layout.unhealthy[broker]
@@ -65,9 +65,9 @@ def brokers_text(brokers: Collection[int]) -> str:
 def lagging_replicas(layout: ReplicaLayout) -> list[ReplicaKey]:
     """The replicas that are not in sync."""
     return [
-        ReplicaKey(*key, broker)
-        for key, isr in layout.isr.items()
-        for broker in layout.partitions[key]
+        ReplicaKey(*partition, broker)
+        for partition, isr in layout.isr.items()
+        for broker in layout.partitions[partition]
         if broker not in isr
     ]
 
@@ -84,17 +84,17 @@ def brokers_with_unlisted_replicas(layout: ReplicaLayout) -> set[int]:
     }
     return {
         broker
-        for key, isr in layout.isr.items()
+        for partition, isr in layout.isr.items()
         for broker in isr
-        if broker in listed and key not in listed[broker] and (key in layout.sizes or len(isr) == 1)
+        if broker in listed and partition not in listed[broker] and (partition in layout.sizes or len(isr) == 1)
     }
 
 
 def after_catching_up(log_dirs: LogDirs, lagging: Iterable[ReplicaKey], sizes: Mapping[TopicPartition, int]) -> LogDirs:
-    """The log directories as they will be when the lagging replicas have reached the sizes of their partitions.
+    """Return the log directories as they will be once the lagging replicas have reached their partitions' sizes.
 
     A replica that its broker has not created yet may end up in any directory, so it takes space in each. If the broker
-    has an offline directory, the replica is in that one.
+    has an offline directory, the replica is assumed to be there.
     """
     sizes_by_broker = defaultdict[int, dict[TopicPartition, int]](dict)
     for replica in lagging:
@@ -104,7 +104,7 @@ def after_catching_up(log_dirs: LogDirs, lagging: Iterable[ReplicaKey], sizes: M
         if directories := log_dirs.get(broker):
             unlisted = full_sizes.keys() - {stored.key for directory in directories for stored in directory.replicas}
             is_complete = not any(directory.error_code for directory in directories)
-            unlisted_bytes = sum(full_sizes[key] for key in unlisted) if is_complete else 0
+            unlisted_bytes = sum(full_sizes[partition] for partition in unlisted) if is_complete else 0
             refilled[broker] = tuple(_refilled(directory, full_sizes, unlisted_bytes) for directory in directories)
     return refilled
 

@@ -23,13 +23,13 @@ STILL_RUNNING = "The reassignment is still running although it was cancelled."
 
 
 class Cancellations(NamedTuple):
-    """What a round decides about cancellations.
+    """The cancellations that one round of a run decides on.
 
     pending      the cancellations that have been decided, and have not taken effect yet
     partitions   the reassignments to cancel now
     relocations  for the replicas that move between log directories, the directory in which they stay
     failed       the moves that the run gives up without having ended them, and why
-    overflows    the moves whose disk is filling up, unless they are being cancelled already
+    overflows    the moves whose disk is filling up, unless they are being canceled already
     """
 
     pending: Mapping[TopicPartition, Cancellation]
@@ -42,7 +42,7 @@ class Cancellations(NamedTuple):
 def decide_cancellations(
     moving: Collection[TargetReplicas], turning: Collection[TargetReplicas], view: RoundView, waits: Waits
 ) -> Cancellations:
-    """`turning` are the targets whose move to another place the user wants cancelled."""
+    """Decide which moves to cancel. `turning` are the targets whose current move elsewhere the user wants canceled."""
     goal = view.goal
     overflows = view.in_flight.overflowing({target.key for target in moving}, goal.max_disk)
     overflows = {partition: disk for partition, disk in overflows.items() if partition not in view.state.cancelling}
@@ -77,7 +77,7 @@ def decide_cancellations(
 def below_min_isr_if_cancelled(
     moves: Iterable[Reassignment], partitions: Mapping[TopicPartition, Partition], min_isr: Mapping[str, int]
 ) -> list[TopicPartition]:
-    """The partitions that have min.insync.replicas in sync only with their new replicas."""
+    """Return the partitions that meet min.insync.replicas only thanks to the replicas that are being added."""
     described = [(move, partitions[move.key]) for move in moves if move.key in partitions]
     return [
         move.key
@@ -87,12 +87,14 @@ def below_min_isr_if_cancelled(
 
 
 def _isr_if_cancelled(partition: Partition, move: Reassignment | None) -> set[int]:
-    """A new replica that has caught up is discarded, too."""
+    """Return the ISR after a cancellation, which also discards new replicas that have caught up."""
     return {*partition.isr}.difference(move.adding if move else ())
 
 
 def _keeps_min_isr(partition: TopicPartition, view: RoundView) -> bool:
-    """If min.insync.replicas is unknown, every in-sync replica may be needed."""
+    """Return whether canceling keeps min.insync.replicas in sync; if that is unknown, whether it keeps the whole
+    ISR.
+    """
     if partition.topic not in view.goal.min_isr or partition not in view.cluster.moves:
         return _keeps_isr(partition, view)
     isr = _isr_if_cancelled(view.cluster.partitions[partition], view.cluster.moves[partition])

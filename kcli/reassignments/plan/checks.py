@@ -18,10 +18,10 @@ def check_plan(plan: ReassignmentPlan) -> None:
         raise Failure("Partition reassignment list cannot be empty")
     if not all(target.replicas for target in plan.targets):
         raise Failure("Partition replica list cannot be empty")
-    keys = [target.key for target in plan.targets]
-    if len({*keys}) < len(keys):
-        repeated = sorted(key for key, count in Counter(keys).items() if count > 1)
-        names = ",".join(str(key) for key in repeated)
+    partitions = [target.key for target in plan.targets]
+    if len({*partitions}) < len(partitions):
+        repeated = sorted(partition for partition, count in Counter(partitions).items() if count > 1)
+        names = ",".join(str(partition) for partition in repeated)
         raise Failure(f"Partition reassignment contains duplicate topic partitions: {names}")
     problems = ". ".join(
         f"{target.key} contains multiple entries for {_repeated(target.replicas)}"
@@ -43,7 +43,7 @@ def check_brokers(plan: ReassignmentPlan, alive: Collection[int]) -> None:
 
 
 def dead_broker(broker: int, alive: Collection[int], registered: Collection[int] = ()) -> Failure:
-    """The failure for a plan that needs this broker. One that is still `registered` may come back."""
+    """Return the failure for a plan that needs a dead broker. A broker that is still `registered` may come back."""
     if broker in registered:
         return Failure(
             f"Broker {broker} is not alive, and the plan has replicas on it",
@@ -53,7 +53,7 @@ def dead_broker(broker: int, alive: Collection[int], registered: Collection[int]
 
 
 def check_log_dirs(plan: ReassignmentPlan, log_dirs: LogDirs) -> None:
-    """Raise Failure for a log directory that its broker does not have. Brokers that did not answer are not checked."""
+    """Raise Failure for a log directory that its broker does not have. Brokers that did not respond are not checked."""
     for (topic, partition, broker), path in sorted(plan.directories.items()):
         paths = [directory.path for directory in log_dirs.get(broker) or ()]
         if paths and path not in paths:
@@ -75,29 +75,35 @@ def check_cluster(plan: ReassignmentPlan, cluster_id: str | None) -> None:
 def changed_partitions(
     plan: ReassignmentPlan, current: Mapping[TopicPartition, Replicas]
 ) -> list[tuple[TopicPartition, Replicas, Replicas]]:
-    """The partitions whose replicas have changed since the plan was made: partition, replicas then, replicas now.
+    """Return (partition, replicas then, replicas now) for partitions that have changed since the plan was made.
 
-    A partition that is where the plan wants it does not count, so that a plan can be executed again. Nor does the order
-    of replicas, which differs after a cancelled move.
+    A partition that is already at its target does not count, so that a plan can be executed again. Nor does the order
+    of replicas, which differs after a canceled move.
     """
     targets = {target.key: target.replicas for target in plan.targets}
     return sorted(
-        (key, then, current[key])
-        for key, then in plan.former.items()
-        if key in current and key in targets and {*current[key]} not in ({*then}, {*targets[key]})
+        (partition, then, current[partition])
+        for partition, then in plan.former.items()
+        if partition in current
+        and partition in targets
+        and {*current[partition]} not in ({*then}, {*targets[partition]})
     )
 
 
-def stale_plan(rows: Sequence[tuple[TopicPartition, Replicas, Replicas]]) -> Failure:
-    """The failure for the result of `changed_partitions`."""
-    lines = [f"{key}: replicas were {_ids(then)}, now they are {_ids(now)}" for key, then, now in rows]
+def stale_plan(changes: Sequence[tuple[TopicPartition, Replicas, Replicas]]) -> Failure:
+    """Return the failure for an outdated plan, given the result of `changed_partitions`."""
+    lines = [f"{partition}: replicas were {_ids(then)}, now they are {_ids(now)}" for partition, then, now in changes]
     message = "\n".join(["The assignment has changed since this plan was generated", *few_lines(lines, MAX_LINES)])
     return Failure(message, "Generate a new plan, or execute this one with --force.")
 
 
-def conflicting_plan(rows: Sequence[tuple[TopicPartition, Replicas, Replicas]]) -> Failure:
-    """The failure for partitions that move elsewhere, each with its planned replicas and its actual destination."""
-    lines = [f"{key} is moving to {_ids(actual)}, not to {_ids(planned)}" for key, planned, actual in rows]
+def conflicting_plan(conflicts: Sequence[tuple[TopicPartition, Replicas, Replicas]]) -> Failure:
+    """Return the failure for partitions that are moving elsewhere, given as (partition, planned, actual
+    destination).
+    """
+    lines = [
+        f"{partition} is moving to {_ids(actual)}, not to {_ids(planned)}" for partition, planned, actual in conflicts
+    ]
     message = "\n".join(["Another reassignment conflicts with this plan", *few_lines(lines, MAX_LINES)])
     return Failure(message, "Wait for it to finish, cancel it, or override it with --force.")
 

@@ -9,7 +9,7 @@ from kcli.reassignments.plan.balancing.skew import Skew, measure_skew
 
 
 class Weight(NamedTuple):
-    """What a broker carries. A sum is None if it is unknown for all its partitions.
+    """A broker's load. A sum is None if it is unknown for all of the broker's partitions.
 
     traffic         the bytes per second that are written to its replicas
     leader_traffic  the part of that for which it is the preferred leader
@@ -23,7 +23,7 @@ class Weight(NamedTuple):
 
 
 class Balance(NamedTuple):
-    """A layout with the weight of each live broker. Its skew is None if no broker takes part in a balance."""
+    """A layout with the load of each live broker. `skew` is None if no broker takes part in balancing."""
 
     layout: ReplicaLayout
     weights: Mapping[int, Weight]
@@ -36,7 +36,10 @@ class Comparison(NamedTuple):
 
 
 def compare(layout: ReplicaLayout, new_layout: ReplicaLayout) -> Comparison:
-    """A broker that the plan empties has no share in the balance afterwards."""
+    """Compare the balance of a layout before and after a plan.
+
+    A broker that the plan empties is left out afterwards.
+    """
     before = Balance(layout, broker_weights(layout), _skew(layout))
     if new_layout is layout:
         return Comparison(before, before)
@@ -52,9 +55,9 @@ def _skew(layout: ReplicaLayout) -> Skew | None:
 
 def broker_weights(layout: ReplicaLayout) -> dict[int, Weight]:
     sizes, rates, led_rates = (defaultdict[int, list[int | None]](list) for _ in range(3))
-    for key, replicas in layout.partitions.items():
-        size = layout.sizes.get(key)
-        rate = layout.rates.get(key)
+    for partition, replicas in layout.partitions.items():
+        size = layout.sizes.get(partition)
+        rate = layout.rates.get(partition)
         for broker in replicas:
             sizes[broker].append(size)
             rates[broker].append(rate)
@@ -78,6 +81,6 @@ def _sum(amounts: list[int | None]) -> int | None:
 
 
 def total_weight(weights: Iterable[Weight]) -> Weight:
-    """What one or more brokers carry together."""
+    """Return the combined load of one or more brokers."""
     replicas, leaders, *amounts = zip(*weights, strict=True)
     return Weight(sum(replicas), sum(leaders), *(None if None in column else sum(column) for column in amounts))

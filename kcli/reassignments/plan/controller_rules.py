@@ -1,6 +1,6 @@
 """Which reassignments the controller of a Kafka release accepts, and which replicas it waits for before it ends one.
 
-The planners and the commands that run a plan ask the same function, so a plan that was just made can be applied.
+The planners and the commands that run a plan call the same function, so a plan that was just made can be applied.
 
 Source: KafkaController (ZooKeeper); ReplicationControlManager and PartitionReassignmentReplicas (KRaft).
 """
@@ -16,7 +16,7 @@ class Controller(NamedTuple):
     """The release of a controller, and what it knows about the brokers.
 
     cordoned      the brokers that have cordoned all their log directories
-    unregistered  the brokers that are known to have no registration; a broker that is only down keeps its own
+    unregistered  the brokers that are known to have no registration; a broker that is only down stays registered
     """
 
     release: Release
@@ -41,7 +41,7 @@ class Obstacle(NamedTuple):
 
 
 def release_of(*, finalized_level: int, highest_level: int) -> Release:
-    """The release of a node with these levels of metadata.version. A cluster with ZooKeeper has finalized none."""
+    """Return the release of a node with these metadata.version levels. A ZooKeeper cluster has no finalized level."""
     if not finalized_level:
         return Release.ZOOKEEPER
     if highest_level >= FIRST_LEVEL_OF_4_4:
@@ -54,7 +54,7 @@ def controller_of(layout: ReplicaLayout) -> Controller:
 
 
 def find_obstacle(controller: Controller, replicas: Sequence[int], target: Sequence[int]) -> Obstacle | None:
-    """Why a partition cannot go from `replicas` to `target` now; None if it can. A rejection is reported first.
+    """Return why a partition cannot be reassigned from `replicas` to `target` now, or None. Rejections come first.
 
     replicas  the replicas before the reassignment, without those that are being added
     """
@@ -73,7 +73,7 @@ def find_obstacle(controller: Controller, replicas: Sequence[int], target: Seque
 
 
 def awaited_replicas(release: Release, replicas: Sequence[int], target: Sequence[int]) -> list[int]:
-    """The replicas that must be in sync before a reassignment ends. A new order of the same replicas waits for none."""
+    """Return the replicas that must be in sync before a reassignment completes; none if only their order changes."""
     if {*target} == {*replicas}:
         return []
     if release in (Release.KRAFT_4_3, Release.KRAFT_4_4) and len(target) >= len(replicas):

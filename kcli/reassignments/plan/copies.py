@@ -1,9 +1,8 @@
-"""What copying a partition demands of the brokers while producers write to it: which copies fit together, and how long
-they take.
+"""The load of copying partitions while producers write to them: which copies fit together, and how long they take.
 
-A throttle limits what a broker sends and what it receives, each by itself. A new replica needs all that is written
+A throttle limits what a broker sends and what it receives, separately. A new replica needs all that is written
 meanwhile, so only the rest of the throttle shortens the distance to its leader. Apache Kafka also counts what the
-leader of a throttled partition sends to its followers in sync; kcli's brokers do not. Limits and advice allow for that
+leader of a throttled partition sends to its in-sync followers; kcli's brokers do not. Limits and advice allow for that
 traffic. Durations leave it out, so they are a minimum.
 
 Source: KIP-73; "Limiting Bandwidth Usage during Data Migration" in Kafka's operations guide.
@@ -24,18 +23,18 @@ SMALL_BYTES = 1_000_000
 # The share of a throttle that writes may take up before further partitions have to wait.
 MAX_WRITE_SHARE = 0.5
 SHORT_COPY_S = 60
-# Nobody means a throttle below this many bytes per second.
+# A throttle below this many bytes per second is almost certainly a mistake.
 TINY_THROTTLE = 10_000
 MAX_NAMED = 5
 
-# A broker, and one of the three ways that its throttle limits: out, in, and between its own log directories.
+# A broker and one of its three throttled directions: out, in, and between its own log directories.
 Link = tuple[int, Literal["sends", "receives", "relocates"]]
 
 
 class Copy(NamedTuple):
     """The copying of one partition from its leader to its new replicas, and between the log directories of brokers.
 
-    leader      None if the partition has none
+    leader      the partition's leader; None if it has none
     followers   the number of its present followers
     size        bytes of the leader's replica; 0 if unknown
     write_rate  bytes per second; 0 if unknown
@@ -72,7 +71,7 @@ class Copy(NamedTuple):
         }
 
     def size_at_end(self, throttle: int | None, moves_per_broker: int) -> int:
-        """The bytes of a new replica when it has caught up, if it shares the throttle with as many copies as it may."""
+        """Return a new replica's size once it has caught up, if it shares the throttle with the most copies allowed."""
         if not throttle or self.is_endless(throttle):
             return self.size
         is_alone = self.write_rate > MAX_WRITE_SHARE * throttle
@@ -93,9 +92,9 @@ def busiest_writes(copies: Iterable[Copy]) -> int:
 
 
 class BrokerSlots:
-    """The copies that run together, and whether their brokers have room for one more.
+    """Tracks the copies that run together, and whether their brokers have room for another.
 
-    A copy that has to wait for its share of a throttle keeps later ones from that link, so that they cannot starve it.
+    A copy that has to wait for its share of a throttle reserves that link, so that later copies cannot starve it.
     """
 
     def __init__(self, moves_per_broker: int, throttle: int | None) -> None:
@@ -133,7 +132,7 @@ def _busy_brokers(copy: Copy) -> set[int]:
 
 
 def copy_seconds(copies: Iterable[Copy], throttle: int, moves_per_broker: int = MOVES_PER_BROKER) -> int | None:
-    """How long the busiest link needs for these copies, in this order; None if they can never end."""
+    """Return the seconds that the busiest link needs for these copies, in this order; None if they can never finish."""
     copies_by_link = defaultdict[Link, list[Copy]](list)
     for copy in copies:
         if copy.is_endless(throttle):
@@ -153,7 +152,7 @@ def copy_seconds(copies: Iterable[Copy], throttle: int, moves_per_broker: int = 
 
 
 def _groups(link: Link, copies: Iterable[Copy], throttle: int, moves_per_broker: int) -> Iterator[list[Copy]]:
-    """The copies of a link in the groups that share its throttle."""
+    """Split the copies of a link into successive groups that share its throttle."""
     group = list[Copy]()
     writes = 0
     for copy in copies:
@@ -188,7 +187,10 @@ def throttle_warnings(copies: Collection[Copy], throttle: int) -> Iterator[str]:
 
 
 def duration_notice(copies: Iterable[Copy], throttle: int, moves_per_broker: int) -> str | None:
-    """How long a throttle makes these copies take, unless that is short. A tiny one may be meant in another unit."""
+    """Return a notice of how long the copies take at this throttle, unless that is short.
+
+    For a tiny throttle, the notice warns that another unit may have been meant.
+    """
     seconds = copy_seconds(copies, throttle, moves_per_broker)
     if seconds is None or seconds < SHORT_COPY_S:
         return None

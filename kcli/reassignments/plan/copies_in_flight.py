@@ -1,4 +1,4 @@
-"""The room that the moves in progress will still take on their disks, whoever has started them."""
+"""The disk space that the reassignments in progress will still need, no matter which client started them."""
 
 from collections import Counter, defaultdict
 from collections.abc import Collection, Mapping
@@ -11,11 +11,11 @@ from kcli.reassignments.plan.observation import Observation
 
 
 class CopiesInFlight(NamedTuple):
-    """The copies on a cluster's disks.
+    """The replica copies in progress on a cluster's disks.
 
     spaces   the space of each directory when its copies are complete
     lacking  the bytes that each copy in a directory still lacks
-    unseen   the same for the new replicas that their broker has not created yet, in each directory that it may choose
+    unseen   the bytes of new replicas that their broker has not created yet, in each directory that it may choose
     """
 
     spaces: Mapping[Directory, DiskSpace]
@@ -30,26 +30,26 @@ class CopiesInFlight(NamedTuple):
         }
 
     def overflowing(self, own: Collection[TopicPartition], max_disk: float) -> dict[TopicPartition, FullDisk]:
-        """The moves among `own` to cancel so that the others fit. Those that lack the most are chosen first."""
+        """Return the moves among `own` to cancel so that the rest fit on disk, those with the most bytes left first."""
         moves = {}
         for directory in self.lacking.keys() & self.spaces.keys():
             space = self.spaces[directory]
             lacking = self.lacking[directory]
             excess = -space.room(max_disk)
-            for key in sorted(lacking, key=lambda key: (-lacking[key], key)):
-                if excess > 0 and lacking[key] and key in own:
-                    moves[key] = FullDisk(directory, space.capacity, space.used)
-                    excess -= lacking[key]
+            for partition in sorted(lacking, key=lambda partition: (-lacking[partition], partition)):
+                if excess > 0 and lacking[partition] and partition in own:
+                    moves[partition] = FullDisk(directory, space.capacity, space.used)
+                    excess -= lacking[partition]
         return moves
 
 
 def partition_sizes(cluster: Observation) -> dict[TopicPartition, int]:
-    """The bytes of each partition's largest replica, apart from those that are still being copied."""
+    """Return the bytes of each partition's largest replica, ignoring replicas that are still being copied."""
     sizes = dict[TopicPartition, int]()
     for replica, (_, size) in replica_places(cluster.log_dirs).items():
-        key = replica.key
-        if key not in cluster.moves or replica.broker not in cluster.moves[key].adding:
-            sizes[key] = max(size, sizes.get(key, 0))
+        partition = replica.key
+        if partition not in cluster.moves or replica.broker not in cluster.moves[partition].adding:
+            sizes[partition] = max(size, sizes.get(partition, 0))
     return sizes
 
 
@@ -57,13 +57,15 @@ def copies_in_flight(cluster: Observation, sizes: Mapping[TopicPartition, int]) 
     places = replica_places(cluster.log_dirs)
     lacking = defaultdict[Directory, dict[TopicPartition, int]](dict)
     unseen = Counter[Directory]()
-    for key, move in cluster.moves.items():
+    for partition, move in cluster.moves.items():
         for broker in move.adding:
-            if ReplicaKey(*key, broker) in places:
-                path, copied = places[ReplicaKey(*key, broker)]
-                lacking[broker, path][key] = max(0, sizes.get(key, 0) - copied)
+            if ReplicaKey(*partition, broker) in places:
+                path, copied = places[ReplicaKey(*partition, broker)]
+                lacking[broker, path][partition] = max(0, sizes.get(partition, 0) - copied)
             else:
-                unseen.update({(broker, path): sizes.get(key, 0) for path in open_paths(cluster.log_dirs, broker)})
+                unseen.update(
+                    {(broker, path): sizes.get(partition, 0) for path in open_paths(cluster.log_dirs, broker)}
+                )
     for replica, (path, copied) in replica_places(cluster.log_dirs, future=True).items():
         lacking[replica.broker, path][replica.key] = max(0, sizes.get(replica.key, 0) - copied)
     spaces = {

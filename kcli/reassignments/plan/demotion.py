@@ -11,25 +11,25 @@ from kcli.reassignments.plan.controller_rules import controller_of, find_obstacl
 
 
 def demote(layout: ReplicaLayout, demoted: Set[int]) -> Moves:
-    """Put these brokers last in every partition, so that they neither lead nor take over from a leader that fails.
+    """Put these brokers last in every partition, so that they neither lead nor take over from a failed leader.
 
-    The busiest partitions choose their leaders first: the replica in sync whose broker leads least.
+    The busiest partitions get their new leaders first: the in-sync replica whose broker has the least leader load.
     """
     _check_brokers(layout, demoted)
     traffic = Counter[int]()
     counts = Counter[int]()
-    for key, replicas in layout.partitions.items():
+    for partition, replicas in layout.partitions.items():
         for leader in replicas[:1]:
-            traffic[leader] += layout.rates.get(key, 0)
+            traffic[leader] += layout.rates.get(partition, 0)
             counts[leader] += 1
-    affected = [key for key, replicas in layout.partitions.items() if not demoted.isdisjoint(replicas)]
+    affected = [partition for partition, replicas in layout.partitions.items() if not demoted.isdisjoint(replicas)]
     moves = Moves()
-    for key in sorted(affected, key=lambda key: (-layout.rates.get(key, 0), key)):
-        if _obstacle(layout, key, demoted):
+    for partition in sorted(affected, key=lambda partition: (-layout.rates.get(partition, 0), partition)):
+        if _obstacle(layout, partition, demoted):
             continue
-        replicas = layout.partitions[key]
-        rate = layout.rates.get(key, 0)
-        candidates = _successors(layout, key, demoted)
+        replicas = layout.partitions[partition]
+        rate = layout.rates.get(partition, 0)
+        candidates = _successors(layout, partition, demoted)
         leader = replicas[0]
         if leader not in candidates:
             leader = min(candidates, key=lambda broker: (traffic[broker] if rate else 0, counts[broker]))
@@ -38,18 +38,18 @@ def demote(layout: ReplicaLayout, demoted: Set[int]) -> Moves:
         ranks = {broker: (broker != leader, broker in demoted, broker in layout.policy.demoted) for broker in replicas}
         reordered = tuple(sorted(replicas, key=ranks.__getitem__))
         if reordered != replicas:
-            moves[key] = reordered
+            moves[partition] = reordered
     return moves
 
 
 def remaining_leaderships(before: ReplicaLayout, after: ReplicaLayout, demoted: Set[int]) -> Iterator[str]:
     """A sentence for each reason why these brokers, or those that were demoted earlier, lead after the plan."""
     names = defaultdict[str, list[str]](list)
-    for key, replicas in sorted(after.partitions.items()):
-        name = str(key)
-        if not demoted.isdisjoint(replicas[:1]) and (obstacle := _obstacle(after, key, demoted)):
+    for partition, replicas in sorted(after.partitions.items()):
+        name = str(partition)
+        if not demoted.isdisjoint(replicas[:1]) and (obstacle := _obstacle(after, partition, demoted)):
             names[f"The leader cannot change, because {obstacle}"].append(name)
-        elif replicas[:1] != before.partitions[key][:1] and replicas[0] in after.policy.demoted:
+        elif replicas[:1] != before.partitions[partition][:1] and replicas[0] in after.policy.demoted:
             names[
                 f"Broker {replicas[0]} is demoted but becomes the leader again, because no other replica is in sync"
             ].append(name)
@@ -58,13 +58,19 @@ def remaining_leaderships(before: ReplicaLayout, after: ReplicaLayout, demoted: 
 
 
 def with_original_orders(demotions: Iterable[RecordedReassignment]) -> list[RecordedReassignment]:
-    """If a demotion began with the order that an earlier one had left, its `former` becomes the order before both."""
+    """Return the demotion entries with each previous replica order traced back through earlier demotions to the
+    original.
+    """
     originals = dict[tuple[TopicPartition, Replicas], Replicas]()
     entries = []
     for entry in demotions:
-        former = {row.key: originals.get((row.key, row.replicas), row.replicas) for row in entry.former}
-        originals |= {(row.key, row.replicas): former[row.key] for row in entry.plan if row.key in former}
-        entries.append(entry._replace(former=tuple(row._replace(replicas=former[row.key]) for row in entry.former)))
+        former = {target.key: originals.get((target.key, target.replicas), target.replicas) for target in entry.former}
+        originals |= {
+            (target.key, target.replicas): former[target.key] for target in entry.plan if target.key in former
+        }
+        entries.append(
+            entry._replace(former=tuple(target._replace(replicas=former[target.key]) for target in entry.former))
+        )
     return entries
 
 
@@ -78,10 +84,10 @@ def restore_orders(layout: ReplicaLayout, demotions: Mapping[int, Sequence[Recor
         if not entries and all(replicas[:1] != (broker,) for replicas in layout.partitions.values()):
             message = f"Broker {broker} was not demoted from this machine"
             raise Failure(message, "To give it leaders:", command=("reassign", "balance", "--leaders-only"))
-        for row in (row for entry in entries for row in entry.former):
-            if broker in row.replicas and broker in layout.partitions.get(row.key, ()):
-                position = row.replicas.index(broker)
-                positions[row.key][broker] = min(position, positions[row.key].get(broker, position))
+        for target in (target for entry in entries for target in entry.former):
+            if broker in target.replicas and broker in layout.partitions.get(target.key, ()):
+                position = target.replicas.index(broker)
+                positions[target.key][broker] = min(position, positions[target.key].get(broker, position))
     if moving := sorted(layout.moving & positions.keys()):
         message = f"The order of replicas cannot change while they are being reassigned: {few_of([*map(str, moving)])}"
         raise Failure(message, "Repeat the command when they are done:", command=("reassign", "list", "--watch"))
@@ -104,23 +110,28 @@ def _check_brokers(layout: ReplicaLayout, demoted: Set[int]) -> None:
         raise Failure("No broker would be left to lead", "Demote fewer brokers at a time.")
 
 
-def _successors(layout: ReplicaLayout, key: TopicPartition, demoted: Set[int]) -> Collection[int]:
-    """The live replicas in sync; if possible not those that were demoted earlier, and the one that a rule prefers."""
-    replicas = layout.partitions[key]
-    in_sync = [broker for broker in replicas if broker in layout.isr.get(key, replicas) and broker in layout.brokers]
+def _successors(layout: ReplicaLayout, partition: TopicPartition, demoted: Set[int]) -> Collection[int]:
+    """Return the candidates for a partition's new leader: live in-sync replicas on brokers that are not being demoted.
+
+    Brokers that were demoted earlier are avoided, and a placement rule's preferred leader wins.
+    """
+    replicas = layout.partitions[partition]
+    in_sync = [
+        broker for broker in replicas if broker in layout.isr.get(partition, replicas) and broker in layout.brokers
+    ]
     candidates = [broker for broker in in_sync if broker not in demoted]
     candidates = [broker for broker in candidates if broker not in layout.policy.demoted] or candidates
-    rule = layout.policy.rules.get(key.topic)
+    rule = layout.policy.rules.get(partition.topic)
     return [broker for broker in (rule.leaders if rule else ()) if broker in candidates][:1] or candidates
 
 
-def _obstacle(layout: ReplicaLayout, key: TopicPartition, demoted: Set[int]) -> str | None:
-    """Why a partition cannot be reordered."""
-    replicas = layout.partitions[key]
-    if key in layout.moving:
+def _obstacle(layout: ReplicaLayout, partition: TopicPartition, demoted: Set[int]) -> str | None:
+    """Return why a partition's replicas cannot be reordered, or None if they can."""
+    replicas = layout.partitions[partition]
+    if partition in layout.moving:
         return "a reassignment is in progress"
     if {*replicas} <= demoted:
         return "no other broker has a replica"
     if obstacle := find_obstacle(controller_of(layout), replicas, replicas):
         return str(obstacle)
-    return None if _successors(layout, key, demoted) else "no other replica is in sync"
+    return None if _successors(layout, partition, demoted) else "no other replica is in sync"

@@ -8,7 +8,7 @@ from kcli.reassignments.model import Disk, Moves, ReplicaLayout
 from kcli.reassignments.plan.disk_order import Directory, DiskOrder, order_by_disks
 from kcli.reassignments.plan.partition_status import LogDirs
 
-# The name of the one directory of a broker of which a snapshot has only the capacity.
+# The name of a broker's single directory when a snapshot has only the broker's capacity.
 UNNAMED_DISK = "the disk"
 
 
@@ -35,7 +35,7 @@ def broker_disks(log_dirs: LogDirs) -> dict[int, Disk]:
 def planned_log_dirs(layout: ReplicaLayout) -> dict[int, tuple[LogDirectory, ...]]:
     """The online directories of the brokers whose disks are known.
 
-    A broker with one directory is described by `layout.disks`, and so is one whose directories have no sizes.
+    A broker with one directory, or whose directories have no sizes, is described by `layout.disks`.
     """
     log_dirs = {}
     for broker, disk in layout.disks.items():
@@ -50,7 +50,7 @@ def planned_log_dirs(layout: ReplicaLayout) -> dict[int, tuple[LogDirectory, ...
 
 def order_moves(layout: ReplicaLayout, moves: Moves) -> DiskOrder:
     """The moves in a safe order. Each new replica with data gets a directory, if its broker has several."""
-    targets = [TargetReplicas(*key, replicas, (ANY,) * len(replicas)) for key, replicas in moves.items()]
+    targets = [TargetReplicas(*partition, replicas, (ANY,) * len(replicas)) for partition, replicas in moves.items()]
     log_dirs = planned_log_dirs(layout)
     return order_by_disks(targets, layout.partitions, layout.sizes, log_dirs, layout.policy.max_disk, name_all=True)
 
@@ -74,9 +74,9 @@ def layout_after(layout: ReplicaLayout, order: DiskOrder) -> ReplicaLayout:
 
     def changed(broker: int, directory: LogDirectory) -> LogDirectory:
         staying = [
-            row
-            for row in directory.replicas
-            if broker in moves.get(TopicPartition(row.topic, row.partition), (broker,))
+            replica
+            for replica in directory.replicas
+            if broker in moves.get(TopicPartition(replica.topic, replica.partition), (broker,))
         ]
         place = (broker, directory.path)
         free = directory.usable_bytes - directory_growth[place]

@@ -1,11 +1,11 @@
-"""An order of moves in which no log directory passes its limit, not even for a moment.
+"""An order of moves in which no log directory exceeds its limit, not even for a moment.
 
-A move needs room for its new replicas from its start, and frees the room of the old ones only after its end. A
-directory is *tight* if it cannot take all that is to arrive there before something has left. Without tight
-directories every order is safe. Otherwise moves that make room in them go first, and those that only fill them go last.
+A move needs room for its new replicas from its start, and frees the room of the old replicas only after its end. A
+directory is *tight* if it cannot take all that is to arrive there before something has left. Without tight directories
+every order is safe. Otherwise moves that make room in them go first, and moves that only fill them go last.
 
 Moves from one tight directory to another can block each other. Finding an order for them is NP-hard, so a limited
-number of orders is tried, and a rare plan is rejected although it has one.
+number of orders is tried, and in rare cases a plan is rejected although a safe order exists.
 """
 
 from collections import Counter, defaultdict
@@ -19,7 +19,7 @@ from kcli.reassignments.model import MAX_DISK, Replicas
 from kcli.reassignments.plan.partition_status import LogDirs
 from kcli.text.units import format_size
 
-# The moves in all further orders that are tried, together. This limits the search to about a tenth of a second.
+# The total number of moves in all additional orders that are tried. This limits the search to about 0.1 s.
 SEARCH_MOVES = 10_000
 
 Directory = tuple[int, str]  # a broker, and the path of one of its log directories
@@ -45,7 +45,7 @@ class DiskUse(NamedTuple):
 
 
 class FullDisk(NamedTuple):
-    """A directory that is in the way of a move. `needed` is what it would hold with the new replica."""
+    """A log directory that is too full for a move. `needed` is the bytes that it would hold with the new replica."""
 
     directory: Directory
     capacity: int
@@ -58,7 +58,7 @@ class FullDisk(NamedTuple):
 
 
 class DiskOrder(NamedTuple):
-    """The moves that can be made one after the other, and for each of the others the directory that is in its way."""
+    """The moves in a safe order, and for each blocked move the directory that is too full."""
 
     uses: tuple[DiskUse, ...]
     blocked: Mapping[TopicPartition, FullDisk]
@@ -71,9 +71,9 @@ class DiskOrder(NamedTuple):
         """Raise Failure if a move is blocked, with the directory that lacks the most room."""
         if not self.blocked:
             return
-        key, disk = max(self.blocked.items(), key=lambda row: row[1].needed / row[1].capacity)
+        partition, disk = max(self.blocked.items(), key=lambda item: item[1].needed / item[1].capacity)
         raise Failure(
-            f"The plan has no safe order: with {key}, {disk.describe(max_disk)}",
+            f"The plan has no safe order: with {partition}, {disk.describe(max_disk)}",
             "Nothing was moved. Free up space on that disk, change the plan, or raise --max-disk.",
         )
 
@@ -87,11 +87,11 @@ def order_by_disks(
     *,
     name_all: bool = False,
 ) -> DiskOrder:
-    """Order the moves from `replicas` to `targets`, and name log directories where the broker's choice is unsafe.
+    """Order the moves from `replicas` to `targets`, and specify log directories where the broker's choice is unsafe.
 
-    A partition of unknown size, and a directory of unknown capacity, are never in the way.
+    A partition of unknown size, and a directory of unknown capacity, never block a move.
 
-    name_all  also name directories where every choice is safe, so that they fill evenly
+    name_all  also specify directories where every choice is safe, so that they fill evenly
     """
     spaces = disk_spaces(log_dirs)
     named_targets = choose_directories(targets, replicas, sizes, log_dirs, spaces, max_disk, name_all=name_all)
@@ -99,7 +99,7 @@ def order_by_disks(
 
 
 def is_disk(directory: LogDirectory) -> bool:
-    """Redpanda lists its tiered partitions once more, in a directory remote://BUCKET."""
+    """Return whether a log directory is a local disk. Redpanda also lists tiered partitions under remote://BUCKET."""
     return "://" not in directory.path
 
 
@@ -147,7 +147,7 @@ def choose_directories(
     *,
     name_all: bool = False,
 ) -> list[TargetReplicas]:
-    """Name the directories of new replicas on brokers where one directory could not take them all.
+    """Choose the log directories of new replicas on brokers where one directory could not take them all.
 
     A broker chooses the directory with the fewest partitions, however full it is. Here the largest replica goes first,
     each to the directory that will have the most room.
@@ -166,18 +166,20 @@ def choose_directories(
             if path == ANY and broker not in replicas[use.target.key] and len(choices.get(broker, ())) > 1:
                 unplaced[broker].append(use.target.key)
     chosen = defaultdict[TopicPartition, dict[int, str]](dict)
-    for broker, keys in unplaced.items():
+    for broker, partitions in unplaced.items():
         directories = [(broker, path) for path in choices[broker]]
-        if not name_all and sum(sizes.get(key, 0) for key in keys) <= min(room[directory] for directory in directories):
+        if not name_all and sum(sizes.get(partition, 0) for partition in partitions) <= min(
+            room[directory] for directory in directories
+        ):
             continue
         # Empty replicas would all go to the same directory, and grow there. The broker spreads them.
-        for key in sorted(filter(sizes.get, keys), key=lambda key: -sizes[key]):
-            size = sizes[key]
+        for partition in sorted(filter(sizes.get, partitions), key=lambda partition: -sizes[partition]):
+            size = sizes[partition]
             # Room that is there now is better than room that another move has to make.
             roomy = [directory for directory in directories if room[directory] >= size]
             best = max(roomy or directories, key=lambda directory: room[directory] + freed[directory])
             room[best] -= size
-            chosen[key][broker] = best[1]
+            chosen[partition][broker] = best[1]
     return [
         target._replace(log_dirs=tuple((_paths(target) | chosen[target.key]).values()))
         if target.key in chosen
@@ -192,25 +194,27 @@ def disk_uses(
     sizes: Mapping[TopicPartition, int],
     log_dirs: LogDirs,
 ) -> list[DiskUse]:
-    """What each move needs and frees. A new replica is left out if its broker may choose among directories."""
+    """Return the disk space that each move needs and frees, omitting new replicas whose broker may choose a
+    directory.
+    """
     places = replica_places(log_dirs)
     only_open = {broker: choices[0] for broker in log_dirs if len(choices := open_paths(log_dirs, broker)) == 1}
     # A snapshot need not say where the replicas of a broker with one directory are.
     only_disk = {broker: disks[0].path for broker in log_dirs if len(disks := _online_disks(log_dirs, broker)) == 1}
     uses = []
     for target in targets:
-        key = target.key
+        partition = target.key
         paths = _paths(target)
-        size = sizes.get(key, 0)
+        size = sizes.get(partition, 0)
         arrivals = dict[Directory, int]()
         departures = dict[Directory, int]()
-        for broker in replicas[key]:
-            path, stored_size = places.get(ReplicaKey(*key, broker), (only_disk.get(broker, ANY), size))
+        for broker in replicas[partition]:
+            path, stored_size = places.get(ReplicaKey(*partition, broker), (only_disk.get(broker, ANY), size))
             if path != ANY and paths.get(broker) not in (ANY, path):
                 departures[broker, path] = stored_size
                 if broker in paths and size:
                     arrivals[broker, paths[broker]] = size
-        for broker in paths.keys() - {*replicas[key]}:
+        for broker in paths.keys() - {*replicas[partition]}:
             path = only_open.get(broker, ANY) if paths[broker] == ANY else paths[broker]
             if path != ANY and size:
                 arrivals[broker, path] = size
@@ -219,7 +223,7 @@ def disk_uses(
 
 
 def safe_order(uses: Sequence[DiskUse], spaces: Mapping[Directory, DiskSpace], max_disk: float) -> DiskOrder:
-    """Order moves so that each fits when those before it have ended. Apart from that, they keep their order."""
+    """Order moves so that each fits once the earlier moves have finished. Otherwise they keep their order."""
     room = {directory: space.room(max_disk) for directory, space in spaces.items()}
     order, waiting = _harmless_moves(uses, room)
     tight = _tight_directories(waiting, room)
@@ -241,7 +245,7 @@ def safe_order(uses: Sequence[DiskUse], spaces: Mapping[Directory, DiskSpace], m
 def overfilled_at_once(
     uses: Iterable[DiskUse], spaces: Mapping[Directory, DiskSpace], max_disk: float
 ) -> list[FullDisk]:
-    """The directories that pass the limit if all moves begin together, and those to them end first."""
+    """Return the directories that exceed the limit if all moves start together, and incoming moves finish first."""
     incoming = _incoming(uses)
     return [
         FullDisk(directory, spaces[directory].capacity, spaces[directory].used + incoming[directory])
@@ -253,7 +257,7 @@ def overfilled_at_once(
 def startable_moves(
     order: Iterable[DiskUse], spaces: Mapping[Directory, DiskSpace], max_disk: float
 ) -> list[TargetReplicas]:
-    """The moves of a safe order that may begin now, together: they take no room that an earlier one needs."""
+    """Return the moves of a safe order that may start now, together, without taking room that an earlier move needs."""
     room = {directory: space.room(max_disk) for directory, space in spaces.items()}
     startable = []
     for use in order:
@@ -276,7 +280,7 @@ def _tight_directories(uses: Iterable[DiskUse], room: Mapping[Directory, int]) -
 
 
 def _harmless_moves(uses: Sequence[DiskUse], room: dict[Directory, int]) -> tuple[list[DiskUse], list[DiskUse]]:
-    """Make the moves to directories that are not tight, which may relieve others. Returns them, and the rest."""
+    """Schedule the moves into directories that are not tight, updating `room`. Return these moves, and the rest."""
     order = list[DiskUse]()
     waiting = [*uses]
     while True:
@@ -287,18 +291,18 @@ def _harmless_moves(uses: Sequence[DiskUse], room: dict[Directory, int]) -> tupl
         waiting = [use for use in waiting if not tight.isdisjoint(use.arrivals)]
         order += sorted(harmless, key=lambda use: tight.isdisjoint(use.departures))
         for use in harmless:
-            _make(use, room)
+            _apply_use(use, room)
 
 
 def _best_attempt(uses: Sequence[DiskUse], room: dict[Directory, int]) -> list[DiskUse]:
-    """Make as many moves as possible of those between tight directories."""
+    """Schedule as many moves between tight directories as possible, updating `room`, and return them in order."""
     best = list[DiskUse]()
     for attempt in _attempts(uses, room):
         best = max(best, _fitting_moves(attempt, dict(room)), key=len)
         if len(best) == len(uses):
             break
     for use in best:
-        _make(use, room)
+        _apply_use(use, room)
     return best
 
 
@@ -306,24 +310,24 @@ def _attempts(uses: Sequence[DiskUse], room: Mapping[Directory, int]) -> Iterato
     yield uses
     room_at_end = dict(room)
     for use in uses:
-        _make(use, room_at_end)
+        _apply_use(use, room_at_end)
     if any(room_at_end.get(directory, 0) < 0 for use in uses for directory in use.arrivals):
         return
     yield sorted(uses, key=lambda use: -max(use.arrivals.values()))
     for attempt in range(min(SEARCH_MOVES // len(uses), len(uses) ** 3)):
-        # The hash of numbers is the same in every process, so this shuffles without chance.
+        # The hash of numbers is the same in every process, so this shuffle is deterministic.
         ranks = [hash((attempt, index, attempt * index)) for index in range(len(uses))]
         yield [uses[index] for index in sorted(range(len(uses)), key=ranks.__getitem__)]
 
 
 def _fitting_moves(uses: Sequence[DiskUse], room: dict[Directory, int]) -> list[DiskUse]:
-    """Make each move that fits, and go through the rest again until none does."""
+    """Schedule each move that fits, updating `room`, and repeat with the rest until none fits. Return them in order."""
     order = list[DiskUse]()
     while True:
         waiting = []
         for use in uses:
             if _fits(use, room):
-                _make(use, room)
+                _apply_use(use, room)
                 order.append(use)
             else:
                 waiting.append(use)
@@ -336,7 +340,7 @@ def _fits(use: DiskUse, room: Mapping[Directory, int]) -> bool:
     return all(size <= room.get(directory, size) for directory, size in use.arrivals.items())
 
 
-def _make(use: DiskUse, room: dict[Directory, int]) -> None:
+def _apply_use(use: DiskUse, room: dict[Directory, int]) -> None:
     _add(room, use.arrivals, -1)
     _add(room, use.departures, 1)
 

@@ -1,4 +1,4 @@
-"""Plans that move replicas between the log directories of their brokers: empty some of them, or even them out."""
+"""Plans that move replicas between the log directories of a broker, to empty directories or to balance them."""
 
 import math
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -14,7 +14,7 @@ from kcli.reassignments.plan.disk_order import disk_spaces
 from kcli.text.units import format_size
 
 DEFAULT_POLICY = Policy()
-# A balance continues to this part of the tolerance, so that the next one finds nothing to do.
+# Balancing continues down to this fraction of the tolerance, so that the next run finds nothing to do.
 _AIM = 0.5
 
 
@@ -37,12 +37,16 @@ class _Disks:
             message = f"Replicas are moving between the directories of broker {broker}"
             raise Failure(message, "Wait for them to finish. To list them:", command=("log-dirs",))
         self.broker = broker
-        self.replicas = {row.path: _sizes(row) for row in online}
+        self.replicas = {directory.path: _sizes(directory) for directory in online}
         self.used = {path: sum(sizes.values()) for path, sizes in self.replicas.items()}
-        self._origins = {key: path for path, sizes in self.replicas.items() for key in sizes}
-        open_directories = [row for row in online if not row.is_cordoned and row.path not in closed]
-        are_measured = all(row.total_bytes > 0 and row.usable_bytes >= 0 for row in open_directories)
-        self.capacities = {row.path: row.total_bytes if are_measured else 1 for row in open_directories}
+        self._origins = {partition: path for path, sizes in self.replicas.items() for partition in sizes}
+        open_directories = [
+            directory for directory in online if not directory.is_cordoned and directory.path not in closed
+        ]
+        are_measured = all(directory.total_bytes > 0 and directory.usable_bytes >= 0 for directory in open_directories)
+        self.capacities = {
+            directory.path: directory.total_bytes if are_measured else 1 for directory in open_directories
+        }
         spaces = disk_spaces({broker: tuple(open_directories)})
         self._limits = {path: self.used[path] + space.room(max_disk) for (_, path), space in spaces.items()}
 
@@ -53,7 +57,7 @@ class _Disks:
         return sorted(map(self.fill, self.capacities), reverse=True)
 
     def overloaded(self, tolerance: float) -> list[str]:
-        """The open directories that hold more than their shares and the tolerance, the fullest first."""
+        """Return the open directories that exceed their shares by more than the tolerance, the fullest first."""
         level = sum(self.used[path] for path in self.capacities) / max(1, sum(self.capacities.values()))
         shares = {path: level * capacity for path, capacity in self.capacities.items()}
         paths = [
@@ -62,23 +66,23 @@ class _Disks:
         return sorted(paths, key=self.fill, reverse=True)
 
     def emptiest(self, size: int) -> str | None:
-        """The open directory that is least full with so many more bytes; None if they fit nowhere."""
+        """Return the open directory that would be least full with `size` more bytes; None if they fit nowhere."""
         roomy = [
             path for path in self.capacities if not size or self.used[path] + size <= self._limits.get(path, math.inf)
         ]
         return min(roomy, key=lambda path: (self.fill(path, size), len(self.replicas[path])), default=None)
 
-    def move(self, key: TopicPartition, source: str, destination: str) -> None:
-        size = self.replicas[destination][key] = self.replicas[source].pop(key)
+    def move(self, partition: TopicPartition, source: str, destination: str) -> None:
+        size = self.replicas[destination][partition] = self.replicas[source].pop(partition)
         self.used[source] -= size
         self.used[destination] += size
 
     def moves(self) -> list[DiskMove]:
         moves = [
-            DiskMove(key, self.broker, self._origins[key], path, size)
+            DiskMove(partition, self.broker, self._origins[partition], path, size)
             for path, sizes in self.replicas.items()
-            for key, size in sizes.items()
-            if self._origins[key] != path
+            for partition, size in sizes.items()
+            if self._origins[partition] != path
         ]
         return sorted(moves, key=lambda move: (-move.size, move.key))
 
@@ -90,7 +94,7 @@ def _sizes(directory: LogDirectory) -> dict[TopicPartition, int]:
 def drain_directories(
     broker: int, directories: Sequence[LogDirectory], paths: Collection[str], policy: Policy = DEFAULT_POLICY
 ) -> list[DiskMove]:
-    """Move all replicas of these directories to the broker's other ones, the largest first."""
+    """Plan moving all replicas in `paths` to the broker's other directories, the largest first."""
     disks = _Disks(broker, directories, policy.max_disk, paths)
     whole_broker = ("reassign", "drain", str(broker))
     for path in paths:
@@ -104,12 +108,12 @@ def drain_directories(
     if not disks.capacities:
         message = f"Broker {broker} has no other log directory that is online and not cordoned"
         raise Failure(message, "To move its replicas to other brokers:", command=whole_broker)
-    leaving = [(size, key, path) for path in paths for key, size in disks.replicas[path].items()]
-    for size, key, path in sorted(leaving, key=lambda replica: (-replica[0], replica[1])):
+    leaving = [(size, partition, path) for path in paths for partition, size in disks.replicas[path].items()]
+    for size, partition, path in sorted(leaving, key=lambda replica: (-replica[0], replica[1])):
         if (destination := disks.emptiest(size)) is None:
-            message = f"No other log directory on broker {broker} has space for {key} ({format_size(size)})"
+            message = f"No other log directory on broker {broker} has space for {partition} ({format_size(size)})"
             raise Failure(message, "To move its replicas to other brokers:", command=whole_broker)
-        disks.move(key, path, destination)
+        disks.move(partition, path, destination)
     return disks.moves()
 
 
@@ -140,17 +144,19 @@ def balance_directories(
 
 
 def _best_step(disks: _Disks, topics: Collection[str] | None, max_bytes: float, tolerance: float) -> DiskMove | None:
-    """The move that best relieves the fullest directory. It leaves both ends less full than that was."""
+    """Return the move that best relieves the fullest directory, leaving both directories less full than that one
+    was.
+    """
     for source in disks.overloaded(tolerance):
         best_peak = disks.fill(source, -NEGLIGIBLE_BYTES)
         best_step = None
-        for key, size in disks.replicas[source].items():
-            is_allowed = size <= max_bytes and (topics is None or key.topic in topics)
+        for partition, size in disks.replicas[source].items():
+            is_allowed = size <= max_bytes and (topics is None or partition.topic in topics)
             if is_allowed and disks.fill(source, -size) < best_peak and (destination := disks.emptiest(size)):
                 peak = max(disks.fill(source, -size), disks.fill(destination, size))
                 if peak < best_peak:
                     best_peak = peak
-                    best_step = DiskMove(key, disks.broker, source, destination, size)
+                    best_step = DiskMove(partition, disks.broker, source, destination, size)
         if best_step:
             return best_step
     return None

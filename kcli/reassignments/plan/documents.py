@@ -1,4 +1,4 @@
-"""Reassignment documents and topics-to-move documents: their values, and quick checks against their schemas.
+"""Parses reassignment and topics-to-move JSON documents, and checks them quickly against their schemas.
 
 The quick checks return True only for documents that are valid. A schema takes seconds for a large document.
 """
@@ -18,7 +18,7 @@ MAX_INT = (1 << 31) - 1
 def parse_topics(document: Mapping[str, Any]) -> tuple[str, ...]:
     """The topics of a topics-to-move document. Raises Failure: a topic is repeated, or the version is not supported."""
     _check_version(document)
-    topics = tuple(row["topic"] for row in document.get("topics", ()))
+    topics = tuple(entry["topic"] for entry in document.get("topics", ()))
     refuse_duplicates("List of topics to reassign", topics)
     return topics
 
@@ -30,7 +30,7 @@ def parse_plan(document: Mapping[str, Any]) -> ReassignmentPlan:
     return ReassignmentPlan(
         parse_targets(document),
         document.get("cluster_id"),
-        {TopicPartition(row["topic"], row["partition"]): tuple(row["replicas"]) for row in former},
+        {TopicPartition(entry["topic"], entry["partition"]): tuple(entry["replicas"]) for entry in former},
         parse_cordons(document.get("cordons", {})),
         topic_ids=document.get("topic_ids", {}),
         max_disk=document.get("max_disk"),
@@ -47,19 +47,19 @@ def cordons_document(cordons: Cordons) -> dict[str, list[str]]:
 
 
 def parse_targets(document: Mapping[str, Any]) -> tuple[TargetReplicas, ...]:
-    """The partitions of a document. Raises Failure: one has not as many log directories as replicas."""
+    """Return the partitions of a document. Raises Failure if a partition's log_dirs and replicas differ in length."""
     return tuple(map(_parse_target, document.get("partitions", ())))
 
 
-def _parse_target(row: Mapping[str, Any]) -> TargetReplicas:
-    replicas = tuple(row["replicas"])
-    log_dirs = tuple(row["log_dirs"]) if "log_dirs" in row else (ANY,) * len(replicas)
+def _parse_target(entry: Mapping[str, Any]) -> TargetReplicas:
+    replicas = tuple(entry["replicas"])
+    log_dirs = tuple(entry["log_dirs"]) if "log_dirs" in entry else (ANY,) * len(replicas)
     if len(log_dirs) != len(replicas):
         raise Failure(
             f"Size of replicas list [{', '.join(map(str, replicas))}] is different from size of log dirs list "
-            f"[{', '.join(log_dirs)}] for partition {row['topic']}-{row['partition']}"
+            f"[{', '.join(log_dirs)}] for partition {entry['topic']}-{entry['partition']}"
         )
-    return TargetReplicas(row["topic"], row["partition"], replicas, log_dirs)
+    return TargetReplicas(entry["topic"], entry["partition"], replicas, log_dirs)
 
 
 def _check_version(document: Mapping[str, Any]) -> None:
@@ -81,7 +81,7 @@ def is_valid_plan(document: Any) -> bool:
         type(document) is dict
         and type(document.get("version", VERSION)) is int
         and type(document.get("cluster_id", "")) is str
-        and _are_valid_rows(document.get("partitions", []))
+        and _are_valid_partitions(document.get("partitions", []))
         and _are_valid_cordons(document.get("cordons", {}))
         and _are_broker_ids(document.get("demoted", []))
         and _has_valid_limits(document)
@@ -89,7 +89,7 @@ def is_valid_plan(document: Any) -> bool:
             "former" not in document
             or (
                 type(document["former"]) is dict
-                and _are_valid_rows(document["former"].get("partitions"))
+                and _are_valid_partitions(document["former"].get("partitions"))
                 and type(document["former"].get("version", VERSION)) is int
             )
         )
@@ -103,7 +103,8 @@ def is_valid_topics_document(document: Any) -> bool:
         and type(document.get("version", VERSION)) is int
         and type(document.get("topics")) is list
         and all(
-            type(row) is dict and type(row.get("topic")) is str and row["topic"] != "" for row in document["topics"]
+            type(entry) is dict and type(entry.get("topic")) is str and entry["topic"] != ""
+            for entry in document["topics"]
         )
     )
 
@@ -126,14 +127,14 @@ def is_valid_journal_entry(document: Any) -> bool:
         and all(map(_is_valid_claim, document.get("claims", [])))
         and all(_are_valid_cordons(document.get(field, {})) for field in ("cordons", "former_cordons"))
         and all(
-            type(part) is dict and part.get("version") == VERSION and _are_valid_rows(part.get("partitions"))
+            type(part) is dict and part.get("version") == VERSION and _are_valid_partitions(part.get("partitions"))
             for part in (document.get("plan"), document.get("former"))
         )
     )
 
 
 def _has_valid_limits(document: Mapping[str, Any]) -> bool:
-    """Check the topics and the share of the disks to which a plan is limited."""
+    """Check a plan's `topic_ids` and `max_disk` fields."""
     topic_ids = document.get("topic_ids", {})
     max_disk = document.get("max_disk")
     return (
@@ -149,12 +150,12 @@ def _are_valid_run_limits(limits: Any) -> bool:
     )
 
 
-def _is_valid_claim(row: Any) -> bool:
+def _is_valid_claim(claim: Any) -> bool:
     return (
-        type(row) is dict
-        and all(type(row.get(field)) is str for field in ("name", "config"))
-        and (row.get("kind") == "topic" or (row.get("kind") == "broker" and row["name"].isdecimal()))
-        and all(type(row.get(field)) in (str, type(None)) for field in ThrottleClaim._fields)
+        type(claim) is dict
+        and all(type(claim.get(field)) is str for field in ("name", "config"))
+        and (claim.get("kind") == "topic" or (claim.get("kind") == "broker" and claim["name"].isdecimal()))
+        and all(type(claim.get(field)) in (str, type(None)) for field in ThrottleClaim._fields)
     )
 
 
@@ -169,20 +170,20 @@ def _are_valid_cordons(cordons: Any) -> bool:
     )
 
 
-def _are_valid_rows(rows: Any) -> bool:
-    return type(rows) is list and all(map(is_valid_row, rows))
+def _are_valid_partitions(partitions: Any) -> bool:
+    return type(partitions) is list and all(map(is_valid_partition, partitions))
 
 
-def is_valid_row(row: Any) -> bool:
+def is_valid_partition(entry: Any) -> bool:
     """A quick check of a partition in a document."""
     return (
-        type(row) is dict
-        and type(row.get("topic")) is str
-        and row["topic"] != ""
-        and type(row.get("partition")) is int
-        and 0 <= row["partition"] <= MAX_INT
-        and type(row.get("replicas")) is list
-        and all(type(broker) is int and 0 <= broker <= MAX_INT for broker in row["replicas"])
-        and type(row.get("log_dirs", [])) is list
-        and all(type(path) is str and path for path in row.get("log_dirs", []))
+        type(entry) is dict
+        and type(entry.get("topic")) is str
+        and entry["topic"] != ""
+        and type(entry.get("partition")) is int
+        and 0 <= entry["partition"] <= MAX_INT
+        and type(entry.get("replicas")) is list
+        and all(type(broker) is int and 0 <= broker <= MAX_INT for broker in entry["replicas"])
+        and type(entry.get("log_dirs", [])) is list
+        and all(type(path) is str and path for path in entry.get("log_dirs", []))
     )

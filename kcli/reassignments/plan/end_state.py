@@ -11,7 +11,7 @@ Partitions = Mapping[TopicPartition, Partition]
 
 
 class EndState(NamedTuple):
-    """The purpose of a plan.
+    """What must be true of the cluster when a reassignment plan has been applied.
 
     drained  the log directories that hold no replica, by broker; ALL_LOG_DIRS for a whole broker
     demoted  the brokers that lead no partition
@@ -44,7 +44,9 @@ def remaining_replicas(drained: Cordons, partitions: Partitions, log_dirs: LogDi
 
 
 def with_wrong_leader(end_state: EndState, partitions: Partitions) -> list[TopicPartition]:
-    """The partitions that a demoted broker leads, and the `leaders` that their preferred replica does not lead."""
+    """Return the partitions led by a demoted broker, and those in `end_state.leaders` not led by their preferred
+    replica.
+    """
     return sorted(
         partition
         for partition, state in partitions.items()

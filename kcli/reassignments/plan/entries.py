@@ -24,10 +24,10 @@ def plan_of(entry: RecordedReassignment) -> ReassignmentPlan:
 
 
 def rollback_plan(entry: RecordedReassignment) -> ReassignmentPlan:
-    """The way back to the replicas before an entry."""
+    """Return the plan that restores the replica assignments from before a journal entry."""
     targets = entry.former
     if not any(target.directories for target in entry.plan):
-        # The plan named no log directories, so brokers choose them again.
+        # The plan specified no log directories, so brokers choose them again.
         targets = tuple(target._replace(log_dirs=(ANY,) * len(target.replicas)) for target in targets)
     planned = {target.key: target.replicas for target in entry.plan}
     return ReassignmentPlan(
@@ -36,25 +36,25 @@ def rollback_plan(entry: RecordedReassignment) -> ReassignmentPlan:
 
 
 def undone_by(rollback: RecordedReassignment) -> RecordedReassignment:
-    """The entry that a rollback undoes, as far as the rollback tells: for one that has been deleted."""
+    """Reconstruct from a rollback the entry that it undoes, for when that entry has been deleted."""
     return rollback._replace(id=rollback.undoes or "", plan=rollback.former, former=rollback.plan, claims={})
 
 
-def _last_about(entries: Entries, plan: ReassignmentPlan) -> RecordedReassignment | None:
-    """The last entry about a partition of the plan, or about what it cordons; None if it was rolled back or ended."""
-    keys = {target.key for target in plan.targets}
+def _last_related_entry(entries: Entries, plan: ReassignmentPlan) -> RecordedReassignment | None:
+    """Return the last entry that shares a partition or the cordons with a plan; None if it was rolled back or ended."""
+    partitions = {target.key for target in plan.targets}
     for entry in entries:
-        if any(target.key in keys for target in entry.plan) or (plan.cordons and entry.cordons == plan.cordons):
-            return None if entry.ended or any(other.undoes == entry.id for other in entries) else entry
+        if any(target.key in partitions for target in entry.plan) or (plan.cordons and entry.cordons == plan.cordons):
+            return None if entry.ended or any(later.undoes == entry.id for later in entries) else entry
     return None
 
 
 def resumed_entry(entries: Entries, plan: ReassignmentPlan, undoes: str | None) -> RecordedReassignment | None:
-    """The entry of an earlier attempt at this plan, unless another has concerned its partitions since."""
-    entry = _last_about(entries, plan)
+    """Return the entry of an earlier attempt at this plan, unless a later entry has involved its partitions."""
+    entry = _last_related_entry(entries, plan)
     if entry is None or (undoes and entry.undoes != undoes):
         return None
-    # A run may have named more log directories than its plan, and has not recorded the partitions that it skipped.
+    # A run may have specified more log directories than its plan, and has not recorded the partitions that it skipped.
     planned = {target.key: target for target in plan.targets}
     is_same = all(
         target.key in planned
@@ -66,7 +66,7 @@ def resumed_entry(entries: Entries, plan: ReassignmentPlan, undoes: str | None) 
 
 
 def with_entry(plan: ReassignmentPlan, entry: RecordedReassignment) -> ReassignmentPlan:
-    """A plan with what its first attempt has recorded."""
+    """Return the plan completed with what the journal entry of its first attempt has recorded."""
     recorded = plan_of(entry)
     return plan._replace(
         targets=_merged(plan.targets, recorded.targets),
@@ -77,15 +77,18 @@ def with_entry(plan: ReassignmentPlan, entry: RecordedReassignment) -> Reassignm
 
 
 def continued_drain(entries: Entries, plan: ReassignmentPlan) -> RecordedReassignment | None:
-    """The entry of an unfinished drain that was typed again. Its new plan has only the partitions that are left."""
-    entry = _last_about(entries, plan)
+    """Return the entry of an unfinished drain that the user has rerun.
+
+    The new plan has only the remaining partitions.
+    """
+    entry = _last_related_entry(entries, plan)
     is_same_drain = entry and plan.cordons and entry.cordons == plan.cordons and entry.outcome != "done"
     return entry if is_same_drain else None
 
 
 def is_purpose_recorded(entries: Entries, plan: ReassignmentPlan) -> bool:
-    """Whether the journal already knows what the plan drains or demotes. It is True of a plan that does neither."""
-    in_effect = [entry for entry in entries if not entry.ended and all(other.undoes != entry.id for other in entries)]
+    """Whether the journal already records the brokers that the plan drains or demotes; True if it does neither."""
+    in_effect = [entry for entry in entries if not entry.ended and all(later.undoes != entry.id for later in entries)]
     is_drained = not plan.cordons or any(entry.cordons == plan.cordons for entry in in_effect)
     return is_drained and {*plan.demoted} <= {broker for entry in in_effect for broker in entry.demoted}
 
@@ -93,7 +96,7 @@ def is_purpose_recorded(entries: Entries, plan: ReassignmentPlan) -> bool:
 def continuation(
     earlier: RecordedReassignment, entry: RecordedReassignment, *, is_same_plan: bool
 ) -> RecordedReassignment:
-    """An earlier entry that is in progress again. What it has recorded of the time before it remains."""
+    """Return the entry `earlier`, reopened for the new attempt `entry`. The original state that it recorded is kept."""
     return earlier._replace(
         outcome=None,
         plan=earlier.plan if is_same_plan else _merged(earlier.plan, entry.plan),
@@ -109,15 +112,21 @@ def continuation(
 
 
 def _merged(targets: Sequence[TargetReplicas], preferred: Sequence[TargetReplicas]) -> tuple[TargetReplicas, ...]:
-    """The partitions of both. Where they overlap, `preferred` applies."""
-    keys = {target.key for target in preferred}
-    return (*(target for target in targets if target.key not in keys), *preferred)
+    """Return the union of two lists of targets; for a partition in both, `preferred` wins."""
+    partitions = {target.key for target in preferred}
+    return (*(target for target in targets if target.key not in partitions), *preferred)
 
 
 def cordons_to_restore(entries: Entries, undone: RecordedReassignment) -> Cordons:
-    """The cordons from before kcli's own: those of this entry, and of others on the brokers that get replicas back."""
+    """Return the cordons that a rollback restores.
+
+    These are the cordons from before the undone entry, and from before other entries on the brokers that get replicas
+    back.
+    """
     planned = {target.key: target.replicas for target in undone.plan}
-    receivers = {broker for row in undone.former for broker in row.replicas if broker not in planned.get(row.key, ())}
+    receivers = {
+        broker for target in undone.former for broker in target.replicas if broker not in planned.get(target.key, ())
+    }
     rolled_back = {entry.undoes for entry in entries if entry.outcome == "done"}
     cordons = {
         broker: paths
@@ -130,26 +139,36 @@ def cordons_to_restore(entries: Entries, undone: RecordedReassignment) -> Cordon
 
 
 def former_orders(entries: Entries, present: Mapping[TopicPartition, Replicas]) -> dict[TopicPartition, Replicas]:
-    """These replicas, in the order from before the unfinished entry that is moving them, if there is one."""
-    last = {row.key: (entry, row.replicas) for entry in reversed(entries) for row in entry.former if row.key in present}
+    """Return `present`, with replicas in their original order for the partitions that an unfinished entry is moving."""
+    last = {
+        target.key: (entry, target.replicas)
+        for entry in reversed(entries)
+        for target in entry.former
+        if target.key in present
+    }
     orders = {
-        key: order for key, (entry, order) in last.items() if entry.outcome != "done" and {*order} == {*present[key]}
+        partition: order
+        for partition, (entry, order) in last.items()
+        if entry.outcome != "done" and {*order} == {*present[partition]}
     }
     return {**present, **orders}
 
 
 def orders_if_cancelled(entries: Entries) -> dict[tuple[TopicPartition, str | None], Replicas]:
-    """The replicas of the unfinished moves whose cancellation changes their order, by partition and topic id."""
+    """Return the replica order that cancelling each unfinished move would leave, where it differs from the original.
+
+    The keys are (partition, topic ID).
+    """
     last = {target.key: (entry, target) for entry in reversed(entries) for target in entry.plan}
-    former = {row.key: row.replicas for entry in reversed(entries) for row in entry.former}
+    former = {target.key: target.replicas for entry in reversed(entries) for target in entry.former}
     orders = {}
-    for key, (entry, target) in last.items():
-        before = former.get(key, ())
+    for partition, (entry, target) in last.items():
+        before = former.get(partition, ())
         if entry.outcome in (None, "interrupted") and {*target.replicas} - {*before}:
             # A moving partition lists its target first, and a cancellation only removes the new replicas.
             order = tuple(broker for broker in dict.fromkeys((*target.replicas, *before)) if broker in before)
             if order != before:
-                orders[key, (entry.topic_ids or {}).get(target.topic)] = order
+                orders[partition, (entry.topic_ids or {}).get(target.topic)] = order
     return orders
 
 

@@ -22,7 +22,9 @@ from kcli.reassignments.plan.stages import is_moving_to, missing_reason
 
 
 def can_resume(plan: ReassignmentPlan, entry: RecordedReassignment, cluster: Observation) -> bool:
-    """Whether the entry still tells where the partitions came from. Not if others have moved them since."""
+    """Whether an entry's record of the original replicas is still valid, which it is not if others have moved them
+    since.
+    """
     recorded = entries.plan_of(entry)
     replicas = _present_replicas(recorded, cluster)
     if not {target.key for target in _existing_targets(plan, cluster)} <= {target.key for target in entry.plan}:
@@ -44,10 +46,12 @@ def _present_replicas(plan: ReassignmentPlan, cluster: Observation) -> dict[Topi
 
 
 def goal_of(plan: ReassignmentPlan, cluster: Observation, *, force: bool, is_begun: bool) -> Goal:
-    """Raises Failure: others have changed partitions of the plan, or are moving them elsewhere.
+    """Return the goal of a run. Raises Failure if others have changed the plan's partitions, or are moving them
+    elsewhere.
 
     force     take those partitions over
-    is_begun  the plan resumes or undoes an entry. Then such partitions fail alone, unless there are no others to move
+    is_begun  the plan resumes or undoes an entry. Then such partitions fail individually, unless no others are left to
+              move
     """
     replicas = _present_replicas(plan, cluster)
     targets = _existing_targets(plan, cluster)
@@ -63,17 +67,24 @@ def goal_of(plan: ReassignmentPlan, cluster: Observation, *, force: bool, is_beg
         if target.key in elsewhere and elsewhere[target.key] not in (target.replicas, plan.former.get(target.key))
     ]
     changed = checks.changed_partitions(plan, replicas)
-    foreign = set() if force else {key for key, _, _ in (*conflicts, *changed)}
-    unfinished = {row.key for row in targets if row.key in cluster.moves or replicas[row.key] != row.replicas}
+    foreign = set() if force else {partition for partition, _, _ in (*conflicts, *changed)}
+    unfinished = {
+        target.key for target in targets if target.key in cluster.moves or replicas[target.key] != target.replicas
+    }
     if foreign and not (is_begun and unfinished - foreign):
         raise checks.stale_plan(changed) if changed else checks.conflicting_plan(sorted(conflicts))
-    to_cancel = {key: destination for key, destination in elsewhere.items() if key not in foreign}
+    to_cancel = {partition: destination for partition, destination in elsewhere.items() if partition not in foreign}
     if force or is_begun:
-        to_cancel |= {key: replicas[key] for key in _relocating_elsewhere(targets, cluster) - to_cancel.keys()}
-    origins = {key: plan.former.get(key, ()) if key in foreign else replicas[key] for key in replicas}
+        to_cancel |= {
+            partition: replicas[partition] for partition in _relocating_elsewhere(targets, cluster) - to_cancel.keys()
+        }
+    origins = {
+        partition: plan.former.get(partition, ()) if partition in foreign else replicas[partition]
+        for partition in replicas
+    }
     return Goal(
         origins,
-        former={key: plan.former.get(key, replicas[key]) for key in replicas},
+        former={partition: plan.former.get(partition, replicas[partition]) for partition in replicas},
         topic_ids={**{topic: cluster.topic_ids[topic] for topic, _ in cluster.partitions}, **plan.topic_ids},
         to_cancel=to_cancel,
         alive_at_start=frozenset(cluster.controller.alive),
@@ -81,7 +92,9 @@ def goal_of(plan: ReassignmentPlan, cluster: Observation, *, force: bool, is_beg
 
 
 def overwritten_changes(plan: ReassignmentPlan, goal: Goal, cluster: Observation) -> list[TopicPartition]:
-    """The partitions that have changed since the plan was made, and move nevertheless: reordered ones, or by force."""
+    """Return the partitions that have changed since planning, but move anyway: those only reordered, or with
+    --force.
+    """
     return [
         target.key
         for target in plan.targets
@@ -103,15 +116,18 @@ def _relocating_elsewhere(targets: Iterable[TargetReplicas], cluster: Observatio
 
 
 def check_brokers(plan: ReassignmentPlan, goal: Goal, cluster: Observation, registered: Collection[int]) -> None:
-    """Raise Failure if the plan names a broker that nobody knows, or if every move needs one that is not alive."""
+    """Raise Failure if the plan uses an unknown broker, or if every move needs a broker that is not alive."""
     if goal.to_cancel or any(is_moving_to(target, cluster) for target in plan.targets):
         return
     alive = cluster.controller.alive
-    moves = [row for row in _existing_targets(plan, cluster) if cluster.replicas(row.key) != row.replicas]
+    moves = [target for target in _existing_targets(plan, cluster) if cluster.replicas(target.key) != target.replicas]
     controller = cluster.controller._replace(cordoned=())
-    obstacles = [find_obstacle(controller, cluster.replicas(row.key), row.replicas) for row in moves]
+    obstacles = [find_obstacle(controller, cluster.replicas(target.key), target.replicas) for target in moves]
     dead = {obstacle.broker for obstacle in obstacles if obstacle}
-    unknown = dead - {*registered, *(broker for row in cluster.partitions.values() for broker in row.replicas)}
+    unknown = dead - {
+        *registered,
+        *(broker for partition in cluster.partitions.values() for broker in partition.replicas),
+    }
     if unknown and not plan.former:
         raise checks.dead_broker(min(unknown), alive, registered)
     if dead and all(obstacles):
@@ -119,7 +135,10 @@ def check_brokers(plan: ReassignmentPlan, goal: Goal, cluster: Observation, regi
 
 
 def safe_targets(plan: ReassignmentPlan, goal: Goal, cluster: Observation) -> tuple[TargetReplicas, ...]:
-    """The targets in a safe order. Raises Failure if there is none, unless some of them are moving already."""
+    """Return the targets in an order that keeps disks below the limit.
+
+    Raises Failure if there is no such order, unless some targets are already moving.
+    """
     replicas = _present_replicas(plan, cluster)
     sizes = partition_sizes(cluster)
     log_dirs = cluster.log_dirs
@@ -137,7 +156,10 @@ def safe_targets(plan: ReassignmentPlan, goal: Goal, cluster: Observation) -> tu
 def with_cordons(cluster: Observation, cordons: Cordons) -> Observation:
     """The cluster as it will be when its brokers have these cordons."""
     log_dirs = {
-        broker: tuple(row._replace(is_cordoned=row.path in paths or ALL_LOG_DIRS in paths) for row in directories)
+        broker: tuple(
+            directory._replace(is_cordoned=directory.path in paths or ALL_LOG_DIRS in paths)
+            for directory in directories
+        )
         for broker, paths in cordons.items()
         if (directories := cluster.log_dirs.get(broker))
     }
@@ -147,7 +169,10 @@ def with_cordons(cluster: Observation, cordons: Cordons) -> Observation:
 
 
 def unmeasured_brokers(copies: Iterable[Copy], cluster: Observation, *, is_limit_given: bool) -> list[int]:
-    """The receivers whose disks cannot be checked. Brokers before Kafka 3.3 count only if the user has set a limit."""
+    """Return the receiving brokers whose disk space is unknown.
+
+    Brokers before Kafka 3.3 count only with a user's limit.
+    """
     measured = {broker for broker, _ in disk_order.disk_spaces(cluster.log_dirs)}
     receivers = {broker for copy in copies for broker in copy.receivers} - measured
     return sorted(

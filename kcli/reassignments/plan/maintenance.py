@@ -34,13 +34,20 @@ def demoted_brokers(demotions: EntriesByBroker, layout: ReplicaLayout) -> frozen
 
 
 def _leads_again(broker: int, entry: RecordedReassignment, layout: ReplicaLayout) -> bool:
-    """Whether a broker has most of its partitions back: somebody has ended the demotion without this journal."""
-    given_up = [row.key for row in entry.former if row.replicas[:1] == (broker,) and row.key in layout.partitions]
+    """Whether a demoted broker is again the preferred leader of most of its partitions, though the journal does not say
+    so.
+    """
+    given_up = [
+        target.key for target in entry.former if target.replicas[:1] == (broker,) and target.key in layout.partitions
+    ]
     return 2 * sum(layout.partitions[partition][:1] == (broker,) for partition in given_up) > len(given_up)
 
 
 def drained_brokers(drains: EntriesByBroker, layout: ReplicaLayout) -> frozenset[int]:
-    """The live brokers that were drained without a cordon. If a drain has set a cordon, that lasts in its place."""
+    """Return the live brokers that were drained without a cordon.
+
+    For other brokers, the cordon itself marks the drain.
+    """
     return frozenset(
         broker
         for broker, entries in drains.items()
@@ -51,13 +58,13 @@ def drained_brokers(drains: EntriesByBroker, layout: ReplicaLayout) -> frozenset
 
 
 def _is_refilled(broker: int, entry: RecordedReassignment, layout: ReplicaLayout) -> bool:
-    """Whether a broker has most of its replicas back: somebody has ended the drain without this journal.
+    """Whether a drained broker has most of its replicas back, so that the drain was ended outside this journal.
 
     New topics do not count, since Kafka places them on every broker that has no cordon.
     """
     is_from_older_release = entry.topic_ids is None  # these entries have no outcome
     if entry.outcome != "done" and not is_from_older_release:
         return False
-    topics = {row.topic for row in entry.former}
-    present = sum(broker in replicas and key.topic in topics for key, replicas in layout.partitions.items())
-    return 2 * present > sum(broker in row.replicas for row in entry.former)
+    topics = {target.topic for target in entry.former}
+    present = sum(broker in replicas and partition.topic in topics for partition, replicas in layout.partitions.items())
+    return 2 * present > sum(broker in target.replicas for target in entry.former)

@@ -34,10 +34,10 @@ class Pace(NamedTuple):
 
 
 def next_batch(candidates: Iterable[Copy], moving: Collection[Copy], pace: Pace, throttle: int | None) -> list[Copy]:
-    """The candidates that may begin beside the moving partitions. If nothing moves, that is at least one.
+    """Return the candidates that may start alongside the moving partitions; at least one if nothing is moving.
 
-    A candidate whose brokers are busy is passed over. One that exceeds `max_moving_bytes` is not, or smaller ones would
-    keep it waiting until the end.
+    A candidate whose brokers are busy is skipped. A candidate that exceeds `max_moving_bytes` is not skipped, or
+    smaller partitions would keep it waiting until the end.
     """
     slots = BrokerSlots(pace.moves_per_broker, throttle)
     for copy in moving:

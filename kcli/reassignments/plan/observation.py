@@ -15,16 +15,16 @@ from kcli.reassignments.plan.throttles import ThrottleConfigs
 
 
 class Observation(NamedTuple):
-    """The part of a cluster that a plan concerns.
+    """A snapshot of the part of a cluster that a reassignment plan concerns.
 
-    partitions        those of the plan's topics
+    partitions        the partitions of the plan's topics
     moves             the reassignments in progress, of the whole cluster
     log_dirs          with the replicas of unfinished partitions, and of other moves to the same brokers. They are None
-                      for a broker that did not answer, and empty if the cluster does not describe them. On a broker
-                      that gets new replicas, the lagging ones count with the size that they will have in sync
+                      for a broker that did not respond, and empty if the cluster does not describe them. On a broker
+                      that gets new replicas, lagging replicas count with the size that they will have in sync
     configs           the throttles of the brokers and topics that may be copying; those that are unknown are absent
-    silent            the brokers that count as alive, but did not answer
-    under_replicated  partitions outside the plan; None if this round has not looked at the whole cluster
+    silent            the brokers that count as alive, but did not respond
+    under_replicated  partitions outside the plan; None if this round has not checked the whole cluster
     """
 
     controller: Controller
@@ -36,11 +36,15 @@ class Observation(NamedTuple):
     silent: frozenset[int] = frozenset()
     under_replicated: frozenset[TopicPartition] | None = None
 
-    def replicas(self, key: TopicPartition) -> Replicas:
+    def replicas(self, partition: TopicPartition) -> Replicas:
         """The replicas of a partition, without those that are being added."""
-        return replicas_if_cancelled(self.moves[key]) if key in self.moves else self.partitions[key].replicas
+        return (
+            replicas_if_cancelled(self.moves[partition])
+            if partition in self.moves
+            else self.partitions[partition].replicas
+        )
 
-    def destination(self, key: TopicPartition) -> Replicas | None:
+    def destination(self, partition: TopicPartition) -> Replicas | None:
         """The replicas that a partition is moving to; None if it is not moving."""
-        move = self.moves.get(key)
+        move = self.moves.get(partition)
         return None if move is None else tuple(broker for broker in move.replicas if broker not in move.removing)

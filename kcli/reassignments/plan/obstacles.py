@@ -32,7 +32,7 @@ def unknown_weights(layout: ReplicaLayout) -> Iterator[str]:
         if unknown := layout.partitions.keys() - amounts.keys():
             partitions = _partitions(unknown) if amounts else "all partitions"
             yield f"The {name} of {partitions} is unknown and was ignored for balancing."
-    if sampled := [key for key in layout.sampled if layout.sizes.get(key, 0) > NEGLIGIBLE_BYTES]:
+    if sampled := [partition for partition in layout.sampled if layout.sizes.get(partition, 0) > NEGLIGIBLE_BYTES]:
         yield (
             f"The produce rate of {_partitions(sampled)} was measured over less than a minute, so it affects only "
             "the choice of leaders."
@@ -57,7 +57,7 @@ def fixed_partitions(layout: ReplicaLayout) -> Iterator[str]:
 
 
 def unhealthy_destinations(comparison: Comparison, chosen: Collection[int | None] = ()) -> Iterator[str]:
-    """The unhealthy brokers that a plan has avoided, and those that it has had to use.
+    """Yield sentences about the unhealthy brokers that a plan has avoided, and those that it has had to use.
 
     chosen  the brokers that the user has specified to be drained, or to replace them
     """
@@ -66,7 +66,10 @@ def unhealthy_destinations(comparison: Comparison, chosen: Collection[int | None
         return
     after = comparison.after.layout.partitions
     receivers = {
-        broker for key, replicas in layout.partitions.items() for broker in after[key] if broker not in replicas
+        broker
+        for partition, replicas in layout.partitions.items()
+        for broker in after[partition]
+        if broker not in replicas
     }
     avoided = layout.unhealthy.keys() - receivers - {*chosen}
     used = layout.unhealthy.keys() & receivers
@@ -87,14 +90,16 @@ def brokers_in_maintenance(policy: Policy, demoting: Collection[int], draining: 
 
 
 def rejected_moves(layout: ReplicaLayout, moves: Moves) -> tuple[set[TopicPartition], tuple[str, ...]]:
-    """The moves that the controller would reject or never end, and a sentence for each broker that is the reason."""
+    """Return the moves that the controller would reject or never finish, and a sentence for each reason."""
     controller = controller_of(layout)
     rejected = defaultdict[str, list[TopicPartition]](list)
-    for key, replicas in moves.items():
-        if obstacle := find_obstacle(controller, layout.partitions[key], replicas):
-            rejected[str(obstacle)].append(key)
-    sentences = tuple(f"Skipped because {reason}: {_partitions(keys)}." for reason, keys in sorted(rejected.items()))
-    return {key for keys in rejected.values() for key in keys}, sentences
+    for partition, replicas in moves.items():
+        if obstacle := find_obstacle(controller, layout.partitions[partition], replicas):
+            rejected[str(obstacle)].append(partition)
+    sentences = tuple(
+        f"Skipped because {reason}: {_partitions(partitions)}." for reason, partitions in sorted(rejected.items())
+    )
+    return {partition for partitions in rejected.values() for partition in partitions}, sentences
 
 
 def added_brokers(layout: ReplicaLayout, grown: ReplicaLayout) -> Iterator[str]:
@@ -103,14 +108,18 @@ def added_brokers(layout: ReplicaLayout, grown: ReplicaLayout) -> Iterator[str]:
 
 
 def held_by_successor(layout: ReplicaLayout, leaving: Collection[int], successor: int) -> Iterator[str]:
-    """A sentence about the replicas that `drain --to` has to give to other brokers than the one that was named."""
-    shared = [key for key, row in layout.partitions.items() if successor in row and not {*row}.isdisjoint(leaving)]
+    """Yield a sentence about the replicas that `drain --to` must place elsewhere, as the successor already has them."""
+    shared = [
+        partition
+        for partition, replicas in layout.partitions.items()
+        if successor in replicas and not {*replicas}.isdisjoint(leaving)
+    ]
     if shared:
         yield f"Broker {successor} already has {_partitions(shared)}, so other brokers get these replicas."
 
 
 def missed_goals(balance: Balance, restriction: str | None, *, leaders_only: bool = False) -> Iterator[str]:
-    """What keeps a cluster from being balanced after a plan.
+    """Yield sentences about why a cluster remains unbalanced after a plan.
 
     restriction  the options that have limited the plan, if there are any
     """
@@ -123,10 +132,10 @@ def missed_goals(balance: Balance, restriction: str | None, *, leaders_only: boo
         "Unevenly spread across racks": balance.skew.in_uneven_racks,
         "In violation of their placement rules": balance.skew.misplaced,
     }
-    for fault, keys in faults.items():
-        if keys and not leaders_only:
+    for fault, partitions in faults.items():
+        if partitions and not leaders_only:
             remedy = advice or "They cannot be moved, or no eligible broker has enough disk space."
-            yield f"{fault}: {_partitions(keys)}. {remedy}"
+            yield f"{fault}: {_partitions(partitions)}. {remedy}"
     # One partition is often the cause of several overloads; the first of them is enough.
     causes = dict[TopicPartition, Overload]()
     for overload in balance.skew.overloads:
@@ -172,5 +181,5 @@ def _overload_text(overload: Overload, advice: str | None) -> str:
     return fact if overload.load == LEADER_TRAFFIC else f"{fact} {NOT_WORTH_COPIES}"
 
 
-def _partitions(keys: Collection[TopicPartition]) -> str:
-    return few_of([str(key) for key in sorted(keys)], most=MAX_NAMED)
+def _partitions(partitions: Collection[TopicPartition]) -> str:
+    return few_of([str(partition) for partition in sorted(partitions)], most=MAX_NAMED)

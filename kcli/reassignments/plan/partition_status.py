@@ -14,7 +14,7 @@ from kcli.client.model.moves import (
 )
 from kcli.reassignments.model import Replicas
 
-LogDirs = Mapping[int, tuple[LogDirectory, ...] | None]  # by broker; None for one that did not answer
+LogDirs = Mapping[int, tuple[LogDirectory, ...] | None]  # by broker; None for a broker that did not respond
 
 
 def replicas_by_partition(topics: Iterable[Topic]) -> dict[TopicPartition, Replicas]:
@@ -39,7 +39,7 @@ def replicas_if_cancelled(move: Reassignment) -> Replicas:
 def current_targets(
     targets: Iterable[TargetReplicas], replicas: Mapping[TopicPartition, Replicas], log_dirs: LogDirs
 ) -> list[TargetReplicas]:
-    """The partitions of `targets` as they are now, with log directories as far as brokers report them."""
+    """Return the current replicas of the partitions in `targets`, with log directories where brokers report them."""
     paths: dict[int, dict[TopicPartition, str]] = {broker: {} for broker in log_dirs}
     for broker, directories in log_dirs.items():
         for path, _, stored, *_ in directories or ():
@@ -48,13 +48,13 @@ def current_targets(
             }
             paths[broker] = {**paths[broker], **in_directory} if paths[broker] else in_directory
     no_paths: dict[TopicPartition, str] = {}
-    rows = []
-    for key in sorted({target.key for target in targets}):
-        brokers = replicas[key]
-        rows.append(
-            TargetReplicas(*key, brokers, tuple([paths.get(broker, no_paths).get(key, ANY) for broker in brokers]))
+    current = []
+    for tp in sorted({target.key for target in targets}):
+        brokers = replicas[tp]
+        current.append(
+            TargetReplicas(*tp, brokers, tuple([paths.get(broker, no_paths).get(tp, ANY) for broker in brokers]))
         )
-    return rows
+    return current
 
 
 def partition_statuses(
@@ -67,9 +67,12 @@ def partition_statuses(
     return tuple(
         [
             MoveStatus(
-                *key, moves[key].replicas if key in moves else replicas.get(key, ()), target_replicas[key], key in moves
+                *partition,
+                moves[partition].replicas if partition in moves else replicas.get(partition, ()),
+                target_replicas[partition],
+                partition in moves,
             )
-            for key in sorted(target_replicas)
+            for partition in sorted(target_replicas)
         ]
     )
 
@@ -85,14 +88,18 @@ def log_dir_statuses(targets: Mapping[ReplicaKey, str], log_dirs: LogDirs) -> tu
     }
     return tuple(
         DirectoryMoveStatus(
-            *key, path, log_dirs.get(key.broker) is not None, paths.get((key, False)), paths.get((key, True))
+            *replica,
+            path,
+            log_dirs.get(replica.broker) is not None,
+            paths.get((replica, False)),
+            paths.get((replica, True)),
         )
-        for key, path in sorted(targets.items(), key=lambda item: (item[0].broker, item[0].key))
+        for replica, path in sorted(targets.items(), key=lambda item: (item[0].broker, item[0].key))
     )
 
 
 def replica_sizes(log_dirs: LogDirs) -> dict[ReplicaKey, int]:
-    """The bytes of each replica, without the copies that are made for moves between log directories."""
+    """Return the size of each replica, excluding the future replicas of moves between log directories."""
     return {
         ReplicaKey(stored.topic, stored.partition, broker): stored.size
         for broker, directories in log_dirs.items()
@@ -103,7 +110,7 @@ def replica_sizes(log_dirs: LogDirs) -> dict[ReplicaKey, int]:
 
 
 def future_replica_sizes(log_dirs: LogDirs) -> dict[ReplicaKey, int]:
-    """The bytes of the copies that are made for moves between log directories."""
+    """Return the size of each future replica, which is the copy made for a move between log directories."""
     return {
         ReplicaKey(stored.topic, stored.partition, broker): stored.size
         for broker, directories in log_dirs.items()
@@ -120,11 +127,11 @@ def copy_progress(
     sizes = replica_sizes(log_dirs)
     copied = total = replicas = 0
     for move in moves:
-        key = move.key
-        leader = leaders.get(key)
-        size = 0 if leader is None else sizes.get(ReplicaKey(*key, leader), 0)
+        partition = move.key
+        leader = leaders.get(partition)
+        size = 0 if leader is None else sizes.get(ReplicaKey(*partition, leader), 0)
         for broker in move.adding:
-            copied += min(size, sizes.get(ReplicaKey(*key, broker), 0))
+            copied += min(size, sizes.get(ReplicaKey(*partition, broker), 0))
             total += size
             replicas += 1
     return CopyProgress(copied, total, replicas)

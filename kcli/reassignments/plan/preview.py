@@ -36,11 +36,11 @@ def preview(
     disks = layout.disks
     incoming = dict.fromkeys(layout.brokers, 0)
     copies = 0
-    for key, replicas in moves.items():
-        for broker in {*replicas} - {*layout.partitions[key]}:
-            incoming[broker] = incoming.get(broker, 0) + layout.sizes.get(key, 0)
+    for partition, replicas in moves.items():
+        for broker in {*replicas} - {*layout.partitions[partition]}:
+            incoming[broker] = incoming.get(broker, 0) + layout.sizes.get(partition, 0)
             copies += 1
-    rows = tuple(
+    changes = tuple(
         BrokerChange(
             broker=broker,
             rack=layout.brokers[broker].rack,
@@ -54,15 +54,15 @@ def preview(
     warnings = (
         *too_few_replicas(layout.partitions, moves, min_isr),
         *_worse_racks(layout, moves),
-        *_low_disk_space(rows, disks),
+        *_low_disk_space(changes, disks),
     )
     seconds = None
     if throttle is not None:
-        planned = [_copy(layout, key, replicas) for key, replicas in moves.items()]
+        planned = [_copy(layout, partition, replicas) for partition, replicas in moves.items()]
         seconds = copy_seconds(planned, throttle, moves_per_broker)
         warnings = (*warnings, *throttle_warnings(planned, throttle))
     return MovePreview(
-        brokers=rows,
+        brokers=changes,
         partitions=len(moves),
         replicas=copies,
         size=sum(incoming.values()),
@@ -71,19 +71,19 @@ def preview(
     )
 
 
-def _copy(layout: ReplicaLayout, key: TopicPartition, target: Replicas) -> Copy:
-    """The layout does not name leaders, so the first replica in sync is taken for the leader."""
-    replicas = layout.partitions[key]
-    in_sync = [broker for broker in replicas if broker in layout.isr.get(key, replicas)]
+def _copy(layout: ReplicaLayout, partition: TopicPartition, target: Replicas) -> Copy:
+    """Describe the copying that a move needs. The layout has no leaders, so the first in-sync replica stands in."""
+    replicas = layout.partitions[partition]
+    in_sync = [broker for broker in replicas if broker in layout.isr.get(partition, replicas)]
     leader = in_sync[0] if in_sync else None
     destinations = frozenset(target) - {*replicas}
     return Copy(
-        key=key,
+        key=partition,
         leader=leader,
         destinations=destinations,
         followers=len(in_sync[1:]),
-        size=layout.sizes.get(key, 0),
-        write_rate=layout.rates.get(key, 0),
+        size=layout.sizes.get(partition, 0),
+        write_rate=layout.rates.get(partition, 0),
     )
 
 
@@ -96,9 +96,9 @@ def too_few_replicas(
 ) -> Iterator[str]:
     """Warnings about topics whose new replication factor leaves no replica to spare."""
     topics = defaultdict[tuple[int, int], set[str]](set)
-    for key, replicas in moves.items():
-        if len(replicas) != len(partitions[key]):
-            topics[len(replicas), min_isr.get(key.topic, 1)].add(key.topic)
+    for partition, replicas in moves.items():
+        if len(replicas) != len(partitions[partition]):
+            topics[len(replicas), min_isr.get(partition.topic, 1)].add(partition.topic)
     for (factor, required), names in sorted(topics.items()):
         subject = f"{few_of(sorted(names), most=MAX_NAMED)} would have {count_of(factor, 'replica')}"
         if factor < required:
@@ -114,25 +114,25 @@ def too_few_replicas(
 def _worse_racks(layout: ReplicaLayout, moves: Mapping[TopicPartition, Replicas]) -> Iterator[str]:
     """Warnings about partitions that would be in fewer racks than now, or less evenly spread over them."""
     affected = defaultdict[str, list[TopicPartition]](list)
-    for key, replicas in moves.items():
+    for partition, replicas in moves.items():
         new_racks = [*map(layout.rack, replicas)]
-        old_racks = [*map(layout.rack, layout.partitions[key])]
+        old_racks = [*map(layout.rack, layout.partitions[partition])]
         if len({*new_racks}) < min(len({*old_racks}), len(replicas)):
-            affected["in fewer racks than now"].append(key)
+            affected["in fewer racks than now"].append(partition)
         elif len(new_racks) == len(old_racks) and crowding(new_racks) > crowding(old_racks):
-            affected["less evenly spread across racks than now"].append(key)
-    for warning, keys in affected.items():
-        yield f"{warning}: {_names(keys)}"
+            affected["less evenly spread across racks than now"].append(partition)
+    for warning, partitions in affected.items():
+        yield f"{warning}: {_names(partitions)}"
 
 
-def _low_disk_space(rows: Sequence[BrokerChange], disks: Mapping[int, Disk]) -> Iterator[str]:
-    for row in rows:
-        if row.free is None or not row.incoming:
+def _low_disk_space(changes: Sequence[BrokerChange], disks: Mapping[int, Disk]) -> Iterator[str]:
+    for change in changes:
+        if change.free is None or not change.incoming:
             continue
-        if row.free < 0:
-            yield f"broker {row.broker} does not have enough disk space: it needs another {format_size(-row.free)}"
-        elif row.free < LOW_DISK_SPACE * disks[row.broker].capacity:
-            yield f"broker {row.broker} would have only {format_size(row.free)} left"
+        if change.free < 0:
+            yield f"broker {change.broker} does not have enough disk space: it needs another {format_size(-change.free)}"
+        elif change.free < LOW_DISK_SPACE * disks[change.broker].capacity:
+            yield f"broker {change.broker} would have only {format_size(change.free)} left"
 
 
 def disk_limit_warnings(
@@ -161,14 +161,14 @@ def full_disk_warnings(spaces: Mapping[Directory, DiskSpace], max_disk: float) -
 
 def copy_warnings(layout: ReplicaLayout, moves: Mapping[TopicPartition, Replicas]) -> Iterator[str]:
     """Warnings about partitions to copy that have no live replica, or an unknown size."""
-    to_copy = [key for key, replicas in moves.items() if not {*replicas} <= {*layout.partitions[key]}]
-    offline = [key for key in to_copy if layout.brokers.keys().isdisjoint(layout.partitions[key])]
+    to_copy = [partition for partition, replicas in moves.items() if not {*replicas} <= {*layout.partitions[partition]}]
+    offline = [partition for partition in to_copy if layout.brokers.keys().isdisjoint(layout.partitions[partition])]
     if offline:
         yield f"these partitions cannot be copied until one of their brokers is back: {_names(offline)}"
-    unknown_size = [key for key in to_copy if key not in layout.sizes]
+    unknown_size = [partition for partition in to_copy if partition not in layout.sizes]
     if unknown_size:
         yield f"the totals exclude partitions of unknown size: {_names(unknown_size)}"
 
 
-def _names(keys: Sequence[TopicPartition]) -> str:
-    return few_of([str(key) for key in sorted(keys)], most=MAX_NAMED)
+def _names(partitions: Sequence[TopicPartition]) -> str:
+    return few_of([str(partition) for partition in sorted(partitions)], most=MAX_NAMED)

@@ -1,6 +1,6 @@
 """How far a plan has progressed: what its new replicas still lack, and whether they catch up with their leaders.
 
-All figures follow from the sizes of replicas, which are read again and again, because producers go on writing.
+All figures are derived from the sizes of replicas, which are polled repeatedly, because producers keep writing.
 """
 
 from collections import Counter, deque
@@ -22,7 +22,7 @@ MIN_WINDOW_MS = 10_000
 
 
 class Reading(NamedTuple):
-    """The bytes that new replicas must have at a moment, and how many of them they lack."""
+    """The total bytes that new replicas need at one moment, and how many of these bytes they still lack."""
 
     time_ms: int
     total: int
@@ -30,7 +30,7 @@ class Reading(NamedTuple):
 
 
 class Readings:
-    """The readings of the last WINDOW_MS, and the one before them."""
+    """A sliding window of progress readings: those of the last WINDOW_MS, plus one earlier reading."""
 
     def __init__(self) -> None:
         self._readings = deque[Reading]()
@@ -51,11 +51,13 @@ class Readings:
 
     @property
     def gain_rate(self) -> float:
-        """The bytes per second by which the lack shrinks. It allows for what producers write meanwhile."""
+        """The bytes per second by which the new replicas catch up, net of what producers write meanwhile."""
         return 1000 * self.gained / self.span_ms if self.span_ms else 0
 
     def has_shrunk(self, reading: Reading) -> bool:
-        """Whether retention or compaction has cut the logs since the last reading, or a new replica has begun again."""
+        """Whether retention or compaction has shrunk the logs since the last reading, or a new replica has
+        restarted.
+        """
         last = self._readings[-1]
         return reading.total < last.total or reading.total - reading.lacking < last.total - last.lacking
 
@@ -81,7 +83,7 @@ def sizes_at(log_dirs: LogDirs, now_ms: int) -> ReplicaSizes:
 
 
 class ProgressMeter:
-    """Follows the copies of a plan, which are given with their sizes at the start. More may join later.
+    """Tracks the progress of a plan's copies, which are given with their initial sizes. More may be added later.
 
     partitions  the number of partitions in the plan, including those that copy nothing
     """
@@ -103,7 +105,8 @@ class ProgressMeter:
     def record(self, moving: Iterable[Copy], done: Collection[TopicPartition], sizes: ReplicaSizes) -> None:
         """Take a reading. A partition whose leader has not responded keeps its last figures.
 
-        So does a new replica whose broker no longer responds. Until it does, the rate and the time left are unknown.
+        So does a new replica whose broker no longer responds; until it responds, the rate and the time left are
+        unknown.
         """
         previous = self._moving
         self._moving = {}
@@ -157,7 +160,7 @@ class ProgressMeter:
         return self._new_replica_sizes.get(replica, 0)
 
     def restart(self) -> None:
-        """Measure all rates again, because the readings so far belong to another throttle."""
+        """Discard the readings, which were taken under another throttle, and measure all rates again."""
         self._moving = {}
         self._overall = Readings()
         self._links = {}
@@ -168,9 +171,9 @@ class ProgressMeter:
         return [copy for copy, _ in self._moving.values()]
 
     def falling_behind(self, throttle: int | None) -> list[Copy]:
-        """The partitions whose new replicas lack more and more.
+        """Return the partitions whose new replicas are falling further behind their leaders.
 
-        That takes a whole window to tell from uneven copying, unless the throttle leaves no doubt.
+        It takes a whole window to distinguish that from uneven copying, unless the throttle is clearly too low.
         """
         return [
             copy
@@ -202,9 +205,9 @@ class ProgressMeter:
         )
 
     def _seconds_left(self, lacking: Counter[Link], throttle: int | None) -> int | None:
-        """The broker with the most left to copy decides the time.
+        """Estimate the seconds left from the broker with the most left to copy; None if it is not catching up.
 
-        Until its speed is measured, the throttle stands for it. A broker that has not begun is as fast as the fastest.
+        Until its speed is measured, the throttle is assumed. A broker that has not begun counts as fast as the fastest.
         """
         if not lacking.total():
             return 0
@@ -218,5 +221,5 @@ class ProgressMeter:
 
 
 def _lacking_bytes(lacking: Mapping[Link, int]) -> int:
-    """Each byte that a leader has to send is also counted where it arrives."""
+    """Return the total bytes left to copy, counted only at the receivers so that no byte counts twice."""
     return sum(size for (_, way), size in lacking.items() if way != "sends")

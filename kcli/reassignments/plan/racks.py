@@ -8,12 +8,14 @@ from collections.abc import Hashable, Iterable, Sequence
 
 
 def crowding(racks: Sequence[Hashable]) -> int:
-    """The pairs of replicas that share a rack, given the rack of each replica. The most even spread has the fewest."""
+    """Return the number of replica pairs that share a rack, given each replica's rack. An even spread minimizes it."""
     return sum(racks[:position].count(rack) for position, rack in enumerate(racks))
 
 
 def even_counts(factor: int, rack_sizes: Iterable[int]) -> list[tuple[int, int]]:
-    """The fewest and the most replicas of an evenly spread partition in each rack, given their numbers of brokers."""
+    """Return each rack's (minimum, maximum) replica count for an evenly spread partition, given its number of
+    brokers.
+    """
     sizes = [*rack_sizes]
     level = 0
     while level < factor and sum(min(size, level + 1) for size in sizes) <= factor:

@@ -1,8 +1,8 @@
 """How many bytes per second are written to a partition, from its offsets, timestamps and size.
 
 The mean over a window is the better measure: the records since its start, times the mean size of a record. Where the
-log cannot tell that, the growth between two samples is used. Producers write in bursts, so such a rate, like any that
-covers only seconds, is marked as sampled, and no replica is copied because of it.
+log cannot provide that, the growth between two samples is used. Producers write in bursts, so such a rate, like any
+that covers only seconds, is marked as sampled, and no replica is copied because of it.
 """
 
 from collections.abc import Mapping
@@ -39,7 +39,7 @@ class LogSample(NamedTuple):
 
 
 class LogHistory(NamedTuple):
-    """What one look at a partition shows.
+    """The offsets and size of a partition's log at one moment, from which its write rate is estimated.
 
     start         the first offset on the leader's own disk
     window_start  the first record whose timestamp is in the window or after it; its offset is -1 if there is none
@@ -71,7 +71,9 @@ class LogHistory(NamedTuple):
 
 
 def window_rate(history: LogHistory, window_ms: int) -> Rate:
-    """The mean rate in the window, or since the first record of a partition that is younger."""
+    """Return the mean write rate in the window, or since the first record if the partition is younger than the
+    window.
+    """
     if history.window_start.offset < 0:
         return Rate(0, is_sampled=window_ms < _MIN_SPAN_MS)
     span_ms = window_ms
@@ -93,7 +95,10 @@ def sampled_rate(history: LogHistory, later: LogSample) -> int | None:
 
 
 def write_rate(history: LogHistory, later: LogSample, window_ms: int, *, has_recent_timestamp: bool) -> Rate | None:
-    """The better of the two rates. A log that grows without recent timestamps is written with old ones, or none."""
+    """Return the write rate from the window, or from two samples if offsets or timestamps mislead; None if unknown.
+
+    A log that grows without recent timestamps is being written with old timestamps, or none.
+    """
     is_growing = later.end > history.sample.end
     is_idle = not is_growing and history.window_start.offset < 0
     if (history.is_misleading and not is_idle) or (is_growing and not has_recent_timestamp):

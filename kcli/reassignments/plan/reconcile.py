@@ -1,6 +1,6 @@
 """One round of a run: compare the cluster with the goal, and decide what to request.
 
-What a run owns follows from the cluster and from its goal: every move to a target of the plan is its own, whichever
+What a run owns follows from the cluster and from its goal: it owns every move to a target of the plan, whichever
 process has requested it. A round has four steps, each in a module: `stages`, `cancellations`, `starts` and
 `throttle_claims`.
 
@@ -43,7 +43,7 @@ def decide(goal: Goal, state: RunState, cluster: Observation, now_ms: int) -> De
     waits = Waits(state.waiting_since_ms, now_ms)
     cancellations = decide_cancellations(stages[Stage.MOVING], stages[Stage.TURNING], view, waits)
     moving = tuple(view.copy(target) for target in stages[Stage.MOVING] if target.key not in cancellations.failed)
-    # What is being cancelled still takes room, and causes load.
+    # Moves that are being cancelled still take disk space, and cause load.
     if state.is_stopping or state.vanished or stages[Stage.TURNING]:
         starts = Starts()
     elif state.health.confirmed:
@@ -90,7 +90,7 @@ def decide(goal: Goal, state: RunState, cluster: Observation, now_ms: int) -> De
 
 
 def _after_observation(state: RunState, goal: Goal, cluster: Observation) -> RunState:
-    """The state with the new sizes and survey, and without the cancellations that have taken effect."""
+    """Return the state updated with the observed sizes and health, without the cancellations that have taken effect."""
     health = state.health
     if cluster.under_replicated is not None and not state.is_stopping:
         health = health.after_survey(cluster.under_replicated)
@@ -114,7 +114,7 @@ def _after_stages(view: RoundView, statuses: Mapping[TopicPartition, Status], st
     done = frozenset(target.key for target in stages[Stage.DONE])
     contradictions = {partition: status.contradiction for partition, status in statuses.items() if status.contradiction}
     failed = {target.key: statuses[target.key].reason for target in stages[Stage.FAILED]}
-    # A partition that is done counts as submitted, so it is not moved again if somebody else takes it back.
+    # A partition that is done counts as submitted, so it is not moved again if another client moves it back.
     submitted = {**state.submitted, **dict.fromkeys(done, Submission())}
     for target in stages[Stage.MOVING]:
         relocating = submitted[target.key].relocating if target.key in submitted else view.copy(target).relocating
@@ -162,7 +162,10 @@ def _throttle_use(copies: Iterable[Copy], cluster: Observation) -> ThrottleUse:
 
 
 def _elections(done: Iterable[TargetReplicas], view: RoundView) -> tuple[TopicPartition, ...]:
-    """The finished partitions whose preferred leader is in sync and has to take over: it is new, or a demoted leads."""
+    """Return the finished partitions that need a preferred leader election.
+
+    Their preferred replica is in sync, and either it is new or a demoted broker is the leader.
+    """
     goal = view.goal
     partitions = set()
     for target in done if goal.elect else ():

@@ -1,6 +1,6 @@
 """Where `drain`, `set-rf` and `place` want the replicas of each partition, and why that may be impossible.
 
-Each of them only names the allowed brokers and the replication factor; `balancing.place` chooses among the brokers.
+Each of them only specifies the allowed brokers and the replication factor; `balancing.place` chooses among the brokers.
 """
 
 import re
@@ -25,12 +25,12 @@ class BrokerLoads:
         self.replicas = dict.fromkeys(layout.brokers, 0)
         self.bytes = dict.fromkeys(layout.brokers, 0)
         self.leaders = dict.fromkeys(layout.brokers, 0)
-        for key, replicas in layout.partitions.items():
-            self.count(key, replicas, 1)
+        for partition, replicas in layout.partitions.items():
+            self.count(partition, replicas, 1)
 
-    def count(self, key: TopicPartition, replicas: Replicas, sign: int) -> None:
+    def count(self, partition: TopicPartition, replicas: Replicas, sign: int) -> None:
         """Add a partition's replicas to their brokers (`sign` 1), or remove them (-1)."""
-        size = self._sizes.get(key, 0) * sign
+        size = self._sizes.get(partition, 0) * sign
         for broker in replicas:
             if broker in self.replicas:
                 self.replicas[broker] += sign
@@ -38,27 +38,27 @@ class BrokerLoads:
         if replicas and replicas[0] in self.leaders:
             self.leaders[replicas[0]] += sign
 
-    def change(self, key: TopicPartition, before: Replicas, after: Replicas) -> None:
-        self.count(key, before, -1)
-        self.count(key, after, 1)
+    def change(self, partition: TopicPartition, before: Replicas, after: Replicas) -> None:
+        self.count(partition, before, -1)
+        self.count(partition, after, 1)
 
 
 def drain(layout: ReplicaLayout, leaving: Collection[int], successor: int | None = None) -> Moves:
     """Move all replicas away from brokers. It fails if too few brokers remain, or one is unknown.
 
-    successor  takes their place in each partition that it may have and does not have yet, also as the preferred leader
+    successor  replaces them in each partition that it may hold and does not hold yet, even as the preferred leader
     """
     check_brokers(layout, leaving)
     leaving = frozenset(leaving)
     remaining = frozenset(layout.brokers.keys() - leaving)
     replaced = {} if successor is None else _replace(layout, leaving, successor)
     placements = dict[TopicPartition, Placement]()
-    for key, replicas in layout.after(replaced).partitions.items():
+    for partition, replicas in layout.after(replaced).partitions.items():
         if not leaving.isdisjoint(replicas):
-            placements[key] = Placement(remaining, len(replicas))
-        elif key in replaced and find_obstacle(controller_of(layout), layout.partitions[key], replicas):
+            placements[partition] = Placement(remaining, len(replicas))
+        elif partition in replaced and find_obstacle(controller_of(layout), layout.partitions[partition], replicas):
             # The replica that the controller would reject or wait for has to be replaced, too.
-            placements[key] = Placement(remaining - layout.cordoned, len(replicas))
+            placements[partition] = Placement(remaining - layout.cordoned, len(replicas))
     if replaced:
         order = order_moves(layout, replaced)
         order.check(layout.policy.max_disk)
@@ -80,12 +80,12 @@ def _replace(layout: ReplicaLayout, leaving: frozenset[int], successor: int) -> 
         state = "cordoned" if successor in layout.cordoned else "drained"
         raise Failure(f"{refusal}: it is {state}", "To let it have replicas again:", command=_end_drain(successor))
     moves = Moves()
-    for key, replicas in layout.partitions.items():
-        is_allowed = layout.allowed_brokers(key.topic, frozenset({successor}))
+    for partition, replicas in layout.partitions.items():
+        is_allowed = layout.allowed_brokers(partition.topic, frozenset({successor}))
         if is_allowed and successor not in replicas and not leaving.isdisjoint(replicas):
             first = next(broker for broker in replicas if broker in leaving)
             new_replicas = [successor if broker == first else broker for broker in replicas]
-            moves[key] = tuple(sorted(new_replicas, key=layout.policy.demoted.__contains__))
+            moves[partition] = tuple(sorted(new_replicas, key=layout.policy.demoted.__contains__))
     return moves
 
 
@@ -98,15 +98,19 @@ def _within_rules(
 ) -> dict[TopicPartition, Placement]:
     allowed_brokers = cache(layout.allowed_brokers)
     return {
-        key: Placement(allowed_brokers(key.topic, brokers), factor) for key, (brokers, factor) in placements.items()
+        partition: Placement(allowed_brokers(partition.topic, brokers), factor)
+        for partition, (brokers, factor) in placements.items()
     }
 
 
-def _usable(layout: ReplicaLayout, key: TopicPartition, placement: Placement) -> frozenset[int]:
-    """The brokers that may hold a partition. A cordoned one keeps it if nothing changes, or the release allows it."""
+def _usable(layout: ReplicaLayout, partition: TopicPartition, placement: Placement) -> frozenset[int]:
+    """Return the brokers that may hold a partition.
+
+    A cordoned broker keeps its replica if nothing changes, or if the Kafka release allows that.
+    """
     if not (layout.cordoned or layout.policy.drained):
         return placement.brokers
-    replicas = layout.partitions[key]
+    replicas = layout.partitions[partition]
     is_in_place = len(replicas) == placement.factor and placement.brokers.issuperset(replicas)
     staying = [
         broker
@@ -117,32 +121,42 @@ def _usable(layout: ReplicaLayout, key: TopicPartition, placement: Placement) ->
 
 
 def _place(layout: ReplicaLayout, placements: Mapping[TopicPartition, Placement]) -> Moves:
-    usable = {key: row._replace(brokers=_usable(layout, key, row)) for key, row in placements.items()}
+    usable = {
+        partition: placement._replace(brokers=_usable(layout, partition, placement))
+        for partition, placement in placements.items()
+    }
     return balancing.place(layout, usable)
 
 
 def _impossible(layout: ReplicaLayout, placements: Mapping[TopicPartition, Placement]) -> list[TopicPartition]:
     return sorted(
-        key for key, placement in placements.items() if not 0 < placement.factor <= len(_usable(layout, key, placement))
+        partition
+        for partition, placement in placements.items()
+        if not 0 < placement.factor <= len(_usable(layout, partition, placement))
     )
 
 
 def _cannot_place(
-    layout: ReplicaLayout, key: TopicPartition, placement: Placement, leaving: Collection[int] = ()
+    layout: ReplicaLayout, partition: TopicPartition, placement: Placement, leaving: Collection[int] = ()
 ) -> Failure:
-    """The advice never lowers a replication factor: a broker that is missing now may be back in a minute."""
-    usable = _usable(layout, key, placement)
-    message = f"{key} cannot have {placement.factor} replica(s): {len(usable)} broker(s) are eligible"
+    """Return the error for a partition with too few eligible brokers.
+
+    The advice never lowers a replication factor: a broker that is missing now may be back in a minute.
+    """
+    usable = _usable(layout, partition, placement)
+    message = f"{partition} cannot have {placement.factor} replica(s): {len(usable)} broker(s) are eligible"
     if placement.factor > len(usable):
-        if dead := layout.allowed_brokers(key.topic, layout.dead_brokers.difference(leaving, layout.unregistered)):
+        if dead := layout.allowed_brokers(
+            partition.topic, layout.dead_brokers.difference(leaving, layout.unregistered)
+        ):
             return Failure(message, f"Wait for {brokers_text(dead)} to come back, or add a broker.")
         if placement.factor <= len(placement.brokers):
             closed = sorted(placement.brokers - usable)
             advice = f"Cordoned or drained: {', '.join(map(str, closed))}. Add a broker, or use one of these again:"
             return Failure(message, advice, command=_end_drain(closed[0]))
-    if leaving and key.topic not in layout.policy.rules:
+    if leaving and partition.topic not in layout.policy.rules:
         return Failure(message, "Add a broker first.")
-    reason = "The placement rules allow" if key.topic in layout.policy.rules else "Their ids"
+    reason = "The placement rules allow" if partition.topic in layout.policy.rules else "Their ids"
     return Failure(message, f"{reason}: {', '.join(map(str, sorted(usable))) or 'none'}.")
 
 
@@ -150,7 +164,7 @@ def set_replication_factor(layout: ReplicaLayout, topics: str, factor: int) -> M
     """Change the replication factor of the topics that a regular expression matches."""
     names = _matching_topics(layout, topics)
     placement = Placement(frozenset(layout.brokers), factor)
-    return place_replicas(layout, {key: placement for key in layout.partitions if key.topic in names})
+    return place_replicas(layout, {partition: placement for partition in layout.partitions if partition.topic in names})
 
 
 def with_rules(layout: ReplicaLayout, rules: Sequence[PlacementRule]) -> ReplicaLayout:
@@ -160,20 +174,20 @@ def with_rules(layout: ReplicaLayout, rules: Sequence[PlacementRule]) -> Replica
 
 
 def check_rules(layout: ReplicaLayout, rules: Sequence[PlacementRule]) -> None:
-    """Raise Failure if a rule names a broker that the cluster does not have."""
+    """Raise Failure if a rule lists a broker that the cluster does not have."""
     named_brokers = (broker for rule in rules for broker in (*(rule.brokers or ()), *rule.leaders))
     check_brokers(layout, named_brokers, " in the placement rules")
 
 
 def apply_rules(layout: ReplicaLayout, rules: Sequence[PlacementRule]) -> Moves:
-    """Move partitions to where the first rule that matches their topic allows them, with the factor that it names."""
+    """Return the moves that place each partition by the first rule that matches its topic, with that rule's factor."""
     check_rules(layout, rules)
     rule_by_topic = _rule_by_topic(layout, rules)
     alive = frozenset(layout.brokers)
     placements = {
-        key: Placement(alive, rule_by_topic[key.topic].factor or len(replicas))
-        for key, replicas in layout.partitions.items()
-        if key.topic in rule_by_topic
+        partition: Placement(alive, rule_by_topic[partition.topic].factor or len(replicas))
+        for partition, replicas in layout.partitions.items()
+        if partition.topic in rule_by_topic
     }
     return place_replicas(with_rules(layout, rules), placements)
 
@@ -200,7 +214,7 @@ def selected_topics(layout: ReplicaLayout, included: str | None, excluded: Itera
 
 
 def place_replicas(layout: ReplicaLayout, placements: Mapping[TopicPartition, Placement]) -> Moves:
-    """The changes that give partitions their placements. It fails if one of them allows too few brokers."""
+    """Return the moves that satisfy these placements. Raises Failure if a placement allows too few brokers."""
     placements = _within_rules(layout, placements)
     if impossible := _impossible(layout, placements):
         raise _cannot_place(layout, impossible[0], placements[impossible[0]])
@@ -226,7 +240,7 @@ def _topics(layout: ReplicaLayout) -> set[str]:
 
 
 def _topic_matcher(text: str, topics: Collection[str]) -> Callable[[str], object]:
-    """A test for names. The exact name of a topic matches only that topic, though a dot would match any character."""
+    """Return a predicate for topic names from a regex. An existing topic's exact name matches only that topic."""
     if text in topics:
         return text.__eq__
     try:

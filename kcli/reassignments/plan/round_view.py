@@ -13,10 +13,10 @@ from kcli.reassignments.plan.waits import Wait
 
 
 class RoundView:
-    """Nothing changes it. `now_ms` comes from a monotonic clock.
+    """A read-only view of the goal, the run state and the cluster in one round. `now_ms` is from a monotonic clock.
 
     places   the log directory and the size of each replica
-    futures  the same for the copies that brokers make between their own log directories
+    futures  the same for future replicas, which brokers copy between their own log directories
     """
 
     def __init__(self, goal: Goal, state: RunState, cluster: Observation, now_ms: int) -> None:
@@ -29,13 +29,14 @@ class RoundView:
         self.in_flight = copies_in_flight(cluster, state.sizes)
 
     def misplaced(self, target: TargetReplicas) -> set[int]:
-        """The brokers whose replica is not known to be in the log directory that the plan names, and to stay there."""
+        """Return the brokers whose replica is not known to be in the plan's log directory, or is moving out of it."""
         partition = target.key
         if partition in self.state.placed:
             return set()
         brokers = set()
         for broker, path in target.directories.items():
-            if self.cluster.log_dirs.get(broker) == ():  # the request is all that can be done
+            # The broker does not describe log directories, so a confirmed request must do.
+            if self.cluster.log_dirs.get(broker) == ():
                 is_placed = partition in self.state.submitted and self.state.submitted[partition].is_confirmed
             else:
                 present_path, _ = self.places.get(ReplicaKey(*partition, broker), (None, 0))
@@ -45,7 +46,7 @@ class RoundView:
         return brokers
 
     def relocations(self, target: TargetReplicas) -> dict[int, str]:
-        """Of the brokers with a log directory in the plan, the directory to which each is copying its replica."""
+        """Return, by broker, the log directory to which a misplaced replica of this partition is being copied."""
         replicas = (ReplicaKey(*target.key, broker) for broker in self.misplaced(target))
         return {replica.broker: self.futures[replica][0] for replica in replicas if replica in self.futures}
 
@@ -64,7 +65,9 @@ class RoundView:
         )
 
     def missing_brokers(self, target: TargetReplicas) -> list[int]:
-        """The brokers without which a move cannot end, and that are not alive or have lost its replica."""
+        """Return the brokers that a move needs in order to finish, but that are not alive or have the replica
+        offline.
+        """
         controller = self.cluster.controller
         described = self.cluster.partitions[target.key]
         replicas = self.cluster.replicas(target.key)
@@ -75,7 +78,7 @@ class RoundView:
         return [broker for broker in needed if broker in described.offline or broker not in controller.alive]
 
     def broker_wait(self, brokers: Iterable[int]) -> Wait | None:
-        """The wait for the first of these unavailable brokers; None if there is none."""
+        """Return the Wait for the lowest ID among these unavailable brokers; None if there are none."""
         broker = min(brokers, default=None)
         if broker is None:
             return None

@@ -41,7 +41,7 @@ class Goal(NamedTuple):
 class Submission(NamedTuple):
     """A requested move.
 
-    relocating    the brokers that were told to move their replica to another log directory
+    relocating    the brokers that were requested to move their replica to another log directory
     is_confirmed  whether the controller has accepted the move, or listed it
     """
 
@@ -76,14 +76,14 @@ class ClusterHealth(NamedTuple):
     confirmed: frozenset[TopicPartition] = frozenset()
 
     def after_survey(self, under_replicated: frozenset[TopicPartition]) -> "ClusterHealth":
-        """An ignored partition counts once it has recovered and lags again."""
+        """Return the health after a new survey. An ignored partition counts once it has recovered and lags again."""
         ignored = self.ignored & under_replicated
         suspected = under_replicated - ignored
         return ClusterHealth(ignored, suspected, suspected & self.suspected)
 
 
 class RunState(NamedTuple):
-    """What a process remembers between two rounds. A new process may forget all of it.
+    """The state of a reassignment run between two rounds. A new process can resume without any of it.
 
     targets          in a safe order
     sizes            bytes of each partition, as far as they are known

@@ -1,7 +1,7 @@
-"""How far each partition of a plan is: done, moving, waiting to begin, or out of the run's hands.
+"""The stage of each partition of a plan: done, moving, waiting to begin, failed or skipped.
 
 The list of moves comes from the controller, and the replicas from one broker, whose metadata may be stale. So a
-contradiction between the two proves nothing until it has lasted, and the observer has asked other brokers.
+contradiction between the two proves nothing until it has lasted, and the observer has queried other brokers.
 """
 
 from collections.abc import Mapping
@@ -27,7 +27,7 @@ MOVE_HAD_ENDED = "the reassignment had already finished"
 
 class Stage(Enum):
     PENDING = auto()
-    TURNING = auto()  # its move to another place has to be cancelled first
+    TURNING = auto()  # its move to other replicas has to be cancelled first
     MOVING = auto()
     DONE = auto()
     FAILED = auto()
@@ -46,7 +46,7 @@ class Status(NamedTuple):
 
 
 def missing_reason(partition: TopicPartition, topic_ids: Mapping[str, str], cluster: Observation) -> str | None:
-    """Why a partition of a plan does not exist any more; None if it does."""
+    """Return why a partition of a plan no longer exists; None if it exists."""
     topic_id = cluster.topic_ids.get(partition.topic)
     planned_id = topic_ids.get(partition.topic, ZERO_ID)
     if topic_id is not None and ZERO_ID not in (topic_id, planned_id) and topic_id != planned_id:
@@ -68,7 +68,7 @@ def is_moving_to(target: TargetReplicas, cluster: Observation) -> bool:
 
 
 def current_target(target: TargetReplicas, view: RoundView) -> TargetReplicas:
-    """The target with its demoted brokers last. A partition that is done keeps any order that it has got since."""
+    """Return the target with its demoted brokers last. A finished partition keeps any later change of its order."""
     described = view.cluster.partitions.get(target.key)
     if target.key in view.state.placed and described and {*described.replicas} == {*target.replicas}:
         order = described.replicas
@@ -93,7 +93,7 @@ def status_of(target: TargetReplicas, view: RoundView) -> Status:
         return Status(Stage.DONE)
     if partition in view.state.failed:
         return Status(Stage.FAILED, view.state.failed[partition])
-    if is_in_place:  # a broker that has not heard of a cancellation still lists the replicas that were being added
+    if is_in_place:  # a broker that has not learned of a cancellation still lists the replicas that were being added
         return _once_settled(partition, Status(Stage.DONE), view)
     if partition in cluster.moves:
         return Status(Stage.MOVING) if is_moving_to(target, cluster) else _moving_elsewhere(partition, view)
@@ -117,7 +117,9 @@ def _moving_elsewhere(partition: TopicPartition, view: RoundView) -> Status:
 
 
 def _may_be_relocating(target: TargetReplicas, view: RoundView) -> bool:
-    """Whether a broker that was told to move its replica to another log directory has not responded in this round."""
+    """Whether a broker that was requested to move its replica to another log directory has not responded in this
+    round.
+    """
     is_requested = target.key in view.state.submitted
     return is_requested and any(view.cluster.log_dirs.get(broker) is None for broker in view.misplaced(target))
 
@@ -146,7 +148,7 @@ def _status_at_rest(target: TargetReplicas, view: RoundView) -> Status:
 
 
 def _has_vanished(target: TargetReplicas, view: RoundView) -> bool:
-    """Whether an accepted move has ended without its result.
+    """Whether an accepted move has ended without reaching its target.
 
     A broker that restarts forgets the log directory requested for a new replica. That replica is moved once more.
     """

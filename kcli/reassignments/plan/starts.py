@@ -28,7 +28,7 @@ class Starts(NamedTuple):
 
 
 def wait_for_recovery(pending: Collection[TargetReplicas], view: RoundView, waits: Waits) -> Starts:
-    """Begin nothing while partitions outside the plan are under-replicated."""
+    """Start no moves while partitions outside the plan are under-replicated, and fail them if the wait times out."""
     wait = Wait("the under-replicated partitions outside the plan", view.goal.pace.broker_timeout_ms)
     for target in pending:
         waits.add(target.key, wait)
@@ -38,7 +38,10 @@ def wait_for_recovery(pending: Collection[TargetReplicas], view: RoundView, wait
 def decide_starts(
     pending: Sequence[TargetReplicas], moving: Collection[Copy], view: RoundView, waits: Waits, *, is_settled: bool
 ) -> Starts:
-    """`is_settled` is False while the result of a cancellation or of a contradiction may still make room."""
+    """Decide which pending moves start in this round.
+
+    `is_settled` is False while the result of a cancellation or of a contradiction may still free disk space.
+    """
     goal = view.goal
     failed = {target.key: reason for target in pending if (reason := _rejection(target, view))}
     pending = [target for target in pending if target.key not in failed]
@@ -74,7 +77,7 @@ def _rejection(target: TargetReplicas, view: RoundView) -> str | None:
 
 
 def _broker_wait(target: TargetReplicas, copy: Copy, view: RoundView) -> Wait | None:
-    # Without its response, neither a broker's room nor its throttle is known.
+    # Without its response, neither a broker's disk space nor its throttle is known.
     involved = (copy.receivers | {copy.leader}) if copy.receivers else frozenset()
     silent = [broker for broker in view.cluster.silent if broker in involved]
     wait = view.broker_wait([*view.missing_brokers(target), *silent])

@@ -1,7 +1,7 @@
 """The throttle of a run. A run *claims* each config before it changes it, and *releases* its claims at its end.
 
 While a partition moves, the run's rate is the upper limit on its brokers, and its replicas are in its topic's lists of
-throttled replicas. Every round restores that, whoever has changed it. A lower rate stays.
+throttled replicas. Every round restores that, even if another client has changed it. A lower rate stays.
 
 The lists are shared, so a run adds and removes only the replicas of its own partitions, and only while they move:
 Apache Kafka counts all replication of a listed partition, so writes to a waiting partition would use up the rate.
@@ -30,7 +30,7 @@ ConfigChanges = dict[ConfigKey, SettingChange]
 
 
 class ThrottleUse(NamedTuple):
-    """What some moves need throttled: their routes, and the brokers that copy between their own log directories."""
+    """The throttles that some moves need: their routes, and the brokers that copy between their own log directories."""
 
     routes: Mapping[TopicPartition, ReplicationRoute] = {}
     relocating: frozenset[int] = frozenset()
@@ -53,7 +53,7 @@ class Throttle(NamedTuple):
     inherited   the claims that other entries of this journal have not released
     use         what the moves of the last round needed
     listed      the partitions whose replicas that round found in their lists
-    was_lifted  whether that round found the throttle cleared or raised by somebody else
+    was_lifted  whether that round found the throttle cleared or raised by another client
     """
 
     rate: int | None = None
@@ -77,7 +77,7 @@ class OtherThrottles(NamedTuple):
     """The throttles of other operators' moves in progress.
 
     keys   the rates that limit those moves
-    rates  the values that were set for those moves, and are no permanent throttle
+    rates  the values that were set for those moves, and are not a permanent throttle
     """
 
     keys: frozenset[ConfigKey] = frozenset()
@@ -87,7 +87,7 @@ class OtherThrottles(NamedTuple):
 def other_throttles(
     moves: Iterable[Reassignment], configs: ThrottleConfigs, relocating: Collection[int] = ()
 ) -> OtherThrottles:
-    """`relocating` are the brokers on which others copy between log directories."""
+    """Return the throttles of other operators' moves. `relocating` has the brokers with their log directory moves."""
     routes = throttles.replication_routes(moves, (), {})
     listed = throttles.listed_routes(routes, configs)
     throttled = throttles.listed_routes(routes, configs, wildcard=True)
@@ -102,7 +102,10 @@ def claim_throttles(
     others: OtherThrottles,
     idle: Collection[TopicPartition],
 ) -> tuple[Throttle, tuple[ConfigChanges, ConfigChanges]]:
-    """Throttle these moves, and no longer the `idle` partitions of the plan. Returns the changes for two requests."""
+    """Throttle the moves in `use`, and unthrottle the plan's `idle` partitions.
+
+    Returns the new throttle, and the config changes for two requests: first the removals, then the rest.
+    """
     use = use if throttle.rate is not None else ThrottleUse()
     claims = dict(throttle.claims)
     removals = ConfigChanges()
@@ -114,7 +117,7 @@ def claim_throttles(
         claim = claims.get(key) or throttle.inherited.get(key) or ThrottleClaim(configs[key])
         stale = _own_replicas(key, claim, listed, idle) - needed.get(key, set())
         missing = set() if ALL_REPLICAS in listed else needed.get(key, set()) - listed
-        if configs[key] is None and key in previously_needed:  # somebody has deleted the whole list
+        if configs[key] is None and key in previously_needed:  # another client has deleted the whole list
             missing |= throttles.parse_list(claim.former)
         text = ALL_REPLICAS if ALL_REPLICAS in missing else throttles.list_text((listed - stale) | missing) or ""
         if len(text) > MAX_LIST_BYTES:
@@ -145,7 +148,7 @@ def claim_throttles(
 
 
 def _rate_claim(throttle: Throttle, key: ConfigKey, value: str | None, others: OtherThrottles) -> ThrottleClaim:
-    """The claim that says what a rate is restored to."""
+    """Return the claim on a throttle rate config, which records the value to restore at the end."""
     claim = throttle.claims.get(key)
     if claim and (claim.borrowed is None or claim.knows(value)):
         return claim
@@ -157,7 +160,7 @@ def _rate_claim(throttle: Throttle, key: ConfigKey, value: str | None, others: O
 
 
 def lower_rates(throttle: Throttle, configs: ThrottleConfigs) -> dict[int, int]:
-    """The brokers of the run's moves on which somebody else has set a lower rate, with that rate."""
+    """Return the brokers of the run's moves on which another client has set a lower rate, with that rate."""
     claims = throttle.claims
     return {
         int(key.name): int(value)
@@ -169,13 +172,13 @@ def lower_rates(throttle: Throttle, configs: ThrottleConfigs) -> dict[int, int]:
 def _own_replicas(
     key: ConfigKey, claim: ThrottleClaim, listed: set[str], partitions: Collection[TopicPartition]
 ) -> set[str]:
-    """The items of a list that were added for these partitions."""
+    """Return the items of a throttled replicas list that were added for these partitions."""
     added = listed - throttles.parse_list(claim.former) - {ALL_REPLICAS}
     return {item for item in added if (key.name, int(item.partition(":")[0])) in partitions}
 
 
 class Release(NamedTuple):
-    """The changes that end claims, and the claims that remain because their config is unknown or a move needs it."""
+    """The config changes that release claims, and the claims that remain as their config is unknown or still needed."""
 
     changes: ConfigChanges
     remaining: Claims
@@ -193,7 +196,7 @@ def release_claims(
     """Restore the configs that were claimed for these partitions, as far as no move needs them.
 
     relocating  the brokers that are copying between their log directories
-    is_late     whether the run has ended earlier. What somebody has set since then stays
+    is_late     whether the run ended earlier, in which case values that others have set since then are kept
     """
     others = other_throttles(moves, configs, relocating)
     idle = {*partitions} - {move.key for move in moves}
@@ -232,7 +235,7 @@ def _release_rate(
     # Only the owner of a borrowed rate knows the permanent rate, and may have restored it already.
     if (is_late or claim.borrowed) and not claim.knows(value):
         return None
-    # The broker may have got the last change, and not show it yet.
+    # The broker may have received the last change, and not show it yet.
     is_unconfirmed = claim.value is not None and value == claim.previous != claim.value
     return _config_change(key, claim.former) if value != claim.former or is_unconfirmed else None
 
@@ -250,7 +253,7 @@ def _config_change(key: ConfigKey, value: str | None) -> SettingChange:
 def claims_of_listed_moves(
     moves: Iterable[Reassignment], configs: ThrottleConfigs, relocating: Collection[int] = ()
 ) -> Claims:
-    """Claims of the throttles that were set for these moves by a tool that has kept no former values."""
+    """Return claims on the throttles that another tool, which records no previous values, has set for these moves."""
     routes = throttles.listed_routes(throttles.replication_routes(moves, (), {}), configs)
     values = {configs.get(key) for key in ThrottleUse(routes).rate_keys} - {None}
     # Such a tool sets its rate on all brokers of its plan at once.
@@ -275,7 +278,7 @@ def places(keys: Collection[ConfigKey]) -> LeftoverThrottles:
 
 
 def left_behind(entries: Iterable[RecordedReassignment], configs: ThrottleConfigs) -> list[ConfigKey]:
-    """On a cluster without moves: the throttles that these entries have changed, and not restored."""
+    """Return the throttle configs that these entries have changed and not restored, on a cluster without moves."""
     return [
         key
         for entry in entries
@@ -287,7 +290,7 @@ def left_behind(entries: Iterable[RecordedReassignment], configs: ThrottleConfig
 
 
 def claim_values(values: ThrottleConfigs, configs: ThrottleConfigs, earlier: Claims, others: OtherThrottles) -> Claims:
-    """The claims for setting these values outright, as --execute and `throttle` do."""
+    """Return the claims for setting these throttle values directly, as --execute and `throttle` do."""
     claims = {}
     for key in values.keys() & configs.keys():
         former = configs[key]

@@ -1,6 +1,6 @@
-"""Replication throttles: the settings of brokers and topics for a reassignment, and those that were left over.
+"""Replication throttles: the configs of brokers and topics for a reassignment, and those that were left over.
 
-A broker limits the bytes per second that it copies to and from throttled replicas. A topic's settings list these, each
+A broker limits the bytes per second that it copies to and from throttled replicas. A topic's configs list these, each
 as `partition:broker`: for leaders all replicas from before the reassignment, for followers the new ones.
 
 Source: KIP-73 (replication quotas), KIP-113 (moves between directories).
@@ -57,16 +57,18 @@ def replication_routes(
 
 
 def replica_lists(routes: Routes) -> dict[ConfigKey, set[str]]:
-    """The items that these routes need in the lists of their topics."""
+    """Return the `partition:broker` items that these routes need in their topics' throttled replicas lists."""
     lists: dict[ConfigKey, set[str]] = {}
     for (topic, partition), route in routes.items():
         for config, brokers in zip(TOPIC_SETTINGS, route, strict=True):
-            lists.setdefault(ConfigKey("topic", topic, config), set()).update(f"{partition}:{b}" for b in brokers)
+            lists.setdefault(ConfigKey("topic", topic, config), set()).update(
+                f"{partition}:{broker}" for broker in brokers
+            )
     return lists
 
 
 def extended_lists(routes: Routes, configs: ThrottleConfigs) -> dict[ConfigKey, str]:
-    """The lists of these configs, with the replicas of these routes added."""
+    """Return the throttled replicas lists in `configs`, with the replicas of these routes added."""
     values = {}
     for key, items in sorted(replica_lists(routes).items()):
         items |= parse_list(configs.get(key))
@@ -84,7 +86,7 @@ def has_empty_item(text: str | None) -> bool:
 
 
 def list_text(items: Iterable[str]) -> str | None:
-    """As in Kafka's tool, the items are sorted as text: 10:1 before 2:1. None stands for an empty list."""
+    """Join the items of a throttled replicas list; None if empty. As in Kafka's tool, 10:1 sorts before 2:1."""
     return ",".join(sorted(items)) or None
 
 
@@ -95,10 +97,10 @@ def listed_routes(routes: Routes, configs: ThrottleConfigs, *, wildcard: bool = 
         for topic in {topic for topic, _ in routes}
     }
     return {
-        key: route
-        for key, route in routes.items()
-        if any(f"{key.partition}:{broker}" in lists[key.topic][1] for broker in route.destinations)
-        or (wildcard and route.destinations and any(ALL_REPLICAS in items for items in lists[key.topic]))
+        partition: route
+        for partition, route in routes.items()
+        if any(f"{partition.partition}:{broker}" in lists[partition.topic][1] for broker in route.destinations)
+        or (wildcard and route.destinations and any(ALL_REPLICAS in items for items in lists[partition.topic]))
     }
 
 
@@ -111,12 +113,14 @@ def rate_keys(brokers: Iterable[int], configs: Collection[str] = RATE_SETTINGS) 
 
 
 def throttle_configs(settings: Mapping[ConfigResource, tuple[Setting, ...] | Refused]) -> dict[ConfigKey, str | None]:
-    """The throttles in these descriptions. Those of a resource that was not described, or hides them, are absent."""
+    """Return the throttles in a DescribeConfigs result, omitting resources that failed and values that are hidden."""
     configs = dict[ConfigKey, str | None]()
-    for resource, rows in settings.items():
-        if isinstance(rows, Refused):
+    for resource, entries in settings.items():
+        if isinstance(entries, Refused):
             continue
-        values = {row.name: row.value for row in rows if row.source in DYNAMIC_SOURCES}
+        values = {
+            config_entry.name: config_entry.value for config_entry in entries if config_entry.source in DYNAMIC_SOURCES
+        }
         for config in BROKER_SETTINGS if resource.kind == "broker" else TOPIC_SETTINGS:
             if values.get(config, "") is not None:
                 configs[ConfigKey(*resource, config)] = values.get(config)
@@ -139,22 +143,26 @@ def throttled_brokers(settings: Mapping[ConfigResource, tuple[Setting, ...] | Re
     """The brokers in the lists of throttled replicas of topics."""
     lists = {
         setting.value
-        for rows in settings.values()
-        if not isinstance(rows, Refused)
-        for setting in rows
+        for entries in settings.values()
+        if not isinstance(entries, Refused)
+        for setting in entries
         if setting.name in TOPIC_SETTINGS and setting.value
     }
     return {int(broker) for text in lists for broker in re.findall(r"\d+:(\d+)", text)}
 
 
 def find_leftover(settings: Mapping[ConfigResource, tuple[Setting, ...] | Refused]) -> LeftoverThrottles:
-    """The brokers and topics with throttles, from their settings. An empty list of replicas is not a throttle."""
+    """The brokers and topics with throttles, from their configs. An empty list of replicas is not a throttle."""
     brokers = set()
     topics = set()
-    for resource, rows in settings.items():
-        if isinstance(rows, Refused):
+    for resource, entries in settings.items():
+        if isinstance(entries, Refused):
             continue
-        names = {row.name for row in rows if row.source in DYNAMIC_SOURCES and row.value not in (None, "")}
+        names = {
+            config_entry.name
+            for config_entry in entries
+            if config_entry.source in DYNAMIC_SOURCES and config_entry.value not in (None, "")
+        }
         if resource.kind == "broker" and not names.isdisjoint(BROKER_SETTINGS):
             brokers.add(int(resource.name))
         elif resource.kind == "topic" and not names.isdisjoint(TOPIC_SETTINGS):

@@ -6,12 +6,12 @@ from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
 
-# The user is told of a wait after this time.
+# A wait is reported to the user after this time.
 NOTICE_MS = 10_000
 
 
 class Wait(NamedTuple):
-    """What partitions wait for, as the words after "waiting for". `broker` is set if that is a broker."""
+    """Something that partitions wait for. `subject` follows "waiting for"; `broker` is set if it is a broker."""
 
     subject: str
     limit_ms: int

@@ -20,14 +20,16 @@ NO_REGISTRY = (
 
 
 class SchemaIds(NamedTuple):
-    """How the id of its schema follows a key or value, as Confluent's property print.schema.ids has it."""
+    """The separator and null literal for the schema ID that follows a key or value (Confluent's print.schema.ids)."""
 
     separator: bytes
     null: bytes
 
 
 class DecodingFormatter(Formatter):
-    """As long as no record names a schema, this costs next to nothing, and no registry is looked for.
+    """Decodes keys and values for another formatter.
+
+    Until a record has a schema ID, this costs almost nothing, and no schema registry is looked up.
 
     escapes  whether control characters are printed as escapes
     """
@@ -54,7 +56,7 @@ class DecodingFormatter(Formatter):
         self.prints_headers = formatter.prints_headers
 
     def note_metadata(self, metadata: MetadataResponse) -> None:
-        """The schemas end with a topic: a registry that was reset together with it gives the same ids to others."""
+        """Drop cached schemas when a topic is recreated: a registry that was reset with it may reuse the schema IDs."""
         if self._topics.follow(metadata):
             self.decoder.forget_schemas()
 
@@ -64,7 +66,7 @@ class DecodingFormatter(Formatter):
 
     def decoded(self, records: Sequence[Record], topic: str = "", partition: int = 0) -> Sequence[Record]:
         contents = {part: list(map(attrgetter(part), records)) for part in self._parts}
-        if self._decodes_all or (_any_names_schema(records, contents) and self._has_registry()):
+        if self._decodes_all or (_any_has_schema_id(records, contents) and self._has_registry()):
             decoded = [self._decoded_record(record, topic) for record in records]
             for part in self._parts:
                 if not self.decoder.has_named_format(part):
@@ -94,7 +96,7 @@ class DecodingFormatter(Formatter):
     def _count_plain(
         self, topic: str, partition: int, part: str, count: int, records: Callable[[], Sequence[Record]]
     ) -> None:
-        """Count records whose key or value names no schema.
+        """Count records whose key or value has no schema ID.
 
         `records` returns these `count` records, and maybe some in which that part is null.
         """
@@ -141,8 +143,8 @@ class DecodingFormatter(Formatter):
         )
 
 
-def _any_names_schema(records: Sequence[Record], contents: Mapping[str, Sequence[bytes | None]]) -> bool:
-    """`contents` has the keys of the records, their values, or both."""
+def _any_has_schema_id(records: Sequence[Record], contents: Mapping[str, Sequence[bytes | None]]) -> bool:
+    """Whether any record has a schema ID. `contents` has the keys of the records, their values, or both."""
     header_names = {name for name, _ in chain.from_iterable(map(attrgetter("headers"), records))}
     return any(
         framing.schema_id_of(data, record.headers, part)

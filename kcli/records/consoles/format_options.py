@@ -1,4 +1,4 @@
-"""The options of the console tools that name the formats of keys and values, and the registry of their schemas."""
+"""The options of the console tools that specify the formats of keys and values, and their schema registry."""
 
 import os
 from typing import NamedTuple
@@ -18,7 +18,7 @@ OWN_SUBJECT = "topic"
 
 
 class FormatOptions(NamedTuple):
-    """The formats that the user has named for keys and values."""
+    """The formats that the user has specified for keys and values."""
 
     key_format: str | None
     key_schema: str | None
@@ -51,7 +51,7 @@ def declare(*, automatic: str, value_schema: str, key_schema: str) -> Decorator:
 
 
 def chosen_format(part: str, named: FormatOptions, topic: str | None) -> Format:
-    """The format that the options name for keys or values. Raises Usage."""
+    """Return the format that the options specify for keys or values. Raises Usage."""
     name, file, message_type = named.of(part)
     if file is not None and name in (None, formats.AUTOMATIC, *formats.SCHEMA_TYPES) and _is_subject(file):
         subject, at, version = file.partition("@")
@@ -69,23 +69,27 @@ def chosen_format(part: str, named: FormatOptions, topic: str | None) -> Format:
 
 
 def _is_subject(name: str) -> bool:
-    """Whether the name of a schema is not that of a file, nor a mistyped one."""
+    """Whether a schema argument is a registry subject, rather than an existing or mistyped file path."""
     is_path = os.sep in name or os.path.splitext(name)[1].lower() in formats.BY_FILE_ENDING
     return not is_path and not os.path.isfile(name)
 
 
 def take_registry_settings(connection: Connection, properties: dict[str, str]) -> Connection:
-    """Move the registry's settings from the properties of a formatter or reader, where Confluent's tools have them."""
+    """Move the schema registry configs from formatter or reader properties (as in Confluent's tools) to the
+    connection.
+    """
     moved = {}
     for name in list(properties):
         setting = name.removeprefix(f"{KEY}.deserializer.").removeprefix(f"{VALUE}.deserializer.")
-        if setting.startswith(registry_settings.LOGIN):
+        if setting.startswith(registry_settings.CREDENTIAL_PREFIXES):
             moved[setting] = properties.pop(name).strip()
     return connection._replace(settings=registry_settings.override(connection.settings, moved))
 
 
 def with_confluents_default(connection: Connection) -> Connection:
-    """The same with the address that Confluent's scripts use, if the cluster has no known registry."""
+    """Return the connection with a schema registry URL: the configured one, a discovered one, or Confluent's
+    default.
+    """
     from kcli.records.registry import discovery
 
     if registry_settings.URL in connection.settings:

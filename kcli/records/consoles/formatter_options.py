@@ -29,8 +29,8 @@ def create_formatter(
 ) -> DecodingFormatter:
     """The formatter that the options select. Raises Usage, Setup.
 
-    topic           the one that is read, if it is only one; schemas may be named after it
-    starts_at_time  whether the user has typed a time as --offset
+    topic           the topic that is read, if there is only one; schema subjects may be named after it
+    starts_at_time  whether the user specified a time as --offset
     """
     texts = _properties(printing)
     named = printing.formats._replace(value_schema=printing.schema or printing.formats.value_schema)
@@ -63,12 +63,12 @@ def _properties(printing: PrintingOptions) -> dict[str, str]:
         if deserializer:
             texts[f"{part}.deserializer"] = deserializer
     texts |= properties.parse_pairs((*printing.formatter_property, *printing.old_property))
-    # Confluent's deserializers do what happens without any.
+    # Confluent's deserializers are dropped, since they do what kcli does by default.
     return {name: text for name, text in texts.items() if text not in confluent_scripts.DESERIALIZERS}
 
 
 def _format(part: str, named: FormatOptions, topic: str | None, texts: Mapping[str, str]) -> Format:
-    """One of Kafka's deserializers gets the bytes as they are."""
+    """Return the format of keys or values. If a Kafka deserializer is configured, it receives the raw bytes."""
     chosen = format_options.chosen_format(part, named, topic)
     if not texts.get(f"{part}.deserializer"):
         return chosen
@@ -90,8 +90,8 @@ def _formatter(
     dates = starts_at_time and sys.stdout.isatty()
     formatter = render.formatter(class_name, texts, print_message, _read_coordinator, dates=dates)
     if isinstance(formatter, render.Text):
-        for complaint in plan.property_warnings("formatter", texts, KNOWN_PROPERTIES):
-            print_message(complaint)
+        for warning in plan.property_warnings("formatter", texts, KNOWN_PROPERTIES):
+            print_message(warning)
     return formatter
 
 

@@ -40,7 +40,7 @@ client = together(
 
 
 class PrintingOptions(NamedTuple):
-    """What `printing_options` declares, and --property."""
+    """The values of the options that `printing_options` declares, and of --property."""
 
     output: str
     formatter: str
@@ -58,7 +58,7 @@ def printing_options(formatters: str, more: str = "") -> Decorator:
     """The options that say how records are printed.
 
     formatters  the help of --formatter
-    more        the properties that only this tool has
+    more        help text listing the properties that only this tool has
     """
     return together(
         click.option(
@@ -102,14 +102,14 @@ def printing_options(formatters: str, more: str = "") -> Decorator:
 
 
 def check_output(given: Given) -> None:
-    """Refuse a template for records that are printed as JSON, and two schemas for the values."""
+    """Reject a template for records that are printed as JSON, and two schemas for the values."""
     given.forbid("schema", "value-schema")
     if given.values("output")[-1:] == ["json"]:
         given.forbid("format", "output")
 
 
 def limits(max_messages: int | None, timeout_ms: int | None) -> tuple[int, float]:
-    """The maximum number of records, and how many ms may pass without one."""
+    """Return the maximum number of records, and the idle timeout in ms. FOREVER stands for no limit."""
     return (
         FOREVER if max_messages is None or max_messages == -1 else max(max_messages, 0),
         float(FOREVER) if timeout_ms is None or timeout_ms < 0 else timeout_ms,
@@ -119,9 +119,9 @@ def limits(max_messages: int | None, timeout_ms: int | None) -> tuple[int, float
 def group_id(
     typed: str | None, config: str | None, pairs: Sequence[str], old_config: str = "consumer.config"
 ) -> str | None:
-    """The group of a consumer, from --group, properties or a file. Raises Usage: they name different groups.
+    """Return the group id from --group, client properties or a config file. Raises Usage if they disagree.
 
-    old_config  the former name of --command-config, which Kafka's message uses
+    old_config  the previous name of --command-config, which Kafka's message uses
     """
     file = properties.load(config) if config is not None else {}
     ids = (typed, properties.parse_pairs(pairs).get("group.id"), file.get("group.id"))

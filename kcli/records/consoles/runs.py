@@ -1,4 +1,4 @@
-"""What the console consumers share: reading until there is a reason to stop, and cleaning up."""
+"""The run loop shared by the console consumers: read until a stop condition is met, then clean up."""
 
 from abc import ABC, abstractmethod
 from typing import Protocol
@@ -12,7 +12,7 @@ from kcli.records.render import console as render
 
 
 class UnprintableRecord(Failure):
-    """A record that the formatter cannot print: it ends the run, after the number of records was printed."""
+    """The formatter cannot print a record. This ends the run, after the record count is printed."""
 
 
 class RecordPrinter(Protocol):
@@ -50,10 +50,11 @@ class ConsoleReader(ABC):
 
     @abstractmethod
     def _close(self) -> int:
-        """Write what has been printed, and report the number of records; return the exit code."""
+        """Flush the output, report the number of records, and return the exit code."""
 
     def _count_lines(self, count: int, *, is_explained: bool = False) -> list[str]:
-        """Kafka's last line. Whoever typed a short form sees the records, and is told only if there were none.
+        """Return Kafka's final record count line. For a short-form command at a terminal, report only if no records
+        were read.
 
         is_explained  whether another line says why there are no records
         """
@@ -65,7 +66,9 @@ class ConsoleReader(ABC):
         self._warn(failure)
 
     def _report_timeout(self) -> None:
-        """Kafka's tools log the end of --timeout-ms as an error, and some scripts look for that."""
+        """Report the expiry of --timeout-ms as an error, as Kafka's tools do, because some scripts look for that
+        message.
+        """
         if is_script_call():
             from kcli.command_line import script_failures
 

@@ -1,4 +1,4 @@
-"""Finds the records without a schema in a topic whose other records have one.
+"""Finds the records without a schema in a topic whose other records have a schema.
 
 Such a record stops the deserializers of applications, but its JSON looks like that of a decoded record.
 """
@@ -10,12 +10,12 @@ from itertools import islice
 
 from kcli.text.units import count_of
 
-MAX_NAMED = 3  # records, for the keys and for the values of each topic
+MAX_NAMED = 3  # the most records listed, separately for the keys and the values of each topic
 
 
 @dataclass
 class _Counts:
-    """The counts of records. `places` has the partitions and offsets of the first ones without a schema."""
+    """Counts of a topic's keys or values. `places` has (partition, offset) of the first records without a schema."""
 
     decoded: int = 0
     undecodable: int = 0
@@ -24,13 +24,16 @@ class _Counts:
 
 
 class SchemaCensus:
-    """Counts the keys and values that are not null. `part` is KEY or VALUE."""
+    """Counts non-null keys and values with and without a schema, per topic. In its methods, `part` is KEY or VALUE."""
 
     def __init__(self) -> None:
         self._counts = defaultdict[tuple[str, str], _Counts](_Counts)
 
     def add_framed(self, topic: str, part: str, decoded: int, undecodable: int) -> None:
-        """Count those that name a schema. Binary numbers may seem to name one, and are then undecodable."""
+        """Count keys or values that carry a schema id.
+
+        Binary numbers may look like a schema id, and are then undecodable.
+        """
         counts = self._counts[topic, part]
         counts.decoded += decoded
         counts.undecodable += undecodable
@@ -38,7 +41,7 @@ class SchemaCensus:
     def add_plain(
         self, topic: str, partition: int, part: str, count: int, offsets: Callable[[], Iterable[int]]
     ) -> None:
-        """Count those that name no schema. Their offsets are requested only until enough are known."""
+        """Count keys or values without a schema id. `offsets` is called only until MAX_NAMED offsets are known."""
         counts = self._counts[topic, part]
         counts.plain += count
         if count and len(counts.places) < MAX_NAMED:

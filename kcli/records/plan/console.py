@@ -22,10 +22,10 @@ FLAGS = ("parse.", "print.", "ignore.error")
 
 
 class PrintedPart(NamedTuple):
-    """What a printed line says about a key or value, beside its decoded form.
+    """What a line of the consumer's JSON output says about a key or value, besides its decoded form.
 
     data       its bytes; None: it is null, or the line lacks them
-    has_frame  whether these bytes, or the record's headers, name a schema
+    has_frame  whether these bytes, or the record's headers, carry a schema id
     message    the full name of its Protobuf message
     """
 
@@ -35,10 +35,10 @@ class PrintedPart(NamedTuple):
 
 
 class ParsedRecord(NamedTuple):
-    """A record to send. The producer chooses a partition or a timestamp that is None.
+    """A record to produce. If its partition or timestamp is None, the producer chooses one.
 
-    printed   by "key" and "value", for those that will be encoded anew
-    warnings  for the user; a parser gives each kind once
+    printed   the original form of the "key" and "value", if they will be re-encoded
+    warnings  warnings for the user; a parser reports each kind only once
     """
 
     key: bytes | None
@@ -51,7 +51,7 @@ class ParsedRecord(NamedTuple):
 
 
 def to_chunk(records: Sequence[ParsedRecord]) -> RecordChunk:
-    """The same records in columns."""
+    """Convert records to a RecordChunk, which stores them by column."""
     if not records:
         return RecordChunk(())
     keys, values, headers, partitions, timestamps_ms, *_ = zip(*records, strict=True)
@@ -165,13 +165,13 @@ class RecordParser:
 
 
 def _expected(separator: bytes, where: str, name: str) -> str:
-    """The missing separator, and how to choose another one."""
+    """Return advice that states which separator is missing, and how to choose another."""
     shown = "a tab" if separator == b"\t" else f"'{_shown(separator)}'"
     return f"Expected {shown} {where}; change it with --reader-property {name}=..."
 
 
 def is_true(text: str) -> bool:
-    """The value of a boolean property: as in Kafka's tools, everything but `true` is false."""
+    """Parse a boolean property. As in Kafka's tools, everything but `true` is false."""
     return text.strip().lower() == "true"
 
 
@@ -179,7 +179,7 @@ def property_warnings(program: str, properties: Mapping[str, str], known: Collec
     """Warnings about properties without effect: unknown names, and flags that are neither true nor false."""
     warnings = []
     for name, value in properties.items():
-        if ".deserializer." in name:  # settings of a deserializer
+        if ".deserializer." in name:  # configs of a deserializer
             continue
         if name not in known:
             advice = did_you_mean(name, known)
@@ -200,15 +200,15 @@ class LineParser(Protocol):
         ...
 
     def parse_together(self, lines: Sequence[bytes]) -> RecordChunk | None:
-        """A record for each of one or more lines. Returns None if they have to be parsed one by one."""
+        """Parse one or more lines at once, one record per line. Returns None if they have to be parsed one by one."""
         ...
 
 
 class FixedPartsParser:
-    """Gives the records of another parser what --key, --header, --partition and --null specify.
+    """Wraps a line parser, and applies --key, --header, --partition and --null to each record.
 
-    headers  NAME=VALUE texts
-    raises   Setup: one of them is not
+    headers  NAME=VALUE strings
+    raises   Setup: a header is not of that form
     """
 
     def __init__(
@@ -266,9 +266,10 @@ def is_printed_record(line: bytes) -> bool:
 
 
 class StartOffset(NamedTuple):
-    """Where to start: at an `offset`, with the `last` records, at a time (`when`), or at earliest or latest.
+    """Where a consumer starts: at an `offset`, at the `last` N records, at a time (`when`), or at earliest or latest
+    (`word`).
 
-    at_least  at this offset in partitions that have it; in others at their first record, or at their end
+    at_least  start at this offset, clamped to each partition's start and end
     """
 
     word: str | None = None
@@ -285,7 +286,7 @@ def is_offset_of_kafka(text: str) -> bool:
 
 
 def position_word(text: str) -> str:
-    """EARLIEST or LATEST for the words that mean them; otherwise the text in lower case."""
+    """Return EARLIEST or LATEST for their synonyms, such as `oldest`; otherwise the text in lower case."""
     word = text.strip().lower()
     return POSITION_WORDS.get(word, word)
 

@@ -1,4 +1,4 @@
-"""What the headers of a dead letter say: where it comes from, and why it failed. Pure.
+"""Parses the headers of a dead-letter record: where the record came from, and why it failed. No I/O.
 
 Source: KIP-298 (Connect), KIP-1034 (Streams), KIP-1191 (share groups), KafkaHeaders of Spring for Apache Kafka,
 KafkaMessageChannelBinder of Spring Cloud Stream.
@@ -14,12 +14,12 @@ MAX_DIGITS = 18
 
 
 class HeaderFormat(NamedTuple):
-    """The names of a framework's headers. Of several names for one fact, the first that is there counts.
+    """The names of a framework's dead-letter headers. If a field lists several names, the first one present is used.
 
-    prefixes       of all its headers, which a replayed record loses
+    prefixes       the prefixes of all the framework's headers, which are removed on replay
     is_binary      whether numbers are big-endian integers, and not text
-    first_counts   whether the first of repeated origin headers names the origin; the others name retry topics
-    keeps_headers  whether a letter surely has the headers of its record
+    first_counts   whether the first of repeated origin headers is the real origin; later ones are retry topics
+    keeps_headers  whether a dead-letter record always retains the original record's headers
     """
 
     name: str
@@ -42,7 +42,7 @@ def _spring(prefix: str) -> HeaderFormat:
         f"{prefix}original-topic",
         f"{prefix}original-partition",
         f"{prefix}original-offset",
-        # Spring wraps the exceptions of listeners in one of its own.
+        # Spring wraps listeners' exceptions in its own exception.
         exception=(f"{prefix}exception-cause-fqcn", f"{prefix}exception-fqcn", f"{prefix}key-exception-fqcn"),
         message=(f"{prefix}exception-message", f"{prefix}key-exception-message"),
         consumer="kafka_dlt-original-consumer-group",
@@ -118,7 +118,9 @@ class Cause(NamedTuple):
 
 
 class HeaderReader:
-    """Reads the known formats, and that of the user's own header names, which takes precedence."""
+    """Reads dead-letter headers in the known frameworks' formats, or under user-specified names, which take
+    precedence.
+    """
 
     def __init__(self, origin_header: str | None = None, reason_header: str | None = None) -> None:
         self._own_names = {name for name in (origin_header, reason_header) if name}
@@ -145,7 +147,7 @@ class HeaderReader:
         )
 
     def replay_headers(self, headers: Headers) -> tuple[tuple[str, bytes | None], ...]:
-        """The record's own headers, and one more attempt."""
+        """Return the headers for replaying a record: its error headers removed, and its attempt count incremented."""
         own = [
             (name, value)
             for name, value in headers
@@ -154,7 +156,10 @@ class HeaderReader:
         return (*own, (ATTEMPTS, b"%d" % (attempts(headers) + 1)))
 
     def _format_of(self, headers: Headers) -> HeaderFormat | None:
-        """A record that has failed in two frameworks has the headers of both: the later ones count."""
+        """Return the format of a record's dead-letter headers.
+
+        If it failed in two frameworks, the later headers win.
+        """
         names = [name for name, _ in reversed(headers)]
         if self._own_format and self._own_format.topic in names:
             return self._formats.get(self._own_format.topic, self._own_format)
@@ -162,7 +167,7 @@ class HeaderReader:
 
 
 def attempts(headers: Headers) -> int:
-    """How often a record has been replayed."""
+    """Return how many times a record has been replayed, according to its headers."""
     return _number(dict(headers).get(ATTEMPTS), is_binary=False) or 0
 
 
@@ -171,9 +176,9 @@ def _text(value: bytes | None) -> str | None:
 
 
 def _number(value: bytes | None, *, is_binary: bool) -> int | None:
-    """The number in a header; None if it is missing, negative, or no number.
+    """Parse the number in a header. Return None if it is missing, negative, or not a number.
 
-    Letters that went through a text format have digits in place of binary numbers.
+    Dead-letter records that went through a text format have digits in place of binary numbers.
     """
     if value is None:
         return None

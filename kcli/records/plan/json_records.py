@@ -3,8 +3,8 @@
     {"topic":"orders","partition":3,"offset":17,"timestamp":1769860800000,"key":"ann","value_base64":"AP8="}
     {"key":"ann","value":{"id":1},"headers":{"source":"web"}}
 
-A key or value that is not a string becomes compact JSON text; null stays null. The bytes of a printed record are
-used, not their decoded form, unless the producer encodes anew.
+A key or value that is not a string becomes compact JSON text; null stays null. For a record printed by the consumer,
+the bytes are used rather than the decoded form, unless the producer re-encodes the record.
 """
 
 import binascii
@@ -45,11 +45,11 @@ class InvalidLine(Failure):
 
 
 class JsonRecordParser:
-    """Parses lines in the place of `RecordParser`.
+    """Parses lines of JSON into records, as an alternative to `RecordParser`.
 
     keeps_partitions  whether the partition of a line is used
     encoded           which of "key" and "value" will be encoded: these are returned as JSON text
-    check_schemas     gets the record, the fields and the number of a line that names a schema, and returns warnings
+    check_schemas  called with the record, fields and line number of a line that has a schema; returns warnings
     """
 
     def __init__(
@@ -62,7 +62,7 @@ class JsonRecordParser:
         self._has_doubted_timestamp = False
 
     def parse(self, line: bytes, number: int) -> ParsedRecord | None:
-        """The record of a line, or None if the line is empty. Raises Failure if it is no record."""
+        """Return the record on a line, or None if the line is empty. Raises Failure if the line is invalid."""
         fields = _json_object(line, number)
         if fields is None:
             return None
@@ -85,32 +85,37 @@ class JsonRecordParser:
         if self._encoded:
             return None
         try:
-            rows = [row for row in map(exact_json.loads, lines) if isinstance(row, dict) and _has_value(row)]
-            names = set[str]().union(*rows)
-            if len(rows) < len(lines) or not names <= _FIELDS_WITHOUT_SCHEMA:
+            documents = [
+                fields for fields in map(exact_json.loads, lines) if isinstance(fields, dict) and _has_value(fields)
+            ]
+            names = set[str]().union(*documents)
+            if len(documents) < len(lines) or not names <= _FIELDS_WITHOUT_SCHEMA:
                 return None
-            chunk = self._columns(rows, names)
+            chunk = self._columns(documents, names)
         except (ValueError, Failure):
             return None  # `parse` skips an empty line, and reports an invalid one with its number
-        has_warning = any(map(self._doubt, rows, chunk.timestamps_ms))
+        has_warning = any(map(self._timestamp_warning, documents, chunk.timestamps_ms))
         return None if has_warning else chunk
 
-    def _columns(self, rows: list[dict[str, JsonValue]], names: set[str]) -> RecordChunk:
-        """The records of lines that have only fields with these names. Raises Failure, without a line's number."""
+    def _columns(self, documents: list[dict[str, JsonValue]], names: set[str]) -> RecordChunk:
+        """Convert parsed lines, whose field names are all in `names`, to a RecordChunk.
+
+        Raises Failure without a valid line number.
+        """
         has_partitions = self._keeps_partitions and "partition" in names
         return RecordChunk(
-            values=[_content(row, "value", 0) for row in rows],
-            keys=[_content(row, "key", 0) for row in rows] if names & {"key", "key_base64"} else (),
-            headers=[_headers(row.get("headers"), 0) for row in rows] if "headers" in names else (),
-            timestamps_ms=[_timestamp(row, 0) for row in rows] if names & {"timestamp", "offset"} else (),
-            partitions=[_number(row, "partition", _MAX_INT, 0) for row in rows] if has_partitions else (),
+            values=[_content(fields, "value", 0) for fields in documents],
+            keys=[_content(fields, "key", 0) for fields in documents] if names & {"key", "key_base64"} else (),
+            headers=[_headers(fields.get("headers"), 0) for fields in documents] if "headers" in names else (),
+            timestamps_ms=[_timestamp(fields, 0) for fields in documents] if names & {"timestamp", "offset"} else (),
+            partitions=[_number(fields, "partition", _MAX_INT, 0) for fields in documents] if has_partitions else (),
         )
 
     def _printed_parts(self, fields: Mapping[str, JsonValue], number: int) -> dict[str, PrintedPart]:
         return {name: _printed_part(fields, name, number) for name in self._encoded if _DECODED[name] in fields}
 
-    def _doubt(self, fields: Mapping[str, JsonValue], timestamp_ms: int | None) -> DoubtfulNumber | None:
-        """Why the timestamp of a line is probably a mistake, if that deserves a warning."""
+    def _timestamp_warning(self, fields: Mapping[str, JsonValue], timestamp_ms: int | None) -> DoubtfulNumber | None:
+        """Return why a line's timestamp is probably a mistake, or None if no warning is due."""
         if timestamp_ms is None or self._has_doubted_timestamp or _is_printed(fields):
             return None
         return doubtful_number(timestamp_ms)
@@ -118,14 +123,14 @@ class JsonRecordParser:
     def _timestamp_warnings(
         self, fields: Mapping[str, JsonValue], timestamp_ms: int | None, number: int
     ) -> tuple[str, ...]:
-        doubt = self._doubt(fields, timestamp_ms)
-        if doubt is None or timestamp_ms is None:
+        warning = self._timestamp_warning(fields, timestamp_ms)
+        if warning is None or timestamp_ms is None:
             return ()
         self._has_doubted_timestamp = True
         advice = "The topic's retention may soon delete such records. Timestamps must be in milliseconds, not seconds."
         if timestamp_ms > LAST_LIKELY_MS:
-            advice = f"The topic's retention.ms does not delete such records. {doubt.advice}"
-        return (f"Warning: in line {number}, the timestamp {doubt.message}\n{advice}",)
+            advice = f"The topic's retention.ms does not delete such records. {warning.advice}"
+        return (f"Warning: in line {number}, the timestamp {warning.message}\n{advice}",)
 
     def _part(self, fields: Mapping[str, JsonValue], name: str, number: int) -> bytes | None:
         decoded = _DECODED[name]
@@ -136,7 +141,8 @@ class JsonRecordParser:
             return _content(fields, name, number)
         if decoded in fields:
             return exact_json.dumps(fields[decoded])
-        if isinstance(fields.get(name), str) and not _is_printed(fields):  # a printed one has the JSON in its text
+        # In consumer output, the string already holds JSON.
+        if isinstance(fields.get(name), str) and not _is_printed(fields):
             return exact_json.dumps(fields[name])
         return _content(fields, name, number)
 
@@ -181,7 +187,7 @@ def _printed_part(fields: Mapping[str, Any], name: str, number: int) -> PrintedP
 
 
 def _is_printed(fields: Mapping[str, object]) -> bool:
-    """Whether the consumer has printed a line."""
+    """Return whether a line was printed by `console-consumer --output json`, rather than written by hand."""
     return "offset" in fields
 
 
@@ -195,7 +201,7 @@ def _number(fields: Mapping[str, Any], name: str, largest: int, number: int) -> 
     content = fields.get(name)
     if content is None or (type(content) is int and 0 <= content <= largest):
         return content
-    # Spreadsheets and JavaScript write whole numbers as 3.0, or as texts.
+    # Spreadsheets and JavaScript write whole numbers as 3.0, or as strings.
     is_whole_float = isinstance(content, float) and content.is_integer() and content < _MAX_EXACT_FLOAT
     if is_whole_float or (isinstance(content, str) and re.fullmatch(r" *[0-9]{1,19} *", content)):
         content = int(content)

@@ -33,9 +33,9 @@ class LineSplitter:
         # The first bytes, while they may be part of a byte order mark.
         self._start: bytes | None = b"" if ending != LF else None
         self._decoder: codecs.IncrementalDecoder | None = None
-        self._has_notified = False  # that a carriage return ends a line
+        self._has_notified = False  # whether the user was warned that a lone carriage return ends a line
         self._ended_with_return = False  # whether the last piece ended with a \r
-        self._rest: list[bytes] = []  # of an incomplete line
+        self._rest: list[bytes] = []  # the pieces of an incomplete line
         self._rest_size = 0
 
     @property
@@ -44,14 +44,17 @@ class LineSplitter:
         return bool(self._rest or self._start)
 
     def feed(self, piece: bytes) -> list[bytes]:
-        """The lines that end in this piece. Raises Failure: a line is too long, or the text cannot be decoded."""
+        """Return the lines that this piece of input completes.
+
+        Raises Failure: a line is too long, or cannot be decoded.
+        """
         if self._start is not None:
             piece = self._start + piece
             self._start = None
             if len(piece) < LONGEST_MARK and any(mark.startswith(piece) for mark in MARKS):
                 self._start = piece
                 return []
-            piece = self._without_mark(piece)
+            piece = self._strip_byte_order_mark(piece)
         if self._decoder:
             piece = self._decode(piece, final=False)
         if piece and self._ending != LF and (self._ended_with_return or b"\r" in piece):
@@ -67,7 +70,7 @@ class LineSplitter:
         return lines
 
     def end(self) -> list[bytes]:
-        """The last line, if it has no line end."""
+        """Finish the input, and return its last line if that has no line ending."""
         piece = self._start or b""
         self._start = None
         if self._decoder:
@@ -82,7 +85,7 @@ class LineSplitter:
         if self._rest_size > MAX_LINE_BYTES:
             raise Failure(f"A line has more than {MAX_LINE_BYTES} bytes")
 
-    def _without_mark(self, piece: bytes) -> bytes:
+    def _strip_byte_order_mark(self, piece: bytes) -> bytes:
         for mark, encoding in MARKS.items():
             if piece.startswith(mark):
                 if encoding == "utf-8":

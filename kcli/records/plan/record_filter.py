@@ -10,7 +10,7 @@ from typing import NamedTuple, Protocol
 
 from kcli.errors import Setup
 
-# A text with the end of a field's name is a piece of JSON. It is found with and without blanks between its tokens.
+# A search string that contains `":` is a JSON fragment, and matches with or without whitespace between its tokens.
 _FIELD_NAME_END = re.compile(r'"\s*:')
 _JSON_GAP = re.compile(r'(?<=":)\s*|(?<=")\s+(?=:)|(?<=" :)\s*|(?<=[{\[,])\s*(?="[^"]*"\s*:)')
 
@@ -46,17 +46,17 @@ class Decoder(Protocol):
 
 
 class Text(NamedTuple):
-    """A text to find.
+    """A string to search for in records.
 
-    ignores_case  whether the data is searched in lower case, which Python knows only for the ASCII in bytes
-    pattern       for a text with other letters whose case is ignored, and for a piece of JSON
+    ignores_case  whether the data is lowercased first, which for bytes affects only ASCII
+    pattern       a regular expression, for case-insensitive non-ASCII strings and for JSON fragments
     """
 
     content: bytes
     ignores_case: bool = False
     pattern: re.Pattern[bytes] | None = None
 
-    def is_in(self, data: bytes) -> bool:
+    def assert_sole_owner(self, data: bytes) -> bool:
         data = data.lower() if self.ignores_case else data
         return self.content in data if self.pattern is None else self.pattern.search(data) is not None
 
@@ -66,7 +66,7 @@ class Text(NamedTuple):
             yield from (match.start() for match in self.pattern.finditer(data))
             return
         position = -1
-        while (position := data.find(self.content, position + 1)) >= 0:  # several times as fast as an expression
+        while (position := data.find(self.content, position + 1)) >= 0:  # several times as fast as a regular expression
             yield position
 
 
@@ -75,8 +75,8 @@ class RecordFilter(NamedTuple):
 
     key          the exact key
     key_pattern  matches the whole key
-    texts        each is found in the key, in the value, or in the name or value of a header
-    headers      names and values that the record has
+    texts        strings that must each occur in the key, in the value, or in a header's name or value
+    headers      (name, value) pairs that the record must have
     decoder      None: only bytes are compared
     """
 
@@ -112,17 +112,18 @@ class RecordFilter(NamedTuple):
         fields = [field for field in (record.key, record.value) if field is not None]
         if record.headers:
             fields += header_fields(record)
-        missing = [text for text in self.texts if not any(map(text.is_in, fields))]
+        missing = [text for text in self.texts if not any(map(text.assert_sole_owner, fields))]
         if missing and self.decoder:
             for decode, data in ((self.decoder.value, record.value), (self.decoder.key, record.key)):
                 if missing and (decoded := decode(data, record.headers, topic, is_shown=False)):
-                    missing = [text for text in missing if not text.is_in(decoded.text)]
+                    missing = [text for text in missing if not text.assert_sole_owner(decoded.text)]
         return not missing
 
     def positions(self, records: bytes) -> Iterator[int] | None:
-        """Positions in the bytes of a batch, in rising order: only the records at these can be selected.
+        """Return the ascending byte positions of possible matches in a batch. Only the records at these positions can
+        match.
 
-        None: every record has to be decoded.
+        Return None if every record has to be decoded.
         """
         texts = [*self.texts, Text(self.key)] if self.key else [*self.texts]
         if texts and self.decoder and self.decoder.may_decode_batch(records):
@@ -130,7 +131,7 @@ class RecordFilter(NamedTuple):
         texts += [Text(value) for _, value in self.headers if value]
         if not texts:
             return None
-        return texts[0].positions(records) if all(text.is_in(records) for text in texts[1:]) else iter(())
+        return texts[0].positions(records) if all(text.assert_sole_owner(records) for text in texts[1:]) else iter(())
 
 
 def header_fields(record: Record) -> list[bytes]:
@@ -148,7 +149,7 @@ def record_filter(
     ignore_case: bool = False,
     decoder: Decoder | None = None,
 ) -> RecordFilter:
-    """The filter for what the user typed, with headers as NAME=VALUE. Raises Setup."""
+    """Build a RecordFilter from the user's options. `headers` are NAME=VALUE strings. Raises Setup."""
     key_pattern = None
     if key_expression is not None:
         try:
@@ -175,7 +176,7 @@ def _text(text: str, *, ignore_case: bool) -> Text:
 
 
 def _any_case(character: str) -> bytes:
-    """A character in lower and upper case, as UTF-8; ASCII only in lower case."""
+    """Return a regular expression for a character's lower and upper case in UTF-8; for ASCII, lower case only."""
     spellings = sorted({spelling.encode().lower() for spelling in (character, character.lower(), character.upper())})
     return b"(?:%b)" % b"|".join(map(re.escape, spellings))
 

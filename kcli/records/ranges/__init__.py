@@ -7,7 +7,7 @@ with RangeSource(connection, committed=True, notice=warn) as source:
         ...
 
 offset_range               the values: bounds, ranges, estimates, progress
-options, progress          the options that choose ranges, the question before a large read; the progress bar
+options, progress          the options that choose ranges, the prompt before a large read; the progress bar
 source, reader             finding and estimating ranges; reading them
 merge, matches             the first or last matches of several partitions, in the order of their timestamps
 identity                   notices that the cluster or a topic was replaced

@@ -1,4 +1,4 @@
-"""Remembers the ids of topics, since a name may come to mean another topic. Pure."""
+"""Remembers topic ids, to detect that a topic was deleted and recreated under the same name. No I/O."""
 
 from uuid import UUID
 
@@ -8,7 +8,7 @@ from kcli_protocol.messages.metadata import MetadataResponse
 
 
 class Replaced(Failure):
-    """A topic is another one than at the start of the command."""
+    """A topic was deleted and recreated after the command started."""
 
 
 class TopicIdentities:
@@ -24,7 +24,10 @@ class TopicIdentities:
                 raise Replaced(f"Topic {name} was deleted and recreated while this command was running.")
 
     def follow(self, metadata: MetadataResponse) -> bool:
-        """Remember the present ids instead, and return whether a topic has been replaced."""
+        """Store the current topic ids, and return whether any topic was recreated.
+
+        Unlike `check`, this does not raise.
+        """
         topic_ids = _topic_ids(metadata)
         is_replaced = any(self._topic_ids.get(name, topic_id) != topic_id for name, topic_id in topic_ids.items())
         self._topic_ids |= topic_ids

@@ -1,19 +1,19 @@
 """Finding the offset of the last N records of a partition.
 
-Offsets alone do not show it: transaction markers have offsets, and so had records that were removed by compaction. So
-batches are counted backwards from the end, in growing windows, until there are enough records; the records themselves
-are not decoded.
+Offset arithmetic is not enough: transaction markers take up offsets, and compaction leaves gaps. So batches are counted
+backwards from the end, in growing windows, until there are enough records. The records themselves are not decoded.
 """
 
 from kcli.client.consumer.fetched_chunks import FetchedChunk
 from kcli.client.consumer.fetcher import Fetcher
 from kcli.client.model import TopicPartition
 
-GROWTH = 4  # of a window, in offsets, compared to the one after it
+GROWTH = 4  # the factor by which each earlier window is larger, in offsets
 
 
 class _Window:
-    """The batches that are being counted, from offset `start` up to `end`, and the later ones.
+    """A window of offsets, from `start` up to `end`, whose batches are being counted, plus the later batches already
+    counted.
 
     first  the first offset of the partition
     """
@@ -28,12 +28,14 @@ class _Window:
 
 
 class LastRecords:
-    """Counts back from the ends of partitions, by reading them with a fetcher."""
+    """Finds where the last N records of each partition begin, by fetching and counting batches backwards from the
+    end.
+    """
 
     def __init__(self, requested: int) -> None:
         self._requested = requested
         self._windows: dict[TopicPartition, _Window] = {}
-        # How many records at the start of the first printed batch are too old.
+        # How many records to skip at the start of the first printed batch.
         self._to_skip: dict[TopicPartition, int] = {}
 
     @property
@@ -48,11 +50,14 @@ class LastRecords:
         return end
 
     def take(self, chunk: FetchedChunk) -> bool:
-        """Count a chunk, or remove the old records from the first one to print. Returns whether to print it."""
-        key = chunk.key
-        window = self._windows.get(key)
+        """Count a fetched chunk's batches, or trim the surplus records from the first chunk to print.
+
+        Return whether to print it.
+        """
+        partition = chunk.key
+        window = self._windows.get(partition)
         if window is None:
-            if to_skip := self._to_skip.pop(key, 0):
+            if to_skip := self._to_skip.pop(partition, 0):
                 chunk.start = next(chunk.batches()).records()[to_skip].offset
             return True
         for batch in chunk.batches():
@@ -63,9 +68,9 @@ class LastRecords:
         return False
 
     def advance(self, fetcher: Fetcher) -> None:
-        """For partitions whose windows have been read: count an earlier window, or start to read the records."""
-        for key, window in list(self._windows.items()):
-            if fetcher.position(key) < window.end:
+        """For each partition whose window is fully read, fetch an earlier window, or seek to its last N records."""
+        for partition, window in list(self._windows.items()):
+            if fetcher.position(partition) < window.end:
                 continue
             batches = window.batches + window.later_batches
             records = 0
@@ -75,9 +80,9 @@ class LastRecords:
                 records += batches[index][1]
             if records < self._requested and window.start > window.first:
                 end = min(window.start, batches[0][0]) if batches else window.start
-                self._windows[key] = _Window(window.first, end, GROWTH * window.size, batches)
-                fetcher.assign({key: self._windows[key].start})
+                self._windows[partition] = _Window(window.first, end, GROWTH * window.size, batches)
+                fetcher.assign({partition: self._windows[partition].start})
                 continue
-            del self._windows[key]
-            self._to_skip[key] = max(records - self._requested, 0)
-            fetcher.assign({key: batches[index][0] if batches else window.end})
+            del self._windows[partition]
+            self._to_skip[partition] = max(records - self._requested, 0)
+            fetcher.assign({partition: batches[index][0] if batches else window.end})

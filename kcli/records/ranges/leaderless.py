@@ -1,4 +1,4 @@
-"""Partitions without a leader, while the others are read."""
+"""Tracks the partitions that have no leader while the other partitions are being read."""
 
 from collections.abc import Callable, Collection
 
@@ -12,10 +12,10 @@ CHECK_INTERVAL_MS = 2_000.0
 
 
 class LeaderlessPartitions:
-    """Warns of partitions that have no leader: their records do not come."""
+    """Warns about partitions that have no leader, and whose records therefore cannot be fetched."""
 
     def __init__(self, network: Network, fetcher: Fetcher, pending: Callable[[], Collection[TopicPartition]]) -> None:
-        """`pending` returns the partitions that the fetcher does not have yet, for lack of their start offsets."""
+        """`pending` returns the partitions not yet assigned to the fetcher, because their start offsets are unknown."""
         self._network = network
         self._fetcher = fetcher
         self._pending = pending
@@ -26,19 +26,23 @@ class LeaderlessPartitions:
     def current(self) -> list[TopicPartition]:
         """The partitions that have no leader now."""
         leader = self._network.topology.leader
-        return sorted({*self._fetcher.leaderless(), *(key for key in self._pending() if leader(*key) is None)})
+        return sorted(
+            {*self._fetcher.leaderless(), *(partition for partition in self._pending() if leader(*partition) is None)}
+        )
 
     def raise_if_unread(self) -> None:
         """Call this when the run is about to end. Raises Failure: partitions could not be read to their ends."""
-        if keys := self.current():
-            verb = "has no leader: it was" if len(keys) == 1 else "have no leader: they were"
+        if partitions := self.current():
+            verb = "has no leader: it was" if len(partitions) == 1 else "have no leader: they were"
             command = ("topics", "--describe", "--unavailable-partitions")
-            raise Failure(f"{partition_names(keys)} {verb} not read to the end.", "For details:", command=command)
-        if keys := sorted(self._pending()):
-            raise Failure(f"{partition_names(keys)} could not be read: the request for their start offsets timed out.")
+            raise Failure(f"{partition_names(partitions)} {verb} not read to the end.", "For details:", command=command)
+        if partitions := sorted(self._pending()):
+            raise Failure(
+                f"{partition_names(partitions)} could not be read: the request for their start offsets timed out."
+            )
 
     def check(self) -> float:
-        """Warn of partitions without a leader in two checks; return when to check again, in ms."""
+        """Warn about partitions that were leaderless in two consecutive checks. Return the ms until the next check."""
         now_ms = self._network.now_ms()
         if now_ms >= self._next_check_ms:
             self._next_check_ms = now_ms + CHECK_INTERVAL_MS
@@ -50,5 +54,5 @@ class LeaderlessPartitions:
         return self._next_check_ms - now_ms
 
 
-def partition_names(keys: list[TopicPartition]) -> str:
-    return few_of([str(key) for key in keys])
+def partition_names(partitions: list[TopicPartition]) -> str:
+    return few_of([str(partition) for partition in partitions])

@@ -1,4 +1,4 @@
-"""Reads the pieces of partitions that a `Merge` asks for, and hands it their matching records."""
+"""Reads the offset ranges that a `Merge` requests, and passes it the matching records."""
 
 import time
 from collections import deque
@@ -11,7 +11,7 @@ from kcli.records.ranges.offset_range import OffsetRange
 from kcli.records.ranges.source import RangeSource
 from kcli_protocol.records.batch import Record
 
-MIN_FETCH_BYTES = 1 << 14  # of a partition
+MIN_FETCH_BYTES = 1 << 14  # per partition
 PAUSE_INTERVAL_S = 0.25
 
 
@@ -52,7 +52,9 @@ class MatchSearch:
         return not self._not_read_to_end
 
     def rounds(self) -> Iterator[list[FoundRecord] | None]:
-        """Yield the matches that are certain after each round of reading, and None at intervals within a long round."""
+        """Yield the matches whose order is final after each round of reading, and None at intervals during a long
+        round.
+        """
         while self._needed and (pieces := self.merge.next_pieces()):
             yield from self._read_pieces(pieces)
             for piece in filter(self._reaches_far_end, pieces):
@@ -72,15 +74,20 @@ class MatchSearch:
         while unfinished:
             for batch in reader.poll(1000 * PAUSE_INTERVAL_S):
                 unfinished[batch.key].add(batch, self._matching(batch))
-            for key in [key for key, piece in unfinished.items() if reader.position(key) >= piece.offsets.end]:
-                unfinished.pop(key).hand_over(self.merge)
+            for partition in [
+                partition for partition, piece in unfinished.items() if reader.position(partition) >= piece.offsets.end
+            ]:
+                unfinished.pop(partition).hand_over(self.merge)
             if time.monotonic() >= due_s:
                 yield None
                 due_s = time.monotonic() + PAUSE_INTERVAL_S
 
 
 class _Piece:
-    """What was read of a range. Only the `needed` matches at its near end are kept; the rest stays unread."""
+    """The matches read from one offset range.
+
+    Only the first `needed` in search direction are kept; the rest counts as unread.
+    """
 
     def __init__(self, offsets: OffsetRange, needed: int, *, backwards: bool) -> None:
         self.offsets = offsets
@@ -105,7 +112,7 @@ class _Piece:
         merge.add(covered, matches, reached_ms, self.size)
 
     def _covered(self) -> tuple[OffsetRange, int | None]:
-        """The part whose matches are all kept, and the time at its far end."""
+        """Return the part of the range whose matches were all kept, and the timestamp that the search reached in it."""
         if len(self.matches) < self._needed:
             return self.offsets, self._reached_ms
         last = self.matches[0 if self._backwards else -1].record

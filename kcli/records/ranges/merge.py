@@ -1,7 +1,7 @@
 """Merges the matching records of partitions by time, forwards or backwards, and decides what to read next. Pure.
 
-Each partition is read piece by piece from one end. A match is handed out when no partition can still have one that
-comes before it, as far as the times within each partition rise.
+Each partition is read piece by piece from one end. A match is released once no partition can still have an earlier
+match, assuming that timestamps ascend within each partition.
 """
 
 from collections import deque
@@ -10,8 +10,8 @@ from typing import Generic, NamedTuple, TypeVar
 
 from kcli.records.ranges.offset_range import OffsetRange
 
-GROWTH = 4  # of a partition's pieces
-ROUND_BYTES = 32 << 20  # of the pieces that are read together
+GROWTH = 4  # the factor by which a partition's pieces grow
+ROUND_BYTES = 32 << 20  # the total size of the pieces that are read together
 MIN_PIECE_BYTES = 1 << 20
 Item = TypeVar("Item")
 
@@ -26,7 +26,7 @@ class _Partition(Generic[Item]):
     """How far a partition has been searched.
 
     unread      the offsets that no piece has covered
-    reached_ms  the time at the far end of the last piece
+    reached_ms  the timestamp that the search reached in the last piece
     """
 
     def __init__(self, unread: OffsetRange, step: int) -> None:
@@ -48,19 +48,25 @@ class Merge(Generic[Item]):
         self._backwards = backwards
 
     def next_pieces(self) -> list[OffsetRange]:
-        """The ranges that have to be read before the next match is certain."""
+        """Return the offset ranges that must be read before the next match in time order is known."""
         first = self._first_with_match()
         blocking = self._blocking(first.matches[0].time_ms if first else None)
         if self._backwards:
-            return [row.unread._replace(start=max(row.unread.start, row.unread.end - row.step)) for row in blocking]
-        return [row.unread._replace(end=min(row.unread.end, row.unread.start + row.step)) for row in blocking]
+            return [
+                partition.unread._replace(start=max(partition.unread.start, partition.unread.end - partition.step))
+                for partition in blocking
+            ]
+        return [
+            partition.unread._replace(end=min(partition.unread.end, partition.unread.start + partition.step))
+            for partition in blocking
+        ]
 
     def add(self, piece: OffsetRange, matches: Iterable[Match[Item]], reached_ms: int | None, size: int) -> None:
-        """Take a piece that was read, or its part from the near end on.
+        """Add the matches from an offset range that was read: a requested piece, or its first part in search direction.
 
-        matches     by offset
-        reached_ms  None: it has no records
-        size        its bytes, which limit the next piece
+        matches     in offset order
+        reached_ms  the timestamp that the search reached; None if the piece has no records
+        size        the piece's size in bytes, which limits the next piece
         """
         partition = self._partitions[piece.partition]
         unread = partition.unread
@@ -71,7 +77,7 @@ class Merge(Generic[Item]):
         partition.step = max(1, min(GROWTH * partition.step, piece.length * allowed_bytes // max(1, size)))
 
     def take(self, count: int) -> list[Item]:
-        """The next matches that are certain, at most `count`."""
+        """Remove and return up to `count` matches whose place in time order is final."""
         items: list[Item] = []
         while len(items) < count and (first := self._first_with_match()):
             if self._blocking(first.matches[0].time_ms):
@@ -80,12 +86,16 @@ class Merge(Generic[Item]):
         return items
 
     def remaining(self) -> list[OffsetRange]:
-        """What another merge has to read to continue: the unread offsets, and matches that were not taken."""
+        """Return the ranges that a later merge must read to continue: the unread offsets, and matches that were not
+        taken.
+        """
         ranges = [self._remaining(partition) for partition in self._partitions.values()]
         return [part for part in ranges if part.length > 0]
 
     def reached_ms(self) -> int | None:
-        """The time up to which all partitions are searched; None if that is unknown, or all is searched."""
+        """Return the timestamp up to which all partitions have been searched, or None if unknown or the search is
+        complete.
+        """
         times = [
             partition.matches[0].time_ms if partition.matches else partition.reached_ms
             for partition in self._partitions.values()

@@ -1,4 +1,4 @@
-"""Which records of a partition are read, how many that are, and how far reading has come. Pure."""
+"""Value types for reading partitions: bounds, offset ranges, size estimates and progress. No I/O."""
 
 from collections.abc import Iterable
 from typing import NamedTuple
@@ -8,7 +8,7 @@ from kcli.text.units import count_of, format_size
 
 
 class Bounds(NamedTuple):
-    """The same choice for every partition, where None is no limit.
+    """The limits on which records to read, applied to every partition. None means no limit.
 
     since_ms      begin at the first record of this time or later
     until_ms      end before the first record of this time or later
@@ -49,7 +49,10 @@ class OffsetRange(NamedTuple):
 
 
 class Estimate(NamedTuple):
-    """The size of ranges. `bytes` are those of their batches, compressed. It `is_exact` if every batch was counted."""
+    """The estimated size of offset ranges.
+
+    `bytes` is the compressed batch size. `is_exact` means every batch was counted.
+    """
 
     records: int
     bytes: int
@@ -57,7 +60,10 @@ class Estimate(NamedTuple):
 
 
 class ReadProgress(NamedTuple):
-    """`bytes` are those of the batches that were returned. While following, `offsets_read` exceeds `offsets`."""
+    """The progress of a read.
+
+    `bytes` is the size of the returned batches. While following, `offsets_read` exceeds `offsets`.
+    """
 
     offsets_read: int
     offsets: int
@@ -73,7 +79,7 @@ def total(estimates: Iterable[Estimate]) -> Estimate:
 
 
 def describe_size(estimate: Estimate) -> str:
-    """For example "about 1200000 records, 1.5 GB"."""
+    """Format an estimate, such as "about 1200000 records, 1.5 GB"."""
     size = f"{count_of(estimate.records, 'record')}, {format_size(estimate.bytes)}"
     return size if estimate.is_exact else f"about {size}"
 

@@ -1,4 +1,4 @@
-"""The options that choose ranges and records, and the question before much is read."""
+"""The options that select offset ranges and records, and the confirmation prompt before a large read."""
 
 import click
 
@@ -9,8 +9,8 @@ from kcli.records.ranges.offset_range import Bounds, Estimate, describe_size
 from kcli.text import parse_timestamps as timestamps
 from kcli.text.quantities import parse_rate
 
-LARGE_BYTES = 1_000_000_000  # a user at a terminal is asked before more is read
-SINCE_WORDS = {"earliest": None, "latest": (1 << 63) - 1}  # no record is as new as that
+LARGE_BYTES = 1_000_000_000  # a user at a terminal must confirm a larger read
+SINCE_WORDS = {"earliest": None, "latest": (1 << 63) - 1}  # no record is newer than the maximum timestamp
 
 since = click.option(
     "--since", metavar="TIME", help=f"Start at the first record at or after this time: {timestamps.EXAMPLES}."
@@ -51,7 +51,7 @@ def parse_bounds(
     changes: bool = False,
     offsets: tuple[int | None, int | None] | None = None,
 ) -> Bounds:
-    """The bounds that the options describe. Raises Setup. `changes` is that of `parse_time`.
+    """Parse the range options into Bounds. `changes` is passed on to `parse_time`. Raises Setup.
 
     offsets  the values of --from-offset and --until-offset; None: the command does not have these options
     """
@@ -86,7 +86,7 @@ def check_last(count: int | None) -> None:
 def parse_time(text: str, *, changes: bool = False, offset_option: str | None = None, start: str | None = None) -> int:
     """Parse a time, and print notes about it. Raises Setup.
 
-    changes        the time decides what is written or deleted: a number in another unit is rejected, not warned of
+    changes        whether the time decides what is written or deleted, so that a suspicious unit is an error
     offset_option  the option of the command that takes an offset instead
     start          the start of the range as it was typed, if this is its end
     """
@@ -113,7 +113,7 @@ def parse_bytes(option: str, text: str | None) -> int | None:
 
 
 def confirm_size(estimate: Estimate, *, yes: bool) -> None:
-    """Ask a user at a terminal before more than LARGE_BYTES are read. Raises Setup: the answer is no."""
+    """Prompt a user at a terminal before more than LARGE_BYTES are read. Raises Setup if the user declines."""
     if estimate.bytes > LARGE_BYTES:
-        # With `where`, this is no question about a change.
+        # Passing `where` marks this as a prompt that is not about a change.
         confirmation.confirm_plan((), f"Read {describe_size(estimate)}?", yes=yes, where=cluster_names.current())

@@ -21,12 +21,12 @@ def progress_line(progress: ReadProgress, elapsed_s: float) -> str:
 
 
 class ReadProgressBar(ProgressLine):
-    """Measures the rate from the first call of `update` on."""
+    """A progress bar for reading ranges. It measures the rate from the first call of `update`."""
 
     _started_s: float | None = None
 
     def update(self, progress: Callable[[], ReadProgress]) -> None:
-        """Call it as often as convenient: `progress` is called only when the bar is drawn."""
+        """Redraw the bar if that is due. Cheap to call often: `progress` is called only when the bar is drawn."""
         if self._started_s is None:
             self._started_s = self._clock()
         elif self.is_due() and (elapsed_s := self._clock() - self._started_s) >= INTERVAL_S:

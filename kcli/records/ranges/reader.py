@@ -1,4 +1,4 @@
-"""Reads offset ranges, and returns their batches: those of each partition in order."""
+"""Reads offset ranges and returns their record batches, in offset order within each partition."""
 
 from collections.abc import Iterable, Iterator, Mapping
 
@@ -15,26 +15,27 @@ from kcli.records.ranges.offset_range import OffsetRange, ReadProgress
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import EARLIEST
 
-# A request for the offset after a log's last record waits at the broker, and delays later ones on its connection.
+# A fetch at the log end offset waits at the broker, and delays later requests on its connection.
 SHORT_WAIT_MS = 2
-# For reading with limited throughput.
+# For rate-limited reading.
 MIN_RESPONSE_BYTES = 1 << 14
 RESPONSES_PER_SECOND = 4
 
 
 def without_waiting(settings: FetchSettings) -> FetchSettings:
-    """The settings for reading records that are known to be there."""
+    """Return fetch configs with a minimal wait, for records that are known to exist."""
     return settings._replace(max_wait_ms=SHORT_WAIT_MS, min_bytes=1)
 
 
 class RangeReader:
-    """Iterate over it, or call `poll` until `is_finished`. A batch's `start` and `end` are cut to its range.
+    """Reads the record batches of offset ranges. Iterate over it, or call `poll` until `is_finished`.
 
-    Transaction markers and batches without records are left out; with read_committed, aborted records too.
+    A batch's `start` and `end` are clipped to its range. Transaction markers and batches without records are omitted;
+    with read_committed, aborted records too.
 
-    follow   whether to read on after the ends of the ranges, until `stop`
-    rate     the most bytes a second
-    after    positions that were found earlier: reading fails if the logs have lost records before the ranges since
+    follow   whether to continue past the ends of the ranges, until `stop`
+    rate     the maximum bytes per second
+    after    positions from an earlier read; reading fails if a log has since lost records before its range
     deleted  the parts of the ranges that the cluster deleted before they were read
     """
 
@@ -68,28 +69,28 @@ class RangeReader:
         self.deleted: list[OffsetRange] = []
         for offset_range in ranges:
             self.add(offset_range)
-        for key, position in (after or {}).items():
-            if (start := self._unfinished.get(key)) is not None and start <= position.offset:
-                self._fetcher.continue_at(key, position.moved_back(start))
+        for partition, position in (after or {}).items():
+            if (start := self._unfinished.get(partition)) is not None and start <= position.offset:
+                self._fetcher.continue_at(partition, position.moved_back(start))
 
-    def pass_over_damaged(self) -> list[tuple[FetchedBatch, Corrupt]]:
-        """Do not fail at batches with a wrong CRC; returns the list to which they are added."""
+    def skip_corrupt_batches(self) -> list[tuple[FetchedBatch, Corrupt]]:
+        """Skip batches with a wrong CRC instead of failing, and return the list in which they are collected."""
         self._fetcher.damaged = []
         return self._fetcher.damaged
 
     def add(self, offset_range: OffsetRange) -> None:
-        """Read one more range; of a partition that is read already, this one instead."""
+        """Add a range to read, replacing any current range of the same partition."""
         self.drop(offset_range.key)
         self._ranges[offset_range.key] = offset_range
         if offset_range.length > 0 or self._follow:
             self._unfinished[offset_range.key] = offset_range.start
             self._fetcher.assign({offset_range.key: offset_range.start})
 
-    def drop(self, key: TopicPartition) -> None:
-        """Read no more of a partition; its range ends at its position."""
-        if key in self._unfinished:
-            self._ranges[key] = self._ranges[key]._replace(end=self._unfinished.pop(key))
-            self._fetcher.drop([key])
+    def drop(self, partition: TopicPartition) -> None:
+        """Stop reading a partition, and end its range at the current position."""
+        if partition in self._unfinished:
+            self._ranges[partition] = self._ranges[partition]._replace(end=self._unfinished.pop(partition))
+            self._fetcher.drop([partition])
 
     def stop(self) -> None:
         """End the reading. Other threads and signal handlers may call this."""
@@ -100,13 +101,15 @@ class RangeReader:
     def is_finished(self) -> bool:
         return self._is_stopped or not self._unfinished
 
-    def position(self, key: TopicPartition) -> int:
+    def position(self, partition: TopicPartition) -> int:
         """The offset before which `poll` has returned all records of a partition; at most the end of its range."""
-        return self._unfinished.get(key, self._ranges[key].end)
+        return self._unfinished.get(partition, self._ranges[partition].end)
 
     def log_positions(self) -> dict[TopicPartition, LogPosition]:
-        """The positions of the partitions of which something was read, with their leader epochs."""
-        return {key: passed.moved_back(self.position(key)) for key, passed in self._log_positions.items()}
+        """Return the position and leader epoch of each partition from which something was read."""
+        return {
+            partition: passed.moved_back(self.position(partition)) for partition, passed in self._log_positions.items()
+        }
 
     def progress(self) -> ReadProgress:
         ranges = self._ranges.values()
@@ -119,9 +122,9 @@ class RangeReader:
             yield from self.poll()
 
     def poll(self, timeout_ms: float = FOREVER_MS) -> list[FetchedBatch]:
-        """The next batches; none if they do not arrive in this time, or if something else happens first.
+        """Return the next batches, or an empty list if the timeout expires or another event ends the poll first.
 
-        Raises Failure: a partition cannot be read, or, unless following, nothing arrives for default.api.timeout.ms.
+        Raises Failure if a partition cannot be read or, unless following, nothing arrives for default.api.timeout.ms.
         """
         network = self._network
         start_ms = self._network.now_ms()
@@ -143,47 +146,62 @@ class RangeReader:
         self._waited_ms = 0 if self._advance() else self._waited_ms + network.now_ms() - start_ms
         if self._waited_ms >= self._timeout_ms and not self._follow:
             self._leaderless.raise_if_unread()
-            names = few_of([str(key) for key in self._unfinished])
+            names = few_of([str(partition) for partition in self._unfinished])
             raise Unreachable(f"No records of {names} have arrived for {in_seconds(self._timeout_ms / 1000)}.")
         return batches
 
     def _cut(self, batch: FetchedBatch) -> bool:
-        """Cut a batch to its range; returns whether records are left."""
+        """Clip a batch to its range, and return whether any records remain."""
         if not self._follow:
             batch.end = min(batch.end, self._ranges[batch.key].end)
         return batch.head.base_offset < batch.end and batch.count > 0
 
     def _advance(self) -> bool:
-        """Take over the fetcher's positions, and end the ranges that are read. Returns whether any has moved."""
-        positions = {key: self._fetcher.position(key) for key in self._unfinished}
+        """Copy the fetcher's positions, and finish the ranges that are fully read.
+
+        Return whether any position moved.
+        """
+        positions = {partition: self._fetcher.position(partition) for partition in self._unfinished}
         if positions == self._unfinished:
             return False
-        for key, position in positions.items():
-            if position != self._unfinished[key] and (epoch := self._fetcher.position_epoch(key)) != NO_EPOCH:
-                self._log_positions[key] = LogPosition(position, epoch, is_exact=True)
+        for partition, position in positions.items():
+            if (
+                position != self._unfinished[partition]
+                and (epoch := self._fetcher.position_epoch(partition)) != NO_EPOCH
+            ):
+                self._log_positions[partition] = LogPosition(position, epoch, is_exact=True)
         if not self._follow:
-            self._fetcher.drop(key for key, position in positions.items() if position >= self._ranges[key].end)
-            positions = {key: position for key, position in positions.items() if position < self._ranges[key].end}
+            self._fetcher.drop(
+                partition for partition, position in positions.items() if position >= self._ranges[partition].end
+            )
+            positions = {
+                partition: position
+                for partition, position in positions.items()
+                if position < self._ranges[partition].end
+            }
         self._unfinished = positions
         return True
 
     def _skip_deleted(self, failure: OffsetOutOfRange) -> None:
-        """Continue at the partition's first offset. Raises Failure: the log ends before the position."""
-        key = failure.key
-        if key not in self._unfinished or failure.offset < self._unfinished[key]:
+        """Skip deleted records, continuing at the log start offset.
+
+        Raises Failure if the log ends before the position.
+        """
+        partition = failure.key
+        if partition not in self._unfinished or failure.offset < self._unfinished[partition]:
             return  # the response to a request that was repeated meanwhile
-        position = self._unfinished[key]
-        first_offset = self._fetcher.look_up_offsets({key: EARLIEST})[key].offset
+        position = self._unfinished[partition]
+        first_offset = self._fetcher.look_up_offsets({partition: EARLIEST})[partition].offset
         if first_offset <= position:
             raise Failure(
-                f"{key} ends before offset {failure.offset}.",
+                f"{partition} ends before offset {failure.offset}.",
                 "Its log was truncated, or the topic was deleted and recreated.",
             )
-        end = first_offset if self._follow else min(first_offset, self._ranges[key].end)
+        end = first_offset if self._follow else min(first_offset, self._ranges[partition].end)
         if position < end:
-            self.deleted.append(OffsetRange(*key, position, end))
+            self.deleted.append(OffsetRange(*partition, position, end))
             self._network.notice(f"The records of {self.deleted[-1]} were deleted before they could be read.")
-        self._fetcher.assign({key: first_offset})
+        self._fetcher.assign({partition: first_offset})
 
     def _notice_missing_topics(self) -> None:
         if self._network.metadata_at == self._checked_metadata_ms:

@@ -1,4 +1,4 @@
-"""A cluster from which ranges are read: its partitions, the offsets that bounds stand for, and the size of ranges."""
+"""A cluster from which offset ranges are read: lists partitions, resolves bounds to offsets, and estimates sizes."""
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from types import TracebackType
@@ -25,8 +25,8 @@ from kcli.records.ranges.reader import RangeReader, without_waiting
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
-SAMPLES = 3  # the places of a range at which an estimate reads
-SAMPLE_BYTES = 1 << 16  # how much it reads at each
+SAMPLES = 3  # how many places of a range an estimate samples
+SAMPLE_BYTES = 1 << 16  # the bytes read per sample
 LEADER_TIMEOUT_MS = 10_000.0  # how long a partition may have no leader when its offsets are needed
 
 
@@ -35,13 +35,13 @@ class UnknownTopic(Failure):
 
 
 class RangeSource:
-    """Use it as a context manager, in one thread. Every method raises Failure, at the latest after a time-out.
+    """Resolves and reads offset ranges of a cluster. Use it as a context manager, in one thread.
 
-    They raise Replaced as soon as one of the topics has another id than at first.
+    Every method may raise Failure, at the latest after a timeout, and raises Replaced as soon as a topic's id changes.
 
     committed  whether to leave out the records of aborted and open transactions
     notice     gets lines for the user: lost connections, partitions without a leader, deleted records
-    identity   that of an earlier RangeSource, whose cluster and topics this one must have
+    identity   the identity from an earlier RangeSource, whose cluster and topic ids must still match
     """
 
     def __init__(
@@ -71,13 +71,13 @@ class RangeSource:
         self.network.__exit__(kind, error, trace)
 
     def partitions(self, topics: Iterable[str], only: Collection[int] = ()) -> list[TopicPartition]:
-        """The partitions of topics, or `only` these of each. Raises UnknownTopic."""
-        keys: list[TopicPartition] = []
+        """Return all partitions of the topics, or just the partition numbers in `only`. Raises UnknownTopic."""
+        partitions: list[TopicPartition] = []
         for name, view in self._describe(list(topics)).items():
             if missing := sorted(set(only) - view.leaders.keys()):
                 raise Failure(f"Topic {name} has no partition {missing[0]}: its last partition is {max(view.leaders)}")
-            keys += [TopicPartition(name, partition) for partition in sorted(set(only) or view.leaders)]
-        return keys
+            partitions += [TopicPartition(name, partition) for partition in sorted(set(only) or view.leaders)]
+        return partitions
 
     def without_leader(self, partitions: Iterable[TopicPartition]) -> list[TopicPartition]:
         """The partitions that have no leader in the latest metadata."""
@@ -88,33 +88,46 @@ class RangeSource:
         return self.network.topology.topics[topic].topic.id
 
     def check_identity(self, topics: Iterable[str] | None = None) -> None:
-        """Ask now whether the cluster and these topics are still the same. None means all topics that were used."""
+        """Refresh the metadata to verify that the cluster id and topic ids are unchanged.
+
+        None checks all topics used.
+        """
         self._describe(sorted(self._topics if topics is None else set(topics)))
 
     def check_unchanged(self, positions: Mapping[TopicPartition, LogPosition]) -> None:
-        """Ask whether the cluster and all its topics are the same, and the logs have the records before positions."""
+        """Verify that the cluster id and topic ids are unchanged, and that no log was truncated before `positions`."""
         self.check_identity()
         self.check_positions(positions)
 
     def log_positions(self, offsets: Mapping[TopicPartition, int]) -> dict[TopicPartition, LogPosition]:
-        """Offsets that were just looked up, with the present leader epochs: for `check_positions` and `read`."""
-        leaders = {key: self.network.topology.topics[key.topic].leaders.get(key.partition) for key in offsets}
-        return {key: LogPosition(offsets[key], leader.epoch if leader else NO_EPOCH) for key, leader in leaders.items()}
+        """Pair freshly looked-up offsets with the current leader epochs, for `check_positions` and `read`."""
+        leaders = {
+            partition: self.network.topology.topics[partition.topic].leaders.get(partition.partition)
+            for partition in offsets
+        }
+        return {
+            partition: LogPosition(offsets[partition], leader.epoch if leader else NO_EPOCH)
+            for partition, leader in leaders.items()
+        }
 
     def check_positions(self, positions: Mapping[TopicPartition, LogPosition]) -> None:
         """Check that no log has lost records before its position. Raises LogTruncated."""
-        # The leaders refuse this look-up until the metadata has their epochs.
+        # The leaders reject this lookup until the metadata has their epochs.
         ends = self.log_positions(self.offsets(dict.fromkeys(positions, LATEST), committed=False))
         epoch_ends = self._epoch_ends(
-            {key: position for key, position in positions.items() if ends[key].epoch > position.epoch != NO_EPOCH}
+            {
+                partition: position
+                for partition, position in positions.items()
+                if ends[partition].epoch > position.epoch != NO_EPOCH
+            }
         )
-        for key, position in sorted(positions.items()):
-            end = epoch_ends.get(key)
+        for partition, position in sorted(positions.items()):
+            end = epoch_ends.get(partition)
             if end and truncation.is_truncated(position, end):
-                raise LogTruncated(key, truncation.first_lost_offset(position, end))
+                raise LogTruncated(partition, truncation.first_lost_offset(position, end))
             # If a new leader has confirmed the position, only its high watermark is behind.
-            if ends[key].offset < position.offset and not (end and end.offset >= position.offset):
-                raise LogTruncated(key, ends[key].offset)
+            if ends[partition].offset < position.offset and not (end and end.offset >= position.offset):
+                raise LogTruncated(partition, ends[partition].offset)
 
     def _epoch_ends(self, positions: Mapping[TopicPartition, LogPosition]) -> dict[TopicPartition, EpochEnd]:
         network = self.network
@@ -122,34 +135,40 @@ class RangeSource:
         in_flight = set[TopicPartition]()
         deadline_ms = network.now_ms() + self._settings.api_ms
         retry_ms = 0.0
-        while missing := [key for key in positions if key not in ends or ends[key].error in RETRIABLE]:
+        while missing := [
+            partition for partition in positions if partition not in ends or ends[partition].error in RETRIABLE
+        ]:
             if network.now_ms() >= deadline_ms:
                 raise Unreachable(f"Timed out waiting for the leaders of {partition_names(missing)}.")
             if network.now_ms() >= retry_ms and in_flight <= ends.keys():
-                for key in missing:
-                    ends.pop(key, None)
+                for partition in missing:
+                    ends.pop(partition, None)
                 in_flight = set(
-                    truncation.request_epoch_ends(network, {key: positions[key] for key in missing}, ends.update)
+                    truncation.request_epoch_ends(
+                        network, {partition: positions[partition] for partition in missing}, ends.update
+                    )
                 )
                 retry_ms = network.now_ms() + network.settings.retry_backoff_ms
             network.poll(network.settings.retry_backoff_ms)
-        for key, end in ends.items():
+        for partition, end in ends.items():
             if end.error:
-                raise partition_failure(end.error, key)
+                raise partition_failure(end.error, partition)
         return ends
 
-    def resolve(self, keys: Sequence[TopicPartition], bounds: Bounds = EVERYTHING) -> list[OffsetRange]:
-        """The range of each partition, as the logs are now. An empty range starts where later records will."""
-        ends = self.offsets(dict.fromkeys(keys, LATEST))
+    def resolve(self, partitions: Sequence[TopicPartition], bounds: Bounds = EVERYTHING) -> list[OffsetRange]:
+        """Resolve `bounds` to each partition's current offset range. An empty range starts where later records will."""
+        ends = self.offsets(dict.fromkeys(partitions, LATEST))
         if bounds.until_ms is not None:
-            ends = _not_after(self.offsets(dict.fromkeys(keys, bounds.until_ms)), ends)
+            ends = _not_after(self.offsets(dict.fromkeys(partitions, bounds.until_ms)), ends)
         if bounds.until_offset is not None:
-            ends = _not_after(dict.fromkeys(keys, bounds.until_offset), ends)
+            ends = _not_after(dict.fromkeys(partitions, bounds.until_offset), ends)
         first = EARLIEST if bounds.since_ms is None else bounds.since_ms
-        starts = _not_after(self.offsets(dict.fromkeys(keys, first)), ends)
+        starts = _not_after(self.offsets(dict.fromkeys(partitions, first)), ends)
         if bounds.from_offset is not None:
-            starts = _not_after({key: max(start, bounds.from_offset) for key, start in starts.items()}, ends)
-        ranges = [OffsetRange(*key, starts[key], ends[key]) for key in keys]
+            starts = _not_after(
+                {partition: max(start, bounds.from_offset) for partition, start in starts.items()}, ends
+            )
+        ranges = [OffsetRange(*partition, starts[partition], ends[partition]) for partition in partitions]
         return ranges if bounds.last is None else self._last_records(ranges, bounds.last)
 
     def existing_parts(self, ranges: Sequence[OffsetRange]) -> list[OffsetRange]:
@@ -173,37 +192,37 @@ class RangeSource:
             if waited_ms >= self._settings.api_ms or (has_no_leader and waited_ms >= LEADER_TIMEOUT_MS):
                 leaderless.raise_if_unread()
             network.poll(min(lookup.request_missing(), leaderless.check()))
-        return {key: lookup.found[key].offset for key in times}
+        return {partition: lookup.found[partition].offset for partition in times}
 
-    def open_transactions(self, keys: Sequence[TopicPartition]) -> list[str]:
+    def open_transactions(self, partitions: Sequence[TopicPartition]) -> list[str]:
         """Lines for the user about records that cannot be read yet, since their transactions are open."""
         if not self._settings.committed:
             return []
-        ends = self.offsets(dict.fromkeys(keys, LATEST), committed=False)
-        return describe_open_transactions(self.offsets(dict.fromkeys(keys, LATEST)), ends)
+        ends = self.offsets(dict.fromkeys(partitions, LATEST), committed=False)
+        return describe_open_transactions(self.offsets(dict.fromkeys(partitions, LATEST)), ends)
 
     def estimate(self, ranges: Sequence[OffsetRange]) -> dict[TopicPartition, Estimate]:
-        """The size of each range, from a few samples: it needs no other right than to read."""
+        """Estimate the size of each range from a few samples. Requires only permission to read."""
         self._keep_metadata_of(offset_range.key for offset_range in ranges)
         samples = {offset_range.key: ReadProgress(0, offset_range.length, 0, 0) for offset_range in ranges}
         for index in range(SAMPLES):
             parts = [_part(offset_range, index) for offset_range in ranges]
             reader = RangeReader(self.network, self._settings._replace(partition_bytes=SAMPLE_BYTES), parts)
-            reader.pass_over_damaged()
+            reader.skip_corrupt_batches()
             while not reader.is_finished:
                 batches = reader.poll()
                 for batch in batches:
-                    key = batch.key
+                    partition = batch.key
                     count = batch.count
                     size = batch.head.size * count // batch.head.count
-                    sample = samples[key]
-                    samples[key] = sample._replace(records=sample.records + count, bytes=sample.bytes + size)
+                    sample = samples[partition]
+                    samples[partition] = sample._replace(records=sample.records + count, bytes=sample.bytes + size)
                 for batch in batches:
                     reader.drop(batch.key)
             for part in parts:
                 offsets_read = samples[part.key].offsets_read + reader.position(part.key) - part.start
                 samples[part.key] = samples[part.key]._replace(offsets_read=offsets_read)
-        return {key: extrapolate(sample, sample.offsets) for key, sample in samples.items()}
+        return {partition: extrapolate(sample, sample.offsets) for partition, sample in samples.items()}
 
     def read(
         self,
@@ -214,21 +233,21 @@ class RangeSource:
         markers: bool = False,
         after: Mapping[TopicPartition, LogPosition] | None = None,
     ) -> RangeReader:
-        """Start to read ranges, at most one for each partition; with `markers`, also those of transactions."""
+        """Start reading ranges, at most one per partition. With `markers`, transaction markers are included."""
         self._keep_metadata_of(offset_range.key for offset_range in ranges)
         settings = self._settings._replace(markers=markers)
         return RangeReader(self.network, settings, ranges, follow=follow, rate=rate, after=after)
 
     def limit_fetches(self, partition_bytes: int) -> None:
-        """Let later readers request at most this much of a partition at a time: for short ranges of many."""
+        """Limit the bytes per partition that later readers fetch at a time, for short ranges in many partitions."""
         self._settings = self._settings._replace(partition_bytes=min(self._settings.partition_bytes, partition_bytes))
 
-    def _keep_metadata_of(self, keys: Iterable[TopicPartition]) -> None:
-        if new_topics := {topic for topic, _ in keys} - self._topics:
+    def _keep_metadata_of(self, partitions: Iterable[TopicPartition]) -> None:
+        if new_topics := {topic for topic, _ in partitions} - self._topics:
             self._describe(sorted(new_topics))
 
     def _describe(self, names: Sequence[str]) -> dict[str, TopicView]:
-        """The present metadata of topics, which is kept fresh from now on. Raises UnknownTopic."""
+        """Fetch the current metadata of topics, and keep it refreshed from now on. Raises UnknownTopic."""
         network = self.network
         topics = self._topics | set(names)
         former_ms = network.metadata_at
@@ -266,21 +285,23 @@ class RangeSource:
         fetcher = Fetcher(network, without_waiting(self._settings)._replace(reset="earliest"))
         pending = {offset_range.key: offset_range for offset_range in ranges if offset_range.length and count}
         starts = {offset_range.key: offset_range.end for offset_range in ranges}
-        fetcher.assign({key: last_records.start(key, part.start, part.end) for key, part in pending.items()})
+        fetcher.assign(
+            {partition: last_records.start(partition, part.start, part.end) for partition, part in pending.items()}
+        )
         leaderless = LeaderlessPartitions(network, fetcher, lambda: pending)
         deadline_ms = network.now_ms() + self._settings.api_ms
         while pending:
             chunks, _ = fetcher.poll_chunks(leaderless.check())
             for chunk in chunks:
-                if (key := chunk.key) in pending and last_records.take(chunk):
+                if (partition := chunk.key) in pending and last_records.take(chunk):
                     batch = next(chunk.batches())
-                    starts[key] = min(max(batch.start, batch.head.base_offset), pending.pop(key).end)
-                    fetcher.drop([key])
+                    starts[partition] = min(max(batch.start, batch.head.base_offset), pending.pop(partition).end)
+                    fetcher.drop([partition])
             last_records.advance(fetcher)
-            for key in pending.keys() - last_records.counting:
-                if fetcher.position(key) >= pending[key].end:  # the range has no records
-                    del pending[key]
-                    fetcher.drop([key])
+            for partition in pending.keys() - last_records.counting:
+                if fetcher.position(partition) >= pending[partition].end:  # the range has no records
+                    del pending[partition]
+                    fetcher.drop([partition])
             if chunks:
                 deadline_ms = network.now_ms() + self._settings.api_ms
             elif network.now_ms() >= deadline_ms:
@@ -289,11 +310,11 @@ class RangeSource:
 
 
 def describe_open_transactions(stable: Mapping[TopicPartition, int], ends: Mapping[TopicPartition, int]) -> list[str]:
-    """Lines about the partitions whose last stable offset is before their end; none if there are none."""
-    blocked = sorted(key for key in stable.keys() & ends.keys() if ends[key] > stable[key])
+    """Return lines for the user about partitions whose last stable offset is below their end offset, if any."""
+    blocked = sorted(tp for tp in stable.keys() & ends.keys() if ends[tp] > stable[tp])
     if not blocked:
         return []
-    positions = [f"{key} from offset {stable[key]} on" for key in blocked]
+    positions = [f"{tp} from offset {stable[tp]} on" for tp in blocked]
     topic, partition = blocked[0]
     command = ("transactions", "describe-producers", "--topic", topic, "--partition", str(partition))
     return [
@@ -303,11 +324,11 @@ def describe_open_transactions(stable: Mapping[TopicPartition, int], ends: Mappi
 
 
 def _not_after(offsets: Mapping[TopicPartition, int], ends: Mapping[TopicPartition, int]) -> dict[TopicPartition, int]:
-    return {key: end if offsets[key] < 0 else min(offsets[key], end) for key, end in ends.items()}
+    return {tp: end if offsets[tp] < 0 else min(offsets[tp], end) for tp, end in ends.items()}
 
 
 def _part(offset_range: OffsetRange, index: int) -> OffsetRange:
-    """One of SAMPLES parts of equal length."""
+    """Return part number `index` of a range that is split into SAMPLES parts of equal length."""
     start = offset_range.start
     length = offset_range.length
     return offset_range._replace(start=start + length * index // SAMPLES, end=start + length * (index + 1) // SAMPLES)

@@ -1,6 +1,6 @@
-"""Schema registries: the REST interface of Confluent's, which Karapace, Apicurio and kcli's server offer, too.
+"""Schema registries with Confluent's REST API, which Karapace, Apicurio and kcli's server also offer.
 
-`discovery` finds the registry of a cluster, `client` talks to it, `login` has its address and credentials.
+`discovery` finds the registry of a cluster, `client` sends requests to it, and `login` has its address and credentials.
 """
 
 import json
@@ -19,7 +19,7 @@ NOT_FOUND = 404
 
 
 class Reference(NamedTuple):
-    """Another schema that a schema uses, and calls by `name`: an Avro type, a Protobuf import, or a `$ref`."""
+    """A schema's reference to another schema, known as `name`: an Avro type, a Protobuf import, or a `$ref`."""
 
     name: str
     subject: str
@@ -27,12 +27,12 @@ class Reference(NamedTuple):
 
 
 class Schema(NamedTuple):
-    """What an id stands for.
+    """A schema as a registry stores it under an id.
 
     type                AVRO, PROTOBUF or JSON
-    metadata, rule_set  its data contract, each as a JSON text; they are part of what the GUID is computed from
+    metadata, rule_set  its data contract, each as a JSON string; both are inputs to the GUID
     guid                None: it is not registered, or its registry is older than Confluent's 8.0
-    context             in which its id counts, and in which the subjects of its references are
+    context             the registry context of its id and of the subjects of its references
     """
 
     type: str
@@ -45,15 +45,15 @@ class Schema(NamedTuple):
 
     @classmethod
     def from_json(cls, fields: Mapping[str, Any], subject: str = "") -> "Schema":
-        """The schema in a response. Raises KeyError, TypeError, ValueError: it has none.
+        """Parse the schema in a registry response. Raises KeyError, TypeError or ValueError if there is none.
 
-        subject  the one that was requested; it gives the context if the response names none
+        subject  the requested subject, which supplies the context if the response has no subject
         """
         if not isinstance(fields["schema"], str):
             raise TypeError("the schema is not a string")
         references = (
-            Reference(str(row["name"]), str(row["subject"]), int(row["version"]))
-            for row in fields.get("references") or ()
+            Reference(str(reference["name"]), str(reference["subject"]), int(reference["version"]))
+            for reference in fields.get("references") or ()
         )
         metadata, rule_set = (
             None if fields.get(name) is None else json.dumps(fields[name]) for name in ("metadata", "ruleSet")
@@ -72,15 +72,18 @@ class Schema(NamedTuple):
 
     @property
     def content(self) -> "Schema":
-        """The schema without what its registry has added, for comparisons with that of another registry."""
+        """The schema without its registry-assigned GUID and context, for comparison across registries."""
         return self._replace(guid=None, context=DEFAULT_CONTEXT)
 
     def target(self, reference: Reference) -> tuple[str, int]:
-        """The full subject and the version that one of its references names."""
+        """Return the qualified subject and the version that one of this schema's references points to."""
         return subjects.qualified(self.context, reference.subject), reference.version
 
     def to_json(self) -> dict[str, object]:
-        """The fields of a request. Those with default values are left out, since old registries refuse them."""
+        """Return the schema as request fields.
+
+        Fields with default values are omitted, since old registries reject them.
+        """
         fields: dict[str, object] = {"schema": self.text}
         if self.type != AVRO:
             fields["schemaType"] = self.type
@@ -112,17 +115,17 @@ class RegistryRefused(Failure):
 
 
 class RegistryUnreachable(Unreachable):
-    """No registry answers, or not in time, or what answers is not a registry."""
+    """The schema registry does not respond in time, or the server at its URL is not a registry."""
 
 
 class SchemaSource(Protocol):
     """What decoding needs of a registry. The methods raise RegistryRefused (404: unknown) and RegistryUnreachable."""
 
     def schema_by_id(self, schema_id: int, subject: str = "") -> Schema:
-        """Each context has ids of its own, so the subject decides which schema this is.
+        """Return the schema with this id. Ids are per context, so the subject decides which schema is meant.
 
-        subject  if it names no context, the id counts in the first context in which such a subject has it, and
-                 otherwise in the default context
+        If `subject` has no context, the id is looked up in the first context in which that subject has the id, or else
+        in the default context.
         """
         ...
 
@@ -131,5 +134,5 @@ class SchemaSource(Protocol):
         ...
 
     def version(self, subject: str, version: int | str = LATEST, *, deleted: bool = False) -> SchemaVersion:
-        """A version of a subject. With `deleted`, a softly deleted one is found, too."""
+        """Return a version of a subject. With `deleted`, soft-deleted versions are found, too."""
         ...

@@ -25,30 +25,30 @@ MEDIA_TYPE = "application/vnd.schemaregistry.v1+json"
 MAX_RESPONSE_BYTES = 64 << 20
 MAX_MESSAGE_CHARACTERS = 2_000
 FORBIDDEN = 403
-# After these, a request is repeated.
+# HTTP statuses after which a request is retried.
 BUSY = frozenset({408, 429, 502, 503, 504})
-# After these, the next instance is asked, as by RestService of Confluent's client.
+# HTTP statuses after which the next instance is tried, as in RestService of Confluent's client.
 INSTANCE_FAILED = BUSY | {500}
 RETRY_PAUSES_S = (0.2, 1.0)
 SUBJECT_NOT_FOUND = 40401
 SCHEMA_NOT_FOUND = 40403
 CONFIG_NOT_FOUND = 40408
-# The requests that only read: each GET, the look-up of a schema in a subject, and the check of its compatibility.
+# The read-only requests: every GET, the lookup of a schema in a subject, and the compatibility check.
 READING = re.compile(r"GET .*|POST /subjects/[^/]+|POST /compatibility/.*")
 _LOGIN_ADVICE = f"Check {USER_INFO} or bearer.auth.* in the client properties, and the user's permissions."
 Value = TypeVar("Value")
 
 
 class _UnknownPath(RegistryUnreachable):
-    """What answers has no such path: it is no registry, or one without this part of the interface."""
+    """The server has no such path: it is not a registry, or lacks this part of the API."""
 
 
 class RegistryClient:
-    """A client for the schema.registry.url in the settings of a Connection. Raises Setup if one of them is invalid.
+    """A client for the registry at schema.registry.url. Raises Setup if a registry config is invalid.
 
     All requests raise RegistryRefused and RegistryUnreachable. Several threads may use one client.
 
-    approve_change  gets the registry's identity before a request that does more than read, and raises to prevent it
+    approve_change  is called with the registry's identity before each modifying request, and raises to prevent it
     """
 
     def __init__(
@@ -56,7 +56,7 @@ class RegistryClient:
     ) -> None:
         self._login = RegistryLogin(settings)
         self._approve_change = approve_change
-        self.url = self._login.urls[0]  # the instance that answered last
+        self.url = self._login.urls[0]  # the instance that responded last
 
     def schema_by_id(self, schema_id: int, subject: str = "") -> Schema:
         """See SchemaSource."""
@@ -68,7 +68,7 @@ class RegistryClient:
         except RegistryRefused as refusal:
             if refusal.status != FORBIDDEN or not subject or context_of(subject) != DEFAULT_CONTEXT:
                 raise
-            # The login may have rights only for the subjects that exist, such as those named after records.
+            # The user may be authorized only for subjects that exist, such as subjects named after record types.
             return self.schema_by_id(schema_id)
         if schema.references and subject and not names_subject:
             # Older registries do not say in which context they have found the id.
@@ -86,12 +86,14 @@ class RegistryClient:
         return schema
 
     def ids_of_guid(self, guid: str) -> list[tuple[str, int]]:
-        """The contexts that have this schema, each with the id there."""
+        """Return the (context, id) pairs under which the schema with this GUID is registered."""
         path = f"/schemas/guids/{_segment(guid)}/ids"
-        return self._read(lambda rows: sorted((str(row["context"]), int(row["id"])) for row in rows), "GET", path)
+        return self._read(
+            lambda entries: sorted((str(entry["context"]), int(entry["id"])) for entry in entries), "GET", path
+        )
 
     def version(self, subject: str, version: int | str = LATEST, *, deleted: bool = False) -> SchemaVersion:
-        """A version of a subject. With `deleted`, a softly deleted one is found, too."""
+        """Return a version of a subject. With `deleted`, soft-deleted versions are found, too."""
         path = f"/subjects/{_segment(subject)}/versions/{_segment(version)}"
         return self._read(_schema_version, "GET", path, deleted=deleted)
 
@@ -126,9 +128,9 @@ class RegistryClient:
             raise
 
     def incompatibilities(self, subject: str, schema: Schema, version: int | str | None = None) -> list[str]:
-        """Why the schema could not be registered; empty if it could.
+        """Return the reasons why the schema is incompatible with the subject; empty if it is compatible.
 
-        version  compare it only with this one; None: with those that the subject's compatibility level requires
+        version  the only version to compare with; None: all that the subject's compatibility level requires
         """
         path = f"/compatibility/subjects/{_segment(subject)}/versions"
         if version is None:
@@ -139,11 +141,11 @@ class RegistryClient:
         return self._read(_incompatibilities, "POST", f"{path}/{_segment(version)}", schema.to_json(), verbose=True)
 
     def delete_subject(self, subject: str, *, permanent: bool = False) -> list[int]:
-        """Returns the deleted versions. Only what was deleted before can be deleted permanently."""
+        """Delete a subject and return its deleted versions. A permanent deletion requires a prior soft deletion."""
         return self._read(_numbers, "DELETE", f"/subjects/{_segment(subject)}", permanent=permanent)
 
     def delete_version(self, subject: str, version: int | str, *, permanent: bool = False) -> int:
-        """Returns the number of the deleted version."""
+        """Delete a version of a subject, and return its number."""
         path = f"/subjects/{_segment(subject)}/versions/{_segment(version)}"
         return self._read(int, "DELETE", path, permanent=permanent)
 
@@ -155,7 +157,10 @@ class RegistryClient:
         self.request("PUT", _setting_path("config", subject), {"compatibility": level})
 
     def reset_compatibility(self, subject: str) -> None:
-        """Let the registry's default apply to a subject. Its other settings there are removed, too."""
+        """Reset a subject to the registry's default compatibility level.
+
+        This also removes the subject's other configs.
+        """
         try:
             self.request("DELETE", _setting_path("config", subject))
         except RegistryRefused as refusal:
@@ -170,11 +175,11 @@ class RegistryClient:
         self.request("PUT", _setting_path("mode", subject), {"mode": mode})
 
     def approve_change(self) -> None:
-        """Return if this registry may be changed. Raises ChangeRefused."""
+        """Raise ChangeRefused unless this registry may be changed."""
         self._approve_change(RegistryIdentity(self._login.urls, self.kafka_cluster_id))
 
     def kafka_cluster_id(self) -> str | None:
-        """The id of the cluster that stores the schemas; None if the registry does not say, or not to this user."""
+        """Return the id of the Kafka cluster that stores the schemas, or None if the registry does not reveal it."""
         try:
             return self._read(lambda ids: str(ids["scope"]["clusters"]["kafka-cluster"]), "GET", "/v1/metadata/id")
         except (RegistryRefused, RegistryUnreachable):
@@ -230,14 +235,14 @@ class RegistryClient:
         return self._setting(kind, field, None)
 
     def _exchange(self, method: str, target: str, data: bytes | None) -> http_exchange.Response:
-        """The response of the first instance that works; if none does, that of the last one that answers."""
-        login_headers = self._login.headers()
+        """Send a request to each registry instance until one works; if none does, return the last response received."""
+        auth_headers = self._login.headers()
         problems = []
         response = None
         for url in sorted(self._login.urls, key=lambda url: url != self.url):
             headers = {"Accept": f"{MEDIA_TYPE}, application/json", "Content-Type": MEDIA_TYPE}
             request = Request(url + target, data, headers, method=method)
-            for name, value in login_headers.items():
+            for name, value in auth_headers.items():
                 request.add_unredirected_header(name, value)  # a redirect may lead to another host
             tls_context = self._tls_context if url.startswith("https:") else None
             try:
@@ -291,7 +296,7 @@ class RegistryClient:
 
 
 def _segment(name: str | int) -> str:
-    """A name as one segment of a path. The subjects of Protobuf imports contain slashes."""
+    """URL-encode a name as one path segment. The subjects of Protobuf imports contain slashes."""
     return quote(str(name), safe="", errors="surrogateescape")
 
 
@@ -304,8 +309,8 @@ def _schema_version(fields: Mapping[str, Any]) -> SchemaVersion:
     return SchemaVersion(str(fields["subject"]), int(fields["version"]), int(fields["id"]), schema, fields.get("guid"))
 
 
-def _subject_versions(rows: Iterable[Mapping[str, Any]]) -> list[tuple[str, int]]:
-    return [(str(row["subject"]), int(row["version"])) for row in rows]
+def _subject_versions(entries: Iterable[Mapping[str, Any]]) -> list[tuple[str, int]]:
+    return [(str(entry["subject"]), int(entry["version"])) for entry in entries]
 
 
 def _incompatibilities(fields: Mapping[str, Any]) -> list[str]:

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 
 def subject_names(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
-    """Complete a subject, if the registry answers quickly. In NAME=SUBJECT, the name stays."""
+    """Complete a subject, if the registry responds quickly. In NAME=SUBJECT, the NAME= prefix is kept."""
     # Only a shell's completion needs these.
     from kcli.command_line import completed_names
     from kcli.records.registry.discovery import readable_registry

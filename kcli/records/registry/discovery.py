@@ -1,6 +1,6 @@
-"""Finds the schema registry of a cluster: the one in the client's settings, or the one that a local cluster runs.
+"""Finds the schema registry of a cluster: from the client's configs, or the registry that a local cluster runs.
 
-For reading, a folder may stand in for it: a file:// URL in the settings, or the schemas of a local clone.
+For reading, a directory may replace the registry: a file:// URL in the configs, or the schemas of a local clone.
 """
 
 import ipaddress
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from kcli.records.registry.client import RegistryClient
     from kcli.records.registry.folder import FolderReader
 
-LISTENER = "schema.registry.listener"  # a setting of kcli's brokers
+LISTENER = "schema.registry.listener"  # a config of kcli's brokers
 LOG_DIRS = "log.dirs"
 FOLDER_URL = "file://"
 LOOKUP_TIMEOUT_MS = 3_000
@@ -32,7 +32,7 @@ HOW_TO_NAME_ONE = f"Configure one with kcli context set NAME --schema-registry U
 
 
 def schema_source(connection: Connection) -> SchemaSource | None:
-    """Where the schemas of this cluster's records are, if anywhere. Raises Setup if a setting is invalid."""
+    """Return the registry or directory with this cluster's schemas, or None. Raises Setup if a config is invalid."""
     url = connection.settings.get(URL)
     if url is None:
         brokers = _local_brokers(connection)
@@ -53,7 +53,7 @@ def schema_source(connection: Connection) -> SchemaSource | None:
 
 
 def find_registry(connection: Connection) -> "RegistryClient | None":
-    """The registry of the cluster, if one is known. Raises Setup for an invalid setting."""
+    """The registry of the cluster, if one is known. Raises Setup for an invalid config."""
     url = connection.settings.get(URL)
     if url is None:
         return _local_registry(connection, _local_brokers(connection))
@@ -71,7 +71,7 @@ def _client(connection: Connection, settings: Mapping[str, str]) -> "RegistryCli
 def require_registry(connection: Connection) -> "RegistryClient":
     """The client for the cluster's registry.
 
-    Raises Setup if none is known, or Unreachable if the cluster is a local one, and down.
+    Raises Setup if no registry is known, or Unreachable if the cluster is local and down.
     """
     registry = find_registry(connection)
     if registry is None:
@@ -87,7 +87,7 @@ def require_registry(connection: Connection) -> "RegistryClient":
 
 
 def readable_registry(connection: Connection) -> "RegistryClient | FolderReader":
-    """As `require_registry`, for commands that only read: a folder serves, too, if the cluster has no registry."""
+    """Return the cluster's registry for read-only commands, or a schema directory if the cluster has no registry."""
     from kcli.records.registry.folder import FolderReader, FolderWithRegistry, SchemaFolder
 
     source = schema_source(connection)
@@ -111,32 +111,41 @@ class _LocalBroker(NamedTuple):
 
 
 def _local_brokers(connection: Connection) -> list[_LocalBroker]:
-    """The brokers of a cluster on this machine, with the settings that lead to schemas. Others are not asked."""
+    """Return the brokers of a local cluster, with the configs that locate its schemas.
+
+    Remote clusters are not queried.
+    """
     if not _is_local(connection):
         return []
-    # The registry of a secured cluster needs a login, and is named in its client settings.
+    # The registry of a secured cluster requires authentication, and is specified in the client configs.
     is_secured = connection.settings.get("security.protocol", "PLAINTEXT").upper() != "PLAINTEXT"
     try:
         with admin_client.connect(connection) as admin, admin.within(LOOKUP_TIMEOUT_MS):
             hosts = {ConfigResource("broker", str(node.id)): node.host for node in admin.describe_cluster().brokers}
-            answers = admin.describe_configs([*hosts], [LOG_DIRS] if is_secured else [LISTENER, LOG_DIRS])
-    except Failure:  # the command's own requests report a cluster that does not answer
+            configs_by_broker = admin.describe_configs([*hosts], [LOG_DIRS] if is_secured else [LISTENER, LOG_DIRS])
+    except Failure:  # the command's own requests report a cluster that does not respond
         return []
     return [
         _LocalBroker(hosts[broker], {setting.name: setting.value for setting in settings if setting.value})
-        for broker, settings in answers.items()
+        for broker, settings in configs_by_broker.items()
         if not isinstance(settings, Refused)
     ]
 
 
 def _local_registry(connection: Connection, brokers: Sequence[_LocalBroker]) -> "RegistryClient | None":
-    """It gets no login: one in the client's settings was meant for another registry."""
+    """Return a client for the registry that local brokers serve, or None.
+
+    The client gets no credentials, since any in the client configs are meant for another registry.
+    """
     urls = [_url(broker.settings[LISTENER], broker.host) for broker in brokers if LISTENER in broker.settings]
     return _client(connection, {URL: ",".join(urls)}) if urls else None
 
 
 def _folder_of_clone(brokers: Sequence[_LocalBroker]) -> str | None:
-    """The schemas beside the folder of a node, DIR/node-0/data. They have the ids that the cloned records name."""
+    """Return a clone's schema directory, next to its node directories (DIR/node-0/data), or None.
+
+    Its schemas have the ids that the cloned records contain.
+    """
     for broker in brokers:
         data = broker.settings.get(LOG_DIRS, "").partition(",")[0]
         folder = os.path.join(os.path.dirname(os.path.dirname(data)), CLONE_SCHEMAS)

@@ -1,6 +1,6 @@
-"""Schemas in a folder instead of a registry: schema.registry.url=file:///PATH.
+"""Schemas in a directory instead of a registry: schema.registry.url=file:///PATH.
 
-The folder has one file, schemas.json (schemas/schema-folder.schema.json). `kcli cluster up --from` writes it.
+The directory has one file, schemas.json (schemas/schema-folder.schema.json). `kcli cluster up --from` writes it.
 """
 
 import json
@@ -23,7 +23,7 @@ SchemaId = int | str  # a number, or a GUID
 
 
 class SchemaFolder:
-    """A SchemaSource. The folder need not exist before `save`. Raises Setup: its file cannot be read.
+    """A SchemaSource backed by a directory, which need not exist before `save`. Raises Setup if its file is unreadable.
 
     schemas   by context and id, and by context and GUID
     versions  by subject and version
@@ -36,14 +36,20 @@ class SchemaFolder:
         self.versions: dict[tuple[str, int], SchemaVersion] = {}
         if os.path.exists(self._file):
             content = documents.load(self._file, "schema-folder")
-            for row in content["withoutSubject"]:
-                self.add_schema(row["id"], Schema.from_json(row)._replace(context=row.get("context", DEFAULT_CONTEXT)))
-            for row in content["versions"]:
-                self.add(SchemaVersion(row["subject"], row["version"], row["id"], Schema.from_json(row), row["guid"]))
+            for entry in content["withoutSubject"]:
+                self.add_schema(
+                    entry["id"], Schema.from_json(entry)._replace(context=entry.get("context", DEFAULT_CONTEXT))
+                )
+            for entry in content["versions"]:
+                self.add(
+                    SchemaVersion(
+                        entry["subject"], entry["version"], entry["id"], Schema.from_json(entry), entry["guid"]
+                    )
+                )
 
     @classmethod
     def existing(cls, path: str) -> Self:
-        """The folder at the path of a URL, with or without escapes. Raises Setup: there is none."""
+        """The directory at the path of a URL, with or without escapes. Raises Setup: there is none."""
         for candidate in (path, unquote(path)):
             if os.path.exists(os.path.join(candidate, FILE)):
                 return cls(candidate)
@@ -58,11 +64,11 @@ class SchemaFolder:
         return self._schema(guid, subject, sorted(context for context, name in self.schemas if name == guid))
 
     def _schema(self, schema_id: SchemaId, subject: str, other_contexts: list[str]) -> Schema:
-        """The schema with this id. If no subject of this name has it, it is looked for in `other_contexts`."""
+        """Return the schema with this id from a context in which `subject` has it, or else from `other_contexts`."""
         contexts = sorted(
             context_of(name)
-            for (name, _), row in self.versions.items()
-            if schema_id in (row.id, row.guid) and name == qualified(context_of(name), subject)
+            for (name, _), entry in self.versions.items()
+            if schema_id in (entry.id, entry.guid) and name == qualified(context_of(name), subject)
         )
         for context in (*contexts, *other_contexts):
             if (context, schema_id) in self.schemas:
@@ -70,7 +76,7 @@ class SchemaFolder:
         raise RegistryRefused(NOT_FOUND, SCHEMA_NOT_FOUND, f"{self.path} has no schema {schema_id}.")
 
     def version(self, subject: str, version: int | str = LATEST, *, deleted: bool = False) -> SchemaVersion:
-        of_subject = {str(number): row for (name, number), row in sorted(self.versions.items()) if name == subject}
+        of_subject = {str(number): entry for (name, number), entry in sorted(self.versions.items()) if name == subject}
         if not of_subject:
             raise RegistryRefused(NOT_FOUND, SUBJECT_NOT_FOUND, f"{self.path} has no subject {subject}.")
         number = next(reversed(of_subject)) if str(version) in (LATEST, "-1") else str(version)
@@ -82,8 +88,8 @@ class SchemaFolder:
         """The subjects that have a schema of this context, each with the version."""
         return sorted(
             (subject, number)
-            for (subject, number), row in self.versions.items()
-            if schema_id in (row.id, row.guid) and context_of(subject) == context
+            for (subject, number), entry in self.versions.items()
+            if schema_id in (entry.id, entry.guid) and context_of(subject) == context
         )
 
     @property
@@ -101,15 +107,16 @@ class SchemaFolder:
         self.schemas.setdefault((schema.context, schema_id), schema)
 
     def save(self) -> None:
-        """Write the index of the folder's subjects, versions and schemas. Raises Failure."""
+        """Write the index of the directory's subjects, versions and schemas. Raises Failure."""
         with_subject = {
-            (context_of(row.subject), name) for row in self.versions.values() for name in (row.id, row.guid)
+            (context_of(entry.subject), name) for entry in self.versions.values() for name in (entry.id, entry.guid)
         }
         content = {
             "version": VERSION,
             "versions": [
-                {"subject": row.subject, "version": row.version, "id": row.id, "guid": row.guid} | row.schema.to_json()
-                for _, row in sorted(self.versions.items())
+                {"subject": entry.subject, "version": entry.version, "id": entry.id, "guid": entry.guid}
+                | entry.schema.to_json()
+                for _, entry in sorted(self.versions.items())
             ],
             "withoutSubject": [
                 {"id": name, "context": context, "guid": schema.guid} | schema.to_json()
@@ -125,9 +132,9 @@ class SchemaFolder:
 
 
 class FolderWithRegistry(SchemaFolder):
-    """The schemas of a clone that also runs a registry, which has those that were registered there later.
+    """A clone's schema directory, combined with the clone's registry for schemas that were registered later.
 
-    The ids of cloned records mean what they mean in the folder, whatever the registry has.
+    The directory takes precedence for the ids in cloned records, whatever the registry has.
     """
 
     def __init__(self, path: str, registry: SchemaSource) -> None:
@@ -145,7 +152,7 @@ class FolderWithRegistry(SchemaFolder):
         return self._registry.schema_by_guid(guid, subject)
 
     def version(self, subject: str, version: int | str = LATEST, *, deleted: bool = False) -> SchemaVersion:
-        """The registry knows the latest version, unless it has refused the subject."""
+        """Look up a numbered version in the directory first, and the latest version in the registry first."""
         sources = (super().version, self._registry.version)
         first, second = sources if isinstance(version, int) and version > 0 else reversed(sources)
         with suppress(RegistryRefused):
@@ -154,7 +161,7 @@ class FolderWithRegistry(SchemaFolder):
 
 
 class FolderReader:
-    """A folder with the methods of a RegistryClient that `kcli schemas` needs to list, show and compare schemas."""
+    """A directory with the methods of a RegistryClient that `kcli schemas` needs to list, show and compare schemas."""
 
     def __init__(self, folder: SchemaFolder) -> None:
         self._folder = folder
@@ -175,4 +182,4 @@ class FolderReader:
         return self._folder.versions_of(schema_id, context_of(subject))
 
     def compatibility(self, subject: str | None = None) -> None:
-        """A folder has no compatibility levels."""
+        """A directory has no compatibility levels."""

@@ -1,6 +1,6 @@
-"""The addresses of a registry and the login there, from the settings of Confluent's clients.
+"""The URLs and credentials of a schema registry, from the configs of Confluent's clients.
 
-The login of the brokers is never used for a registry, unless a setting says so (SASL_INHERIT).
+The brokers' credentials are never used for a registry, unless a config says so (SASL_INHERIT).
 Source: SchemaRegistryClientConfig of Confluent's registry; the options of confluent-kafka's SchemaRegistryClient.
 """
 
@@ -29,7 +29,7 @@ _CLOUD_HEADERS = {
     "bearer.auth.logical.cluster": "target-sr-cluster",
     "bearer.auth.identity.pool.id": "Confluent-Identity-Pool-Id",
 }
-# The values are the names under which the brokers' login has these settings.
+# Maps the registry's OAuth configs to their names for broker authentication.
 _OAUTH_SETTINGS = {
     ISSUER: token_sources.ENDPOINT,
     "bearer.auth.client.id": token_sources.CLIENT_ID,
@@ -39,11 +39,11 @@ _OAUTH_SETTINGS = {
 
 
 class RegistryLogin:
-    """How to reach a schema registry, and log in there. Raises Setup if a setting is missing or invalid.
+    """How to reach a schema registry and authenticate to it. Raises Setup if a config is missing or invalid.
 
-    urls       of the instances of one registry, without names and passwords
+    urls       the instances of one registry, without user names and passwords
     timeout_s  for one request with its complete response
-    proxy      HOST:PORT of an HTTP proxy; None: that of the environment, if it has one
+    proxy      HOST:PORT of an HTTP proxy; None: the environment's proxy, if any
     """
 
     def __init__(self, settings: Mapping[str, str]) -> None:
@@ -52,7 +52,7 @@ class RegistryLogin:
         self._tls_settings = {name: text for name, text in prefixed.items() if name.startswith("ssl.")}
         self._settings = {**settings, **prefixed}
         typed_urls = registry_settings.parse_urls(settings.get(URL, ""))
-        self.urls = tuple(map(registry_settings.without_login, typed_urls))
+        self.urls = tuple(map(registry_settings.without_credentials, typed_urls))
         self.timeout_s = self._timeout_s()
         self.proxy = self._proxy()
         try:
@@ -61,7 +61,7 @@ class RegistryLogin:
             raise _as_setup(error) from error
 
     def headers(self) -> dict[str, str]:
-        """The headers that log in. A token may have to be requested first. Raises Setup."""
+        """Return the HTTP authentication headers, requesting a token first if necessary. Raises Setup."""
         headers = {header: self._settings[name] for name, header in _CLOUD_HEADERS.items() if self._settings.get(name)}
         try:
             return {**headers, "Authorization": self._authorization()} if self._authorization else headers
@@ -69,14 +69,16 @@ class RegistryLogin:
             raise _as_setup(error) from error
 
     def tls_context(self) -> ssl.SSLContext:
-        """The TLS context that the registry's own ssl settings describe. Raises Setup."""
+        """The TLS context that the registry's own ssl configs describe. Raises Setup."""
         try:
             return tls.client_context(librdkafka.to_kafka_settings(self._tls_settings))
         except SecurityError as error:
             raise Setup(f"{PREFIX}ssl.*: {error.message}", error.advice) from error
 
     def _timeout_s(self) -> float:
-        """Confluent's clients have separate time-outs for connecting and reading. Here their sum applies."""
+        """Return the request timeout: the sum of the connect and read timeouts, which Confluent's clients apply
+        separately.
+        """
         texts = {name: self._settings[name] for name in TIMEOUTS if name in self._settings}
         for name, text in texts.items():
             if not (text.isascii() and text.isdigit() and len(text) < 10):

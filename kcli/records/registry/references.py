@@ -7,7 +7,7 @@ MAX_REFERENCES = 1_000
 
 
 def referenced_schemas(source: SchemaSource, schema: Schema) -> dict[str, Schema]:
-    """All schemas that `schema` uses, also through others, by name; each comes after those that it uses.
+    """Return all schemas that `schema` references, directly or indirectly, by name and with dependencies first.
 
     Raises RegistryRefused, RegistryUnreachable; Failure: there are more than MAX_REFERENCES.
     """

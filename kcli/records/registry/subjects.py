@@ -1,10 +1,10 @@
-"""The names of subjects. `:.eu:pay-value` is a subject in the context `.eu`, which has ids of its own."""
+"""The names of subjects. `:.eu:pay-value` is a subject in the context `.eu`, which has separate schema ids."""
 
 DEFAULT_CONTEXT = "."
 
 
 def split(subject: str) -> tuple[str, str]:
-    """The context, and the name within it."""
+    """Split a subject into its context and its name within that context."""
     if not subject.startswith(":."):
         return DEFAULT_CONTEXT, subject
     context, _, name = subject[1:].partition(":")
@@ -16,7 +16,7 @@ def context_of(subject: str) -> str:
 
 
 def qualified(context: str, subject: str) -> str:
-    """The full name of a subject that is named within a context, unless it names a context of its own."""
+    """Return the subject qualified with `context`, unless the subject already has a context."""
     if subject.startswith(":."):
         context, subject = split(subject)
     return subject if context == DEFAULT_CONTEXT else f":{context}:{subject}"

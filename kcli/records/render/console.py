@@ -64,7 +64,7 @@ class DecodedPart(Protocol):
 
 
 class DecodedRecord(NamedTuple):
-    """A record whose key and value are the texts to print. `original` is the record with its own bytes."""
+    """A record whose key and value are the decoded text to print. `original` is the record as it was fetched."""
 
     offset: int
     timestamp: int | None
@@ -104,14 +104,14 @@ _UNPRINTABLE = re.compile(rb"[^ -\[\]-~]")
 class Formatter:
     """The base class: formats records of one partition at a time.
 
-    append_time  whether the broker has set their timestamps
+    append_time  whether the records' timestamp type is LogAppendTime
     """
 
     parts: Collection[str] = ()  # which of "key" and "value" are printed in their decoded form
     prints_headers = False
 
     def decoded(self, records: Sequence[Record], topic: str = "", partition: int = 0) -> Sequence[Record]:
-        """The records as `records` needs them. Call it once for each: it counts what cannot be decoded."""
+        """Decode records for the `records` method. Call it once per record, since it counts decoding failures."""
         return records
 
     def records(self, topic: str, partition: int, append_time: bool, records: Sequence[Record]) -> bytes:
@@ -165,7 +165,7 @@ class Text(Formatter):
         return self._end.join(lines)
 
     def _column(self, name: str, partition: int, append_time: bool, records: Sequence[Record]) -> list[bytes]:
-        """One field of all records."""
+        """Return one field of each record, formatted for printing."""
         match name:
             case "key":
                 return self._contents(name, [record.key for record in records])
@@ -216,7 +216,8 @@ class Nothing(Formatter):
 class Json(Formatter):
     """One JSON object per line. Bytes that are not UTF-8 are encoded in a field whose name ends with `_base64`.
 
-    A decoded key or value has further fields; the others always have the bytes, so that the record can be copied.
+    A decoded key or value gets additional fields; the usual fields keep the raw bytes, so that the record can be
+    copied.
     """
 
     parts = ("key", "value")
@@ -313,7 +314,7 @@ def formatter(
 
 
 def escape_controls(text: bytes) -> bytes:
-    """Text that cannot clear a terminal or move its cursor. Bytes that are not UTF-8 are escaped, too."""
+    """Escape control characters and invalid UTF-8, so that the text cannot clear a terminal or move its cursor."""
     return _CONTROL.sub(lambda match: printable(match[0]), text.decode(errors="backslashreplace")).encode()
 
 
@@ -341,7 +342,7 @@ def _string(content: bytes) -> bytes:
 
 def _bytes(content: bytes) -> bytes:
     """Escape backslashes, and bytes that are not printable ASCII, as \\xFF."""
-    return _UNPRINTABLE.sub(lambda found: b"\\x%02X" % found[0][0], content)
+    return _UNPRINTABLE.sub(lambda match: b"\\x%02X" % match[0][0], content)
 
 
 def _fixed(name: str, layout: str, show: Callable[[float], str]) -> Decode:

@@ -1,4 +1,4 @@
-r"""The option --format: a text with placeholders for the parts of a record, as in kcat.
+r"""The option --format: a template with placeholders for the parts of a record, as in kcat.
 
     %T %p/%o %k %h %s\n        1769860800000 3/4711 ann source=web {"id": 1}
 
@@ -37,9 +37,9 @@ Part = Callable[[str, int, Record], bytes]
 
 
 class Template(Formatter):
-    """Prints records by a text with placeholders.
+    """Formats records with a kcat-style template.
 
-    Raises Setup if the text has an unknown placeholder, or an escape that is no byte.
+    Raises Setup if the template has an unknown placeholder, or a numeric escape above 255.
     """
 
     def __init__(self, text: str) -> None:

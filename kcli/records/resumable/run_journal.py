@@ -1,4 +1,4 @@
-"""The file in which a run saves how far it has come: $XDG_STATE_HOME/kcli-kafka/journal/TOOL/."""
+"""The file in which a run saves its progress: $XDG_STATE_HOME/kcli-kafka/journal/TOOL/."""
 
 import fcntl
 import hashlib
@@ -15,7 +15,9 @@ NAME_LENGTH = 24  # hexadecimal digits
 
 
 class RunJournal:
-    """Runs with the same `subject` share a file, which matches schemas/journal-TOOL.schema.json."""
+    """The progress file of a resumable run, shared by runs with the same `subject`
+    (schemas/journal-TOOL.schema.json).
+    """
 
     def __init__(self, tool: str, subject: Mapping[str, object]) -> None:
         self._tool = tool
@@ -25,7 +27,7 @@ class RunJournal:
 
     @contextmanager
     def locked(self) -> Iterator[None]:
-        """Keep other runs with this subject out. Raises Failure: one is running."""
+        """Lock out other runs with the same subject. Raises Failure if such a run is in progress."""
         with self._writing():
             os.makedirs(os.path.dirname(self.path), exist_ok=True)
             handle = os.open(f"{self.path}.lock", os.O_CREAT | os.O_RDWR, 0o666)
@@ -41,7 +43,7 @@ class RunJournal:
             os.close(handle)
 
     def load(self) -> Document | None:
-        """What the last run has saved; None if there was none. Raises Failure."""
+        """Return what the last run saved, or None if there was no earlier run. Raises Failure."""
         if not os.path.lexists(self.path):
             return None
         try:
@@ -52,12 +54,12 @@ class RunJournal:
         return document
 
     def save(self, document: Document) -> None:
-        """Returns when it is on the disk. Raises Failure."""
+        """Write the journal atomically, and sync it to disk. Raises Failure."""
         with self._writing():
             atomic_writes.replace_file(self.path, json.dumps({"subject": self._subject, **document}), secret=True)
             folder = os.open(os.path.dirname(self.path), os.O_RDONLY)
             try:
-                os.fsync(folder)  # else a power cut could bring back the former file
+                os.fsync(folder)  # else a power cut could bring back the previous file
             finally:
                 os.close(folder)
 

@@ -1,4 +1,4 @@
-"""Writes batches to partitions, and finds out afterwards, also in another process, which of them have arrived."""
+"""Writes batches to partitions, and later finds out, even in another process, which batches have arrived."""
 
 from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple
@@ -17,7 +17,7 @@ from kcli_protocol.special_timestamps import LATEST
 
 
 class WriteStart(NamedTuple):
-    """The number of the first record of a write to a partition, and the end of the log before it."""
+    """The producer id, epoch and first sequence number of a write to a partition, and the log end offset before it."""
 
     producer_id: int
     epoch: int
@@ -26,12 +26,12 @@ class WriteStart(NamedTuple):
 
 
 class Arrived:
-    """What a partition has of a write.
+    """The part of a write that has arrived in a partition.
 
-    batches      those of the write, each with the index of its first record in the write
-    count        how many records have arrived, also if compaction has removed some since
-    next_number  the number with which the write continues
-    has_others   whether other producers have written since its start
+    batches      the write's batches, each with the index of its first record in the write
+    count        how many records have arrived, even if compaction has since removed some
+    next_number  the producer id, epoch and sequence number with which the write continues
+    has_others   whether other producers have written since the write began
     is_known     False if retention has deleted records that may have been the last ones of the write
     """
 
@@ -49,7 +49,7 @@ class Arrived:
         if head.producer_id != producer_id:
             self.has_others = True
             return
-        # A producer that its broker has forgotten begins at 0 in the next epoch.
+        # If the broker has forgotten a producer, its sequence restarts at 0 in the next epoch.
         index = self.count + (head.base_sequence - (sequence if head.producer_epoch == epoch else 0) & MAX_SEQUENCE)
         self.batches.append((index, batch))
         self.count = index + head.last_offset_delta + 1
@@ -57,9 +57,9 @@ class Arrived:
 
 
 def producer_settings(settings: Mapping[str, str]) -> ProducerSettings:
-    """The settings of an idempotent producer.
+    """The configs of an idempotent producer.
 
-    Raises Failure for settings with which records could be lost or written twice.
+    Raises Failure for configs with which records could be lost or written twice.
     """
     result = ProducerSettings.of(settings)
     if not result.idempotence:
@@ -71,12 +71,13 @@ def producer_settings(settings: Mapping[str, str]) -> ProducerSettings:
 
 
 class TargetWriter:
-    """`cluster` must not be read_committed: the open transactions of others would hide the ends of logs.
+    """Writes batches idempotently, and tracks their log positions so that an interrupted write can be resumed.
 
-    Each step raises Replaced if a topic is another one than at first, and LogTruncated if a partition
-    has lost what was written to it.
+    `cluster` must not be read_committed: open transactions of other producers would hide the ends of logs.
 
-    written  for each partition, a position behind the last write; a run may begin with those of an earlier one
+    Each step raises Replaced if a topic was recreated, and LogTruncated if a partition has lost written records.
+
+    written  for each partition, the position after the last write; may be preset from an earlier run
     """
 
     def __init__(self, cluster: RangeSource, settings: ProducerSettings) -> None:
@@ -85,52 +86,52 @@ class TargetWriter:
         self.written: dict[TopicPartition, LogPosition] = {}
 
     def check(self, keys: Collection[TopicPartition]) -> None:
-        """Ask whether these partitions are still the same, and have what was written. Raises Failure."""
+        """Check that these partitions' topics were not replaced, and still have the written records. Raises Failure."""
         self._cluster.check_identity(topic for topic, _ in keys)
-        self._cluster.check_positions({key: self.written[key] for key in keys if key in self.written})
+        self._cluster.check_positions({tp: self.written[tp] for tp in keys if tp in self.written})
 
-    def starts(self, keys: Collection[TopicPartition]) -> dict[TopicPartition, WriteStart]:
-        """Where the next write to these partitions starts; to be saved before it. Raises Failure."""
-        self.check(keys)
-        ends = self._cluster.offsets(dict.fromkeys(keys, LATEST))
-        return {key: WriteStart(*self._producer.next_number(key), ends[key]) for key in keys}
+    def starts(self, partitions: Collection[TopicPartition]) -> dict[TopicPartition, WriteStart]:
+        """Return where the next write to each partition starts, to be saved before writing. Raises Failure."""
+        self.check(partitions)
+        ends = self._cluster.offsets(dict.fromkeys(partitions, LATEST))
+        return {tp: WriteStart(*self._producer.next_number(tp), ends[tp]) for tp in partitions}
 
     def write_until_refused(
         self, batches: Mapping[TopicPartition, Sequence[Batch]]
     ) -> dict[TopicPartition, RefusedRecords]:
-        """Returns when each partition has acknowledged all its batches, or has refused records.
+        """Write batches until each partition has acknowledged them all or rejected records, and return the rejections.
 
-        The next write may continue such a partition. Raises Failure: some of the batches may have arrived.
+        The next write may continue a partition that rejected records. After a Failure, some batches may have arrived.
         """
         refusals = self._producer.write(batches)
         self.check(batches)
         self.written |= self._cluster.log_positions(self._cluster.offsets(dict.fromkeys(batches, LATEST)))
         return refusals
 
-    def continue_write(self, key: TopicPartition, arrived: Arrived) -> None:
-        """Number the next batches as the interrupted write did.
+    def continue_write(self, tp: TopicPartition, arrived: Arrived) -> None:
+        """Continue the interrupted write's producer id and sequence numbers for the next batches.
 
-        Up to five of its batches may be on their way still, or in the leader's log and not yet visible. If the same
-        batches are written next, the broker recognises them.
+        Up to five of its batches may still be in flight, or in the leader's log and not yet visible. If the same
+        batches are written next, the broker recognizes them as duplicates.
         """
-        self._producer.continue_at(key, arrived.next_number)
+        self._producer.continue_at(tp, arrived.next_number)
 
     def read_back(self, starts: Mapping[TopicPartition, WriteStart]) -> dict[TopicPartition, Arrived]:
         """Read the target from these positions on, to find which records have arrived. Raises Failure."""
         ends = self._cluster.offsets(dict.fromkeys(starts, LATEST))
-        for key, start in starts.items():
-            if ends[key] < start.offset:
-                raise LogTruncated(key, ends[key])
-        arrived = {key: Arrived(start) for key, start in starts.items()}
-        reader = self._cluster.read([OffsetRange(*key, start.offset, ends[key]) for key, start in starts.items()])
+        for tp, start in starts.items():
+            if ends[tp] < start.offset:
+                raise LogTruncated(tp, ends[tp])
+        arrived = {tp: Arrived(start) for tp, start in starts.items()}
+        reader = self._cluster.read([OffsetRange(*tp, start.offset, ends[tp]) for tp, start in starts.items()])
         for batch in reader:
             arrived[batch.key].add(batch)
         for deleted in reader.deleted:
             batches = arrived[deleted.key].batches
             arrived[deleted.key].is_known = bool(batches) and batches[-1][1].end > deleted.end
-        for key, partition in arrived.items():
-            if partition.batches and key in self.written:
+        for tp, partition in arrived.items():
+            if partition.batches and tp in self.written:
                 head = partition.batches[-1][1].head
-                if head.next_offset == self.written[key].offset and head.partition_leader_epoch != NO_EPOCH:
-                    self.written[key] = LogPosition(head.next_offset, head.partition_leader_epoch, is_exact=True)
+                if head.next_offset == self.written[tp].offset and head.partition_leader_epoch != NO_EPOCH:
+                    self.written[tp] = LogPosition(head.next_offset, head.partition_leader_epoch, is_exact=True)
         return arrived

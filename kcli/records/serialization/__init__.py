@@ -12,7 +12,7 @@ from kcli.text.json_value import JsonValue as JsonValue
 Headers = Sequence[tuple[str, bytes | None]]
 KEY = "key"
 VALUE = "value"
-# Gets what is odd about a key or value that can still be shown. The text can follow "1 value has".
+# Receives a warning about a key or value that can still be shown, worded to follow "1 value has".
 Remark = Callable[[str], None]
 INVALID_TEXT = "a string that is not valid UTF-8; its invalid bytes are shown as U+FFFD"
 UNKNOWN_FIELDS = "fields that are not in the schema; they are omitted"
@@ -32,7 +32,7 @@ class Notation(enum.Enum):
 
 
 class Undecodable(Exception):
-    """Bytes that are not in the expected format. The text says why, and can follow a colon."""
+    """Bytes that are not in the expected format. The message says why, and is worded to follow a colon."""
 
 
 class InvalidValue(Exception):
@@ -51,17 +51,17 @@ class InvalidValue(Exception):
         return type(self)(self.problem, (step, *self.path))
 
     def describe(self, root: str) -> str:
-        """For example `value.items[2].price: expected a number, not "cheap"`."""
+        """Format the error with its path, for example `value.items[2].price: expected a number, not "cheap"`."""
         steps = (f"[{step}]" if isinstance(step, int) else f".{step}" for step in self.path)
         return f"{root}{''.join(steps)}: {self.problem}"
 
 
 def ignore_remark(text: str) -> None:
-    """The `Remark` of callers that need only the value."""
+    """Discard a remark; the `Remark` for callers that need only the value."""
 
 
 class Codec(Protocol):
-    """Converts between bytes without a frame and JSON values."""
+    """Converts between JSON values and payload bytes, which exclude the schema id prefix."""
 
     def decode(self, payload: bytes, remark: Remark = ignore_remark) -> JsonValue:
         """The JSON value that a payload stands for. Raises Undecodable."""

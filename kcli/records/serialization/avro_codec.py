@@ -19,15 +19,15 @@ from kcli.records.serialization import (
 from kcli.records.serialization.avro_schema import AvroSchema
 from kcli_schemas import InvalidSchema
 
-# fastavro's compiled reader does not count its recursions, and a byte can begin a level. Longer data of a recursive
-# schema could overflow the stack, and is left to fastavro's reader in Python.
+# fastavro's compiled reader does not limit its recursion, and each byte can begin a nesting level. Longer data of a
+# recursive schema could overflow the stack, so it is read with fastavro's pure Python reader.
 MAX_COMPILED_RECURSIVE_BYTES = 1_000
 
 
 class AvroCodec:
     """Converts between Avro's binary encoding and JSON values. Raises InvalidSchema.
 
-    references  the texts of schemas whose types it uses, each after those that it uses
+    references  the schemas whose types it uses, in dependency order
     is_framed   for Confluent's serializers, which write a value of the schema "bytes" without its length
     """
 
@@ -59,7 +59,7 @@ class AvroCodec:
             value = self._root.to_json(datum)
         except UnicodeDecodeError:
             raise
-        # Old releases of fastavro raise the second.
+        # Old releases of fastavro raise StopIteration.
         except (EOFError, StopIteration) as error:
             raise Undecodable("it is too short for its schema") from error
         except RecursionError as error:

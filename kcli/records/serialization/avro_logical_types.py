@@ -1,6 +1,6 @@
 """Avro's logical types as JSON values that people can read and type.
 
-fastavro's own conversions are not used: they refuse dates beyond the year 9999, which databases use for "never", know
+fastavro's own conversions are not used: they reject dates beyond the year 9999, which databases use for "never", know
 no nanoseconds, and write local times by the clock of this machine.
 Source: "Logical Types" in the specification of Apache Avro 1.12.
 """
@@ -18,7 +18,7 @@ from kcli.records.serialization.json_values import BYTES_FIELD, refuse, to_uuid
 
 DIGITS = {"millis": 3, "micros": 6, "nanos": 9}  # of the fraction of a second
 SECONDS_PER_DAY = 86_400
-CACHED_SECONDS = 1_024  # neighbouring records often have the same
+CACHED_SECONDS = 1_024  # neighboring records often have the same second
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _DURATION, _DURATION_FIELDS = struct.Struct("<III"), ("months", "days", "milliseconds")
 _FRACTION = re.compile(r"(?<=:\d\d)[.,](\d+)")
@@ -27,9 +27,9 @@ _FRACTION = re.compile(r"(?<=:\d\d)[.,](\d+)")
 class Conversion(NamedTuple):
     """How the values of a simple type are converted.
 
-    to_json     from what fastavro has read
-    from_json   to what fastavro writes; raises InvalidValue
-    json_types  `from_json` refuses the values of all other types
+    to_json     converts what fastavro has read to JSON
+    from_json   converts JSON to what fastavro writes; raises InvalidValue
+    json_types  the Python types that `from_json` may accept
     """
 
     to_json: Callable[[Any], JsonValue] | None
@@ -38,7 +38,9 @@ class Conversion(NamedTuple):
 
 
 def conversion(schema: Mapping[str, Any], notation: Notation) -> Conversion | None:
-    """The conversion for the schema's logical type. Without a valid one it is None: the underlying type applies."""
+    """Return the conversion for a schema's logical type, or None without a valid one: then the underlying type
+    applies.
+    """
     size = schema.get("size") if schema["type"] == "fixed" else None
     kind, _, unit = str(schema.get("logicalType")).rpartition("-")
     match schema["type"], kind, unit:
@@ -67,8 +69,8 @@ def _decimal(precision: object, scale: object, size: int | None, notation: Notat
         return None
 
     def from_json(value: JsonValue) -> bytes:
-        digits, given_scale = decimals.parse(value)
-        unscaled, lost = divmod(digits * 10**scale, 10**given_scale)
+        digits, value_scale = decimals.parse(value)
+        unscaled, lost = divmod(digits * 10**scale, 10**value_scale)
         if lost:
             refuse(f"at most {scale} digits after the point", value)
         data = decimals.shortest_bytes(unscaled)
@@ -83,7 +85,7 @@ def _decimal(precision: object, scale: object, size: int | None, notation: Notat
 
 
 def _or_bytes(to_json: Callable[[bytes], JsonValue], from_json: Callable[[JsonValue], bytes]) -> Conversion:
-    """The conversion of a logical type of `bytes`. Those that are no value of it are {"@bytes": BASE64}."""
+    """Build the conversion for a logical type of `bytes`. Data that is invalid for it becomes {"@bytes": BASE64}."""
 
     def any_to_json(data: bytes) -> JsonValue:
         try:
@@ -120,7 +122,7 @@ def _duration(value: JsonValue) -> bytes:
 
 
 def _date_text(days: int) -> str | int:
-    """What no calendar of Python has stays a number; so it does for times."""
+    """Format days since 1970 as an ISO date. A value outside of Python's date range stays a number."""
     try:
         return (_EPOCH + timedelta(days)).date().isoformat()
     except OverflowError:
@@ -176,7 +178,7 @@ def _timestamp_units(digits: int, zone: str, value: JsonValue) -> int:
 
 
 def _parse_time(text: str, digits: int, expected: str, value: JsonValue) -> tuple[int, bool]:
-    """The units since 1970, and whether the text has a zone; without one it is in UTC. Raises InvalidValue."""
+    """Parse an ISO time (UTC by default) into units since 1970, and whether it has a zone. Raises InvalidValue."""
     match = _FRACTION.search(text)
     fraction = match[1].rstrip("0") if match else ""
     if len(fraction) > digits:

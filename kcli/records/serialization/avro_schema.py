@@ -20,7 +20,7 @@ def _exactly(python_type: type, expected: str, value: JsonValue) -> JsonValue:
 
 
 def _latin_bytes(value: JsonValue) -> bytes:
-    """Bytes as Avro's JSON encoding has them: one character for each."""
+    """Convert a string to bytes as in Avro's JSON encoding, with one character per byte."""
     if not isinstance(value, str) or max(value, default="") > "\xff":
         refuse(r"bytes as characters from \u0000 to \u00ff", value)
     return value.encode("latin-1")
@@ -42,11 +42,10 @@ _BYTES_AS_CHARACTERS = Conversion(lambda data: data.decode("latin-1"), _latin_by
 class AvroSchema:
     """A parsed Avro schema.
 
-    Raises InvalidSchema. `references` has the texts of the schemas whose types it uses, each after those that it uses
-    itself.
+    Raises InvalidSchema. `references` has the schemas whose types it uses, in dependency order.
 
     root          the type of a whole value
-    is_recursive  whether a record can contain one of its own type
+    is_recursive  whether a record type can contain itself
     """
 
     _union_class = Union
@@ -123,7 +122,7 @@ class AvroSchema:
         record.set_fields(types, defaults)
 
     def _default(self, record_name: str, field_name: str, default: JsonValue) -> object:
-        """The datum of a default, which a schema has in Avro's own notation. Raises InvalidValue."""
+        """Convert a field's default, which is in Avro's JSON notation, to a fastavro datum. Raises InvalidValue."""
         record = self._in_avros_notation._named[record_name]
         assert isinstance(record, Record)
         return record.fields[field_name].from_json(default, {})

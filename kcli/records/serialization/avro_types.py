@@ -17,15 +17,18 @@ BareSchema = str | list[Any] | dict[str, Any]
 
 
 class Choice(NamedTuple):
-    """The branch of a union that a JSON value means, by its index. It `is_by_name` if the value names it."""
+    """The union branch, by index, that a JSON value belongs to.
+
+    `is_by_name` says whether the value names the branch.
+    """
 
     branch: int
     datum: object
     is_by_name: bool = False
 
 
-# What unions have chosen for the objects in one value, by the ids of both. A union tries several branches, so
-# without this the time would double with each level of a recursive schema.
+# Caches the branch that each union chose for each object of a value, by the `id()` of both. A union tries several
+# branches, so without this the time would double with each level of a recursive schema.
 Choices = dict[tuple[int, int], Choice | InvalidValue]
 
 
@@ -34,8 +37,8 @@ class AvroType:
 
     name        as in a union: the full name of a named type, else `string`, `array` and so on
     is_named    whether it is a record, an enum or a fixed type
-    is_json     whether `to_json` returns its argument, and can be left out
-    json_types  `from_json` refuses the values of all other types
+    is_json     whether `to_json` returns its argument unchanged, and can be skipped
+    json_types  the Python types that `from_json` may accept
     """
 
     name: str
@@ -43,9 +46,9 @@ class AvroType:
     json_types: tuple[type, ...] = (dict,)
 
     def bare_schema(self, names: dict["AvroType", str]) -> BareSchema:
-        """The bare schema of this type.
+        """Return this type's schema for fastavro, without defaults and logical types.
 
-        `names` has the named types that the bare schema defines already; this one is added.
+        `names` has the named types that are already defined; this type is added if it is named.
         """
         raise NotImplementedError
 
@@ -123,7 +126,7 @@ class Map(AvroType):
 
 
 class Record(AvroType):
-    """It gets its fields after it was made, because they may refer to it."""
+    """An Avro record type. Its fields are set after construction, because they may refer to the record itself."""
 
     is_named = True
 
@@ -136,7 +139,7 @@ class Record(AvroType):
     def set_fields(self, fields: Mapping[str, AvroType], defaults: Mapping[str, Callable[[], object]]) -> None:
         """Set the record's fields.
 
-        Each of `defaults` makes the datum of a field that is left out, or raises InvalidValue.
+        Each function in `defaults` returns the datum for an omitted field, or raises InvalidValue.
         """
         self.fields, self._defaults = fields, defaults
         self._converted = [(name, field) for name, field in fields.items() if not field.is_json]

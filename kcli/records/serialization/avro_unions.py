@@ -1,7 +1,7 @@
-"""Avro's unions as JSON values: which branch a value means, and when its name has to be printed.
+"""Avro's unions as JSON values: which branch a value belongs to, and when the branch's name has to be printed.
 
 A value is printed alone if it would be read back into the same branch. Otherwise it has the name of its branch, as in
-Avro's JSON encoding: {"shop.Closed": {"account": "a1"}}. A value that fits several named types is refused.
+Avro's JSON encoding: {"shop.Closed": {"account": "a1"}}. A value that fits several named types is rejected.
 
 For fastavro, each branch is a record with one field, which has the same bytes as the field alone: so the branch is
 known for every datum.
@@ -15,7 +15,7 @@ from kcli.records.serialization.avro_types import NULL, AvroType, BareSchema, Ch
 from kcli.records.serialization.json_values import refuse
 
 TYPE_FIELD = "@type"
-# Where several branches accept a value, those that accept most values, or lose digits, are tried last.
+# If several branches accept a value, the most permissive or lossy branches are tried last.
 _TRIED_LATE = {"map": 1, "double": 1, "string": 1, "float": 2, "bytes": 2}
 
 
@@ -73,10 +73,12 @@ class Union(AvroType):
         return choice.datum if self._only else {f"b{choice.branch}": choice.datum}
 
     def _needs_name(self, index: int, content: JsonValue, choices: Choices) -> bool:
-        """Whether a value of this branch would be refused without its name, or be read as something else."""
+        """Whether a value of this branch would be rejected without its name, or be read as something else."""
         key = (index, type(content))
         if key not in self._has_rivals:
-            self._has_rivals[key] = any(self._is_rival(other, *key) for other in self._order if other != index)
+            self._has_rivals[key] = any(
+                self._is_rival(other_index, *key) for other_index in self._order if other_index != index
+            )
         if not self._has_rivals[key] and not self._named_branches(content):
             return False
         try:
@@ -86,7 +88,7 @@ class Union(AvroType):
         return choice.branch != index or choice.is_by_name
 
     def _is_rival(self, other_index: int, index: int, json_type: type) -> bool:
-        """Whether the schema alone leaves it open that another branch takes a printed value of this branch."""
+        """Return whether, judging by the schema alone, another branch might accept a printed value of this branch."""
         branch = self._branches[index]
         other = self._branches[other_index]
         if isinstance(branch, Record):
@@ -95,7 +97,7 @@ class Union(AvroType):
         return issubclass(json_type, other.json_types) and (is_earlier or (branch.is_named and other.is_named))
 
     def _choice(self, value: JsonValue, choices: Choices) -> Choice:
-        """The branch that a value means. Raises InvalidValue."""
+        """Return the union branch that a JSON value belongs to. Raises InvalidValue."""
         if not isinstance(value, dict):
             return self._fitting_branch(self._order, value, choices)
         key = (id(self), id(value))
@@ -110,7 +112,7 @@ class Union(AvroType):
         return choice
 
     def _object_choice(self, value: dict[str, JsonValue], choices: Choices) -> Choice:
-        """An object such as {"long": 5} may name a branch, or be a record or a map."""
+        """Choose the branch for a JSON object, which may name a branch, as in {"long": 5}, or be a record or a map."""
         named_branches = self._named_branches(value)
         if not named_branches:
             return self._fitting_branch(self._order, value, choices)
@@ -137,7 +139,9 @@ class Union(AvroType):
         return (self._indexes[name],) if name in self._indexes else self._short_names.get(name, ())
 
     def _fitting_branch(self, indexes: Sequence[int], value: JsonValue, choices: Choices) -> Choice:
-        """The first of these branches that accepts the value; records that have just its fields come first."""
+        """Return the first of these branches that accepts the value, preferring records with exactly the value's
+        fields.
+        """
         complete = [index for index in indexes if _has_fields_of(self._branches[index], value)]
         errors: list[InvalidValue] = []
         for candidates in (complete, [index for index in indexes if index not in complete]):
@@ -171,7 +175,7 @@ class Union(AvroType):
 
 
 class UnionInDefault(Union):
-    """The default of a field belongs to the first branch that accepts it, as the specification says."""
+    """A union in a field's default, where the first branch that accepts the value wins, as the specification says."""
 
     def _choice(self, value: JsonValue, choices: Choices) -> Choice:
         for index in self._indexes.values():

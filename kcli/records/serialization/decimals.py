@@ -1,4 +1,4 @@
-"""Decimal numbers, which Avro and Confluent's Protobuf type store as an integer and a scale. In JSON they are texts."""
+"""Decimal numbers, which Avro and Confluent's Protobuf type store as an integer and a scale, and JSON as strings."""
 
 from decimal import Decimal, InvalidOperation
 
@@ -6,13 +6,13 @@ from kcli.records.serialization import InvalidValue, JsonValue, Notation, Undeco
 from kcli.text import exact_json
 
 MAX_DIGITS = 4_000  # on each side of the point
-MAX_BYTES = 1_700  # as many digits
+MAX_BYTES = 1_700  # enough for MAX_DIGITS digits
 
 
 def to_json(unscaled: bytes, scale: int, notation: Notation) -> str | float:
-    """A text, or in the notation NUMERIC a float if that has all its digits. Raises Undecodable.
+    """Convert a decimal to a string or, in Notation.NUMERIC, to a float if that is exact. Raises Undecodable.
 
-    unscaled  in two's complement, big-endian
+    unscaled  the unscaled integer in two's complement, big-endian
     """
     text = _to_text(unscaled, scale)
     if notation is not Notation.NUMERIC:
@@ -48,7 +48,7 @@ def parse(value: JsonValue) -> tuple[int, int]:
 
 
 def to_whole_number(value: JsonValue) -> int:
-    """A number without a fraction, also if it is written as 5.0, 5e0 or "5". Raises InvalidValue."""
+    """Parse a whole number, even if it is written as 5.0, 5e0 or "5". Raises InvalidValue."""
     try:
         unscaled, scale = parse(value)
     except InvalidValue:
@@ -58,5 +58,5 @@ def to_whole_number(value: JsonValue) -> int:
 
 
 def shortest_bytes(unscaled: int) -> bytes:
-    """In two's complement, as Java's BigInteger writes it."""
+    """Encode an integer in the fewest bytes of two's complement, as Java's BigInteger does."""
     return unscaled.to_bytes(max(unscaled, ~unscaled).bit_length() // 8 + 1, signed=True)

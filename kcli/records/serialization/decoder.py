@@ -1,4 +1,4 @@
-"""Decodes the keys and values of records. One that cannot be decoded is counted, and is left to be shown as bytes."""
+"""Decodes the keys and values of records. Data that cannot be decoded is counted, and left to be shown as bytes."""
 
 import functools
 from collections import Counter
@@ -25,16 +25,16 @@ from kcli.records.serialization import (
 from kcli.records.serialization.formats import Format
 from kcli.records.serialization.schema_cache import SchemaCache, SchemaFacts
 
-MAX_REASONS = 5  # for keys, and for values; further ones are counted together
+MAX_REASONS = 5  # distinct failure reasons for keys, and for values; further reasons are counted together
 _OTHER_REASONS = "other reasons"
 _AUTOMATIC = Format()
 
 
 class Decoded(NamedTuple):
-    """A key or value.
+    """A decoded key or value.
 
     text    what is printed and searched: compact JSON, or for the formats text and uuid the text itself
-    schema  type, and id or guid; for Protobuf also message. Empty: the user has named the format
+    schema  its type, and id or guid; for Protobuf also the message. Empty if the user specified the format
     """
 
     value: JsonValue
@@ -47,10 +47,10 @@ class Decoded(NamedTuple):
 
 
 class RecordDecoder:
-    """Several threads may use it. Raises Setup: the schema file of a format cannot be used.
+    """A thread-safe decoder of record keys and values. Raises Setup if a format's schema file cannot be used.
 
-    find_source  is called once, when a record first names a schema; None: there is no registry
-    on_outage    gets the failure when the registry cannot be used for the first time; without it, `problems` has it
+    find_source  called once, when a record first refers to a schema; returns None if there is no registry
+    on_outage    receives the first failure to use the registry; by default it is reported in `problems`
     """
 
     def __init__(
@@ -99,21 +99,21 @@ class RecordDecoder:
     def key(
         self, data: bytes | None, headers: Headers = (), topic: str = "", *, is_shown: bool = True
     ) -> Decoded | None:
-        """As `value`."""
+        """Decode a record's key; see `value` for the arguments and the result."""
         return None if data is None else self._decode(KEY, data, headers, topic, is_shown)
 
     def value(
         self, data: bytes | None, headers: Headers = (), topic: str = "", *, is_shown: bool = True
     ) -> Decoded | None:
-        """The decoded key or value; None if it is null, has no schema, or cannot be decoded.
+        """Decode a record's value. Returns None if it is null, has no schema, or cannot be decoded.
 
-        topic     decides in which context an id counts
-        is_shown  False: it is only searched, so its odd fields are not counted
+        topic     determines the registry context of the schema id
+        is_shown  False if the value is only searched, so that remarks about it are not counted
         """
         return None if data is None else self._decode(VALUE, data, headers, topic, is_shown)
 
     def forget_schemas(self) -> None:
-        """For when the registry may be a new one, whose ids mean other schemas."""
+        """Clear the schema cache, since the registry may have been replaced and its ids may mean other schemas."""
         self._schemas.forget()
 
     def problems(self) -> list[str]:
@@ -160,7 +160,7 @@ def record_decoder(
     notation: Notation = Notation.READABLE,
     on_outage: Callable[[Failure], None] | None = None,
 ) -> RecordDecoder:
-    """A decoder with the registry of this cluster. Raises Setup: its settings, or a schema file, cannot be used."""
+    """A decoder with the registry of this cluster. Raises Setup: its configs, or a schema file, cannot be used."""
 
     @functools.cache
     def find_source() -> SchemaSource | None:
@@ -169,7 +169,7 @@ def record_decoder(
         return discovery.schema_source(connection)
 
     if URL in connection.settings:
-        find_source()  # invalid settings are reported before the first record
+        find_source()  # invalid configs are reported before the first record
     return RecordDecoder(find_source, key_format, value_format, notation=notation, on_outage=on_outage)
 
 

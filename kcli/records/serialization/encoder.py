@@ -42,12 +42,12 @@ class FoundSchema(NamedTuple):
 
 
 class Encoder(NamedTuple):
-    """Encodes keys or values, after the `prefix`, which is the frame that names the schema.
+    """Encodes keys or values, after a `prefix` that identifies the schema.
 
-    header       the value of a header that names it instead
-    indexes      those of a Protobuf message in its schema
-    is_text      whether values are typed as they are, not as JSON
-    version      of the schema in its subject, if that is known
+    header       the value of a header that identifies the schema instead
+    indexes      the indexes of a Protobuf message in its schema
+    is_text      whether the input is plain text instead of JSON
+    version      the schema's version in its subject, if known
     for_message  for Protobuf: the encoder of a line that names its message; raises InvalidValue
     """
 
@@ -79,8 +79,8 @@ class Encoder(NamedTuple):
     def encode_printed(self, text: bytes, original: bytes, remark: Remark) -> bytes:
         """Encode what the consumer has printed, and the user may have changed. Raises InvalidValue.
 
-        JSON does not show all of a payload, such as the order of a Protobuf map or the bytes of an invalid text. So if
-        the original payload is the same value for this schema, it is kept: a key stays the same key.
+        JSON does not show all of a payload, such as the order of a Protobuf map or the bytes of an invalid string. So
+        if the original payload decodes to the same value with this schema, it is kept: a key stays the same key.
         """
         value = self._parse(text)
         payload = self.codec.encode(value)
@@ -90,10 +90,10 @@ class Encoder(NamedTuple):
         try:
             is_unchanged = exact_json.dumps(self.codec.decode(original, remarks.append)) == exact_json.dumps(value)
         except Undecodable:
-            # It has another schema than this one.
+            # The original payload has a different schema.
             return self.prefix + payload
         if UNKNOWN_FIELDS in remarks:
-            # The user may have chosen this schema to remove them.
+            # The user may have chosen this schema to remove the unknown fields.
             remark(UNKNOWN_FIELDS)
         elif is_unchanged:
             return self.prefix + original
@@ -113,7 +113,7 @@ class Encoder(NamedTuple):
 
 
 def format_encoder(chosen: Format) -> Encoder | None:
-    """The encoder of a format that needs no registry; None for the others, and for bytes. Raises Setup."""
+    """Return the encoder of a format that needs no registry; None for other formats and for bytes. Raises Setup."""
     if chosen.name == "protobuf" and chosen.schema_file is not None:
         with formats.using_schema(chosen.schema_file):
             messages = formats.protobuf_file(chosen.schema_file, chosen.message_type, Notation.READABLE)
@@ -171,7 +171,7 @@ def find_schema(source: SchemaSource, name: str, message_type: str | None, subje
 
     name          SUBJECT, SUBJECT@VERSION, or an id
     message_type  the name of a Protobuf message; None: the first of its file
-    subject       that of the topic; it decides in which context an id counts
+    subject       the topic's subject, which determines the registry context of an id
     """
     result = _fetch(source, name, subject)
     if message_type is not None and (schema_type := result.schema.type) != PROTOBUF:

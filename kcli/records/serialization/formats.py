@@ -1,4 +1,4 @@
-"""The formats that a user can name for keys and values, and the codecs of schemas in files and in a registry."""
+"""The formats that a user can specify for keys and values, and the codecs of schemas in files and in a registry."""
 
 import os
 from collections.abc import Iterator, Mapping
@@ -26,10 +26,10 @@ BY_FILE_ENDING = {".avsc": "avro", ".json": "json", **dict.fromkeys((".proto", *
 class Format(NamedTuple):
     """The format of keys, or of values.
 
-    name          one of NAMES. AUTOMATIC: that of the schema that a record names; BYTES: nothing is converted
+    name          one of NAMES. AUTOMATIC: use the schema that a record refers to; BYTES: nothing is converted
     schema_file   for avro, protobuf and json; None: the registry has the schema, or JSON has none
     message_type  the name of a Protobuf message; None: the first of its file
-    subject       instead of a file: SUBJECT, SUBJECT@VERSION or an id, whose schema reads records that name none
+    subject       instead of a file: SUBJECT, SUBJECT@VERSION or an id, whose schema reads records without an id
     """
 
     name: str = AUTOMATIC
@@ -53,7 +53,7 @@ def using_schema(name: str) -> Iterator[None]:
 
 
 def local_codec(chosen: Format, notation: Notation) -> Codec | None:
-    """The codec of a format that needs no registry; None for the others, and for BYTES. Raises Setup.
+    """Return the codec of a format that needs no registry; None for other formats and for BYTES. Raises Setup.
 
     A .proto file has a codec for each message: use `protobuf_file` for it.
     """
@@ -124,12 +124,12 @@ def _referenced_texts(source: SchemaSource, schema: Schema) -> dict[str, str]:
 
 
 def _referenced_text(texts: Mapping[str, str], uri: str) -> str | None:
-    """A reference has the name that its `$ref` has, which the validator has resolved against the `$id` around it."""
+    """Return the referenced schema for a `$ref`, whose URI the validator has resolved against the enclosing `$id`."""
     endings = (text for name, text in texts.items() if f"/{uri}".endswith(f"/{name.lstrip('./')}"))
     return texts.get(uri) or next(endings, None)
 
 
 def _text_beside(path: str, uri: str) -> str | None:
-    """The file that a `$ref` names, beside the schema: by its relative path, or by the last part of its address."""
+    """Read the file for a `$ref` from the schema's directory, by its relative path or the last part of its URI."""
     candidates = (os.path.join(os.path.dirname(path), name) for name in (uri, uri.rpartition("/")[2]))
     return next((read_schema_file(candidate) for candidate in candidates if os.path.isfile(candidate)), None)

@@ -1,4 +1,4 @@
-"""How a key or value names its schema: with a prefix, or in a header of its record.
+"""How a key or value identifies its schema: with a prefix, or in a header of its record.
 
     0x00  id (4 bytes)     [message indexes]  payload
     0x01  GUID (16 bytes)  [message indexes]             in the header __key_schema_id or __value_schema_id
@@ -41,7 +41,7 @@ class Frame(NamedTuple):
 
 
 def frame_of(data: bytes, headers: Headers, part: str) -> Frame | None:
-    """The frame of a key or value, as `part` says; None if the data names no schema."""
+    """Return the schema id and body of a key or value, from a header or a prefix; None if it has no schema id."""
     for name, content in reversed(headers):
         if name == HEADERS[part] and content and (named := _header_frame(content, data)):
             return named
@@ -57,12 +57,12 @@ def prefix_frame(data: bytes) -> Frame | None:
 
 
 def may_have_prefix(contents: Iterable[bytes | None]) -> bool:
-    """Whether any of these keys or values may begin with the id of a schema. That prefix would sort first."""
+    """Return whether any of these keys or values may begin with a schema id, whose zero byte would sort first."""
     return min(filter(None, contents), default=b"").startswith(ID_MAGIC)
 
 
 def schema_id_of(data: bytes | None, headers: Headers, part: str = VALUE) -> int | str | None:
-    """The id or the GUID of the schema that a key or value names; None if it names none."""
+    """Return the schema id or GUID of a key or value, or None if it has neither."""
     frame = None if data is None else frame_of(data, headers, part)
     return frame.schema_id if frame else None
 

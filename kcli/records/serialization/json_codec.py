@@ -36,7 +36,7 @@ class JsonCodec:
 class JsonSchemaCodec(JsonCodec):
     """A JSON codec that checks each value against a schema before it is written. Raises InvalidSchema.
 
-    referenced_text  the schema at the address of a `$ref`; None: there is none. Nothing is fetched from the network.
+    referenced_text  returns the schema at the URI of a `$ref`, or None. Nothing is fetched from the network.
     """
 
     def __init__(self, text: str, referenced_text: Callable[[str], str | None]) -> None:

@@ -19,7 +19,7 @@ _JSON_POINTER = r"(?:/(?:[^~/]|~[01])*)*"
 
 
 class TextFormat(NamedTuple):
-    """A format of texts. `parse` raises ValueError for a text that matches the pattern, and is still invalid."""
+    """A JSON Schema string format. `parse` raises ValueError for a string that matches the pattern but is invalid."""
 
     example: str
     pattern: str

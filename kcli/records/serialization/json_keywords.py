@@ -1,4 +1,4 @@
-"""The keywords of JSON Schema that Java's clients check otherwise than the library jsonschema.
+"""The keywords of JSON Schema that Java's clients check differently from the library jsonschema.
 
 Numbers are decimals, not doubles: 19.99 is a multiple of 0.01. Patterns are Java's. `format` is checked up to draft 7;
 later drafts make it a comment.
@@ -25,7 +25,7 @@ _DRAFTS_WITH_FORMATS = (validators.Draft4Validator, validators.Draft6Validator, 
 
 
 class _Number(Decimal):
-    """A number as it was written, also in the library's messages."""
+    """A number that keeps its original spelling, even in the library's error messages."""
 
     def __repr__(self) -> str:
         return str(self)
@@ -48,7 +48,7 @@ def as_in_java(draft: Any) -> Any:
     evolve = validator_class.evolve
 
     def evolve_with_keywords(validator: Any, **changes: Any) -> Any:
-        """For a subschema with `$schema`, the library returns to its own class of that draft."""
+        """Keep these keywords in a subschema with `$schema`, where the library would revert to its stock validator."""
         evolved = evolve(validator, **changes)
         if type(evolved) is validator_class:
             return evolved
@@ -76,7 +76,7 @@ def _multiple_of(validator: Any, step: float, instance: Any, schema: Any) -> Ite
 
 @functools.lru_cache(CACHED_PATTERNS)
 def _compiled(pattern: str) -> Any:
-    """Schemas for other languages may have patterns that Java refuses, such as `[[]`."""
+    """Compile a pattern as Java does, or else as Python does: other languages allow patterns such as `[[]`."""
     try:
         return compile_pattern(pattern)
     except ValueError:
@@ -100,7 +100,7 @@ def _pattern_properties(
 def _additional_properties(
     check: Keyword, validator: Any, subschema: Any, instance: Any, schema: Any
 ) -> Iterable[ValidationError] | None:
-    """The library gets the names that match a pattern as if they were declared."""
+    """Check `additionalProperties`, passing names that match `patternProperties` to the library as declared."""
     if isinstance(instance, dict) and "patternProperties" in schema:
         patterns = list(map(_compiled, schema["patternProperties"]))
         matching = (name for name in instance if any(pattern.search(name) for pattern in patterns))

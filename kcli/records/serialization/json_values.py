@@ -1,4 +1,4 @@
-"""Numbers, bytes and UUIDs as JSON values, and back."""
+"""Converts numbers, bytes and UUIDs to and from JSON values."""
 
 import base64
 import binascii
@@ -17,14 +17,14 @@ _FLOAT32 = struct.Struct("f")
 
 
 def from_double(number: float) -> float | str:
-    """JSON has no NaN and no infinities: they are texts."""
+    """Convert a double to a JSON value. NaN and the infinities, which JSON lacks, become strings."""
     if math.isfinite(number):
         return number
     return "NaN" if math.isnan(number) else "Infinity" if number > 0 else "-Infinity"
 
 
 def from_float(number: float) -> float | str:
-    """A float of 32 bits with as few digits as identify it: 0.1, not 0.10000000149011612."""
+    """Convert a 32-bit float with the fewest digits that identify it: 0.1, not 0.10000000149011612."""
     if not math.isfinite(number):
         return from_double(number)
     for digits in range(6, 9):
@@ -35,7 +35,7 @@ def from_float(number: float) -> float | str:
 
 
 def to_double(value: JsonValue) -> float:
-    """Convert a JSON number, or the name of one that is not finite. Raises InvalidValue."""
+    """Convert a JSON number, or "NaN", "Infinity" or "-Infinity", to a double. Raises InvalidValue."""
     if isinstance(value, str) and value in NOT_FINITE:
         return NOT_FINITE[value]
     if isinstance(value, bool) or not isinstance(value, int | float):
@@ -57,7 +57,7 @@ def to_float(value: JsonValue) -> float:
 
 
 def to_integer(value: JsonValue, bits: int) -> int:
-    """Convert a whole JSON number that fits into so many bits with its sign. Raises InvalidValue."""
+    """Convert a JSON integer that fits into a signed integer of `bits` bits. Raises InvalidValue."""
     if type(value) is not int:
         refuse("a whole number", value)
     if not -(1 << bits - 1) <= value < 1 << bits - 1:
@@ -88,7 +88,7 @@ def to_uuid(value: JsonValue) -> uuid.UUID:
 
 
 def to_uuid_text(value: JsonValue) -> str:
-    """The text of a UUID as it is: in another spelling, a key would be another key. Raises InvalidValue."""
+    """Validate a UUID string and return it unchanged, since normalizing it would change a key. Raises InvalidValue."""
     to_uuid(value)
     return str(value)
 

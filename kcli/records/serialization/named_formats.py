@@ -1,6 +1,6 @@
-"""Reads keys and values in a format that the user has named: one without a schema, or a schema in a file or subject.
+"""Reads keys and values in a format that the user has specified: schemaless, or with a schema from a file or subject.
 
-The user may have the file of a schema, and no access to the registry that the records name. So a frame is skipped.
+The user may have the schema file but no access to the records' registry, so a schema ID prefix (frame) is skipped.
 """
 
 from collections.abc import Callable
@@ -33,7 +33,10 @@ Read = Callable[[bytes, Headers, Remark], tuple[JsonValue, SchemaFacts]]
 def reader(
     chosen: Format, part: str, notation: Notation, find_source: Callable[[], SchemaSource | None]
 ) -> Read | None:
-    """The reader for KEY or VALUE; None if the records name their schemas, or are not decoded. Raises Failure."""
+    """Return the reader for KEY or VALUE; None if the records' schema IDs decide, or nothing is decoded.
+
+    Raises Failure.
+    """
     if chosen.subject is not None:
         return _subject_reader(chosen.subject, chosen.message_type, part, notation, find_source())
     if chosen.name == "protobuf" and chosen.schema_file is not None:
@@ -75,7 +78,10 @@ def _read(
 
 
 def _protobuf_reader(messages: "ProtobufSchema", message_type: str | None, part: str) -> Read:
-    """Without a message_type, the indexes in a frame choose the message. Raises InvalidSchema."""
+    """Return a Protobuf reader.
+
+    Without `message_type`, a frame's message indexes select the type. Raises InvalidSchema.
+    """
     default_codec = messages.codec_at(messages.indexes_of(message_type))
 
     def read(data: bytes, headers: Headers, remark: Remark) -> tuple[JsonValue, SchemaFacts]:

@@ -1,4 +1,4 @@
-"""Prefixes by which serializers other than Confluent's name a schema. kcli cannot look these up, but can skip them.
+"""The schema prefixes of serializers other than Confluent's. kcli cannot look up their schemas, but can skip them.
 
 0xC3 0x01  fingerprint (8 bytes)       "Single-object encoding" in Avro's specification
 0x03  compression  UUID (16 bytes)     AWS Glue; the compression is 0 for none, or 5 for zlib
@@ -38,7 +38,10 @@ def frame_of(data: bytes) -> OtherFrame | None:
 
 
 def payload_of(data: bytes) -> bytes | None:
-    """The uncompressed data after its prefix; None if it has none of these prefixes. Raises Undecodable."""
+    """Return the decompressed data after a non-Confluent schema prefix; None if it has no such prefix.
+
+    Raises Undecodable.
+    """
     frame = frame_of(data)
     if frame is None or not frame.is_compressed:
         return None if frame is None else data[frame.size :]

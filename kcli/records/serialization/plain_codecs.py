@@ -29,7 +29,7 @@ class TextCodec:
 
 
 class NumberCodec:
-    """A big-endian number, with a layout as the module struct takes it."""
+    """The codec for a big-endian number. `layout` is a format string of the struct module."""
 
     def __init__(
         self, layout: str, to_json: Callable[[float], JsonValue], from_json: Callable[[JsonValue], float]
@@ -48,7 +48,7 @@ class NumberCodec:
 
 
 class UuidCodec:
-    """Kafka's UUIDSerializer writes the text of a UUID. Other programs write its 16 bytes, which are read, too."""
+    """The codec for UUIDs: writes strings, as Kafka's UUIDSerializer does, and reads strings or 16 raw bytes."""
 
     def decode(self, payload: bytes, remark: Remark = ignore_remark) -> JsonValue:
         try:
@@ -61,7 +61,7 @@ class UuidCodec:
 
 
 class MessagePackCodec:
-    """Binary data is shown in base64, timestamps as dates, and keys of maps as texts."""
+    """The MessagePack codec. Binary data is shown in base64, timestamps as dates, and map keys as strings."""
 
     def decode(self, payload: bytes, remark: Remark = ignore_remark) -> JsonValue:
         import msgpack

@@ -1,4 +1,4 @@
-"""Protobuf's binary encoding, by its runtime, and the message of a schema that a record's indexes name."""
+"""Encodes and decodes binary Protobuf with its runtime, and finds a message type by a record's message indexes."""
 
 from collections.abc import Collection, Iterator, Sequence
 
@@ -47,14 +47,17 @@ class ProtobufCodec:
         return value
 
     def _parse(self, payload: bytes) -> tuple[Message, bool]:
-        """The message, and whether its texts had to be repaired. Raises DecodeError."""
+        """Parse `payload`; return the message, and whether invalid UTF-8 in its strings was replaced.
+
+        Raises DecodeError.
+        """
         try:
             return self._message_class.FromString(payload), False
         except DecodeError:
             return self._message_class.FromString(with_valid_texts(self._descriptor, payload)), True
 
     def _has_unknown_fields(self, message: Message, payload: bytes) -> bool:
-        """The message loses them."""
+        """Whether the payload has fields that the schema lacks. Discards these fields from `message`."""
         message.DiscardUnknownFields()
         known_size = len(message.SerializePartialToString())
         # The sizes also differ if the writer has spelled out default values.
@@ -67,7 +70,7 @@ class ProtobufCodec:
 
 
 class ProtobufSchema:
-    """The messages of one file."""
+    """The message types of one Protobuf file."""
 
     def __init__(self, compiled: CompiledProto, notation: Notation) -> None:
         self._compiled = compiled
@@ -80,14 +83,17 @@ class ProtobufSchema:
         self._codecs: dict[str, ProtobufCodec] = {}
 
     def codec_at(self, indexes: Indexes) -> ProtobufCodec:
-        """The codec for the message that a record names by its indexes. Raises Undecodable."""
+        """Return the codec for the message type at a record's message indexes. Raises Undecodable."""
         name = self._names.get(indexes) or self._names_by_descriptor.get(indexes)
         if name is None:
             raise Undecodable(f"its schema has no message at the indexes {list(indexes)}")
         return self._codec(name)
 
     def indexes_of(self, name: str | None) -> Indexes:
-        """The indexes of a message, named with or without its package; None means the first. Raises InvalidSchema."""
+        """Return the indexes of a message type, whose package is optional; None means the first type.
+
+        Raises InvalidSchema.
+        """
         if not self._names:
             raise InvalidSchema("it has no message")
         if name is None:
@@ -110,7 +116,7 @@ class ProtobufSchema:
 
 
 def _file_with_messages(compiled: CompiledProto) -> FileDescriptorProto:
-    """A file that has nothing but one public import stands for the imported one, as in Confluent's serializers."""
+    """Return the file that defines the messages, following a sole public import as Confluent's serializers do."""
     file, imports = compiled.file, {file.name: file for file in compiled.imports}
     while not file.message_type and len(file.public_dependency) == 1:
         file = imports[file.dependency[file.public_dependency[0]]]
@@ -120,7 +126,7 @@ def _file_with_messages(compiled: CompiledProto) -> FileDescriptorProto:
 def _indexed(
     scope: str, messages: Sequence[DescriptorProto], uncounted: Collection[str], outer: Indexes = ()
 ) -> Iterator[tuple[Indexes, str]]:
-    """The indexes and the full name of each message, and of those that are nested in it."""
+    """Yield the indexes and the full name of each message type, including nested types."""
     for index, message in enumerate(message for message in messages if scope + message.name not in uncounted):
         if not message.options.map_entry:
             yield (*outer, index), scope + message.name

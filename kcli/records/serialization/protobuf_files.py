@@ -1,4 +1,4 @@
-"""The user's file with the messages of records: a `.proto` text, or a descriptor set that protoc has written."""
+"""Compiles the Protobuf schema file that the user has specified: a `.proto` file, or a descriptor set from protoc."""
 
 import re
 from collections.abc import Sequence
@@ -15,7 +15,7 @@ _IMPORT = re.compile(r"""\bimport\s*(?:public|weak|option)?\s*["']([^"'\n]+)["']
 
 
 def compile_messages(path: str, message_type: str | None) -> CompiledProto:
-    """In a descriptor set, message_type chooses the file. Raises InvalidSchema."""
+    """Compile a `.proto` file or descriptor set. In a set, `message_type` selects the file. Raises InvalidSchema."""
     if files := _descriptor_set(Path(path)):
         main_file = _main_file(files, message_type)
         others = {file.name: proto_compiler.to_base64(file) for file in files if file is not main_file}
@@ -34,7 +34,7 @@ def compile_messages(path: str, message_type: str | None) -> CompiledProto:
 
 
 def _descriptor_set(path: Path) -> list[FileDescriptorProto]:
-    """The files of a descriptor set; empty if this is none. A pipe is not examined, since it can be read only once."""
+    """Return the files in a descriptor set; empty if `path` is not a set, or is a pipe, which can be read only once."""
     try:
         if not path.is_file() or path.stat().st_size > MAX_SCHEMA_BYTES:
             return []
@@ -47,7 +47,7 @@ def _descriptor_set(path: Path) -> list[FileDescriptorProto]:
 
 
 def _main_file(files: Sequence[FileDescriptorProto], message_type: str | None) -> FileDescriptorProto:
-    """The file with this message, or else the only one that no other imports. Raises InvalidSchema."""
+    """Return the file that defines `message_type`; without a type, the only file not imported. Raises InvalidSchema."""
     imported = {name for file in files for name in file.dependency}
     roots = [file for file in files if file.name not in imported and file.message_type]
     if message_type is None:
@@ -65,7 +65,9 @@ def _main_file(files: Sequence[FileDescriptorProto], message_type: str | None) -
 
 
 def _available_imports(text: str, path: Path) -> dict[str, str]:
-    """The texts of the files that a schema imports, also through others, as far as they exist."""
+    """Return the contents, by name, of the files that a schema imports directly or indirectly, omitting missing
+    files.
+    """
     texts = dict[str, str]()
     missing = _IMPORT.findall(text)
     while missing:

@@ -1,7 +1,7 @@
 """Protobuf messages as JSON values, and back. Source: "ProtoJSON Format" in Protobuf's documentation.
 
 The runtime's json_format converts the well-known types, and parses values. Other messages are walked here, because it
-puts fields with default values last, and refuses a whole message for one odd field.
+puts fields with default values last, and rejects a whole message for one odd field.
 """
 
 import functools
@@ -38,7 +38,7 @@ WRAPPERS = frozenset(
 )
 TIMESTAMP = "google.protobuf.Timestamp"
 NANOS_PER_SECOND = 1_000_000_000
-# These are a text, or an object with their fields if no text stands for their content.
+# These types are printed as a string, or as an object with their fields if the content has no string form.
 AS_TEXT = frozenset({TIMESTAMP, "google.protobuf.Duration", FIELD_MASK})
 SHORT_FORMS = frozenset({ANY, DECIMAL, STRUCT, VALUE, LIST_VALUE, *WRAPPERS, *AS_TEXT})
 ODD_FIELD = "a field that Protobuf's JSON mapping cannot express, such as a time beyond the year 9999"
@@ -57,9 +57,9 @@ _PLACE = re.compile(r"^(Failed to parse \w+ field: )+| at [\w.\[\]-]+?\.*$|\.+$"
 
 
 class _Style(NamedTuple):
-    """How messages become JSON.
+    """How Protobuf messages are converted to JSON.
 
-    If `is_lenient`, a field that has no standard form gets another one, instead of raising an error.
+    If `is_lenient`, a field that has no standard JSON form gets a fallback form, instead of raising an error.
     """
 
     notation: Notation
@@ -67,7 +67,7 @@ class _Style(NamedTuple):
 
 
 def converter(descriptor: Descriptor, notation: Notation) -> Callable[[Message, Remark], JsonValue]:
-    """A function from the messages of a type to JSON values. It raises Undecodable if one is nested too deeply."""
+    """Return a function that converts messages of a type to JSON values. It raises Undecodable for too deep nesting."""
     convert_strictly = _message_converter(descriptor, _Style(notation, is_lenient=False))
 
     def convert(message: Message, remark: Remark) -> JsonValue:
@@ -111,16 +111,16 @@ def _message_converter(descriptor: Descriptor, style: _Style) -> Convert:
         except _PRINT_ERRORS:
             if not style.is_lenient:
                 raise
-            return _odd_form(style, message)
+            return _fallback_form(style, message)
 
     return short_form
 
 
-def _odd_form(style: _Style, message: Any) -> JsonValue:
-    """A well-known type whose content has no short form."""
+def _fallback_form(style: _Style, message: Any) -> JsonValue:
+    """Convert a well-known type whose content cannot be expressed in its standard JSON form."""
     name = message.DESCRIPTOR.full_name
     if name == ANY:
-        return _unopened(message)
+        return _opaque_any(message)
     if name == STRUCT:
         return {key: _message(style, message.fields[key]) for key in sorted(message.fields)}
     if name == LIST_VALUE:
@@ -137,7 +137,7 @@ def _fields_converter(descriptor: Descriptor, style: _Style) -> Convert:
     is_readable = style.notation.is_readable
 
     def is_left_out_if_unset(field: FieldDescriptor) -> bool:
-        """Confluent's consumer prints the defaults of proto2's optional fields."""
+        """Whether an unset field is omitted. Confluent's consumer prints the defaults of proto2's optional fields."""
         return field.has_presence and (is_readable or bool(field.message_type or field.containing_oneof))
 
     fields = [
@@ -195,7 +195,7 @@ def _item_converter(field: FieldDescriptor, style: _Style) -> Convert:
 
 
 def _map_value(field: FieldDescriptor) -> FieldDescriptor | None:
-    """The field of the values of a map; None if the field is no map."""
+    """Return the value field of a map field's entries; None if the field is not a map."""
     entry = field.message_type
     return entry.fields_by_name["value"] if entry is not None and entry.GetOptions().map_entry else None
 
@@ -207,14 +207,14 @@ def _map_key(key: str | int) -> str:
 def _any(style: _Style, packed: Any) -> JsonValue:
     descriptor = _packed_type(packed, packed.type_url)
     if descriptor is None:
-        return _unopened(packed) if packed.type_url or packed.value else {}
+        return _opaque_any(packed) if packed.type_url or packed.value else {}
     if descriptor.full_name in SHORT_FORMS:
         return _standard(packed)
     content = _message(style, message_factory.GetMessageClass(descriptor).FromString(packed.value))
     return {"@type": packed.type_url, **content} if isinstance(content, dict) else content
 
 
-def _unopened(packed: Any) -> JsonValue:
+def _opaque_any(packed: Any) -> JsonValue:
     return {"@type": packed.type_url, BYTES_FIELD: json_values.from_bytes(packed.value)}
 
 
@@ -236,7 +236,7 @@ def fill(message: Message, value: JsonValue) -> None:
 
 
 def _fill(message: Any, value: JsonValue) -> None:
-    """The fields are parsed one by one, so that an error has its path."""
+    """Set a message from a JSON value, field by field, so that an error can report the path of its field."""
     descriptor = message.DESCRIPTOR
     message.SetInParent()
     if descriptor.full_name == DECIMAL and not isinstance(value, dict):
@@ -247,7 +247,7 @@ def _fill(message: Any, value: JsonValue) -> None:
     elif descriptor.full_name in WRAPPERS and value is not None:
         _parse(message, _exact_scalars(descriptor.fields_by_name["value"], value))
     elif descriptor.full_name in AS_TEXT and isinstance(value, dict):
-        _fill_odd_form(message, value)
+        _fill_fallback_form(message, value)
     elif descriptor.full_name in SHORT_FORMS and descriptor.full_name != DECIMAL:
         _parse(message, value)
         _restore_numbers(message, value)
@@ -262,7 +262,7 @@ def _fill(message: Any, value: JsonValue) -> None:
 
 
 def _restore_numbers(message: Any, value: JsonValue) -> None:
-    """Let each object with NUMBER_FIELD in a Struct, a ListValue or a Value become its number again."""
+    """Convert each object with NUMBER_FIELD in a Struct, ListValue or Value back to its non-finite number."""
     name = message.DESCRIPTOR.full_name
     if name == VALUE and isinstance(value, dict):
         if value.keys() == {NUMBER_FIELD} and (text := str(value[NUMBER_FIELD])) in json_values.NOT_FINITE:
@@ -279,8 +279,8 @@ def _restore_numbers(message: Any, value: JsonValue) -> None:
             _restore_numbers(item_message, item)
 
 
-def _fill_odd_form(message: Message, value: dict[str, JsonValue]) -> None:
-    """A Timestamp, Duration or FieldMask from its fields, which json_format does not accept."""
+def _fill_fallback_form(message: Message, value: dict[str, JsonValue]) -> None:
+    """Set a Timestamp, Duration or FieldMask from an object with its fields, which json_format does not accept."""
     try:
         fields: dict[str, Any] = {
             name: content if name == "paths" else decimals.to_whole_number(content) for name, content in value.items()
@@ -320,8 +320,8 @@ def _fill_field(message: Message, name: str, content: JsonValue) -> None:
         suggestion = did_you_mean(name, names) or f"It has {few_of(names)}."
         raise InvalidValue(f"{message.DESCRIPTOR.full_name} has no such field. {suggestion}")
     oneof = field.containing_oneof if field and content is not None else None
-    if oneof is not None and (other := message.WhichOneof(oneof.name)):
-        raise InvalidValue(f"only one field of the oneof {oneof.name} may be set, and {other} is")
+    if oneof is not None and (set_field := message.WhichOneof(oneof.name)):
+        raise InvalidValue(f"only one field of the oneof {oneof.name} may be set, and {set_field} is")
     if field is None or content is None or (_map_value(field) or field).message_type is None:
         _parse(message, {name: content if field is None else _exact_scalars(_map_value(field) or field, content)})
         return
@@ -333,7 +333,7 @@ def _fill_field(message: Message, name: str, content: JsonValue) -> None:
 
 
 def _exact_scalars(field: FieldDescriptor, content: JsonValue) -> JsonValue:
-    """The content of a field in a form that json_format neither changes nor wrongly refuses. Raises InvalidValue."""
+    """The content of a field in a form that json_format neither changes nor wrongly rejects. Raises InvalidValue."""
     if field.type not in _DELICATE_TYPES and type(content) in (str, int, float):
         return content
     if isinstance(content, dict):
@@ -357,7 +357,7 @@ def _exact_scalars(field: FieldDescriptor, content: JsonValue) -> JsonValue:
 def _parts(
     message: Message, field: FieldDescriptor, content: JsonValue
 ) -> Iterator[tuple[str | int | None, Message, JsonValue]]:
-    """Add the messages of a field. Yields the index or key of each, the empty message, and its value."""
+    """Add the submessages of a field. For each, yield its index or map key, the empty message, and its JSON value."""
     container = getattr(message, field.name)
     if field.has_presence:
         yield None, container, content

@@ -1,4 +1,4 @@
-"""Repairs the texts of a serialized Protobuf message: the runtime refuses all of it for one that is not UTF-8.
+"""Repairs the strings in a serialized Protobuf message, which the runtime rejects if any string is invalid UTF-8.
 
 Source: "Encoding" in Protobuf's documentation.
 """

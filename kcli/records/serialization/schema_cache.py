@@ -1,4 +1,4 @@
-"""The codecs of a registry's schemas. Each is fetched once; a registry that is down is left alone for a while."""
+"""Caches the codecs of a registry's schemas. Each schema is fetched once; lookups pause while the registry is down."""
 
 import threading
 import time
@@ -27,7 +27,7 @@ Key = TypeVar("Key")
 
 
 class Reading(NamedTuple):
-    """A codec, and the schema that it has: type, id or guid, and for Protobuf the message."""
+    """A codec, and a description of its schema: the type, the id or guid, and for Protobuf the message type."""
 
     codec: Codec
     schema: SchemaFacts
@@ -37,10 +37,10 @@ Unframe = Callable[[Frame], tuple[Reading, bytes]]  # also returns the payload; 
 
 
 class SchemaCache:
-    """Several threads may use it.
+    """A thread-safe cache of codecs by schema ID.
 
     find_source  is called once, when a schema is first needed; it may raise Failure
-    on_outage    gets the failure when the registry cannot be used for the first time
+    on_outage    is called with the failure the first time that the registry is unavailable
     """
 
     def __init__(
@@ -55,9 +55,9 @@ class SchemaCache:
         self._on_outage = on_outage
         self._clock = clock
         self._lock = threading.Lock()
-        # Each context of a registry has ids of its own, and the subject decides which context a record means.
+        # Each registry context has separate schema IDs, and the subject determines the context of a record.
         self._schemas: dict[tuple[str, str, SchemaId], Unframe] = {}
-        # Topics that name the same schema share its codec.
+        # Topics that use the same schema share its codec.
         self._compiled: dict[tuple[SchemaId, Schema], Unframe] = {}
         # For the keys and for the values of each topic: why an id cannot be used.
         self._unusable: dict[tuple[str, str], dict[SchemaId, str]] = {}
@@ -70,12 +70,12 @@ class SchemaCache:
         return self._find_source()
 
     def reading(self, frame: Frame, part: str, topic: str = "") -> tuple[Reading, bytes]:
-        """How to read a key or value, and its payload. Raises Undecodable."""
-        place = (topic, part, frame.schema_id)
-        unframe = self._schemas.get(place)
+        """Return the codec and schema for a framed key or value, and its payload. Raises Undecodable."""
+        cache_key = (topic, part, frame.schema_id)
+        unframe = self._schemas.get(cache_key)
         if unframe is None:
             with self._lock:
-                unframe = self._schemas.get(place) or self._load(*place)
+                unframe = self._schemas.get(cache_key) or self._load(*cache_key)
         return unframe(frame)
 
     def forget(self) -> None:
@@ -154,7 +154,7 @@ def _remember(cache: dict[Key, Unframe], key: Key, unframe: Unframe) -> Unframe:
 
 
 class _ProtobufReadings:
-    """The messages of one schema, by their indexes."""
+    """The codecs for the message types of one Protobuf schema, by message indexes."""
 
     def __init__(self, schema: "ProtobufSchema", facts: SchemaFacts) -> None:
         self._schema = schema

@@ -1,13 +1,13 @@
-"""The topics in which a cluster keeps its own state. Expressions and patterns never choose them for a change.
+"""The topics in which a cluster keeps its own state. Regular expressions and patterns never select them for a change.
 
-Brokers flag only those of their coordinators as internal (`kcli.client.model.INTERNAL_TOPICS`), and output that mirrors
+Brokers flag only their coordinators' topics as internal (`kcli.client.model.INTERNAL_TOPICS`), and output that mirrors
 Kafka's tools follows that flag.
 """
 
 from collections.abc import Iterable, Mapping
 
 POLICY = "cleanup.policy"
-# What is lost if an internal topic loses records or gets more partitions, because its users then look elsewhere.
+# What is lost if an internal topic loses records, or gets more partitions so that its keys map to other partitions.
 LOSSES = {
     "__consumer_offsets": "consumer groups lose their committed offsets",
     "__transaction_state": "transactional producers lose their transactions",
@@ -25,7 +25,7 @@ def is_internal(name: str, *, flagged: bool = False) -> bool:
 
 
 def warning(name: str) -> str:
-    """What is lost when an internal topic is changed."""
+    """Return the warning about what is lost when this internal topic is changed."""
     return f"{name} is an internal topic: if it is changed, {LOSSES.get(name, OTHER_LOSS)}."
 
 
@@ -35,6 +35,9 @@ def warnings(names: Iterable[str]) -> list[str]:
 
 
 def ends_compaction(new_settings: Mapping[str, object]) -> bool:
-    """Whether these changes let brokers delete the current state of a compacted topic. A value of None is removed."""
+    """Return whether these config changes let brokers delete a compacted topic's current state.
+
+    None deletes a config.
+    """
     policy = new_settings.get(POLICY, "compact")
     return policy is None or "delete" in str(policy)

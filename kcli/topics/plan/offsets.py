@@ -71,20 +71,20 @@ def rule_filter(text: str, *, exclude_internal: bool) -> PartitionFilter:
 
 
 def sort_as_text(partitions: Iterable[TopicPartition]) -> list[TopicPartition]:
-    """The order of kafka-get-offsets.sh: as text, orders-10 before orders-2."""
+    """Sort partitions as kafka-get-offsets.sh does: as strings, so orders-10 comes before orders-2."""
     return sorted(partitions, key=lambda partition: str(partition))
 
 
 def offsets_in_document(document: Mapping[str, Any]) -> dict[TopicPartition, int]:
-    """The offsets of a document for schemas/delete-records. Raises Failure: a partition is in it twice."""
+    """Return the offsets in a delete-records JSON document. Raises Failure if a partition appears twice."""
     if document.get("version", 1) != 1:
         raise Failure(f"Not supported version field value {document['version']}", "Only version 1 is supported.")
-    partitions = [TopicPartition(row["topic"], row["partition"]) for row in document["partitions"]]
+    partitions = [TopicPartition(entry["topic"], entry["partition"]) for entry in document["partitions"]]
     duplicates = [partition for partition, count in Counter(partitions).items() if count > 1]
     if duplicates:
-        names = few_of([str(key) for key in duplicates], ",")
+        names = few_of([str(partition) for partition in duplicates], ",")
         raise Failure(f"Offset json file contains duplicate topic partitions: {names}")
-    return {TopicPartition(row["topic"], row["partition"]): row["offset"] for row in document["partitions"]}
+    return {TopicPartition(entry["topic"], entry["partition"]): entry["offset"] for entry in document["partitions"]}
 
 
 def record_deletions(

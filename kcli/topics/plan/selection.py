@@ -35,13 +35,13 @@ NAME = re.compile(r"[A-Za-z0-9_-]+(?:\.[A-Za-z0-9_-]+)*")  # looks like a name, 
 
 
 def single_name(expression: str | None) -> str | None:
-    """The name that an expression matches, if it cannot match any other."""
+    """Return the only topic name that a regular expression can match, or None if it can match others."""
     name = None if expression is None else _normalized(expression)
     return name if name and re.fullmatch(r"[A-Za-z0-9_-]+", name) else None
 
 
 def topic_matcher(expression: str | None, *, exclude_internal: bool = False) -> Callable[[str], bool]:
-    """A test for topic names. Raises Failure: the regular expression is wrong."""
+    """Return a predicate for the topic names that match `expression`. Raises Failure for an invalid regex."""
     if expression is None:
         return lambda name: not (exclude_internal and name in INTERNAL_TOPICS)
     text = _normalized(expression)
@@ -59,12 +59,12 @@ def listed_names(expression: str) -> tuple[str, ...]:
 
 
 class TopicChoice(NamedTuple):
-    """The topics that a change applies to, and those that only match.
+    """The topics that a change applies to, and the matching topics that it skips.
 
     names     the topics to change
-    matched   whether some of them only match a regular expression, and are not named
+    matched   whether some of them only match a regular expression, instead of being listed by name
     spared    topics that match only because a dot in a name matches any character
-    internal  internal topics that match a regular expression; they are only changed if they are named
+    internal  internal topics that match a regular expression; they are changed only if listed by name
     """
 
     names: tuple[str, ...]
@@ -74,9 +74,11 @@ class TopicChoice(NamedTuple):
 
 
 def choose_topics(expression: str, topics: Iterable[TopicListing]) -> TopicChoice:
-    """Choose the topics to change or delete. Raises Failure: the regular expression is wrong."""
+    """Choose the topics to change or delete. Raises Failure for an invalid regular expression."""
     matches = topic_matcher(expression)
-    candidates = {row.name: is_internal(row.name, flagged=row.internal) for row in topics if matches(row.name)}
+    candidates = {
+        topic.name: is_internal(topic.name, flagged=topic.internal) for topic in topics if matches(topic.name)
+    }
     parts = {*_normalized(expression).split("|")}
     named = {part for part in parts if NAME.fullmatch(part) or part in candidates}
     # In a list of names, each name means only that topic; the other parts are regular expressions.
@@ -94,15 +96,15 @@ def choose_topics(expression: str, topics: Iterable[TopicListing]) -> TopicChoic
 def combine_descriptions(
     topics: Iterable[Topic], settings: Callable[[str], Sequence[Setting]], moves: Iterable[Reassignment]
 ) -> tuple[TopicDescription, ...]:
-    """Combine three answers of the cluster. `settings` returns the settings of a topic by its name."""
+    """Combine the topics' metadata, configs and reassignments into descriptions."""
     moves_by_partition = {move.key: move for move in moves}
     descriptions = []
     for topic in topics:
         all_settings = settings(topic.name)
         changed = tuple(setting for setting in all_settings if not setting.default)
         min_isr = next((int(setting.value) for setting in all_settings if setting.name == MIN_ISR and setting.value), 1)
-        keys = {row.id: TopicPartition(topic.name, row.id) for row in topic.partitions}
-        own_moves = {index: moves_by_partition[key] for index, key in keys.items() if key in moves_by_partition}
+        partitions = {partition.id: TopicPartition(topic.name, partition.id) for partition in topic.partitions}
+        own_moves = {index: moves_by_partition[tp] for index, tp in partitions.items() if tp in moves_by_partition}
         descriptions.append(TopicDescription(topic, changed, min_isr, own_moves))
     return tuple(descriptions)
 
@@ -113,7 +115,7 @@ def unhealthy_partitions(
     """The partitions for which at least one of these CONDITIONS is true.
 
     alive   the brokers that can lead
-    silent  brokers that do not answer, though they are in sync according to the cluster
+    silent  brokers that do not respond, though they are in sync according to the cluster
     """
     requested = {*conditions}
 
@@ -148,13 +150,16 @@ def parse_assignment(text: str) -> tuple[tuple[int, ...], ...]:
 
 
 def split_config_lists(texts: Iterable[str]) -> list[str]:
-    """The pairs in lists as --add-config takes them: `a=1,b=[x,y]`. A comma without a next name is part of a value."""
+    """Split lists in the syntax of --add-config, `a=1,b=[x,y]`, into pairs.
+
+    A comma not followed by a name is in a value.
+    """
     pairs = (pair for text in texts for pair in re.split(r",(?=\s*[\w.]+\s*=)", text))
     return [re.sub(r"=\s*\[(.+)\]\s*$", r"=\1", pair) for pair in pairs]
 
 
 def parse_configs(texts: Sequence[str]) -> dict[str, str]:
-    """Parse `name=value` texts; the last one for a name counts. Raises Failure with Kafka's message."""
+    """Parse `name=value` strings; the last value for a name wins. Raises Failure with Kafka's message."""
     configs = {}
     for text in texts:
         parts = _java_split(text, r"\s*=\s*")
@@ -190,7 +195,7 @@ def _normalized(expression: str) -> str:
 
 
 def _java_split(text: str, separator: str) -> list[str]:
-    """Split as Java does: empty parts at the end are dropped, and a text without the separator is one part."""
+    """Split as Java does: trailing empty parts are dropped, and a string without the separator is one part."""
     parts = re.split(separator, text)
     if len(parts) > 1:
         while parts and not parts[-1]:
@@ -206,7 +211,7 @@ def _parse_broker(text: str) -> int:
 
 
 def ignored_assignments(topic: Topic, replicas: Sequence[Sequence[int]]) -> list[int]:
-    """The existing partitions for which --replica-assignment of --alter names other replicas than they have."""
+    """Return the existing partitions for which --replica-assignment of --alter lists replicas other than their own."""
     return [
         partition.id
         for partition in topic.partitions

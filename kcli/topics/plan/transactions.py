@@ -1,4 +1,4 @@
-"""Transactions: find the one to abort, hanging ones, and those that hold up readers. Source: KIP-664."""
+"""Find the transaction to abort, hanging transactions, and transactions that block consumers. Source: KIP-664."""
 
 from collections.abc import Iterable, Mapping, Sequence
 
@@ -40,8 +40,8 @@ def long_open_transactions(
     """Open transactions whose last record is older than a timeout."""
     return tuple(
         (partition, producer)
-        for partition, rows in sorted(producers.items())
-        for producer in rows
+        for partition, partition_producers in sorted(producers.items())
+        for producer in partition_producers
         if producer.start is not None and now_ms - producer.last_timestamp_ms > timeout_minutes * MINUTE_MS
     )
 
@@ -52,7 +52,7 @@ def hanging_transactions(
     described: Mapping[str, Transaction],
     now_ms: int,
 ) -> tuple[HangingTransaction, ...]:
-    """The long open transactions that no coordinator will end, because none knows about them in this partition."""
+    """Return the long-open transactions that no coordinator will end, because none knows of them in their partition."""
     ids = {transaction.producer_id: transaction.id for transaction in listed}
     hanging = []
     for partition, producer in candidates:
@@ -69,18 +69,18 @@ def blocking_transactions(
     described: Iterable[Transaction],
     now_ms: int,
 ) -> tuple[BlockingTransaction, ...]:
-    """The open transactions that hold up readers of committed records, those with the most records first.
+    """Return the open transactions that block read_committed consumers, the most blocked records first.
 
-    records_held_back  by partition
-    producers          of these partitions
+    records_held_back  the number of blocked records, by partition
+    producers          the active producers of these partitions
     described          the transactions of these producers
     """
     blocking = []
     for transaction in described:
         last_write_ms = {
             partition: producer.last_timestamp_ms
-            for partition, rows in producers.items()
-            for producer in rows
+            for partition, partition_producers in producers.items()
+            for producer in partition_producers
             if producer.producer_id == transaction.producer_id
             and producer.start is not None
             and partition in transaction.partitions

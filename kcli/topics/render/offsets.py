@@ -11,8 +11,8 @@ from kcli.text.units import count_with_s
 LowWatermarks = Mapping[TopicPartition, int | Refused]
 
 
-def offsets(rows: Sequence[tuple[TopicPartition, LogPosition]]) -> str:
-    return "".join(f"{topic}:{index}:{position.offset}\n" for (topic, index), position in rows)
+def offsets(positions: Sequence[tuple[TopicPartition, LogPosition]]) -> str:
+    return "".join(f"{topic}:{index}:{position.offset}\n" for (topic, index), position in positions)
 
 
 def skipped_partition(partition: TopicPartition, error: Refused) -> str:
@@ -21,9 +21,9 @@ def skipped_partition(partition: TopicPartition, error: Refused) -> str:
 
 
 def offsets_data(
-    rows: Sequence[tuple[TopicPartition, LogPosition]], failed: Mapping[TopicPartition, Refused]
+    positions: Sequence[tuple[TopicPartition, LogPosition]], failed: Mapping[TopicPartition, Refused]
 ) -> dict[str, object]:
-    """For --output json."""
+    """Return the offsets and errors of get-offsets for --output json."""
     return {
         "offsets": [
             {
@@ -31,7 +31,7 @@ def offsets_data(
                 "offset": position.offset,
                 "timestampMs": None if position.timestamp_ms < 0 else position.timestamp_ms,
             }
-            for partition, position in rows
+            for partition, position in positions
         ],
         "failed": _errors_data(failed),
     }
@@ -70,7 +70,10 @@ def deletion_preview(deletions: Sequence[RecordDeletion], failed: Mapping[TopicP
 def deleted_data(
     low_watermarks: LowWatermarks, deletions: Sequence[RecordDeletion], *, dry_run: bool
 ) -> dict[str, object]:
-    """For --output json. In a dry run, `low_watermarks` only has partitions that would fail."""
+    """Return the result of delete-records for --output json.
+
+    In a dry run, `low_watermarks` has only failing partitions.
+    """
     return {
         "dryRun": dry_run,
         "partitions": [

@@ -6,7 +6,7 @@ from kcli.client.model import ZERO_ID, CreatedTopic, Partition, Topic, TopicDesc
 from kcli.errors import few_lines, few_of
 from kcli.text.units import count_of, format_duration, format_size
 
-# A setting with more digits is Java's largest number, which means that there is no limit.
+# A config value with more digits is Java's largest long, which means that there is no limit.
 MAX_DIGITS = 18
 MAX_NAMED = 10  # topics in one line
 MAX_LISTED = 50  # topics in a prompt
@@ -18,7 +18,9 @@ def names(topics: Sequence[TopicListing]) -> str:
 
 
 def header(description: TopicDescription) -> str:
-    """The line of a topic, separated by tabs; a space follows each colon, even without a value."""
+    """Format a topic's line of --describe, with tab-separated fields; a space follows each colon, even without a
+    value.
+    """
     topic = description.topic
     fields = [f"Topic: {topic.name}"]
     if topic.id != ZERO_ID:
@@ -50,7 +52,7 @@ def partition(description: TopicDescription, partition: Partition) -> str:
 
 
 def listing_data(topics: Iterable[TopicListing]) -> list[dict[str, object]]:
-    """For --output json."""
+    """Return the topic list for --output json."""
     return [{"topic": topic.name, "id": topic.id, "internal": topic.internal} for topic in topics]
 
 
@@ -59,7 +61,7 @@ def data(
     partitions: Iterable[Partition],
     sizes: Mapping[TopicPartition, Mapping[str, object]] = {},
 ) -> dict[str, object]:
-    """For --output json: a topic with the requested partitions, which also get their fields of `sizes`."""
+    """Return a topic for --output json, with the requested partitions, each extended by its fields in `sizes`."""
     return {
         "topic": description.topic.name,
         "id": description.topic.id,
@@ -79,7 +81,7 @@ def data(
 
 def _partition_data(description: TopicDescription, partition: Partition) -> dict[str, object]:
     move = description.moves.get(partition.id)
-    row: dict[str, object] = {
+    fields: dict[str, object] = {
         "partition": partition.id,
         "leader": partition.leader,
         "leaderEpoch": partition.leader_epoch,
@@ -90,8 +92,8 @@ def _partition_data(description: TopicDescription, partition: Partition) -> dict
         "offlineReplicas": list(partition.offline),
     }
     if move:
-        row |= {"addingReplicas": list(move.adding), "removingReplicas": list(move.removing)}
-    return row
+        fields |= {"addingReplicas": list(move.adding), "removingReplicas": list(move.removing)}
+    return fields
 
 
 def _ids(brokers: Iterable[int]) -> str:
@@ -111,7 +113,7 @@ def created(topic: CreatedTopic, settings: Mapping[str, str], *, dry_run: bool) 
 
 
 def _with_unit(name: str, value: str) -> str:
-    """What a setting of a time or a size means, as " (30 ms)"; empty for other settings and for special values."""
+    """Return a time or size config in readable units, such as " (30 ms)"; "" for other configs and special values."""
     digits = value.strip()
     if not (digits.isascii() and digits.isdigit() and len(digits) <= MAX_DIGITS):
         return ""
@@ -127,7 +129,7 @@ def ignored_assignments_note(topic: str, partitions: Sequence[int]) -> str:
 
 
 def created_data(topic: CreatedTopic) -> dict[str, object]:
-    """For --output json."""
+    """Return a created topic for --output json."""
     return {
         "topic": topic.name,
         "id": None if topic.id == ZERO_ID else topic.id,
@@ -137,7 +139,7 @@ def created_data(topic: CreatedTopic) -> dict[str, object]:
 
 
 def grown_topics(topics: Iterable[tuple[str, int, int]], *, dry_run: bool) -> str:
-    """The result of alter. Each topic has its name, and its number of partitions before and after."""
+    """Format the result of --alter. Each topic is given as (name, partitions before, partitions after)."""
     verb = "Would grow" if dry_run else "Grew"
     return "".join(
         f"{verb} topic {name} from {before} to {count_of(after, 'partition')}.\n" for name, before, after in topics
@@ -145,7 +147,7 @@ def grown_topics(topics: Iterable[tuple[str, int, int]], *, dry_run: bool) -> st
 
 
 def grown_data(topics: Iterable[tuple[str, int, int]]) -> list[dict[str, object]]:
-    """For --output json."""
+    """Return the topics that got more partitions, for --output json."""
     return [{"topic": name, "from": before, "to": after} for name, before, after in topics]
 
 
@@ -157,28 +159,28 @@ def deleted(topics: Iterable[Topic], *, dry_run: bool) -> str:
 
 
 def uncontrolled(reason: str, silent: Sequence[int]) -> list[str]:
-    """What is unknown while no controller answers. `silent` has the brokers that do not answer."""
+    """Return lines about what is unknown while no controller responds. `silent` has the brokers that do not respond."""
     lines = [f"Reassignments are unknown, and the leaders may be out of date: {reason}"]
     return [*lines, f"No response from broker{('s' if silent[1:] else '')} {_ids(silent)}."] if silent else lines
 
 
 def spared_note(typed_name: str, names: Sequence[str]) -> str:
-    """That other topics match the text as a regular expression, and are not changed."""
+    """Return a note that other topics match `typed_name` as a regular expression, but are not changed."""
     return f"{_names_with_verb(names)} not changed: '{typed_name}' is treated as a name, not a regular expression."
 
 
 def internal_topics_note(names: Sequence[str]) -> str:
-    """That a regular expression matches internal topics."""
+    """Return a note that a regular expression matches internal topics, which are not changed."""
     return f"{_names_with_verb(names)} not changed: internal topics must be specified by their exact name."
 
 
 def listed_names(names: Sequence[str]) -> list[str]:
-    """The topics above a prompt."""
+    """Return the lines that list the topics above a confirmation prompt."""
     return [f"  {line}" for line in few_lines(names, MAX_LISTED)]
 
 
 def question(action: str, names: Sequence[str]) -> str:
-    """Ask whether to change topics, with an `action` such as "Delete"."""
+    """Return the confirmation prompt for changing topics, with an `action` such as "Delete"."""
     topics = f"these {len(names)} topics" if len(names) > MAX_LISTED else "these topics" if names[1:] else "this topic"
     return f"{action} {topics}?"
 

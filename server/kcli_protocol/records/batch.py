@@ -101,7 +101,10 @@ class Header(NamedTuple):
 
     @property
     def last_sequence(self) -> int:
-        """The sequence number of the last record; -1 without one. After the largest int32 follows 0."""
+        """Return the last record's sequence number, or -1 if the batch has none.
+
+        It wraps to 0 after the int32 maximum.
+        """
         if self.base_sequence < 0:
             return -1
         return (self.base_sequence + self.last_offset_delta) & MAX_SEQUENCE
@@ -119,7 +122,7 @@ class Record(NamedTuple):
 
 
 class RecordsRejected(Rejected):
-    """Individual records are refused.
+    """Individual records are rejected.
 
     `record_errors` has the index in the batch and a message for each, for Produce from version 8 on.
     """
@@ -212,25 +215,25 @@ def stamp(buf: bytearray | memoryview, at: int, base_offset: int, leader_epoch: 
 
 
 def crc32c(data: Buffer, before: int = 0) -> int:
-    """The checksum of `data`; with `before`, that of earlier bytes with this checksum, followed by `data`."""
+    """Return the CRC-32C of `data`, continuing from `before`, the checksum of the preceding bytes."""
     return _crc32c(data, before)
 
 
 def bound_crc32c() -> Callable[[Buffer, int], int]:
-    """The library's function, for code that calls it so often that the additional call of `crc32c` matters."""
+    """Return the library's own CRC-32C function, for hot paths where the overhead of the `crc32c` wrapper matters."""
     crc32c(b"")
     return _crc32c
 
 
 def _bind(data: Buffer, before: int = 0) -> int:
-    """Import the library at the first call, as most commands do not need it."""
+    """Import the crc32c library on first use, as most commands do not need it, and return the checksum."""
     global _crc32c
     _crc32c = _library()
     return _crc32c(data, before)
 
 
 def _library() -> Callable[..., int]:
-    """The library's function, without the command line in its package, which takes 40 ms to import."""
+    """Load the CRC-32C extension without the crc32c package's command line, which takes 40 ms to import."""
     from importlib.machinery import PathFinder
     from importlib.util import module_from_spec
 

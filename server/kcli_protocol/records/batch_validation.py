@@ -1,6 +1,6 @@
 """The rules for record batches of clients, and their check.
 
-A new rule needs a row in `Rule`, a line in `check_batch`, and an example of its violation in
+A new rule needs a member of `Rule`, a line in `check_batch`, and an example of its violation in
 tests/unit/server/log/test_batch_rules.py.
 
 These rules concern the header and the CRC. `record_validation` checks the records.

@@ -23,9 +23,9 @@ from kcli_protocol.records.batch import (
 
 RECORD_MIN_BYTES = 6  # one each for attributes, two deltas, two lengths and the number of headers
 NULL = b"\1"  # the varint of -1, in place of a length
-NO_HEADERS = b"\0"  # their number
+NO_HEADERS = b"\0"  # a header count of 0
 _VARINT_BITS = 70  # in ten bytes, the most that a 64-bit number needs
-_MAX_NUMBERS = 1 << 16  # whose varints are cached
+_MAX_NUMBERS = 1 << 16  # limit of the varint cache
 
 
 def of_batch(buf: Buffer, at: int = 0) -> Iterator[Record]:
@@ -189,7 +189,7 @@ def record(
 
 
 def record_content(key: bytes | None, value: bytes | None, encoded_headers: bytes) -> bytes:
-    """The end of an encoded record, from its key on, which does not depend on its place in a batch."""
+    """Encode a record's key, value and headers: the part that does not depend on its position in a batch."""
     key_size = NULL if key is None else NUMBERS[len(key)]
     value_size = NULL if value is None else NUMBERS[len(value)]
     return b"".join((key_size, key or b"", value_size, value or b"", encoded_headers))

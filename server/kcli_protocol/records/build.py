@@ -107,7 +107,7 @@ def rebuild(
 
 
 def without_records(head: Header) -> bytes:
-    """The bare header that remains of a batch without its records, for its offsets and its producer's sequence.
+    """Return the header-only batch that preserves the offsets and producer sequence once all records are removed.
 
     As in Apache Kafka, it has no codec, base timestamp or delete horizon. librdkafka aborts on a compressed empty body.
     """
@@ -116,7 +116,7 @@ def without_records(head: Header) -> bytes:
 
 
 def cut(head: Header, records: Iterable[Record], start: int, end: int) -> bytes:
-    """The part of a batch with the offsets from `start` up to `end` (exclusive), which has these records."""
+    """Build the part of a batch that covers the offsets from `start` up to `end` (exclusive), with `records`."""
     sequence = head.base_sequence
     if sequence >= 0:
         sequence = (sequence + start - head.base_offset) & batch.MAX_SEQUENCE
@@ -132,7 +132,7 @@ def empty(start: int, end: int, leader_epoch: int) -> bytes:
 
 
 def without_transaction(buf: Buffer) -> bytearray:
-    """A copy of a batch whose records belong to no transaction, so that they need no marker."""
+    """Return a copy of a batch with the transactional flag cleared, so that it needs no transaction marker."""
     copy = bytearray(buf)
     struct.pack_into(">h", copy, _ATTRIBUTES_AT, batch.header(copy).attributes & ~TRANSACTIONAL)
     struct.pack_into(">I", copy, _CRC_AT, batch.crc32c(memoryview(copy)[CRC_FROM:]))
@@ -142,9 +142,9 @@ def without_transaction(buf: Buffer) -> bytearray:
 def recompress(
     buf: Buffer, codec: int, level: int | None = None, limit: int = compression.MAX_DECOMPRESSED_BYTES
 ) -> bytes:
-    """The first batch of `buf` with another compression.
+    """Return the first batch of `buf`, recompressed with `codec`.
 
-    Raises Rejected(CORRUPT_MESSAGE); TooLarge: it holds more than `limit` bytes.
+    Raises Rejected(CORRUPT_MESSAGE), or TooLarge if the uncompressed records exceed `limit` bytes.
     """
     head = batch.header(buf)
     plain = compression.decompress(head.codec, memoryview(buf)[HEADER_SIZE : head.size], limit)
@@ -164,7 +164,7 @@ def restamp_append_time(buf: bytearray | memoryview, timestamp_ms: int, at: int 
 
 
 def restamp_create_time(buf: bytearray | memoryview, max_timestamp: int) -> None:
-    """Change a batch to CreateTime in place, with this as the largest timestamp of its records."""
+    """Change a batch to CreateTime in place, and set its maximum timestamp."""
     struct.pack_into(">h", buf, _ATTRIBUTES_AT, batch.header(buf).attributes & ~APPEND_TIME)
     struct.pack_into(">q", buf, _MAX_TIMESTAMP_AT, max_timestamp)
     struct.pack_into(">I", buf, _CRC_AT, batch.crc32c(memoryview(buf)[CRC_FROM:]))

@@ -1,7 +1,7 @@
-"""Compresses and decompresses the records of a batch. The decompressed size is limited, to protect the memory.
+"""Compresses and decompresses the records of a batch. The decompressed size is limited, to bound memory use.
 
 The formats are those that Java's clients can read. Snappy: blocks in xerial's frame (librdkafka writes a single block,
-which can be read as well). LZ4: frames of independent 64 KB blocks, as Java refuses linked blocks.
+which can be read as well). LZ4: frames of independent 64 KB blocks, as Java rejects linked blocks.
 Gzip and zstd: plain streams. The libraries are imported at first use, as most commands do not need them.
 Source: KIP-110 (zstd), KIP-390 (levels), the LZ4 frame format 1.6, snappy-java's SnappyOutputStream.
 """
@@ -33,9 +33,9 @@ _word = struct.Struct("<I")
 
 # Buffers to decompress into, as copying the result costs less than allocating new memory. A thread takes a buffer out
 # of the list while it uses it.
-_rooms: list[bytearray] = []
-_FIRST_ROOM = 1 << 18
-_KEPT_ROOM = 16 << 20
+_buffers: list[bytearray] = []
+_INITIAL_BUFFER_BYTES = 1 << 18
+_MAX_POOLED_BUFFER_BYTES = 16 << 20
 
 
 class CorruptData(Rejected):
@@ -56,7 +56,7 @@ class TooLarge(Rejected):
 
 
 def decompress(codec: int, data: Buffer, limit: int = MAX_DECOMPRESSED_BYTES) -> bytes:
-    """Decompress. Raises CorruptData; TooLarge: there are more than `limit` bytes."""
+    """Decompress `data`. Raises CorruptData, or TooLarge if the result exceeds `limit` bytes."""
     if codec == NONE:
         return bytes(data)
     import cramjam
@@ -67,12 +67,12 @@ def decompress(codec: int, data: Buffer, limit: int = MAX_DECOMPRESSED_BYTES) ->
     if library is None:
         raise CorruptData(f"unknown compression type id {codec}")
     try:
-        room = _rooms.pop()
+        buffer = _buffers.pop()
     except IndexError:
-        room = bytearray(_FIRST_ROOM)
+        buffer = bytearray(_INITIAL_BUFFER_BYTES)
     try:
         while True:
-            out = memoryview(room)[:limit]
+            out = memoryview(buffer)[:limit]
             try:
                 return bytes(out[: library.decompress_into(data, out)])
             except cramjam.DecompressionError as error:
@@ -80,10 +80,10 @@ def decompress(codec: int, data: Buffer, limit: int = MAX_DECOMPRESSED_BYTES) ->
                     raise CorruptData(str(error)) from error
                 if len(out) == limit:
                     raise TooLarge(limit) from error
-            room = bytearray(4 * len(room))
+            buffer = bytearray(4 * len(buffer))
     finally:
-        if len(room) <= _KEPT_ROOM:
-            _rooms.append(room)
+        if len(buffer) <= _MAX_POOLED_BUFFER_BYTES:
+            _buffers.append(buffer)
 
 
 def compress(codec: int, data: Buffer, level: int | None = None) -> bytes:
@@ -144,7 +144,7 @@ def _unsnappy_block(library: Any, block: bytes, limit: int) -> bytes:
 
 
 def _lz4(library: Any, data: Buffer, level: int) -> bytes:
-    """As in Kafka, the default level selects LZ4's fast compressor; the other levels are those of LZ4 HC."""
+    """Compress with LZ4. As in Kafka, the default level selects the fast compressor, and other levels LZ4 HC."""
     if level != _LZ4_LEVEL:
         # In some releases of cramjam, `compress_block` ignores the level.
         compressor = library.Compressor(max(level, _LZ4_MIN_HC_LEVEL), content_checksum=False, block_linked=False)

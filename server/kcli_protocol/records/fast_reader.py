@@ -1,10 +1,12 @@
 """Decodes records with aiokafka's compiled reader, in a tenth of the time that `body` takes.
 
 Its records have `offset`, `key`, `value`, `headers`, and `timestamp`, which may be None. If the reader cannot decode a
-record, `body` does, or raises the error: it supports header names that are not UTF-8. The tests compare both.
+record, the `body` module decodes it or raises the error; `body` supports header names that are not UTF-8. The tests
+compare both.
 
-The reader has a private name, and the user's project chooses the release of aiokafka. So it has to decode some batches
-as `body` does when it is loaded. Otherwise `body` decodes all records, and standard error gets a notice.
+The reader is private to aiokafka, and the user's project chooses the aiokafka release. So when the reader is loaded, it
+must decode some sample batches exactly as `body` does. Otherwise `body` decodes all records, and a notice is written to
+standard error.
 """
 
 import sys
@@ -22,7 +24,7 @@ from kcli_protocol.records import body, build, compression
 from kcli_protocol.records.batch import CODEC_MASK, HEADER_SIZE, NO_TIMESTAMP, Header, Record, header
 
 T = TypeVar("T")
-# With more, malloc returns the memory to the system and requests it again.
+# With larger lists, malloc returns the memory to the system and requests it again.
 LIST_SIZE = 1024
 LIST_BYTES = 64 * 1024
 
@@ -52,19 +54,19 @@ def records(data: bytes, head: Header) -> Iterator[FastRecord]:
 
 
 def record_lists(data: bytes, head: Header) -> Iterable[Sequence[FastRecord]]:
-    """The same in lists of up to LIST_SIZE records or LIST_BYTES, which is faster for millions of records."""
+    """Decode uncompressed records in lists of up to LIST_SIZE records or LIST_BYTES, which is faster in bulk."""
     return _parts(uncompressed_batch(data, head), head)
 
 
 def uncompressed_batch(data: Buffer, head: Header) -> bytes:
-    """A batch for the reader, from the uncompressed bytes after its header. Its length and CRC are not updated."""
+    """Join a header and uncompressed records into a batch for the compiled reader. Length and CRC are not updated."""
     fields = list(head)
     fields[_ATTRIBUTES] &= ~CODEC_MASK
     return _pack(*fields) + data
 
 
 def record_lists_of_batch(data: Buffer, head: Header) -> Iterable[Sequence[FastRecord]]:
-    """The same for a batch as it is in a log, with its header."""
+    """Decode a batch as it is stored in a log, with its header, in lists of up to LIST_SIZE records or LIST_BYTES."""
     return (
         record_lists(compression.decompress(head.codec, data[HEADER_SIZE:]), head) if head.codec else _parts(data, head)
     )
@@ -95,7 +97,7 @@ def _decompressed(batches: Sequence[Buffer]) -> Iterator[bytes]:
 
 
 def summarize(data: Buffer, summary: Callable[[Iterable[FastRecord]], T]) -> T:
-    """The summary of the records of an uncompressed batch with its header. Raises Rejected.
+    """Apply `summary` to the records of an uncompressed batch, which includes its header. Raises Rejected.
 
     Each record is created when `summary` takes it, which is faster than a list of them. If the compiled reader cannot
     decode a record, `summary` is called again with all records.
@@ -108,7 +110,7 @@ def summarize(data: Buffer, summary: Callable[[Iterable[FastRecord]], T]) -> T:
 
 
 def summarize_all(batches: Sequence[Buffer], summary: Callable[[Iterable[FastRecord]], T]) -> T:
-    """The same for the records of several batches."""
+    """Apply `summary` to the records of several uncompressed batches, as `summarize` does for one."""
     batch, errors = batch_reader()
     try:
         return summary(chain.from_iterable(map(batch, batches)))
@@ -142,7 +144,7 @@ def _read(data: Buffer, head: Header, list_size: int) -> Iterator[Sequence[FastR
     count = 0
     try:
         remaining = chain(batch(data))  # a batch can be iterated only once
-        # It must not be called after its end.
+        # The reader must not be called again once it is exhausted.
         while count % list_size == 0 and (part := list(islice(remaining, list_size))):
             yield part
             count += len(part)
@@ -151,25 +153,25 @@ def _read(data: Buffer, head: Header, list_size: int) -> Iterator[Sequence[FastR
 
 
 def import_reader_only() -> None:
-    """Import the reader now, without the rest of aiokafka."""
+    """Import aiokafka's compiled record reader now, without the rest of aiokafka."""
     postpone_rest_of_aiokafka()
-    with suppress(ImportError):  # another release, whose modules have other names: `_library` reports it
+    with suppress(ImportError):  # a release with other module names; `batch_reader` reports it
         _import_reader()
 
 
 def postpone_rest_of_aiokafka() -> None:
     """Let the reader be imported without the rest of aiokafka, which takes ten times as long.
 
-    It is for kcli's own processes: a user's process must find its aiokafka as it would without kcli.
+    Use this only in kcli's own processes: in a user's process, aiokafka must behave as it would without kcli.
     """
-    with suppress(ImportError):  # `_library` reports a release with other packages
+    with suppress(ImportError):  # `batch_reader` reports a release with other packages
         for package in ("aiokafka", "aiokafka.record", "aiokafka.record._crecords"):
             postpone_init(package)
 
 
 @cache
 def batch_reader() -> tuple[Any, tuple[type[Exception], ...]]:
-    """The reader of batches, and its exceptions. It is imported at its first use, as that takes 90 ms."""
+    """Return the batch reader and the exceptions it raises. It is imported on first use, which takes 90 ms."""
     try:
         reader, errors = _import_reader()
         if _agrees_with_body(reader, errors):
@@ -190,7 +192,7 @@ def _import_reader() -> tuple[Any, tuple[type[Exception], ...]]:
 
 
 def _agrees_with_body(reader: Any, errors: tuple[type[Exception], ...]) -> bool:
-    """Whether the reader returns the same records, also from a view, and rejects a batch that is cut off."""
+    """Return whether `reader` decodes sample batches from a memoryview as `body` does, and rejects a truncated one."""
     samples = [
         Record(0, 1_000, b"key", b"v" * 200, (("name", b"value"), ("null", None))),
         Record(1, 900, None, b""),

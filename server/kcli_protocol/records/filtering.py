@@ -21,7 +21,7 @@ def filter_records(head: Header, body: bytes, stays: bytes | bytearray, horizon_
     """The batch without the records for which `stays` is 0. At least one record must stay.
 
     body        the valid, uncompressed records
-    horizon_ms  the new delete horizon; None: it has one already, or needs none
+    horizon_ms  the new delete horizon, or None if the batch already has one or needs none
     """
     base, attributes, largest = head.base_timestamp, head.attributes, head.max_timestamp
     if horizon_ms is None:
@@ -38,7 +38,7 @@ def filter_records(head: Header, body: bytes, stays: bytes | bytearray, horizon_
 
 
 def _remaining_bytes(body: bytes, stays: Iterable[int]) -> tuple[list[bytes], Collection[int]]:
-    """The bytes of the remaining records, with neighbours in one piece, and their timestamp deltas in zigzag form."""
+    """Return the bytes of the remaining records, adjacent ones in one piece, and their zigzag timestamp deltas."""
     parts, begin, at, places = [], 0, 0, _places()
     deltas, last = set[int](), -1
     for stay in stays:
@@ -60,7 +60,7 @@ def _remaining_bytes(body: bytes, stays: Iterable[int]) -> tuple[list[bytes], Co
 
 
 def _shift_timestamps(body: bytes, stays: Iterable[int], shift: int) -> tuple[list[bytes], Collection[int]]:
-    """The same, with timestamp deltas relative to a base that is `shift` ms earlier."""
+    """Return the remaining records re-encoded for a base timestamp `shift` ms earlier, and their old zigzag deltas."""
     parts: list[bytes] = []
     known: dict[int, bytes] = {}  # by old delta: the bytes before the offset delta
     end, high, tail, places = 0, 0, b"", _places()
@@ -77,7 +77,7 @@ def _shift_timestamps(body: bytes, stays: Iterable[int], shift: int) -> tuple[li
         if start is None:
             moved = ((delta >> 1) ^ -(delta & 1)) + shift
             moved = (moved << 1) ^ (moved >> 63)
-            if moved >> 7 != high:  # neighbours usually have the same high bits
+            if moved >> 7 != high:  # adjacent records usually have the same high bits
                 high = moved >> 7
                 tail = zigzag(_signed(high))
             start = known[delta] = bytes((0, moved & 0x7F | 0x80)) + tail if high else bytes((0, moved))

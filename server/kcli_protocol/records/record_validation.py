@@ -1,7 +1,7 @@
-"""Checks the records inside a batch of a client.
+"""Validates the records inside a batch that a client produced.
 
-A malformed record would stop every consumer of the partition for ever, so it must not be stored. Kafka does not check
-the offsets of uncompressed records; here they must be consecutive in every batch.
+A malformed record would block every consumer of the partition permanently, so it must not be stored. Kafka does not
+check the offsets of uncompressed records; here they must be consecutive in every batch.
 Source: KIP-98 (format), KIP-467 (errors of single records), KIP-937 (range of timestamps).
 """
 
@@ -11,7 +11,7 @@ from kcli_protocol.records import body, fast_reader
 from kcli_protocol.records.batch import HEADER_SIZE, NO_TIMESTAMP, Header, RecordsRejected
 
 SHOWN = 3
-MAX_ERRORS = 1_000  # of individual records in a response
+MAX_ERRORS = 1_000  # limit on the per-record errors in a response
 KEYLESS = "Compacted topic cannot accept message without key"  # Kafka adds the partition
 MAX_TIMESTAMP = (1 << 63) - 1
 
@@ -51,9 +51,10 @@ def check_records(data: Buffer, head: Header, keyed: bool = False, times: TimeRa
 
 
 def _check_in_detail(data: bytes, head: Header, keyed: bool, times: TimeRange) -> int:
-    """The same check with an error for each record, which takes ten times as long.
+    """Validate like `check_records`, but report an error for each bad record. This takes ten times as long.
 
-    It may find none: the compiled reader fails on header names that are not UTF-8, and its numbers wrap around.
+    The batch may turn out valid: the compiled reader fails on header names that are not UTF-8, and its numbers
+    overflow.
     """
     errors = _RecordErrors()
     oldest, newest = times

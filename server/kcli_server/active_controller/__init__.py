@@ -1,1 +1,1 @@
-"""The active controller at work: it decides by `metadata.controller`, and watches the brokers."""
+"""The active controller's runtime: it makes decisions through `metadata.controller`, and monitors the brokers."""

@@ -1,4 +1,4 @@
-"""BrokerHeartbeatManager: what only the active controller knows about brokers, and their requests to it.
+"""BrokerHeartbeatManager: the active controller's in-memory state about brokers, and its handlers for their requests.
 
 The metadata log says which brokers are registered and fenced. When a broker sent its last heartbeat, how far it has
 replayed the metadata, and whether its connection is open is known only to the active controller, and forgotten when it
@@ -8,7 +8,7 @@ A broker without a heartbeat for broker.session.timeout.ms is fenced. If its con
 checked sooner: if its host reports, after broker.gone.grace.ms, that nothing listens on its port, the process has ended
 and is not only slow, and the broker is fenced at once. A new controller checks every broker in this way, since brokers
 that stopped together with the last controller have no connection that could break. Paused brokers and broken links are
-fenced after the session time-out.
+fenced after the session timeout.
 
 Source: KIP-631 (sessions), KIP-841 (controlled shutdown).
 """
@@ -43,7 +43,7 @@ from kcli_server.request_context import ClientConnection
 
 logger = logging.getLogger(__name__)
 
-FIRST_CONTACT_MS = 500  # for so long a new controller assumes that a broker is alive
+FIRST_CONTACT_MS = 500  # how long a new controller assumes that a broker is alive
 FENCING_CHECK_MS = 250
 CONNECT_TIMEOUT_MS = 1_000
 
@@ -60,8 +60,8 @@ class BrokerState:
     has_contacted: bool = False
     is_local: bool = False
     client: ClientConnection | None = None
-    offset: int = -1  # of the last metadata record that it has replayed
-    leaving_offset: int | None = None  # of the record that took its last leadership, in a controlled shutdown
+    offset: int = -1  # offset of the last metadata record that the broker has replayed
+    leaving_offset: int | None = None  # in a controlled shutdown: the offset that moved its last leadership
 
 
 class BrokerHeartbeatManager:
@@ -89,7 +89,7 @@ class BrokerHeartbeatManager:
     # Becoming active, resigning
 
     def lead(self) -> None:
-        """This node's controller is active: every session begins anew."""
+        """Restart every broker's session, because this node's controller has become active."""
         self.resign()
         now_ms = self._clock.now_ms()
         for broker in self._controller.image.brokers.values():
@@ -109,12 +109,12 @@ class BrokerHeartbeatManager:
         self._periodic_tasks.resign()
 
     def silence_ms(self) -> dict[NodeId, int]:
-        """The time since each broker's last heartbeat; empty if this controller is not active."""
+        """Return the time since each broker's last heartbeat. The result is empty if this controller is not active."""
         now_ms = self._clock.now_ms()
         return {broker_id: now_ms - state.last_contact_ms for broker_id, state in self._brokers.items()}
 
     def published(self, delta: Delta, image: Image) -> None:
-        """The committed metadata changed."""
+        """Notify the periodic tasks that the committed metadata changed."""
         self._periodic_tasks.published(delta, image)
 
     def _start_task(self, work: Coroutine[Any, Any, None]) -> None:
@@ -173,7 +173,7 @@ class BrokerHeartbeatManager:
         return state is not None and (state.is_local or state.client is not None)
 
     async def _refuses_connections(self, broker: Broker) -> bool:
-        """Whether the broker's host reports that nothing listens there."""
+        """Return whether the broker's port refuses connections, which means that nothing listens on it."""
         for end_point in broker.end_points[:1]:
             try:
                 async with asyncio.timeout(CONNECT_TIMEOUT_MS / 1000):
@@ -225,12 +225,14 @@ class BrokerHeartbeatManager:
         return response
 
     async def _prepare(self, pieces: list[Callable[[Image], ControllerResult[None]]]) -> None:
-        """Do most of the work of a decision about thousands of partitions in several steps before it."""
+        """Run preparatory steps that do most of the work of a decision about thousands of partitions."""
         if pieces:
             await self._controller.decide_in_turns(pieces)
 
     def _is_alive(self, broker_id: NodeId) -> bool:
-        """Whether the registered broker may still run: it is connected, or had no time to connect yet."""
+        """Return whether a registered broker may still be running: it is connected, or has had no time to connect
+        yet.
+        """
         state = self._brokers.get(broker_id)
         broker = self._controller.image.brokers.get(broker_id)
         if state is None or broker is None or broker.fenced:
@@ -243,7 +245,7 @@ class BrokerHeartbeatManager:
     async def heartbeat(
         self, request: BrokerHeartbeatRequest, client: ClientConnection | None = None
     ) -> BrokerHeartbeatResponse:
-        """Decide on a broker's heartbeat, and answer it. Raises Rejected."""
+        """Process a BrokerHeartbeat request, and return the response. Raises Rejected."""
         broker_id = NodeId(request.broker_id)
         caught_up = self._others_caught_up(broker_id)
         state: BrokerState
@@ -266,7 +268,9 @@ class BrokerHeartbeatManager:
         return response
 
     def _shutdown_steps(self, broker_id: NodeId) -> Iterator[Callable[[Image], ControllerResult[Any]]]:
-        """The steps that take the remaining leaderships from a broker in a controlled shutdown, as of now."""
+        """Yield the steps that move the remaining leaderships off a broker in controlled shutdown, using the current
+        image.
+        """
         yield from brokers.prepare_fencing(self._controller.image, self._config.static, broker_id)
 
     def _record_contact(self, broker_id: NodeId, client: ClientConnection | None) -> BrokerState:
@@ -281,18 +285,20 @@ class BrokerHeartbeatManager:
         return state
 
     def _others_caught_up(self, broker_id: NodeId) -> bool:
-        """Whether all other active brokers know that this one, which wants to stop, leads no partition any more."""
+        """Return whether all other active brokers have replayed that a stopping broker no longer leads any
+        partition.
+        """
         leaving = self._brokers.get(broker_id)
         others = [
-            self._brokers.get(other.broker_id)
-            for other in self._controller.image.brokers.values()
-            if other.active and other.broker_id != broker_id
+            self._brokers.get(broker.broker_id)
+            for broker in self._controller.image.brokers.values()
+            if broker.active and broker.broker_id != broker_id
         ]
         if not others:
             return True
         if leaving is None or leaving.leaving_offset is None:
             return False
-        return all(other is not None and other.offset >= leaving.leaving_offset for other in others)
+        return all(state is not None and state.offset >= leaving.leaving_offset for state in others)
 
     async def register_controller(self, request: ControllerRegistrationRequest) -> ControllerRegistrationResponse:
         return await self._controller.decide(lambda image: controllers.register_controller(image, request))
@@ -318,7 +324,7 @@ class BrokerHeartbeatManager:
 
 
 class ConnectionTest(asyncio.Protocol):
-    """A connection that only tests whether the port accepts one."""
+    """A connection that only tests whether a port accepts connections."""
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = transport

@@ -1,9 +1,9 @@
-"""ActiveController: decides on requests by the newest metadata, and answers when the records are committed.
+"""ActiveController: processes requests against the newest metadata, and responds once the records are committed.
 
 The committed image is what every node has replayed. The tail image is ahead of it by the records that this controller
 has appended and the quorum has not committed yet. Decisions read the tail, so that each one sees the one before. A
 response is sent only after the commit. A controller that loses the leadership drops the tail: with immutable images
-that is one assignment, and every waiting request is refused with NOT_CONTROLLER.
+that is one assignment, and every waiting request is rejected with NOT_CONTROLLER.
 
 Source: KIP-631.
 """
@@ -36,16 +36,19 @@ R = TypeVar("R")
 Request = TypeVar("Request")
 FRAMES = (BeginTransactionRecord, EndTransactionRecord)
 ROWS_A_PIECE = 100
-RECORDS_A_TURN = 500  # are encoded for the log
+RECORDS_A_TURN = 500  # records encoded per event loop iteration
 
 
 class ActiveController:
-    """The controller's shell on one node; `active` while this node leads the metadata quorum."""
+    """One node's controller, which runs decisions and appends their records.
+
+    It is `active` while it leads the quorum.
+    """
 
     def __init__(self, quorum: MetadataQuorum, clock: Clock, max_idle_ms: int, *, ignores_case: bool = False) -> None:
         """Create the controller of this node.
 
-        max_idle_ms   metadata.max.idle.interval.ms; 0 for no such records
+        max_idle_ms   metadata.max.idle.interval.ms; 0 disables NoOpRecords
         ignores_case  whether the file system of this node ignores the case of names
         """
         self.ignores_case = ignores_case
@@ -72,9 +75,9 @@ class ActiveController:
         """The address of the active controller, as far as this node knows."""
         return self._quorum.core.leader_peer
 
-    async def answer_replica(self, message: Any) -> Any:
-        """Answer a request of another replica of the metadata log. Raises Rejected."""
-        return await self._quorum.answer_replica(message)
+    async def handle_replica_request(self, message: Any) -> Any:
+        """Handle a Raft request from another replica of the metadata log. Raises Rejected."""
+        return await self._quorum.handle_replica_request(message)
 
     @property
     def voters(self) -> tuple[Voter, ...]:
@@ -90,11 +93,14 @@ class ActiveController:
         return self._quorum.core.history.kraft_version
 
     def upgrade_refusal(self, version: int) -> str | None:
-        """Why this controller cannot raise kraft.version to `version`, in Kafka's words; None if it can."""
+        """Return Kafka's message for why kraft.version cannot be upgraded to `version`, or None if it can."""
         return self._quorum.core.upgrade_refusal(version)
 
     def upgrade(self, version: int) -> None:
-        """Raise kraft.version within a decision, whose response then waits for that, too."""
+        """Upgrade kraft.version from within a decision.
+
+        The decision's response waits until the upgrade is committed.
+        """
         self._last = self._quorum.upgrade(version)
 
     @property
@@ -109,7 +115,7 @@ class ActiveController:
         return self._tail
 
     async def lead(self, committed: Image, bootstrap: Sequence[Record]) -> None:
-        """Become active. `bootstrap` is written first if the log has no metadata yet, and committed before anything."""
+        """Become the active controller. If the log has no metadata yet, first append and commit `bootstrap`."""
         self._tail = committed
         self._last = None
         if bootstrap:
@@ -128,8 +134,8 @@ class ActiveController:
     async def decide(self, decide: Callable[[Image], ControllerResult[R]]) -> R:
         """Run a decision, append its records, return its response once they are committed.
 
-        A response without records, and a refusal, wait for the tail that they are based on: it may be lost.
-        Raises Rejected: what the decision refuses; NOT_CONTROLLER if this node does not lead, or stops leading before
+        Even a rejection or a response without records waits until the metadata that it read is committed.
+        Raises Rejected: what the decision rejects; NOT_CONTROLLER if this node does not lead, or stops leading before
         the records are committed (only the next leader knows whether they were).
         """
         try:
@@ -144,10 +150,11 @@ class ActiveController:
         return decision.response
 
     async def decide_in_turns(self, decisions: Iterable[Callable[[Image], ControllerResult[R]]]) -> list[R]:
-        """Run the decisions of one request, and let other work run in between.
+        """Run the decisions of one request, yielding to the event loop between decisions.
 
-        Each is a batch of its own; their responses return once all are committed, because waiting for each one would
-        take many times as long. Raises Rejected as `decide`; the decisions before may be executed then.
+        Each decision is a separate batch. The responses are returned once all batches are committed, because waiting
+        for each commit would take many times as long. Raises Rejected like `decide`; earlier decisions may still take
+        effect.
         """
         responses: list[R] = []
         appended: list[asyncio.Future[None] | None] = []
@@ -164,42 +171,42 @@ class ActiveController:
                 await result_of(last)
         return responses
 
-    async def decide_by_rows(
+    async def decide_by_entries(
         self,
         decide: Callable[[Image, Request], ControllerResult[R]],
         request: Request,
-        rows: str,
-        answers: str,
+        request_field: str,
+        response_field: str,
         key: Callable[[Any], Hashable],
-        max_rows: int = ROWS_A_PIECE,
+        max_entries: int = ROWS_A_PIECE,
     ) -> R:
-        """Decide on a request whose rows succeed or fail independently: `decide_in_turns`, some rows at a time.
+        """Process a request whose entries succeed or fail independently, in batches, using `decide_in_turns`.
 
-        rows, answers  the names of the request's list and of the response's
-        key            the subject of a row; rows with the same subject must see one another, and stay together
-        max_rows       rows for each decision
+        request_field, response_field  the names of the request's array and of the response's array
+        key                            returns an entry's subject; entries with the same subject stay in one batch
+        max_entries                    entries per decision
         """
-        all_rows = getattr(request, rows)
-        if len(all_rows) <= max_rows:
+        entries = getattr(request, request_field)
+        if len(entries) <= max_entries:
             return await self.decide(lambda image: decide(image, request))
         groups: dict[Hashable, list[Any]] = {}
-        for at in range(0, len(all_rows), ROWS_PER_TURN):
+        for at in range(0, len(entries), ROWS_PER_TURN):
             await self._loop_turns.next_turn()
-            for row in all_rows[at : at + ROWS_PER_TURN]:
-                groups.setdefault(key(row), []).append(row)
+            for entry in entries[at : at + ROWS_PER_TURN]:
+                groups.setdefault(key(entry), []).append(entry)
 
         def piece(part: list[Any], image: Image) -> ControllerResult[R]:
-            return decide(image, replace(request, **{rows: part}))  # type: ignore[type-var]
+            return decide(image, replace(request, **{request_field: part}))  # type: ignore[type-var]
 
         responses: list[Any] = await self.decide_in_turns(
-            partial(piece, part) for part in _batches(groups.values(), max_rows)
+            partial(piece, part) for part in _batches(groups.values(), max_entries)
         )
-        results = [row for response in responses for row in getattr(response, answers)]
-        response: R = replace(responses[0], **{answers: results})
+        results = [result for response in responses for result in getattr(response, response_field)]
+        response: R = replace(responses[0], **{response_field: results})
         return response
 
     async def _wait_for_commit(self) -> None:
-        """Wait until everything appended so far is committed. Raises Rejected(NOT_CONTROLLER): it may never be."""
+        """Wait until everything appended so far is committed. Raises Rejected(NOT_CONTROLLER) if leadership is lost."""
         if self._last is not None:
             # Many requests wait for one append: if one of them is cancelled, the others must still get the result.
             await result_of(self._last)
@@ -242,12 +249,12 @@ class ActiveController:
             self._schedule_noop()
 
 
-def _batches(groups: Iterable[list[Any]], max_rows: int) -> Iterator[list[Any]]:
-    """Lists of at least `max_rows` rows, without splitting groups."""
+def _batches(groups: Iterable[list[Any]], max_entries: int) -> Iterator[list[Any]]:
+    """Merge groups into batches without splitting a group. A batch ends once it has at least `max_entries` entries."""
     piece: list[Any] = []
     for group in groups:
         piece += group
-        if len(piece) >= max_rows:
+        if len(piece) >= max_entries:
             yield piece
             piece = []
     if piece:

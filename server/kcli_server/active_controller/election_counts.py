@@ -13,8 +13,8 @@ class ElectionCounts:
     """Counts the elections that this node has made as active controller since its start.
 
     leaders   all elections
-    unclean   those of a replica that may lack records
-    eligible  those of an eligible leader replica outside the ISR
+    unclean   elections of a replica that may lack records
+    eligible  elections of an eligible leader replica (ELR) outside the ISR
     """
 
     def __init__(self, controller: ActiveController) -> None:
@@ -22,7 +22,7 @@ class ElectionCounts:
         self.leaders = self.unclean = self.eligible = 0
 
     def published(self, delta: Delta, image: Image) -> None:
-        """The committed metadata changed."""
+        """Count the leader elections in a committed metadata change."""
         if not self._controller.active:
             return
         for topic_id, indexes in delta.partitions_changed.items():

@@ -1,6 +1,6 @@
-"""LeaderlessPartitions: the active controller logs which partitions have no leader, and when they have one again.
+"""LeaderlessPartitions: the active controller logs which partitions lose their leader, and when they recover.
 
-One cause, such as the stop of a broker, takes many changes: the log line waits a moment for all of them.
+One event, such as a broker stopping, causes many changes, so the log line is delayed briefly to cover them all.
 """
 
 import asyncio
@@ -27,7 +27,7 @@ class LeaderlessPartitions:
         self._timer: asyncio.TimerHandle | None = None
 
     def lead(self) -> None:
-        """This node's controller is active: it reports all partitions without a leader, even if others did before."""
+        """On becoming active, report all leaderless partitions, even if an earlier controller already did."""
         self.resign()
         for topic, index, partition in self._controller.image.all_partitions():
             if partition.leader == NO_LEADER:
@@ -41,7 +41,7 @@ class LeaderlessPartitions:
             self._timer = None
 
     def published(self, delta: Delta, image: Image) -> None:
-        """The committed metadata changed."""
+        """Schedule a report for partitions that lost or regained their leader in a committed metadata change."""
         if not self._controller.active:
             return
         for topic_id, indexes in delta.partitions_changed.items():
@@ -52,26 +52,24 @@ class LeaderlessPartitions:
                 if has_leader == (bool(self._reported) and (topic_id, index) in self._reported):
                     self._schedule_report((topic_id, index))
 
-    def _schedule_report(self, key: PartitionKey) -> None:
-        self._changed[key] = None
+    def _schedule_report(self, partition: PartitionKey) -> None:
+        self._changed[partition] = None
         if self._timer is None:
             self._timer = asyncio.get_running_loop().call_later(REPORT_DELAY_MS / 1000, self._report)
 
     def _report(self) -> None:
         self._timer = None
         image, changed, self._changed = self._controller.image, self._changed, {}
-        partitions = {key: image.partition(*key) for key in changed}
+        partitions = {tp: image.partition(*tp) for tp in changed}
         leaderless = {
-            key: None
-            for key, partition in partitions.items()
-            if partition is not None and partition.leader == NO_LEADER
+            tp: None for tp, partition in partitions.items() if partition is not None and partition.leader == NO_LEADER
         }
-        led = [key for key, partition in partitions.items() if partition is not None and key not in leaderless]
+        led = [tp for tp, partition in partitions.items() if partition is not None and tp not in leaderless]
         recovered = [
             f"{image.topic_names[topic_id]}-{index}" for topic_id, index in led if (topic_id, index) in self._reported
         ]
-        for line in explain_leaderless(image, (key for key in leaderless if key not in self._reported)):
+        for line in explain_leaderless(image, (tp for tp in leaderless if tp not in self._reported)):
             logger.warning("%s", line)
         if recovered:
             logger.info("there is a leader again for %s", summarize_names(recovered))
-        self._reported = {key: None for key in self._reported if key not in changed} | leaderless
+        self._reported = {tp: None for tp in self._reported if tp not in changed} | leaderless

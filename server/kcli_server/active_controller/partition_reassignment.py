@@ -1,7 +1,7 @@
-"""Reassigning partitions in parts: a controller that decides on thousands at once would lose the leadership.
+"""Reassigns partitions in batches: a controller that processed thousands at once would lose the quorum leadership.
 
-No part depends on another one, because each partition succeeds or fails independently; after a failure the first parts
-may be started.
+Batches are independent, because each partition succeeds or fails separately. After a failure, the reassignments of
+earlier batches may already have started.
 Source: KIP-455.
 """
 
@@ -28,7 +28,7 @@ PARTITIONS_A_PIECE = 200
 async def reassign_partitions(
     controller: ActiveController, static: settings_lookup.StaticSettings, request: AlterPartitionReassignmentsRequest
 ) -> Response:
-    """Decide and commit. Raises Rejected(NOT_CONTROLLER)."""
+    """Process an AlterPartitionReassignments request, and wait for the commit. Raises Rejected(NOT_CONTROLLER)."""
     remaining_records = MAX_RECORDS_A_REQUEST
 
     def decide(piece: AlterPartitionReassignmentsRequest, image: Image) -> ControllerResult[Response]:
@@ -39,11 +39,11 @@ async def reassign_partitions(
 
     pieces = list(_pieces(request))
     responses = await controller.decide_in_turns(partial(decide, piece) for _, piece in pieces)
-    rows: list[list[ReassignablePartitionResponse]] = [[] for _ in request.topics]
+    results_by_topic: list[list[ReassignablePartitionResponse]] = [[] for _ in request.topics]
     for (indexes, _), response in zip(pieces, responses, strict=True):
         for index, result in zip(indexes, response.responses, strict=True):
-            rows[index] += result.partitions
-    named = zip(request.topics, rows, strict=True)
+            results_by_topic[index] += result.partitions
+    named = zip(request.topics, results_by_topic, strict=True)
     return replace(
         responses[0], responses=[ReassignableTopicResponse(topic.name, partitions) for topic, partitions in named]
     )
@@ -52,17 +52,17 @@ async def reassign_partitions(
 def _pieces(
     request: AlterPartitionReassignmentsRequest,
 ) -> Iterator[tuple[list[int], AlterPartitionReassignmentsRequest]]:
-    """The request in parts, each with the indexes of its topics in the request; a large topic is in several parts."""
+    """Split the request into batches, each with the request indexes of its topics. A large topic spans batches."""
     indexes: list[int] = []
     topics: list[ReassignableTopic] = []
     room = PARTITIONS_A_PIECE
     for index, topic in enumerate(request.topics):
         for at in range(0, len(topic.partitions) or 1, PARTITIONS_A_PIECE):
-            rows = topic.partitions[at : at + PARTITIONS_A_PIECE]
-            if len(rows) > room:
+            partitions = topic.partitions[at : at + PARTITIONS_A_PIECE]
+            if len(partitions) > room:
                 yield indexes, replace(request, topics=topics)
                 indexes, topics, room = [], [], PARTITIONS_A_PIECE
             indexes.append(index)
-            topics.append(ReassignableTopic(topic.name, rows))
-            room -= len(rows)
+            topics.append(ReassignableTopic(topic.name, partitions))
+            room -= len(partitions)
     yield indexes, replace(request, topics=topics)

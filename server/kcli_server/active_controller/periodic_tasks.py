@@ -2,7 +2,7 @@
 
 Every leader.imbalance.check.interval.seconds leaders move back to the preferred replicas, if
 auto.leader.rebalance.enable is set. Partitions without a leader get one by an unclean election if their topic allows
-it: soon after such a setting was changed, and every UNCLEAN_CHECK_MS, for changes that are not in the metadata, such as
+it: soon after such a config was changed, and every UNCLEAN_CHECK_MS, for changes that are not in the metadata, such as
 in this node's own file. One batch is committed before the next one is decided, so that other requests are served in
 between.
 
@@ -43,7 +43,7 @@ class PeriodicTasks:
         self._due: set[Elect] = set()
 
     def lead(self) -> None:
-        """This node's controller is active."""
+        """Start the periodic tasks, because this node's controller has become active."""
         self.resign()
         if self._config.flag("auto.leader.rebalance.enable"):
             self._every(
@@ -68,7 +68,7 @@ class PeriodicTasks:
         self._due.clear()
 
     def published(self, delta: Delta, image: Image) -> None:
-        """Look for partitions without a leader if a changed setting may allow an unclean election."""
+        """Look for partitions without a leader if a changed config may allow an unclean election."""
         if not self._timers:
             return
         for resource in delta.configs_changed:

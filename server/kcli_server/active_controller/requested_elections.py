@@ -1,7 +1,7 @@
-"""Elections that a client requests, in parts: other requests are served while thousands of leaders are elected.
+"""Runs ElectLeaders requests in batches, so that other requests are served while thousands of leaders are elected.
 
-No part depends on another one, because each partition succeeds or fails independently; after a failure the first parts
-may be done.
+Batches are independent, because each partition succeeds or fails separately. After a failure, the elections of earlier
+batches may already have taken effect.
 Source: KIP-183, KIP-460.
 """
 
@@ -28,7 +28,7 @@ PARTITIONS_A_PIECE = 200
 async def run_elections(
     controller: ActiveController, static: settings_lookup.StaticSettings, request: ElectLeadersRequest
 ) -> ElectLeadersResponse:
-    """Decide and commit. Raises Rejected: NOT_CONTROLLER, INVALID_REQUEST, POLICY_VIOLATION."""
+    """Process an ElectLeaders request. Raises Rejected: NOT_CONTROLLER, INVALID_REQUEST, POLICY_VIOLATION."""
     is_for_all = request.topic_partitions is None
     topics = (
         elect_leaders.partitions_to_elect(controller.image, request) if is_for_all else request.topic_partitions or ()
@@ -47,8 +47,10 @@ async def run_elections(
     )
     results = {topic.topic: ReplicaElectionResult(topic.topic, []) for topic in topics}
     for result in (topic for response in responses for topic in response.replica_election_results):
-        rows = [
-            row for row in result.partition_result if not is_for_all or row.error_code != ErrorCode.ELECTION_NOT_NEEDED
+        partition_results = [
+            partition
+            for partition in result.partition_result
+            if not is_for_all or partition.error_code != ErrorCode.ELECTION_NOT_NEEDED
         ]
-        results[result.topic].partition_result = [*results[result.topic].partition_result, *rows]
+        results[result.topic].partition_result = [*results[result.topic].partition_result, *partition_results]
     return ElectLeadersResponse(replica_election_results=list(results.values()))

@@ -22,10 +22,10 @@ async def create_topics(
     request: CreateTopicsRequest,
     count: ChargeQuota = no_quota,
 ) -> CreateTopicsResponse:
-    """Decide and commit. Raises Rejected(NOT_CONTROLLER).
+    """Process a CreateTopics request, and wait for the commit. Raises Rejected(NOT_CONTROLLER).
 
-    A request for many topics is decided in parts: a controller that does nothing else for a second loses the
-    leadership. Each topic succeeds or fails independently; after a failure the first ones may exist.
+    A request for many topics is processed in batches: a controller that does nothing else for a second loses the quorum
+    leadership. Each topic succeeds or fails independently; after a failure, earlier topics may already exist.
     """
     remaining_partitions = topics.MAX_PARTITIONS_A_REQUEST
 
@@ -41,12 +41,12 @@ async def create_topics(
             charge_quota=count,
             ignores_case=controller.ignores_case,
         )
-        remaining_partitions -= sum(row.num_partitions for row in decision.response.topics if not row.error_code)
+        remaining_partitions -= sum(topic.num_partitions for topic in decision.response.topics if not topic.error_code)
         return decision
 
     def key(topic: CreatableTopic) -> str:
         return topic.name.replace(".", "_").lower()  # names that may collide have the same key
 
-    return await controller.decide_by_rows(
-        decide, request, rows="topics", answers="topics", key=key, max_rows=TOPICS_A_PIECE
+    return await controller.decide_by_entries(
+        decide, request, request_field="topics", response_field="topics", key=key, max_entries=TOPICS_A_PIECE
     )

@@ -2,10 +2,10 @@
 
 The decisions are in `kcli_server/metadata/controller/unclean_recovery`; this is their shell, in the active controller.
 It watches the metadata for lost partitions. While there are any, it checks whether their replicas are back: when a
-broker was added or removed, or when a time-out has expired, because after a power cut these replicas may be all that
+broker was added or removed, or when a timeout has expired, because after a power cut these replicas may be all that
 the cluster has. Each broker gets one request for all its lost partitions.
 
-Only the active controller knows when a last known leader came back: the time starts anew with a new controller.
+Only the active controller knows when a last known leader came back, so the timeout restarts with a new controller.
 """
 
 import asyncio
@@ -40,7 +40,7 @@ logger = logging.getLogger(__name__)
 CHECK_MS = 100
 REQUEST_TIMEOUT_MS = 2_000
 PARTITIONS_A_REQUEST = 1_000
-PARTITIONS_A_TURN = 500  # some 10 ms
+PARTITIONS_A_TURN = 500  # about 10 ms
 
 LogInfos = dict[PartitionKey, PartitionLogInfo] | None  # None: the broker does not support the request
 
@@ -74,7 +74,7 @@ class UncleanRecovery:
         self._peers.clear()
 
     def published(self, delta: Delta, image: Image) -> None:
-        """The committed metadata changed."""
+        """Update the set of lost partitions after a committed metadata change."""
         if not self._controller.active:
             return
         for topic_id, indexes in delta.partitions_changed.items():
@@ -115,28 +115,28 @@ class UncleanRecovery:
         now_ms = self._clock.now_ms()
         self._brokers = image.brokers
         self._next_check_ms = inf
-        due = await self._due(image, now_ms)
+        due = await self._due_partitions(image, now_ms)
         if not due:
             return
         self._next_check_ms = now_ms  # for partitions that get no leader now
-        replicas = {key: unclean_recovery.live_replicas(image, partition) for key, (partition, _) in due.items()}
+        replicas = {tp: unclean_recovery.live_replicas(image, partition) for tp, (partition, _) in due.items()}
         responses = await self._request_all(image, replicas)
         chosen_leaders: dict[PartitionKey, ChosenLeader] = {}
-        for at, (key, (partition, late)) in enumerate(due.items(), 1):
+        for at, (tp, (partition, late)) in enumerate(due.items(), 1):
             if at % PARTITIONS_A_TURN == 0:
                 await asyncio.sleep(0)
-            log_ends = _log_ends(key, partition, replicas[key], responses)
+            log_ends = _log_ends(tp, partition, replicas[tp], responses)
             leader = unclean_recovery.choose_leader(partition, log_ends, late=late)
             if leader is not None:
-                chosen_leaders[key] = ChosenLeader(leader, image.brokers[leader].epoch, partition.partition_epoch)
+                chosen_leaders[tp] = ChosenLeader(leader, image.brokers[leader].epoch, partition.partition_epoch)
                 logger.debug(
-                    "partition %d of topic %s: broker %d is the leader, based on %s", key[1], key[0], leader, log_ends
+                    "partition %d of topic %s: broker %d is the leader, based on %s", tp[1], tp[0], leader, log_ends
                 )
         if chosen_leaders:
             logger.warning(
                 "%s",
                 leaderless_partitions.describe_chosen_leaders(
-                    image, {key: choice.leader for key, choice in chosen_leaders.items()}
+                    image, {tp: choice.leader for tp, choice in chosen_leaders.items()}
                 ),
             )
             await self._controller.decide_in_turns(self._elections(chosen_leaders))
@@ -144,33 +144,35 @@ class UncleanRecovery:
     def _elections(
         self, choices: dict[PartitionKey, ChosenLeader]
     ) -> Iterator[Callable[[Image], ControllerResult[None]]]:
-        """Some elections in each decision."""
+        """Yield decisions that each elect a batch of the chosen leaders."""
         static = self._config.static
         remaining = iter(choices.items())
         while piece := dict(islice(remaining, PARTITIONS_A_TURN)):
             yield partial(unclean_recovery.elect_chosen_leaders, static=static, choices=piece)
 
-    async def _due(self, image: Image, now_ms: int) -> dict[PartitionKey, tuple[Partition, bool]]:
-        """The partitions to compare now, and whether the missing replicas are no longer waited for."""
+    async def _due_partitions(self, image: Image, now_ms: int) -> dict[PartitionKey, tuple[Partition, bool]]:
+        """Return the lost partitions whose logs to compare now, each with whether the wait for missing replicas timed
+        out.
+        """
         timeout_ms = self._config.number("unclean.recovery.timeout.ms")
         due: dict[PartitionKey, tuple[Partition, bool]] = {}
-        for at, key in enumerate(list(self._lost), 1):
+        for at, tp in enumerate(list(self._lost), 1):
             if at % PARTITIONS_A_TURN == 0:
                 await asyncio.sleep(0)
-            if key not in self._lost:
+            if tp not in self._lost:
                 continue
-            since = self._lost[key]
-            partition = image.partition(*key)
+            since = self._lost[tp]
+            partition = image.partition(*tp)
             if partition is None or not leader_election.is_lost(partition):
                 continue  # according to uncommitted metadata
             if not unclean_recovery.is_last_leader_live(image, partition):
                 since = None
             elif since is None:
                 since = now_ms
-            self._lost[key] = since
+            self._lost[tp] = since
             waited = None if since is None else now_ms - since
             if unclean_recovery.is_comparison_due(image, partition, waited, timeout_ms):
-                due[key] = partition, waited is not None and waited >= timeout_ms
+                due[tp] = partition, waited is not None and waited >= timeout_ms
             elif since is not None:
                 self._next_check_ms = min(self._next_check_ms, since + timeout_ms)
         return due
@@ -178,11 +180,14 @@ class UncleanRecovery:
     async def _request_all(
         self, image: Image, replicas_by_partition: dict[PartitionKey, tuple[NodeId, ...]]
     ) -> dict[NodeId, LogInfos]:
-        """The response of each broker; brokers that do not answer are missing."""
-        keys: dict[NodeId, list[PartitionKey]] = {}
-        for key, replicas in replicas_by_partition.items():
+        """Send GetReplicaLogInfo to the replicas' brokers, and return the responses.
+
+        Unreachable brokers are omitted.
+        """
+        partitions_by_broker: dict[NodeId, list[PartitionKey]] = {}
+        for partition, replicas in replicas_by_partition.items():
             for replica in replicas:
-                keys.setdefault(replica, []).append(key)
+                partitions_by_broker.setdefault(replica, []).append(partition)
         responses: dict[NodeId, LogInfos] = {}
 
         async def request_from(node: NodeId, partitions: list[PartitionKey]) -> None:
@@ -194,13 +199,13 @@ class UncleanRecovery:
                         return
                     former_responses.update(response)
 
-        await asyncio.gather(*(request_from(node, partitions) for node, partitions in keys.items()))
+        await asyncio.gather(*(request_from(node, partitions) for node, partitions in partitions_by_broker.items()))
         return responses
 
-    async def _request(self, broker: Broker, keys: Iterable[PartitionKey]) -> LogInfos:
-        """Ask a broker about its logs of these partitions. Raises Unreachable."""
+    async def _request(self, broker: Broker, partitions: Iterable[PartitionKey]) -> LogInfos:
+        """Query a broker for its log ends of these partitions with GetReplicaLogInfo. Raises Unreachable."""
         topics: dict[TopicId, list[int]] = {}
-        for topic_id, index in keys:
+        for topic_id, index in partitions:
             topics.setdefault(topic_id, []).append(index)
         request = GetReplicaLogInfoRequest([TopicPartitions(*topic) for topic in topics.items()])
         try:
@@ -213,10 +218,10 @@ class UncleanRecovery:
         if response.broker_epoch != broker.epoch:
             raise Unreachable(f"broker {broker.broker_id} has restarted")
         return {
-            (TopicId(topic.topic_id), row.partition): row
+            (TopicId(topic.topic_id), info.partition): info
             for topic in response.topic_partition_log_info_list
-            for row in topic.partition_log_info
-            if not row.error_code
+            for info in topic.partition_log_info
+            if not info.error_code
         }
 
     def _peer(self, broker: Broker) -> NodeClient:
@@ -231,19 +236,22 @@ class UncleanRecovery:
 
 
 def _log_ends(
-    key: PartitionKey, partition: Partition, replicas: Iterable[NodeId], responses: dict[NodeId, LogInfos]
+    tp: PartitionKey, partition: Partition, replicas: Iterable[NodeId], responses: dict[NodeId, LogInfos]
 ) -> ReplicaLogEnds:
-    """The log ends of one partition. A broker that does not know yet that there is no leader may still append."""
+    """Collect the log ends of one partition's replicas from the brokers' responses.
+
+    A replica with a stale leader epoch counts as missing, as its broker may still append.
+    """
     ends = {}
     unsupported = set()
     missing = False
     for replica in replicas:
         response = responses.get(replica, {})
-        row = None if response is None else response.get(key)
+        info = None if response is None else response.get(tp)
         if response is None:
             unsupported.add(replica)
-        elif row is None or row.current_leader_epoch < partition.leader_epoch:
+        elif info is None or info.current_leader_epoch < partition.leader_epoch:
             missing = True
         else:
-            ends[replica] = LogEnd(row.last_written_leader_epoch, row.log_end_offset)
+            ends[replica] = LogEnd(info.last_written_leader_epoch, info.log_end_offset)
     return ReplicaLogEnds(ends, frozenset(unsupported), missing)

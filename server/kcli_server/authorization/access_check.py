@@ -1,6 +1,6 @@
-"""AccessCheck: whether the sender of a request may do something. Each refusal is written to the audit log.
+"""AccessCheck: whether the sender of a request may do something. Each rejection is written to the audit log.
 
-Permissions are logged at level DEBUG, and only once for requests that a client repeats.
+Allowed operations are logged at level DEBUG, and only once for requests that a client repeats.
 Source: KIP-11; the lines are those of Kafka's authorizer, so that tools which read them keep working.
 """
 
@@ -62,13 +62,13 @@ class AccessCheck:
     silent: bool = False
 
     def allows(self, operation: Operation, resource: Resource, name: str) -> bool:
-        """Not logged: for lists, which leave out what the client may not see."""
+        """Return whether the client may perform an operation, without audit logging. Used to filter listings."""
         return self.authorizer.allows(self.principal, self.host, operation, resource, name)
 
     def authorize(self, operation: Operation, resource: Resource, name: str, count: int = 1) -> bool:
-        """Whether the client has this right.
+        """Return whether the client may perform an operation on a resource, and write the result to the audit log.
 
-        The result is logged; `count` is how often the request names the resource.
+        `count` is how many times the resource occurs in the request.
         """
         result = self.authorizer.authorize(self.principal, self.host, operation, resource, name)
         if not self.silent and (not result.allowed or audit.isEnabledFor(logging.DEBUG)):
@@ -76,7 +76,7 @@ class AccessCheck:
         return result.allowed
 
     def require(self, operation: Operation, resource: Resource, name: str) -> None:
-        """Refuse the whole request unless the client has this right. Raises Rejected."""
+        """Raise Rejected for the whole request unless the client may perform this operation on the resource."""
         if not self.authorize(operation, resource, name):
             raise Rejected(ERROR_CODES[resource], refusal_message(ERROR_CODES[resource], self.api_key))
 
@@ -93,7 +93,7 @@ class AccessCheck:
             raise Rejected(code, refusal_message(code, self.api_key))
 
     def allowed_operations(self, operation_bits: int, resource: Resource, name: str) -> int:
-        """Keep the bits of allowed operations. A negative value means that the client did not request them."""
+        """Filter an authorized-operations bit field by the client's ACLs. A negative value (not requested) is kept."""
         if operation_bits < 0:
             return operation_bits
         return sum(

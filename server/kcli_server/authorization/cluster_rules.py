@@ -1,4 +1,4 @@
-"""Authorization rules for requests about the whole cluster, its nodes, and settings."""
+"""Authorization rules for requests about the whole cluster, its nodes, and configs."""
 
 from dataclasses import replace
 from typing import Any
@@ -13,12 +13,12 @@ from kcli_server.authorization.access_check import ERROR_CODES, AccessCheck
 from kcli_server.authorization.filtered_request import (
     AuthorizationRule,
     FilteredRequest,
-    append_rows,
+    append_entries,
     remove_refused_rows,
 )
 from kcli_server.model.settings.definition import ResourceType
 
-# The resource that the settings of these types belong to; all others belong to the cluster.
+# The resource that the configs of these types belong to; all others belong to the cluster.
 CONFIGURED = {ResourceType.TOPIC: Resource.TOPIC, ResourceType.GROUP: Resource.GROUP}
 
 
@@ -35,27 +35,30 @@ nodes_only = require_on_cluster(Operation.CLUSTER_ACTION)
 
 
 def allow_everybody(access: AccessCheck, request: Any) -> None:
-    """The request needs no permission."""
+    """Allow a request that needs no permission."""
 
 
 def alter_replica_log_dirs(access: AccessCheck, request: Any) -> FilteredRequest | None:
-    """The request lists partitions by directory, the response by topic."""
+    """Require ALTER on the cluster; otherwise fail each partition.
+
+    The request lists partitions by directory, but the response lists them by topic.
+    """
     if access.allows_on_cluster(Operation.ALTER):
         return None
     access.authorize(Operation.ALTER, Resource.CLUSTER, CLUSTER_NAME)
     code = ErrorCode.CLUSTER_AUTHORIZATION_FAILED
-    rows = [
+    results = [
         AlterReplicaLogDirTopicResult(
             topic.name, [AlterReplicaLogDirPartitionResult(index, code) for index in topic.partitions]
         )
         for directory in request.dirs
         for topic in directory.topics
     ]
-    return FilteredRequest(None, append_rows("results", rows))
+    return FilteredRequest(None, append_entries("results", results))
 
 
 def require_on_configs(operation: Operation) -> AuthorizationRule:
-    """A rule that requires an operation on each resource whose settings are described or changed."""
+    """A rule that requires an operation on each resource whose configs are described or changed."""
 
     def rule(access: AccessCheck, request: Any) -> FilteredRequest | None:
         def check(row: Any) -> ErrorCode | None:

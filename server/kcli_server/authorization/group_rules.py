@@ -28,9 +28,9 @@ from kcli_server.authorization.access_check import AccessCheck
 from kcli_server.authorization.filtered_request import (
     AuthorizationRule,
     FilteredRequest,
-    append_rows,
+    append_entries,
     filter_response,
-    keep_visible_rows,
+    keep_visible_entries,
     remove_refused_rows,
 )
 from kcli_server.authorization.topic_rules import TOPIC_REFUSED, topic_check, topic_name_of
@@ -39,13 +39,13 @@ from kcli_server.groups.streams.topology import topics_in
 GROUP_REFUSED = ErrorCode.GROUP_AUTHORIZATION_FAILED
 HIDDEN_TOPICS = "The group has described topic(s) that the client is not authorized to describe."
 HIDDEN_STREAMS_TOPICS = "The described group uses topics that the client is not authorized to describe."
-FIRST_GROUPS_VERSION = 8  # of OffsetFetch: a request may name several groups
-FIRST_KEYS_VERSION = 4  # of FindCoordinator: a request may name several keys
+FIRST_GROUPS_VERSION = 8  # from this OffsetFetch version on, a request may list several groups
+FIRST_KEYS_VERSION = 4  # from this FindCoordinator version on, a request may list several keys
 COORDINATED_RESOURCES = {0: Resource.GROUP, 1: Resource.TRANSACTIONAL_ID}  # by key type of FindCoordinator
 
 
 def require_on_group(operation: Operation, topics: Operation | None = None) -> AuthorizationRule:
-    """A rule that requires an operation on the group, and perhaps one on each topic."""
+    """Return a rule that requires an operation on the group, and optionally the operation `topics` on each topic."""
 
     def rule(access: AccessCheck, request: Any) -> FilteredRequest | None:
         access.require(operation, Resource.GROUP, request.group_id)
@@ -55,7 +55,7 @@ def require_on_group(operation: Operation, topics: Operation | None = None) -> A
 
 
 def heartbeat(access: AccessCheck, request: Any) -> FilteredRequest | None:
-    """Topics that match the member's regular expression are checked by the handler."""
+    """Require READ on the group and DESCRIBE on its subscribed topics. The handler checks regex subscriptions."""
     access.require(Operation.READ, Resource.GROUP, request.group_id)
     for name in request.subscribed_topic_names or ():
         access.require(Operation.DESCRIBE, Resource.TOPIC, name)
@@ -63,7 +63,7 @@ def heartbeat(access: AccessCheck, request: Any) -> FilteredRequest | None:
 
 
 def streams_heartbeat(access: AccessCheck, request: Any) -> FilteredRequest | None:
-    """Invalid topic names are refused by the handler."""
+    """Require READ on the group and DESCRIBE on the topology's topics. The handler rejects invalid topic names."""
     access.require(Operation.READ, Resource.GROUP, request.group_id)
     for name in sorted(set(topics_in(request.topology))) if request.topology is not None else ():
         access.require(Operation.DESCRIBE, Resource.TOPIC, name)
@@ -71,7 +71,7 @@ def streams_heartbeat(access: AccessCheck, request: Any) -> FilteredRequest | No
 
 
 def require_group_read(access: AccessCheck, request: Any) -> FilteredRequest | None:
-    """The topics are checked by the handler, because a session has topics that the request does not name."""
+    """Require READ on the group. The handler checks topics, as a share session has topics that the request omits."""
     access.require(Operation.READ, Resource.GROUP, request.group_id or "")
     return None
 
@@ -84,20 +84,20 @@ def _filter_groups(
     request: Any,
     field: str,
     operation: Operation,
-    refused_row: Callable[[str], Any],
+    error_entry: Callable[[str], Any],
     array: str = "groups",
 ) -> FilteredRequest | None:
     """Remove the groups that a client may not use from a list of group ids.
 
-    refused_row  makes the row of such a group in the response's `array`
+    error_entry  builds the entry of an unauthorized group for the response's `array`
     """
     group_ids = getattr(request, field)
     allowed = [group_id for group_id in group_ids if access.authorize(operation, Resource.GROUP, group_id)]
     if len(allowed) == len(group_ids):
         return None
     refused = set(group_ids) - set(allowed)
-    rows = [refused_row(group_id) for group_id in group_ids if group_id in refused]
-    return FilteredRequest(replace(request, **{field: allowed}) if allowed else None, append_rows(array, rows))
+    entries = [error_entry(group_id) for group_id in group_ids if group_id in refused]
+    return FilteredRequest(replace(request, **{field: allowed}) if allowed else None, append_entries(array, entries))
 
 
 def _with_allowed_operations(access: AccessCheck, group: Any) -> Any:
@@ -106,50 +106,53 @@ def _with_allowed_operations(access: AccessCheck, group: Any) -> Any:
 
 
 def describe_classic(access: AccessCheck, request: Any) -> FilteredRequest:
-    def refused_row(group_id: str) -> describe_groups.DescribedGroup:
+    def error_entry(group_id: str) -> describe_groups.DescribedGroup:
         return describe_groups.DescribedGroup(GROUP_REFUSED, group_id=group_id)
 
     def complete(response: Any) -> Any:
         return replace(response, groups=[_with_allowed_operations(access, group) for group in response.groups])
 
-    filtered = _filter_groups(access, request, "groups", Operation.DESCRIBE, refused_row)
+    filtered = _filter_groups(access, request, "groups", Operation.DESCRIBE, error_entry)
     return filter_response(filtered, request, complete)
 
 
 def _describe_modern(
-    access: AccessCheck, request: Any, row_class: Any, topics_of: Callable[[Any], Iterable[str]], hidden: str
+    access: AccessCheck, request: Any, group_class: Any, topics_of: Callable[[Any], Iterable[str]], hidden: str
 ) -> FilteredRequest:
-    """A group with topics that the client may not describe is replaced by an error with the message `hidden`.
+    """Authorize a request that describes consumer, share or streams groups.
 
-    row_class: of groups in the response
+    A group with topics that the client may not describe is replaced by an error with the message `hidden`.
+    `group_class` is the class of the groups in the response.
     """
 
     def complete_group(group: Any) -> Any:
         names = sorted(set(topics_of(group)))
         if all(access.authorize(Operation.DESCRIBE, Resource.TOPIC, name) for name in names):
             return _with_allowed_operations(access, group)
-        return row_class(TOPIC_REFUSED, hidden, group.group_id)
+        return group_class(TOPIC_REFUSED, hidden, group.group_id)
 
-    def refused_row(group_id: str) -> Any:
-        return row_class(GROUP_REFUSED, None, group_id=group_id)
+    def error_entry(group_id: str) -> Any:
+        return group_class(GROUP_REFUSED, None, group_id=group_id)
 
-    filtered = _filter_groups(access, request, "group_ids", Operation.DESCRIBE, refused_row)
+    filtered = _filter_groups(access, request, "group_ids", Operation.DESCRIBE, error_entry)
     return filter_response(
-        filtered, request, lambda response: replace(response, groups=[complete_group(row) for row in response.groups])
+        filtered,
+        request,
+        lambda response: replace(response, groups=[complete_group(group) for group in response.groups]),
     )
 
 
 def describe_consumers(access: AccessCheck, request: Any) -> FilteredRequest:
     def topics_of(group: Any) -> Iterable[str]:
         assignments = (part for member in group.members for part in (member.assignment, member.target_assignment))
-        return (row.topic_name for assignment in assignments for row in assignment.topic_partitions)
+        return (topic.topic_name for assignment in assignments for topic in assignment.topic_partitions)
 
     return _describe_modern(access, request, consumer_group_describe.DescribedGroup, topics_of, HIDDEN_TOPICS)
 
 
 def describe_shares(access: AccessCheck, request: Any) -> FilteredRequest:
     def topics_of(group: Any) -> Iterable[str]:
-        return (row.topic_name for member in group.members for row in member.assignment.topic_partitions)
+        return (topic.topic_name for member in group.members for topic in member.assignment.topic_partitions)
 
     return _describe_modern(access, request, share_group_describe.DescribedGroup, topics_of, HIDDEN_TOPICS)
 
@@ -162,11 +165,11 @@ def describe_streams(access: AccessCheck, request: Any) -> FilteredRequest:
 
 
 def delete_groups(access: AccessCheck, request: Any) -> FilteredRequest | None:
-    def refused_row(group_id: str) -> DeletableGroupResult:
+    def error_entry(group_id: str) -> DeletableGroupResult:
         return DeletableGroupResult(group_id, GROUP_REFUSED)
 
     return _filter_groups(
-        access, request, field="groups_names", operation=Operation.DELETE, refused_row=refused_row, array="results"
+        access, request, field="groups_names", operation=Operation.DELETE, error_entry=error_entry, array="results"
     )
 
 
@@ -177,7 +180,7 @@ def list_groups(access: AccessCheck, request: Any) -> FilteredRequest | None:
     def is_visible(group: Any) -> bool:
         return access.allows(Operation.DESCRIBE, Resource.GROUP, group.group_id)
 
-    return FilteredRequest(request, keep_visible_rows("groups", is_visible))
+    return FilteredRequest(request, keep_visible_entries("groups", is_visible))
 
 
 # offsets
@@ -186,10 +189,10 @@ def list_groups(access: AccessCheck, request: Any) -> FilteredRequest | None:
 def _filter_group_topics(
     access: AccessCheck, request: Any, refused_group: Callable[[str], Any], refused_topic: Callable[[Any], Any]
 ) -> FilteredRequest:
-    """Filter a request that names groups, each with topics or with none for all topics.
+    """Filter a request that lists groups, each with specific topics or with none, meaning all topics.
 
-    Topics that the request names and the client may not describe get an error; of all topics, they are left out.
-    refused_group, refused_topic: make the rows of these in the response
+    A listed topic that the client may not describe gets an error; in a request for all topics it is omitted. The two
+    callbacks build the response entries for an unauthorized group and an unauthorized topic.
     """
     groups, refused_groups, refused_topics = [], [], dict[str, list[Any]]()
     check = topic_check(access, Operation.DESCRIBE)
@@ -222,7 +225,7 @@ def offset_fetch(access: AccessCheck, request: Any) -> FilteredRequest | None:
     if access.api_version < FIRST_GROUPS_VERSION:
         access.require(Operation.DESCRIBE, Resource.GROUP, request.group_id)
         if request.topics is None:
-            return FilteredRequest(request, keep_visible_rows("topics", lambda topic: _is_visible(access, topic)))
+            return FilteredRequest(request, keep_visible_entries("topics", lambda topic: _is_visible(access, topic)))
         return remove_refused_rows(access, request, "topics", topic_check(access, Operation.DESCRIBE))
 
     def refused_group(group_id: str) -> OffsetFetchResponseGroup:
@@ -259,24 +262,27 @@ def describe_share_offsets(access: AccessCheck, request: Any) -> FilteredRequest
 
 
 def alter_share_offsets(access: AccessCheck, request: Any) -> FilteredRequest | None:
-    """Refused topics have their id in the response, too, as in Apache Kafka."""
+    """Require READ on the group and each topic. Unauthorized topics get their id in the response, as in Kafka."""
     filtered = require_on_group(Operation.READ, topics=Operation.READ)(access, request)
     if filtered is None:
         return None
 
-    def with_topic_id(row: Any) -> Any:
-        topic = access.image.topics.get(row.topic_name)
-        return row if topic is None else replace(row, topic_id=topic.topic_id)
+    def with_topic_id(result: Any) -> Any:
+        topic = access.image.topics.get(result.topic_name)
+        return result if topic is None else replace(result, topic_id=topic.topic_id)
 
     def complete(response: Any) -> Any:
         completed = filtered.complete_response(response)
-        return replace(completed, responses=[with_topic_id(row) for row in completed.responses])
+        return replace(completed, responses=[with_topic_id(result) for result in completed.responses])
 
     return filtered._replace(complete_response=complete)
 
 
 def delete_share_offsets(access: AccessCheck, request: Any) -> FilteredRequest | None:
-    """The handler checks that the group exists, even if no topic is left in the request."""
+    """Require DELETE on the group and READ on each topic.
+
+    The handler runs even if no topic is left in the request, to check that the group exists.
+    """
     filtered = require_on_group(Operation.DELETE, topics=Operation.READ)(access, request)
     return filtered and filtered._replace(request=filtered.request or replace(request, topics=[]))
 
@@ -291,7 +297,7 @@ def find_coordinator(access: AccessCheck, request: Any) -> FilteredRequest | Non
             Coordinator(key=key, node_id=-1, host="", port=-1, error_code=code, error_message=code.words)
             for key in request.coordinator_keys
         ]
-        return FilteredRequest(None, append_rows("coordinators", rows))
+        return FilteredRequest(None, append_entries("coordinators", rows))
     if access.api_version < FIRST_KEYS_VERSION:
         access.require(Operation.DESCRIBE, resource, request.key)
         return None
@@ -305,4 +311,4 @@ def find_coordinator(access: AccessCheck, request: Any) -> FilteredRequest | Non
     if not refused:
         return None
     filtered_request = replace(request, coordinator_keys=allowed) if allowed else None
-    return FilteredRequest(filtered_request, append_rows("coordinators", refused))
+    return FilteredRequest(filtered_request, append_entries("coordinators", refused))

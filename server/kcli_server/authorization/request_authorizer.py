@@ -21,11 +21,11 @@ class RequestAuthorizer:
         self._super_users = frozenset(super_users)
         self._otherwise = otherwise
         self._creates_topics = creates_topics
-        self._acls: object = None  # those of `_authorizer`
+        self._acls: object = None  # the ACLs that `_authorizer` was built from
         self._authorizer = StandardAuthorizer((), self._super_users)
 
     def authorizer(self) -> StandardAuthorizer:
-        """Until this node has loaded metadata, only super users are allowed anything."""
+        """Return the authorizer for the current ACLs. Until metadata is loaded, it allows only super users."""
         image = self._image()
         if image.acls is not self._acls and image.offset >= 0:
             self._acls = image.acls
@@ -33,25 +33,30 @@ class RequestAuthorizer:
         return self._authorizer
 
     def filter_request(
-        self, rule: AuthorizationRule, principal: str, host: str, key: int, version: int, api: str, request: Any
+        self, rule: AuthorizationRule, principal: str, host: str, api_key: int, version: int, api: str, request: Any
     ) -> FilteredRequest | None:
-        """None: the request passes unchanged. Raises Rejected: the whole request is refused."""
-        return rule(self._access_check(principal, host, key, version, api), request)
+        """Apply an authorization rule.
+
+        Returns None if the request passes unchanged; raises Rejected to deny all of it.
+        """
+        return rule(self._access_check(principal, host, api_key, version, api), request)
 
     def passes_unchanged(
-        self, rule: AuthorizationRule, principal: str, host: str, key: int, version: int, api: str, request: Any
+        self, rule: AuthorizationRule, principal: str, host: str, api_key: int, version: int, api: str, request: Any
     ) -> bool:
         try:
-            return rule(self._access_check(principal, host, key, version, api, silent=True), request) is None
+            return rule(self._access_check(principal, host, api_key, version, api, silent=True), request) is None
         except Rejected:
             return False
 
-    def can_read_topic(self, principal: str, host: str, key: int, version: int, api: str, topic: str) -> bool:
-        """For topics that are part of a session, and not in the request."""
-        return self._access_check(principal, host, key, version, api).authorize(Operation.READ, Resource.TOPIC, topic)
+    def can_read_topic(self, principal: str, host: str, api_key: int, version: int, api: str, topic: str) -> bool:
+        """Return whether the client may read a topic that is in its session, but not in the request."""
+        return self._access_check(principal, host, api_key, version, api).authorize(
+            Operation.READ, Resource.TOPIC, topic
+        )
 
     def topic_visibility(self, principal: str, host: str) -> Callable[[str], bool]:
-        """Whether a client may describe a topic that it has not named, but that matches its regular expression."""
+        """Return a predicate for whether the client may describe a topic that matches its regular expression."""
         authorizer = self.authorizer()
         return lambda topic: authorizer.allows(principal, host, Operation.DESCRIBE, Resource.TOPIC, topic)
 
@@ -63,14 +68,14 @@ class RequestAuthorizer:
         return [name for name in topics if not access.authorize(Operation.CREATE, Resource.TOPIC, name)]
 
     def _access_check(
-        self, principal: str, host: str, key: int, version: int, api: str, *, silent: bool = False
+        self, principal: str, host: str, api_key: int, version: int, api: str, *, silent: bool = False
     ) -> AccessCheck:
         return AccessCheck(
             self.authorizer(),
             self._image(),
             principal,
             host,
-            api_key=key,
+            api_key=api_key,
             api_version=version,
             api_name=api,
             creates_topics=self._creates_topics,

@@ -1,4 +1,4 @@
-"""Authorization rules for delegation tokens: who may create them for others, and see those of others.
+"""Authorization rules for delegation tokens: who may create or describe the tokens of other users.
 
 The owner of a token decides who may renew it.
 Source: KIP-48, KIP-373.
@@ -9,7 +9,7 @@ from typing import Any
 from kcli_protocol.acls import Operation, Resource
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_server.authorization.access_check import AccessCheck
-from kcli_server.authorization.filtered_request import FilteredRequest, keep_visible_rows
+from kcli_server.authorization.filtered_request import FilteredRequest, keep_visible_entries
 
 
 def create_token(access: AccessCheck, request: Any) -> None:
@@ -30,4 +30,4 @@ def describe_tokens(access: AccessCheck, request: Any) -> FilteredRequest:
             Operation.DESCRIBE_TOKENS, Resource.USER, owner
         )
 
-    return FilteredRequest(request, keep_visible_rows("tokens", is_visible))
+    return FilteredRequest(request, keep_visible_entries("tokens", is_visible))

@@ -6,7 +6,7 @@ from typing import Any
 from kcli_protocol.acls import CLUSTER_NAME, Operation, Resource
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.buffers import Buffer
-from kcli_protocol.error_response import refused_rows
+from kcli_protocol.error_response import error_entries
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import ZERO_UUID, TopicId
 from kcli_server.authorization.access_check import AccessCheck
@@ -14,14 +14,14 @@ from kcli_server.authorization.filtered_request import (
     AuthorizationRule,
     FilteredRequest,
     RowCheck,
-    append_rows,
+    append_entries,
     filter_response,
-    keep_visible_rows,
+    keep_visible_entries,
     remove_refused_rows,
 )
 
 TOPIC_REFUSED = ErrorCode.TOPIC_AUTHORIZATION_FAILED
-NAME_FIELDS = ("name", "topic", "topic_name")  # the field with the topic's name in rows of different requests
+NAME_FIELDS = ("name", "topic", "topic_name")  # the field with the topic's name, which varies by request
 FIRST_EMPTY_LIST_VERSION = 1  # of Metadata: an empty list requests no topics; before, it requested all
 ATTRIBUTES_POSITION = 22  # the low byte of the attributes in a record batch
 TRANSACTIONAL_BIT = 0x10
@@ -31,19 +31,19 @@ PARTITION_FIELDS = {
     ApiKey.FETCH: "partitions",
     ApiKey.ADD_PARTITIONS_TO_TXN: "partitions",
 }
-FINAL_EPOCH = -1  # of a fetch: without a session
+FINAL_EPOCH = -1  # session epoch of a Fetch request without a session
 
 
-def topic_name_of(access: AccessCheck, row: Any) -> str | None:
-    """The name of a row's topic, which may have an id instead; None if the id is unknown, which the handler reports."""
-    if isinstance(row, str):
-        return row
-    name: str | None = next(filter(None, (getattr(row, field, None) for field in NAME_FIELDS)), None)
-    return name or access.image.topic_names.get(TopicId(getattr(row, "topic_id", ZERO_UUID)))
+def topic_name_of(access: AccessCheck, topic: Any) -> str | None:
+    """Return the name of a topic in a request. Returns None for an unknown topic id, which the handler reports."""
+    if isinstance(topic, str):
+        return topic
+    name: str | None = next(filter(None, (getattr(topic, field, None) for field in NAME_FIELDS)), None)
+    return name or access.image.topic_names.get(TopicId(getattr(topic, "topic_id", ZERO_UUID)))
 
 
 def topic_check(access: AccessCheck, operation: Operation) -> RowCheck:
-    """A check of rows that name a topic each."""
+    """Return a check that authorizes `operation` on each topic entry of a request."""
     partitions_field = PARTITION_FIELDS.get(access.api_key)
 
     def check(row: Any) -> ErrorCode | None:
@@ -66,7 +66,7 @@ def require_on_topics(field: str, operation: Operation, *cluster_operations: Ope
 
 
 def produce(access: AccessCheck, request: Any) -> FilteredRequest | None:
-    if any(_is_transactional(row.records) for topic in request.topic_data for row in topic.partition_data):
+    if any(_is_transactional(partition.records) for topic in request.topic_data for partition in topic.partition_data):
         if request.transactional_id is None:
             raise Rejected(ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
         access.require(Operation.WRITE, Resource.TRANSACTIONAL_ID, request.transactional_id)
@@ -82,13 +82,16 @@ def _is_transactional(records: Buffer | None) -> bool:
 
 
 def fetch(access: AccessCheck, request: Any) -> FilteredRequest | None:
-    """The handler checks the partitions of a consumer's session, because most of them are not in the request."""
+    """Authorize a Fetch request.
+
+    The handler checks a consumer's fetch session, as the request omits most partitions.
+    """
     if max(request.replica_id, request.replica_state.replica_id) >= 0:
         if access.allows_on_cluster(Operation.CLUSTER_ACTION):
             return None
         access.authorize(Operation.CLUSTER_ACTION, Resource.CLUSTER, CLUSTER_NAME)
         return FilteredRequest(
-            None, append_rows(*refused_rows(access.api_key, access.api_version, request, TOPIC_REFUSED))
+            None, append_entries(*error_entries(access.api_key, access.api_version, request, TOPIC_REFUSED))
         )
     if request.session_epoch != FINAL_EPOCH:
         return None
@@ -150,7 +153,7 @@ def _visible_topics(access: AccessCheck, response: Any) -> list[Any]:
 
 
 def create_topics(access: AccessCheck, request: Any) -> FilteredRequest:
-    """If a client may create a topic but not see its settings, the topic is created, and the settings are left out."""
+    """If a client may create a topic but not see its configs, the topic is created, and the configs are left out."""
 
     def hide_configs(topic: Any) -> Any:
         if topic.error_code or access.allows(Operation.DESCRIBE_CONFIGS, Resource.TOPIC, topic.name):
@@ -181,7 +184,7 @@ def delete_topics(access: AccessCheck, request: Any) -> FilteredRequest | None:
 
 
 def list_transactions(access: AccessCheck, request: Any) -> FilteredRequest:
-    def is_visible(row: Any) -> bool:
-        return access.allows(Operation.DESCRIBE, Resource.TRANSACTIONAL_ID, row.transactional_id)
+    def is_visible(transaction: Any) -> bool:
+        return access.allows(Operation.DESCRIBE, Resource.TRANSACTIONAL_ID, transaction.transactional_id)
 
-    return FilteredRequest(request, keep_visible_rows("transaction_states", is_visible))
+    return FilteredRequest(request, keep_visible_entries("transaction_states", is_visible))

@@ -4,19 +4,19 @@ from dataclasses import replace
 from typing import Any
 
 from kcli_protocol.acls import CLUSTER_NAME, Operation, Resource
-from kcli_protocol.error_response import refused_rows
+from kcli_protocol.error_response import error_entries
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.describe_transactions import TransactionState
 from kcli_server.authorization.access_check import AccessCheck
 from kcli_server.authorization.filtered_request import (
     FilteredRequest,
-    append_rows,
+    append_entries,
     filter_response,
     remove_refused_rows,
 )
 from kcli_server.authorization.topic_rules import topic_check
 
-FIRST_BROKER_VERSION = 4  # of AddPartitionsToTxn: only brokers send it from then on
+FIRST_BROKER_VERSION = 4  # from this version on, only brokers send AddPartitionsToTxn
 
 
 def init_producer_id(access: AccessCheck, request: Any) -> None:
@@ -27,7 +27,7 @@ def init_producer_id(access: AccessCheck, request: Any) -> None:
 
 
 def add_partitions(access: AccessCheck, request: Any) -> FilteredRequest | None:
-    """Either all topics of a request are added, or none."""
+    """Authorize AddPartitionsToTxn. If any topic is denied, none of the request's topics is added."""
     if access.api_version >= FIRST_BROKER_VERSION:
         access.require_on_cluster(Operation.CLUSTER_ACTION)
         return None
@@ -35,8 +35,10 @@ def add_partitions(access: AccessCheck, request: Any) -> FilteredRequest | None:
     filtered = remove_refused_rows(access, request, "v3_and_below_topics", topic_check(access, Operation.WRITE))
     if filtered is None or filtered.request is None:
         return filtered
-    array, rows = refused_rows(access.api_key, access.api_version, filtered.request, ErrorCode.OPERATION_NOT_ATTEMPTED)
-    return FilteredRequest(None, lambda response: filtered.complete_response(append_rows(array, rows)(response)))
+    array, entries = error_entries(
+        access.api_key, access.api_version, filtered.request, ErrorCode.OPERATION_NOT_ATTEMPTED
+    )
+    return FilteredRequest(None, lambda response: filtered.complete_response(append_entries(array, entries)(response)))
 
 
 def add_offsets(access: AccessCheck, request: Any) -> None:
@@ -54,7 +56,7 @@ def commit_offsets(access: AccessCheck, request: Any) -> FilteredRequest | None:
 
 
 def describe_transactions(access: AccessCheck, request: Any) -> FilteredRequest:
-    """The client only sees the topics that it may describe."""
+    """Authorize DescribeTransactions. The response lists only the topics that the client may describe."""
     allowed, refused = [], []
     for transactional_id in request.transactional_ids:
         if access.authorize(Operation.DESCRIBE, Resource.TRANSACTIONAL_ID, transactional_id):
@@ -78,6 +80,6 @@ def describe_transactions(access: AccessCheck, request: Any) -> FilteredRequest:
         return replace(response, transaction_states=transactions)
 
     filtered = FilteredRequest(
-        replace(request, transactional_ids=allowed) if allowed else None, append_rows("transaction_states", refused)
+        replace(request, transactional_ids=allowed) if allowed else None, append_entries("transaction_states", refused)
     )
     return filter_response(filtered, request, filter_topics)

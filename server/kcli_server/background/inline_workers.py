@@ -1,4 +1,4 @@
-"""Workers that do each job at once, for callers with no event loop to keep free: tools, tests, a single log."""
+"""Workers that run each job synchronously, for callers without an event loop: tools, tests, a single log."""
 
 from collections.abc import Callable
 
@@ -7,7 +7,7 @@ from kcli_server.ports import SYNCS, Disk, ProcessJob, ThreadJob
 
 
 class InlineWorkers:
-    """The Workers port."""
+    """An implementation of `Workers` that runs each job at once, in the calling thread."""
 
     def __init__(self, disk: Disk) -> None:
         self._disk = disk

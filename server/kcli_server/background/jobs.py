@@ -11,7 +11,7 @@ from kcli_server.ports import ProcessJob, WorkerDied, Workers
 T = TypeVar("T")
 
 logger = logging.getLogger(__name__)
-MAX_ATTEMPTS = 3  # a job whose process died so often probably kills it
+MAX_ATTEMPTS = 3  # a job whose process dies this often is probably the cause
 
 
 async def run_in_thread(workers: Workers, queue: str, function: Callable[[], T]) -> T:

@@ -2,8 +2,8 @@
 
     await loop_turns.next_turn()       # before each piece
 
-One LoopTurns is shared by all who have such work: if each only paused for itself, the pieces of five hundred clients
-would still run in a single turn of the loop.
+All long work shares one LoopTurns: if each task only paused by itself, the pieces of five hundred clients would still
+run in a single turn (iteration) of the loop.
 """
 
 import asyncio
@@ -16,28 +16,31 @@ from kcli_server.background.steps import Step
 
 T = TypeVar("T")
 
-ROWS_PER_TURN = 1_000  # rows or partitions that are processed in one turn of the loop: a few milliseconds
-SHORT_REQUEST_ROWS = ROWS_PER_TURN // 50  # what a short request counts for, where hundreds arrive at once
-MAX_LONG_RESPONSES = 4  # that are built at the same time: each takes memory until it is complete
+ROWS_PER_TURN = 1_000  # entries or partitions that are processed in one turn of the loop: a few milliseconds
+SHORT_REQUEST_ROWS = ROWS_PER_TURN // 50  # the cost of a short request, as hundreds can arrive at once
+MAX_LONG_RESPONSES = 4  # built concurrently; each holds memory until it is complete
 
 
 class LoopTurns:
-    """For the running loop."""
+    """Limits the work that is done in one turn (iteration) of the running event loop."""
 
     def __init__(self) -> None:
-        self._room = ROWS_PER_TURN  # rows left in this turn
+        self._room = ROWS_PER_TURN  # budget left in this turn
         self._waiting: deque[tuple[int, asyncio.Future[None]]] = deque()
         self._renewing = False
         self.long_responses = asyncio.Semaphore(MAX_LONG_RESPONSES)
 
     async def next_turn(self, rows: int = ROWS_PER_TURN) -> None:
-        """Wait for a turn of the loop with room for this many rows. An unused turn has room for any number."""
+        """Wait for an event loop turn with the budget to process `rows` entries. An unused turn admits any number."""
         turn = self.reserve(rows)
         if turn is not None:
             await turn
 
     def reserve(self, rows: int) -> asyncio.Future[None] | None:
-        """As `next_turn`, for callers that are not coroutines: the turn to wait for; None if this one has room."""
+        """Reserve budget for `rows` entries.
+
+        Returns a future for a later loop turn, or None if the current turn has room.
+        """
         if not self._renewing:
             self._renewing = True
             asyncio.get_running_loop().call_soon(self._renew)
@@ -49,20 +52,20 @@ class LoopTurns:
         return turn
 
     async def one_per_turn(self, pieces: Iterator[T]) -> AsyncIterator[T]:
-        """The pieces, each made in a turn of its own."""
+        """Yield the items of `pieces`, creating each in a separate turn of the event loop."""
         await self.next_turn()
         for piece in pieces:
             yield piece
             await self.next_turn()
 
     async def gather(self, coroutines: Iterable[Coroutine[Any, Any, T]], rows: int = ROWS_PER_TURN // 50) -> list[T]:
-        """As asyncio.gather, but only some coroutines start in each turn. `rows` is how many one of them processes."""
+        """Like asyncio.gather, but start only a few coroutines per loop turn. Each counts as `rows` entries of work."""
         results, tasks = list[T](), deque[asyncio.Task[T]]()
         async with asyncio.TaskGroup() as group:
             for coroutine in coroutines:
                 try:
                     await self.next_turn(rows)
-                except asyncio.CancelledError:  # as when an earlier one has failed
+                except asyncio.CancelledError:  # for example, an earlier coroutine has failed
                     coroutine.close()
                     raise
                 tasks.append(group.create_task(coroutine))
@@ -84,7 +87,7 @@ class LoopTurns:
 
 
 async def run_in_steps(steps: Generator[Step, None, T]) -> T:
-    """Run a generator of steps (see `steps`), and return its result. The loop serves others between two steps."""
+    """Run a generator of steps (see `steps`), and return its result. The loop runs other tasks between steps."""
     while True:
         try:
             pending = next(steps)
@@ -105,15 +108,15 @@ def split_topics(topics: Iterable[Any], max_partitions: int, field: str = "parti
     A large topic is divided over several lists; a topic without partitions is in none.
     `field` names the attribute of a topic that holds its partitions.
     """
-    part, room = list[Any](), max_partitions
+    part, remaining = list[Any](), max_partitions
     for topic in topics:
         partitions, start = getattr(topic, field), 0
         while start < len(partitions):
-            selected = partitions[start : start + room]
+            selected = partitions[start : start + remaining]
             part.append(replace(topic, **{field: selected}))
-            start, room = start + len(selected), room - len(selected)
-            if not room:
+            start, remaining = start + len(selected), remaining - len(selected)
+            if not remaining:
                 yield part
-                part, room = [], max_partitions
+                part, remaining = [], max_partitions
     if part:
         yield part

@@ -1,6 +1,6 @@
-"""Long work as a generator of steps: it yields wherever the event loop may serve others.
+"""Long work as a generator of steps, which yields wherever the event loop may run other tasks.
 
-It yields None to go on with the loop's next turn, or a `Pending` to go on once a thread or a process has finished.
+It yields None to continue in the loop's next turn, or a `Pending` to continue once a thread or process has finished.
 `loop_turns.run_in_steps` runs such a generator on the loop, and `run_to_end` runs it where nothing else is served.
 """
 
@@ -64,7 +64,7 @@ class _Notifying:
 
 
 class ReadingJob(Protocol[T_co]):
-    """A `ProcessJob` that only reads: it yields how many bytes it has read since the last time, and its result last."""
+    """A read-only `ProcessJob`. It yields the number of bytes read since its previous yield, and finally its result."""
 
     def steps(self, disk: Disk) -> Iterator[int | T_co]: ...
 

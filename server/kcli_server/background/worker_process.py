@@ -67,7 +67,7 @@ def _run(job: ProcessJob, disk: Disk, send: Callable[[object], None], throttle: 
 def _exit_with_node(descriptor: int) -> None:
     """Exit when the node has closed its end of the socket.
 
-    A process that went on could write files while the next node is starting on them.
+    If this process kept running, it could write to files while the restarted node is opening them.
     """
     hang_up = select.poll()
     hang_up.register(descriptor, select.POLLHUP)

@@ -1,8 +1,8 @@
-"""The real Workers port: threads for calls that release the interpreter lock, processes for heavy Python code.
+"""The production `Workers`: threads for calls that release the GIL, processes for CPU-heavy Python code.
 
 A process (`worker_process`) is started for the first job, which takes 0.2 s, and kept until it has been idle for a
-while. It has a process group of its own, so that Ctrl-C in a terminal reaches only the node, and exits when its node
-does, however that ended.
+while. It has a separate process group, so that Ctrl-C in a terminal reaches only the node. It exits whenever its node
+exits, for any reason.
 """
 
 import asyncio
@@ -28,7 +28,7 @@ _ENVIRONMENT = {
 
 
 class SystemWorkers:
-    """For the running loop."""
+    """Runs jobs in threads and worker processes, and reports their results on the running event loop."""
 
     def __init__(self, disk: Disk) -> None:
         self._disk = disk
@@ -109,7 +109,7 @@ class SystemWorkers:
 
 
 class _Process:
-    """Started by the thread that has the first job for it."""
+    """A worker process, started lazily by the thread that sends its first job."""
 
     was_idle = False  # at the last `stop_idle_processes`, and since then
 
@@ -120,7 +120,7 @@ class _Process:
         self._results: BinaryIO
 
     def run(self, job: object) -> Iterator[object]:
-        """Yield the results, then Ended."""
+        """Send `job` to the worker process, and yield its results, then `Ended`."""
         try:
             with self._lock:
                 if self._process is None and not self.killed:
@@ -131,7 +131,7 @@ class _Process:
                     yield result
                 yield result
                 return
-        except (EOFError, OSError, pickle.UnpicklingError):  # the last one: it died while it was sending a result
+        except (EOFError, OSError, pickle.UnpicklingError):  # UnpicklingError: it died while sending a result
             self.end()
         yield Ended(WorkerDied())
 

@@ -1,6 +1,6 @@
-"""Broker: what a handler receives. It holds the metadata, this node's replicas and coordinators, and connections.
+"""Broker: the object that request handlers receive, with the metadata, replicas, coordinators and connections.
 
-The parts are created here, in the order in which they need each other. Handlers use them, and replace none.
+The parts are created here, in dependency order. Handlers use the parts, but never replace them.
 """
 
 from collections.abc import Awaitable, Callable, Iterator
@@ -29,7 +29,7 @@ from kcli_server.broker.environment import BrokerEnvironment
 from kcli_server.broker.fast_path_hooks import FastPathHooks
 from kcli_server.broker.membership.broker_connections import BrokerConnections
 from kcli_server.broker.membership.broker_lifecycle import BrokerLifecycle
-from kcli_server.broker.membership.controller_channel import AnswerForwarded, ControllerChannel
+from kcli_server.broker.membership.controller_channel import ControllerChannel, HandleForwarded
 from kcli_server.broker.membership.controller_registration import ControllerRegistration
 from kcli_server.broker.partitions.partition import Partition
 from kcli_server.broker.partitions.preferred_read_replica import ReadReplicaSelector
@@ -57,12 +57,12 @@ from kcli_server.request_context import ClientConnection
 
 
 class Broker:
-    """One node's broker. On a node that is only a controller, it has no replicas and no log directories of its own.
+    """One node's broker. On a controller-only node, it has no replicas and no log directories.
 
     controller          the controller on this node, which knows the active one; `members` tracks the brokers for it
     controller_channel  sends requests to the active controller, on whichever node it is
-    loop_turns          the turns for long work
-    request_turns       the turns for short work, of which there may be hundreds at a time
+    loop_turns          spreads long work over turns of the event loop
+    request_turns       does the same for short requests, of which there may be hundreds at a time
     """
 
     def __init__(
@@ -76,7 +76,7 @@ class Broker:
         listener_security: ListenerSecurity,
         fast_path_hooks: FastPathHooks,
     ) -> None:
-        """On the active controller, `answer_forwarded` answers a client's request that another broker forwarded."""
+        """Create the broker's parts. On the active controller, `handle_forwarded` handles forwarded client requests."""
         self.config = config = environment.config
         self.cluster_id = environment.cluster_id
         self.node_id = environment.node_id
@@ -104,13 +104,13 @@ class Broker:
             SHARE_STATE_TOPIC: self.share_coordinator.shards,
         }
 
-    def _connect(self, environment: BrokerEnvironment, answer_forwarded: AnswerForwarded, network: Network) -> None:
+    def _connect(self, environment: BrokerEnvironment, answer_forwarded: HandleForwarded, network: Network) -> None:
         """Set up the channel to the controllers, which `network` reaches."""
         self.answer_forwarded = answer_forwarded
         self.controller_channel = ControllerChannel(
             controller=self.controller,
             local=self.members.local_handlers,
-            answer_forwarded=answer_forwarded,
+            handle_forwarded=answer_forwarded,
             network=network,
             clock=self.clock,
             node_id=self.node_id,
@@ -202,7 +202,7 @@ class Broker:
             first_offset=self.share_settings.first_offset,
             write_dead_letters=self.dead_letters.write,
             clock=self.clock,
-            most_sessions=config.number("group.share.max.share.sessions"),
+            max_sessions=config.number("group.share.max.share.sessions"),
         )
 
     @property
@@ -217,7 +217,7 @@ class Broker:
 
     @property
     def settings(self) -> BrokerSettings:
-        """This broker's settings: static, dynamic for all brokers, dynamic for this one."""
+        """This broker's effective configs, merged from static, cluster-wide dynamic and per-broker dynamic values."""
         return self._settings.current(self.image)
 
     def set_static_setting(self, name: str, value: str) -> None:
@@ -225,7 +225,7 @@ class Broker:
         self._settings.set_static(name, value)
 
     def log_settings(self, topic: str) -> LogSettings:
-        """The settings of a topic's logs."""
+        """The configs of a topic's logs."""
         return self._settings.log_settings(self.image, topic)
 
     @property
@@ -249,7 +249,7 @@ class Broker:
             self.publish(some_topics(self.image, names), self.image)
 
     def publish(self, delta: Delta, image: Image) -> None:
-        """Apply the new metadata: `image`, which differs from the former one by `delta`."""
+        """Apply the new metadata: `image`, which differs from the previous one by `delta`."""
         before = self.metadata.image
         self.metadata.image = image
         if self.replica_manager.metadata_changed(before, delta, image):
@@ -262,7 +262,7 @@ class Broker:
         self.controller_registration.metadata_changed(delta, image)
 
     def _role_changed(self, partition: Partition, removed: bool) -> None:
-        """A partition leads or follows now, its log has failed, or it was removed from this node."""
+        """Notify coordinators and share partitions that a replica changed its role, failed, or was removed."""
         self.share_partitions.role_changed(partition, removed=removed)
         coordinator = self.coordinators.get(partition.topic)
         if coordinator is not None:
@@ -281,7 +281,7 @@ class Broker:
         return block.producer_id_start, block.producer_id_len
 
     def close(self) -> None:
-        """Stop replicating and serving; requests that wait are refused."""
+        """Stop replicating and serving; requests that wait are rejected."""
         self.topic_creation.close()
         self.share_partitions.close()
         self.dead_letters.close()

@@ -18,10 +18,10 @@ class BrokerTopicMetrics:
     messages_in, bytes_in    appended by this node as the leader
     bytes_out                sent to consumers
     replicated_in, _out      bytes from leaders, and to followers
-    produces, fetches        partitions in requests, except those that rest in a fetch session
-    failed_produces          batches that were refused because of their content
+    produces, fetches        partitions in requests, except those that are idle in a fetch session
+    failed_produces          batches that were rejected because of their content
     failed_fetches           reads that failed on this broker
-    share_fetches, _acknowledgements   partitions in requests of share groups; also those that failed
+    share_fetches, _acknowledgements   partitions in requests of share groups, including failed ones
     """
 
     __slots__ = (
@@ -47,7 +47,7 @@ class BrokerTopicMetrics:
         self.failed_share_fetches = self.failed_share_acknowledgements = 0
 
     def count_rejected(self, code: ErrorCode) -> None:
-        """Count a refused batch. As in Apache Kafka, errors that happen in every cluster are not failures."""
+        """Count a rejected batch. As in Apache Kafka, errors that happen in every cluster are not failures."""
         self.produces += 1
         self.failed_produces += code not in NORMAL_ERRORS
 
@@ -57,7 +57,7 @@ class BrokerTopicMetrics:
 
 
 class BrokerTopicStats:
-    """The counters by topic. Those of topics without a replica here stay in the total, which never decreases."""
+    """The broker's counters by topic. Removed topics still count toward the total, which never decreases."""
 
     def __init__(self) -> None:
         self._topics: dict[str, BrokerTopicMetrics] = {}

@@ -21,14 +21,14 @@ from kcli_server.metadata.image import Image
 from kcli_server.ports import Clock
 from kcli_server.request_context import RequestContext
 
-KEPT_BYTES = 32 << 20  # of all clients; beyond that, the oldest are removed
+KEPT_BYTES = 32 << 20  # for all clients together; beyond that, the oldest pushes are dropped
 KEPT_MS = 15 * 60_000
 ROW_BYTES = 1_000  # the memory for a push besides its metrics
 
 
 @value_class
 class TelemetryPush:
-    """One push of a client. Pushes are numbered from 0 when the node starts."""
+    """The metrics of one PushTelemetry request. Pushes are numbered from 0 when the node starts."""
 
     number: int
     timestamp_ms: int
@@ -74,7 +74,7 @@ class ClientTelemetry:
         return subscription
 
     def store(self, image: Image, ctx: RequestContext, request: PushTelemetryRequest) -> None:
-        """Store a push. Raises Rejected."""
+        """Validate a PushTelemetry request, and store its metrics. Raises Rejected."""
         instance = request.client_instance_id
         client = _client(ctx, instance)
         self._subscriptions.push_telemetry(

@@ -1,4 +1,4 @@
-"""What most parts of a broker use: settings, logs, metadata, a clock, and the network to other brokers."""
+"""What most parts of a broker use: configs, logs, metadata, a clock, and the network to other brokers."""
 
 from kcli_protocol.ids import NodeId
 from kcli_protocol.values import value_class

@@ -1,4 +1,4 @@
-"""EventLoopDelay: how late the event loop runs what is due. Every request waits at least as long.
+"""EventLoopDelay: measures how late the event loop runs scheduled callbacks. Every request waits at least that long.
 
 Once a minute the longest delay and the 99th percentile are logged: at DEBUG, or as a warning if clients must have
 noticed.
@@ -19,7 +19,7 @@ class EventLoopDelay:
         self._earlier_ms: list[float] = []  # of the period before
 
     def note(self, delay_ms: float, now_ms: int) -> None:
-        """Record that something was done `delay_ms` too late."""
+        """Record that a scheduled callback ran `delay_ms` late."""
         self._delays_ms.append(delay_ms)
         if now_ms - self._logged_ms >= PERIOD_MS:
             longest, percentile = self.summary()

@@ -1,7 +1,7 @@
-"""Hooks by which fast paths replace normal work of a broker; `kcli_server.fast_paths` has some.
+"""Hooks through which the fast paths in `kcli_server.fast_paths` replace a broker's normal code.
 
-The defaults do nothing, so that the normal code does the work. A fast path has the same result, or leaves it to that
-code.
+The defaults do nothing, so the normal code does the work. A fast path either produces the same result, or leaves the
+work to the normal code.
 """
 
 from collections.abc import Callable, Collection, Mapping
@@ -25,11 +25,12 @@ class HandleFetchResponses(Protocol):
         catching_up: Collection[TopicIdPartition],
         on_response: Callable[[], None],
     ) -> RepeatedRequest | None:
-        """The object that handles the leader's answers to `request` and its repetitions; None if the fetcher does.
+        """Return a handler for the leader's responses to a repeated Fetch request, or None to leave them to the
+        fetcher.
 
-        partitions   those that are in sync and not throttled
+        partitions   the partitions that are in sync and not throttled
         catching_up  partitions that are not in sync; while there are any, the fetcher makes the requests itself
-        on_response  called for each answer
+        on_response  called for each response
         """
         ...
 

@@ -1,6 +1,6 @@
 """GroupedLogMessages: one log message for each reason, instead of one for each of thousands of partitions.
 
-Messages that one event causes come within a moment, and are logged together.
+The messages that one event causes arrive close together, and are logged as one.
 """
 
 import asyncio

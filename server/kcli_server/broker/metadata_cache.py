@@ -15,7 +15,7 @@ class MetadataCache:
         self._between_brokers = between_brokers
 
     def address_of(self, node: NodeId) -> Address | None:
-        """The address of a broker for other brokers; None if the metadata has none."""
+        """Return a broker's inter-broker address, or None if the metadata has none."""
         broker = self.image.brokers.get(node)
         address = None if broker is None else broker.end_point(self._between_brokers)
         return None if address is None else (address.host, address.port)

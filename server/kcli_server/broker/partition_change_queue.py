@@ -1,12 +1,12 @@
-"""PartitionChangeQueue: partitions with new metadata, until this node has applied it.
+"""PartitionChangeQueue: the partitions whose new metadata this node has not applied yet.
 
 One metadata change may affect thousands of partitions, each with a log to open or a role to take. They are handled in
 turns of the event loop, and between two turns the node serves requests, votes and sends heartbeats. A small change is
 done when `start` returns. A queued partition is handled once, by the metadata of that moment, however often it was
 added; if it fails, the others still follow.
 
-Urgent partitions come first: those that this node leads, because clients, followers and brokers in a controlled
-shutdown wait for them, and those to be removed, because a log of the same name may be created next.
+Urgent partitions come first: partitions that this node leads, because clients, followers and brokers in a controlled
+shutdown wait for them, and partitions to be removed, because a log of the same name may be created next.
 """
 
 import asyncio
@@ -72,23 +72,23 @@ class PartitionChangeQueue:
     def __bool__(self) -> bool:
         return bool(self._urgent or self._others)
 
-    def __contains__(self, key: TopicIdPartition) -> bool:
-        return key in self._urgent or key in self._others
+    def __contains__(self, partition: TopicIdPartition) -> bool:
+        return partition in self._urgent or partition in self._others
 
     @property
     def has_urgent(self) -> bool:
         return bool(self._urgent)
 
     def add(self, topic_id: UUID, index: int, *, new: bool, urgent: bool = False) -> None:
-        key = topic_id, index
-        new = self._others.pop(key, new) or new
-        if urgent or key in self._urgent:
-            self._urgent[key] = new or self._urgent.get(key, False)
+        partition = topic_id, index
+        new = self._others.pop(partition, new) or new
+        if urgent or partition in self._urgent:
+            self._urgent[partition] = new or self._urgent.get(partition, False)
         else:
-            self._others[key] = new
+            self._others[partition] = new
 
     def start(self) -> None:
-        """Take a turn now, unless one is already scheduled; further turns follow on their own."""
+        """Process a batch of partitions now, unless one is already scheduled. Further batches follow automatically."""
         if self._next_turn is None:
             self._take_turn(first=True)
 
@@ -100,8 +100,8 @@ class PartitionChangeQueue:
             queue = self._urgent or self._others
             if not queue or self._clock.now_ms() > until_ms:
                 break
-            topic_id, index = key = next(iter(queue))
-            new = queue.pop(key)
+            topic_id, index = partition = next(iter(queue))
+            new = queue.pop(partition)
             try:
                 self._apply(topic_id, index, new)
             except Exception as e:  # a bug must not keep the other partitions from being handled

@@ -1,8 +1,8 @@
 """ReplicaManager: opens, leads, follows, moves and removes this node's replicas as the metadata says.
 
 `metadata_changed` is called for each change of the committed image. When it returns, a small change has been applied;
-the rest of a large one is applied in turns (`partition_change_queue`), and `applied_offset` tells how far that has
-come.
+the rest of a large one is applied over several loop turns (`partition_change_queue`), and `applied_offset` reports the
+progress.
 """
 
 import asyncio
@@ -66,7 +66,7 @@ class ReplicaManager:
         hooks: FastPathHooks,
         role_changed: Callable[[Partition, bool], None],
     ) -> None:
-        """`role_changed` is called when a partition leads or follows, or when its log has failed.
+        """`role_changed` is called when a replica becomes leader or follower, or when its log has failed.
 
         Its second argument is True if the partition is removed.
         """
@@ -113,7 +113,10 @@ class ReplicaManager:
     # Queries
 
     def replicas_of(self, topic: str | UUID) -> Mapping[int, Partition]:
-        """The replicas that this node has of a topic, by their partitions. `partition` says why one is missing."""
+        """Return this node's replicas of a topic, by partition index.
+
+        `partition` raises the error for a missing replica.
+        """
         image = self._metadata.image
         topic_image = image.topics.get(topic) if isinstance(topic, str) else image.topic_of(TopicId(topic))
         return {} if topic_image is None else self.partitions.get(topic_image.topic_id, {})
@@ -151,7 +154,7 @@ class ReplicaManager:
         return self._applied_offset if self._changes.has_urgent else self._metadata.image.offset
 
     def disconnected_leaders(self) -> frozenset[NodeId]:
-        """Leaders of partitions followed here whose connection has just broken."""
+        """Return the leaders of followed partitions whose replica fetcher connection has just broken."""
         return self._fetchers.disconnected_leaders()
 
     # Metadata changes
@@ -274,8 +277,9 @@ class ReplicaManager:
     def _find_or_create_log(
         self, topic: Topic, index: int, registration: Registration, settings: LogSettings, *, new: bool
     ) -> PartitionLog:
-        """The log of a replica that is not loaded: a finished copy or a new one. Raises Rejected, StorageFailed,
-        OSError.
+        """Adopt the finished future log of a replica that has no loaded log, or create a new log.
+
+        Raises Rejected, StorageFailed or OSError.
         """
         directory = registration.directory(self._node_id)
         if not new and any(log_dir.offline is not None for log_dir in self._logs.dirs):
@@ -313,7 +317,7 @@ class ReplicaManager:
             logger.error("replica %s-%d cannot be deleted: %s", topic, index, e)
 
     def _reconfigure(self, delta: Delta, image: Image) -> None:
-        """Queue the partitions whose settings may have changed."""
+        """Queue the partitions whose configs may have changed."""
         all_topics = any(resource.type == ResourceType.BROKER for resource in delta.configs_changed)
         if all_topics:
             self._settings.apply(image)
@@ -340,12 +344,12 @@ class ReplicaManager:
         self._directories.directory_failed(directory, self)
 
     def _log_failed(self, partition: Partition, error: StorageFailed) -> None:
-        """A log failed, and its directory with it; `LogManager` reports that to the node."""
+        """Notify the coordinators that a partition's log has failed. `LogManager` reports the failed directory."""
         logger.debug("%s failed: %s", partition, error)
         self._role_changed(partition, False)
 
     def close(self) -> None:
-        """Stop replicating, and refuse the requests that wait."""
+        """Stop replicating, and reject the requests that wait."""
         self._open_failures.flush()
         self._changes.close()
         self._fetchers.close()

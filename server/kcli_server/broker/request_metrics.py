@@ -1,9 +1,9 @@
-"""RequestMetrics: how many requests of each API this node has answered, with which errors, and how long that took.
+"""RequestMetrics: how many requests of each API this node has handled, with which errors, and how long that took.
 
     api_metrics = broker.request_metrics.of_api("produce", 13)
     api_metrics.count_requests(3, local_ms=1, remote_ms=0)
 
-Fast paths keep the result of `of_api`, and count many requests at once. Log-ins are counted here, too.
+Fast paths keep the result of `of_api`, and count many requests at once. Authentications are counted here, too.
 """
 
 from collections import Counter
@@ -21,7 +21,7 @@ ERROR = "error_code"
 class ApiMetrics:
     """The metrics of one API and version.
 
-    errors  how often each error was returned; a response with several rows may have several
+    errors  how often each error was returned; one response may have several
     failed  requests with an error
     """
 
@@ -36,7 +36,7 @@ class ApiMetrics:
         self.throttled = DurationHistogram()
 
     def count_requests(self, requests: int, local_ms: int, remote_ms: int) -> None:
-        """Count answered requests, with the time for local work and the time spent waiting for other nodes."""
+        """Count completed requests, with the time for local work and the time spent waiting for other nodes."""
         self.count += requests
         if local_ms > 0:
             self.local.add(local_ms, requests)
@@ -53,8 +53,8 @@ class ApiMetrics:
             self.errors.update(codes)
 
 
-class LoginOutcome(Enum):
-    """The result of a log-in: the first of a connection, or a later one (KIP-368)."""
+class AuthenticationOutcome(Enum):
+    """The result of a connection's initial authentication, or of a re-authentication (KIP-368)."""
 
     SUCCEEDED = "successful-authentication"
     FAILED = "failed-authentication"
@@ -63,10 +63,12 @@ class LoginOutcome(Enum):
 
 
 class RequestMetrics:
-    """Metrics by handler name, or FETCH_FOLLOWER and FETCH_CONSUMER. `log_ins` are by mechanism and listener."""
+    """Request metrics by handler name (or FETCH_FOLLOWER, FETCH_CONSUMER), and authentications by mechanism and
+    listener.
+    """
 
     def __init__(self) -> None:
-        self.log_ins: Counter[tuple[str, LoginOutcome]] = Counter()
+        self.log_ins: Counter[tuple[str, AuthenticationOutcome]] = Counter()
         self._apis: dict[tuple[str, int], ApiMetrics] = {}
 
     def of_api(self, name: str, version: int) -> ApiMetrics:
@@ -80,26 +82,26 @@ class RequestMetrics:
 
 
 def _error_codes(response: Any) -> list[int]:
-    """The error codes of a response: its own, and those of its outermost rows that have some."""
+    """Return a response's top-level error code, and the error codes of its outermost entries that have such a field."""
     kind: type = type(response)
     has_code, lists = _shape(kind)
     codes = [response.error_code] if has_code and response.error_code else []
     for name in lists:
-        if rows := getattr(response, name):
-            _add_error_codes(rows, codes)
+        if entries := getattr(response, name):
+            _add_error_codes(entries, codes)
     return codes
 
 
-def _add_error_codes(rows: Sequence[Any], codes: list[int]) -> None:
-    kind: type = type(rows[0])
+def _add_error_codes(entries: Sequence[Any], codes: list[int]) -> None:
+    kind: type = type(entries[0])
     has_code, lists = _shape(kind)
     if has_code:
-        codes += [row.error_code for row in rows if row.error_code]
+        codes += [entry.error_code for entry in entries if entry.error_code]
         return
     for name in lists:
-        for row in rows:
-            if inner_rows := getattr(row, name):
-                _add_error_codes(inner_rows, codes)
+        for entry in entries:
+            if inner_entries := getattr(entry, name):
+                _add_error_codes(inner_entries, codes)
 
 
 @cache
@@ -107,7 +109,7 @@ def _shape(kind: type) -> tuple[bool, tuple[str, ...]]:
     """Whether a struct has an error code, and which of its lists contain error codes."""
     lists = []
     for name, hint in get_type_hints(kind).items():
-        rows = [arg for part in (hint, *get_args(hint)) for arg in get_args(part) if hasattr(arg, "__slots__")]
-        if any(_shape(row) != (False, ()) for row in rows if row is not kind):
+        entry_types = [arg for part in (hint, *get_args(hint)) for arg in get_args(part) if hasattr(arg, "__slots__")]
+        if any(_shape(entry_type) != (False, ()) for entry_type in entry_types if entry_type is not kind):
             lists.append(name)
     return ERROR in kind.__annotations__, tuple(lists)

@@ -1,7 +1,7 @@
 """StagedWrites: the partitions with staged batches that are not written yet.
 
-All requests of one socket read stage their batches; then each log is written once, with one system call. Before
-anything awaits, answers or reads, `flush` has to be called.
+All requests of one socket read stage their batches; then each log is written once, with one system call. `flush` must
+be called before anything awaits, responds or reads.
 """
 
 from typing import Protocol
@@ -9,7 +9,7 @@ from typing import Protocol
 
 class Writable(Protocol):
     def write(self) -> None:
-        """Write what is staged; failures are the partition's own to report."""
+        """Write the staged batches. The partition reports any failure itself."""
         ...
 
 

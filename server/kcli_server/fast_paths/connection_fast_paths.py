@@ -1,8 +1,8 @@
-"""The fast paths of one connection: they recognize requests that repeat an earlier one, and answer them.
+"""The fast paths of one connection, which recognize and serve requests that repeat an earlier request.
 
 A connection first passes received data to `answer`. None means that nothing was done; then the request takes the normal
-way, through `dispatch` and its handler, and `dispatch` passes it to `learn`. The second request of a kind is examined,
-and the third is answered here.
+path, through `dispatch` and its handler, and `dispatch` passes it to `learn`. The second request of a kind is examined,
+and the third is served here.
 """
 
 from collections.abc import Callable
@@ -24,32 +24,33 @@ class ConnectionFastPaths:
         self._disabled = broker.config.words("fast.paths.off")
         self._produce_patterns: ProduceRequestPatterns[RepeatedProduce] = ProduceRequestPatterns()
         self._fetch_pattern: FetchRequestPattern[FollowerFetch | ConsumerFetch] = FetchRequestPattern()
-        self._longest_run = 0  # how many Produce requests are answered together; 0 before any may be
+        self._longest_run = 0  # how many Produce requests are served together; 0 until a pattern is known
 
     def answer(self, received: memoryview, start: int, end: int) -> ServedFrames | None:
-        """Answer the whole frames, with their sizes, that begin in received[start:end], or some of them."""
+        """Serve some or all of the complete size-prefixed frames in received[start:end].
+
+        Returns None if none was served.
+        """
         match = self._produce_patterns.run(received, start, end, self._longest_run) if self._longest_run else None
         if match is None:
-            return self._answer_fetch(received, start, end) if self._fetch_pattern.answers is not None else None
+            return self._serve_fetch(received, start, end) if self._fetch_pattern.answers is not None else None
         pattern, handler, run = match
         staged = handler.stage(received, run)
         if staged is None:
-            self._longest_run = (
-                1  # others may need the normal way, too, and examining a long run again would be expensive
-            )
+            self._longest_run = 1  # later requests may need the normal path too, and rescanning a long run is expensive
             return None
         self._longest_run = LONGEST_RUN
         return staged, run[len(staged.batches) - 1][2] + pattern.tail
 
-    def _answer_fetch(self, received: memoryview, start: int, end: int) -> ServedFrames | None:
+    def _serve_fetch(self, received: memoryview, start: int, end: int) -> ServedFrames | None:
         match = self._fetch_pattern.next(received, start, end)
         handler = self._fetch_pattern.answers
         if match is None or handler is None:
             return None
         correlation_id, epoch, offset, stop = match
         self._broker.staged_writes.flush()  # it reads what was staged
-        answer = handler.serve(correlation_id, epoch, offset)
-        return None if answer is None else (answer, stop)
+        response = handler.serve(correlation_id, epoch, offset)
+        return None if response is None else (response, stop)
 
     def learn(
         self,
@@ -61,10 +62,10 @@ class ConnectionFastPaths:
         *,
         metered: bool,
     ) -> None:
-        """Remember a request that took the normal way. Its message begins at `frame[position]`.
+        """Remember a request that took the normal path. Its body begins at `frame[position]`.
 
         is_authorized  whether the client may do everything that it requests; called only if that matters
-        metered        whether the client has quotas, which only the normal way counts; followers have none
+        metered        whether the client has quotas, which only the normal path counts; followers have none
         """
         broker = self._broker
         if isinstance(request, ProduceRequest):
@@ -77,8 +78,8 @@ class ConnectionFastPaths:
                 pattern.answers = RepeatedProduce.of(broker, version, request) if is_authorized() else None
                 self._longest_run = self._longest_run or LONGEST_RUN
         elif self._fetch_pattern.learn(version, frame, position, request):
-            answers = self._fetch_pattern.answers
-            if (answers is None or answers.closed) and is_authorized():
+            handler = self._fetch_pattern.answers
+            if (handler is None or handler.closed) and is_authorized():
                 self._fetch_pattern.answers = self._fetch_handler(version, request, metered=metered)
 
     def _fetch_handler(

@@ -1,10 +1,10 @@
-"""Answers a consumer that reads one partition continuously, each time from a later offset.
+"""The Fetch fast path for a consumer that reads one partition continuously, each time from a later offset.
 
 It skips decoding the request, planning what to read, the handler, and encoding the response; what is left is a read of
 the log. Conditions: no fetch session (librdkafka has none), one partition, read_uncommitted, no rack, a version since
 Kafka 3.5, and at least as many committed bytes after the offset as the consumer waits for, in the page cache.
 
-Otherwise `serve` returns None without any effect, and the normal way answers: `handlers/fetch`.
+Otherwise `serve` returns None without any effect, and the normal path (`handlers/fetch`) responds.
 """
 
 from kcli_protocol.errors import Rejected
@@ -37,7 +37,7 @@ class ConsumerFetch:
 
     @staticmethod
     def of(broker: Broker, version: int, request: FetchRequest) -> "ConsumerFetch | None":
-        """The object that answers repetitions of this request for one partition; None if only the normal way can."""
+        """Create the fast path for repetitions of this single-partition Fetch, or return None if it is not eligible."""
         topic = request.topics[0]
         requested = topic.partitions[0]
         if (
@@ -59,11 +59,11 @@ class ConsumerFetch:
 
     @property
     def closed(self) -> bool:
-        """Whether this object cannot answer any more."""
+        """Whether this fast path is no longer usable, because the partition's leadership has changed."""
         return self._partition.leader is not self._leader
 
     def serve(self, correlation_id: int, epoch: int, offset: int) -> Bytes | None:
-        """Answer a fetch from `offset`."""
+        """Return the response to a consumer's fetch from `offset`, or None if the normal path must handle it."""
         partition, leader = self._partition, self._leader
         log, hw = partition.log, leader.hw
         if (
@@ -78,7 +78,7 @@ class ConsumerFetch:
             if log.uncached_parts(offset, self._limit, hw):
                 return None
             batches = partition.find(offset, self._limit, hw, at_once=AT_ONCE_BYTES)
-        except Rejected:  # the normal way finds the same error, and reports it
+        except Rejected:  # the normal path hits the same error, and reports it
             return None
         if not batches.data or len(batches.data) < self._min_bytes:
             return None

@@ -1,4 +1,4 @@
-"""The hooks of those fast paths that the settings allow."""
+"""The hooks of the fast paths that `fast.paths.off` does not disable."""
 
 from kcli_server.broker.fast_path_hooks import FastPathHooks
 from kcli_server.config import NodeConfig

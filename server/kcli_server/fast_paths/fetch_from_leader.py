@@ -1,13 +1,14 @@
 """Appends what a leader sent, and fetches again, while one partition of the fetch session is written to.
 
-Under load each response holds the next batches of that partition, and the next request only names the new offset. Both
+Under load each response holds the next batches of that partition, and the next request changes only the offset. Both
 are handled as soon as the response is received: its batches are appended from the receive buffer, and the next request
 is sent. This skips decoding the response, the fetcher's task, and encoding the request. Conditions: all partitions
 followed from this leader are in sync, one of them is written to, a version since Kafka 3.5, and a log that need not be
 synced before it takes the batches.
 
-Otherwise `next_request` returns None, and the normal way handles the response: `broker.replication.replica_fetcher`. It
-does so, too, if the next request differs in more than its offset; it then ignores the batches that were appended here.
+Otherwise `next_request` returns None, and the normal path (`broker.replication.replica_fetcher`) handles the response.
+The same happens if the next request differs in more than its offset; the normal path then ignores the batches that were
+appended here.
 """
 
 from collections.abc import Callable, Collection, Mapping
@@ -65,7 +66,9 @@ class FetchFromLeader:
         catching_up: Collection[TopicIdPartition],
         on_response: Callable[[], None],
     ) -> "FetchFromLeader | None":
-        """As `HandleFetchResponses`: None unless the request can be repeated for one partition."""
+        """Create the fast path (see `HandleFetchResponses`), or return None unless the Fetch repeats for one
+        partition.
+        """
         if request.session_epoch <= FIRST_EPOCH or request.forgotten_topics_data or len(request.topics) != 1:
             return None
         topic = request.topics[0]
@@ -80,15 +83,15 @@ class FetchFromLeader:
         self._template = FetchRequestTemplate.of(frame)
 
     def next_request(self, response: memoryview, correlation_id: int) -> bytes | None:
-        """Handle a response; return the next request."""
+        """Append the batches of a Fetch response, and return the next request, or None to use the normal path."""
         partition = self._partition
-        want = self._requested
+        requested = self._requested
         session = self._session
         core = self._core
         log = partition.log
-        told = self._reader.read(response)
+        decoded = self._reader.read(response)
         if (
-            told is None
+            decoded is None
             or core is None
             or self._template is None
             or session.has_changes
@@ -97,21 +100,21 @@ class FetchFromLeader:
             or partition.follower is not core
             or log.failed
             or log.truncation is not None
-            or log.leo != want.fetch_offset
-            or log.log_start_offset != want.log_start_offset
+            or log.leo != requested.fetch_offset
+            or log.log_start_offset != requested.log_start_offset
         ):
             return None
-        hw, log_start_offset, records = told
+        hw, log_start_offset, records = decoded
         is_new = records or hw > core.hw
         if not is_new or log.roll_needs_sync(len(records)) or log_start_offset > log.log_start_offset:
             return None
-        row = PartitionData(partition.index, 0, hw, log_start_offset=log_start_offset, records=records)
+        partition_data = PartitionData(partition.index, 0, hw, log_start_offset=log_start_offset, records=records)
         try:
-            partition.handle_fetch_response(core.position, row)
+            partition.handle_fetch_response(core.position, partition_data)
         except Rejected:
             return None
-        if log.epochs.latest != want.last_fetched_epoch:
+        if log.epochs.latest != requested.last_fetched_epoch:
             return None
         self._on_response()
-        want.fetch_offset = log.leo
+        requested.fetch_offset = log.leo
         return self._template.frame(correlation_id, session.next_epoch(), log.leo)

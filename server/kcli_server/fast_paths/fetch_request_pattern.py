@@ -23,7 +23,7 @@ T = TypeVar("T")
 
 
 class FetchRequestPattern(Generic[T]):
-    """The last request of a connection, and the object that `answers` its repetitions, if any."""
+    """The last Fetch request of a connection. `answers` is the handler for its repetitions, if any."""
 
     __slots__ = ("_known", "_size", "_unpack", "answers")
 
@@ -33,9 +33,9 @@ class FetchRequestPattern(Generic[T]):
         self._size, self._unpack = -1, Struct("").unpack_from
 
     def next(self, received: memoryview, start: int, end: int) -> tuple[int, int, int, int] | None:
-        """(correlation id, session epoch, offset, end) of the frame that begins, with its size, at `start`.
+        """Match the size-prefixed frame at `start`, and return (correlation id, session epoch, offset, end).
 
-        None: it is incomplete, or another request.
+        Returns None if the frame is incomplete, or does not repeat the last Fetch request.
         """
         stop = start + SIZE_BYTES + self._size
         if stop > end or _int32.unpack_from(received, start)[0] != self._size:
@@ -67,7 +67,7 @@ class FetchRequestPattern(Generic[T]):
 
 
 class FetchRequestTemplate:
-    """Writes a follower's request for one partition again, with new numbers."""
+    """Re-encodes a follower's single-partition Fetch request with a new correlation id, session epoch and offset."""
 
     __slots__ = ("_epoch_at", "_frame", "_offset_at")
 
@@ -77,7 +77,9 @@ class FetchRequestTemplate:
 
     @staticmethod
     def of(frame: bytes) -> "FetchRequestTemplate | None":
-        """The template of a request, with its size, that names one partition; None if its version is too old."""
+        """Create a template from a size-prefixed single-partition Fetch request, or return None if its version is too
+        old.
+        """
         _, _, version, _, client_id_bytes = _head.unpack_from(frame)
         return FetchRequestTemplate(frame, max(client_id_bytes, 0)) if version >= FIRST_VERSION else None
 

@@ -1,7 +1,7 @@
 """The response to a follower's fetch of one partition: always the same bytes, except for three offsets and the records.
 
-It is encoded once, with marks in those places; after that one `pack` writes everything before the records. The follower
-decodes it with one `unpack` (`FetchResponseReader`).
+It is encoded once, with placeholders for those fields; after that one `pack` writes everything before the records. The
+follower decodes it with one `unpack` (`FetchResponseReader`).
 """
 
 from struct import Struct
@@ -15,24 +15,24 @@ from kcli_protocol.messages.fetch import FetchableTopicResponse, FetchResponse, 
 from kcli_protocol.primitives import read_uvarint, uvarint
 
 _IDS = 9  # size, correlation id, and the header's tags, of which there are none
-_MARK = -0x1234567890ABCDEF  # three in a row are in no topic's id
+_MARK = -0x1234567890ABCDEF  # a placeholder; no topic id can contain three in a row
 _MARKS = Struct(">qqq").pack(_MARK, _MARK, _MARK)
-# Of an answer: correlation id, tags, throttle time; what names session and partition; the offsets; then no aborted
-# transactions (no list, or an empty one), and no preferred replica.
-_ANSWER = Struct(">4xx4x30sqqq5s")
+# A response's layout: correlation id, tags, throttle time; the session and partition identifiers; the offsets; then no
+# aborted transactions (a null or empty list), and no preferred replica.
+_RESPONSE = Struct(">4xx4x30sqqq5s")
 _NAMES = Struct(">hiB16sBih").pack
 _NO_MORE = b"\0\xff\xff\xff\xff", b"\1\xff\xff\xff\xff"
 _END = b"\0\0\0"  # the tags of the partition, the topic and the message: there are none
 
 
 class FetchResponseTemplate:
-    """For one partition of one session, in a flexible version of Fetch that names topics by id: 13 at least."""
+    """A pre-encoded Fetch response (version 13 or later, with topic ids) for one partition of one fetch session."""
 
     __slots__ = ("_head", "_middle", "_nothing", "_pack", "_rest_bytes", "_tail")
 
     def __init__(self, version: int, session_id: int, topic_id: UUID, index: int) -> None:
-        row = PartitionData(index, 0, _MARK, _MARK, _MARK, aborted_transactions=None, records=_MARKS)
-        topic = FetchableTopicResponse("", topic_id, [row])
+        partition = PartitionData(index, 0, _MARK, _MARK, _MARK, aborted_transactions=None, records=_MARKS)
+        topic = FetchableTopicResponse("", topic_id, [partition])
         frame = _frame(version, FetchResponse(session_id=session_id, responses=[topic]))
         offsets = frame.index(_MARKS)
         records = frame.rindex(_MARKS)
@@ -63,14 +63,12 @@ class FetchResponseTemplate:
         return [before + length, records, self._tail] if size else [before + length + self._tail]
 
     def nothing(self, correlation_id: int) -> list[Piece]:
-        """A response without any partition; the next request then takes the normal way."""
+        """Return a Fetch response without partitions, after which the next request takes the normal path."""
         return [self._nothing[:4], correlation_id.to_bytes(4, signed=True), self._nothing[8:]]
 
 
 class FetchResponseReader:
-    """Decodes responses of one session that hold the records of one partition and nothing else, in the
-    same versions.
-    """
+    """Decodes Fetch responses (version 13 or later) of one session that hold only one partition's records."""
 
     __slots__ = ("_names",)
 
@@ -79,12 +77,12 @@ class FetchResponseReader:
 
     def read(self, frame: memoryview) -> tuple[int, int, memoryview] | None:
         """The high watermark, the log start offset and the records; None if the response holds something else."""
-        if len(frame) <= _ANSWER.size + len(_END):
+        if len(frame) <= _RESPONSE.size + len(_END):
             return None
-        names, high_watermark, _, log_start, rest = _ANSWER.unpack_from(frame)
+        names, high_watermark, _, log_start, rest = _RESPONSE.unpack_from(frame)
         if names != self._names or rest not in _NO_MORE:
             return None
-        size, at = read_uvarint(frame, _ANSWER.size)
+        size, at = read_uvarint(frame, _RESPONSE.size)
         stop = at + max(size - 1, 0)
         return (high_watermark, log_start, frame[at:stop]) if frame[stop:] == _END else None
 

@@ -1,14 +1,14 @@
-"""Answers a follower that keeps up, while one partition of its session is written to.
+"""The Fetch fast path for a follower that keeps up, while one partition of its session is written to.
 
-Under load each of its fetches only names its new offset. This skips decoding the request, planning what to read, the
+Under load each of its fetches changes only the offset. This skips decoding the request, planning what to read, the
 handler, a waiting task, and encoding the response. Conditions: all other partitions of the session are idle, the
 follower is in sync, fetches the next records in the leader's epoch, and uses a version since Kafka 3.5.
 
-Otherwise `serve` returns None without any effect, and the normal way answers: `handlers/fetch`.
+Otherwise `serve` returns None without any effect, and the normal path (`handlers/fetch`) responds.
 
-A follower that has all records waits without a task. When a batch is appended, the response is sent at once, before the
-producer's response is made, because all of them wait for the followers. Batches appended meanwhile wait for the next
-fetch.
+A follower that has all records waits without a task. When a batch is appended, the fetch response is sent at once,
+before the producer's response is built, because producers wait for the followers. Batches appended meanwhile wait for
+the next fetch.
 """
 
 import asyncio
@@ -29,11 +29,14 @@ from kcli_server.net.service import AfterWrite, Bytes, Settled
 from kcli_server.replication.fetch_sessions import FetchSession, SessionPartition
 from kcli_server.replication.partition_leader import PartitionLeader
 
-TIMER_TOLERANCE_S = 0.0005  # a timer may fire so much too early
+TIMER_TOLERANCE_S = 0.0005  # a timer may fire this much too early
 
 
 class FollowerFetch:
-    """Also the `FetchWaiter` of the waiting response, of which there is one at a time."""
+    """Serves a follower's repeated fetches of one partition.
+
+    It is also the `FetchWaiter` of its one pending response.
+    """
 
     follows = True
 
@@ -67,34 +70,34 @@ class FollowerFetch:
 
     @staticmethod
     def of(broker: Broker, version: int, request: FetchRequest) -> "FollowerFetch | None":
-        """The object that answers repetitions of this request for one partition; None if only the normal way can."""
+        """Create the fast path for repetitions of this single-partition Fetch, or return None if it is not eligible."""
         session = broker.fetch_sessions.find(request.session_id)
         follows = request.replica_state.replica_id >= 0 and session is not None and session.is_follower
         if session is None or not follows or request.min_bytes > 1:
             return None
         topic = request.topics[0]
-        want = topic.partitions[0]
-        tracked = session.partitions.get((topic.topic_id, want.partition))
+        requested = topic.partitions[0]
+        tracked = session.partitions.get((topic.topic_id, requested.partition))
         try:
-            partition = broker.partition(topic.topic_id, want.partition)
+            partition = broker.partition(topic.topic_id, requested.partition)
         except Rejected:
             return None
         leader = partition.leader
         if (
             tracked is None
             or leader is None
-            or not leader.epoch == want.current_leader_epoch == want.last_fetched_epoch
+            or not leader.epoch == requested.current_leader_epoch == requested.last_fetched_epoch
         ):
             return None
         return FollowerFetch(broker, version, request, partition, leader, session, tracked)
 
     @property
     def closed(self) -> bool:
-        """Whether this object cannot answer any more."""
+        """Whether this fast path is no longer usable, because the partition's leadership has changed."""
         return self._partition.leader is not self._leader
 
     def serve(self, correlation_id: int, epoch: int, offset: int) -> "Bytes | WaitingResponse | None":
-        """Answer a fetch from `offset`, which tells that the follower has all records before it."""
+        """Serve a follower's fetch from `offset`, which confirms all earlier records. None selects the normal path."""
         partition = self._partition
         leader = self._leader
         session = self._session
@@ -116,20 +119,20 @@ class FollowerFetch:
             )
         ):
             return None
-        want = tracked.want
-        want.fetch_offset = offset
+        requested = tracked.want
+        requested.fetch_offset = offset
         tracked.is_client_current = False
-        partition.follower_fetched(replica, offset, want.log_start_offset, broker_epoch)
+        partition.follower_fetched(replica, offset, requested.log_start_offset, broker_epoch)
         if offset < leader.leo:
             began_ms = self._clock.now_ms()
-            answer = self.deliver(correlation_id)
+            response = self.deliver(correlation_id)
             self._served.count_requests(1, self._clock.now_ms() - began_ms, 0)
-            return answer
+            return response
         lags = tracked.needs_update(leader.hw, log.log_start_offset)
         return self._wait(correlation_id, min(self._wait_ms, WATERMARK_DELAY_MS) if lags else self._wait_ms)
 
     def deliver(self, correlation_id: int) -> Bytes:
-        """The response with what can be read now."""
+        """Build the Fetch response with the records that can be read now."""
         partition = self._partition
         tracked = self._tracked
         if self.closed:
@@ -138,7 +141,7 @@ class FollowerFetch:
             offset = tracked.want.fetch_offset
             end = partition.leo
             records = partition.find(offset, self._limit, end, at_once=FOLLOWER_AT_ONCE_BYTES).data
-        except Rejected:  # the next request takes the normal way, and gets the error
+        except Rejected:  # the next request takes the normal path, and gets the error
             return self._answer.nothing(correlation_id)
         hw = partition.hw
         log_start = partition.log_start_offset
@@ -203,21 +206,21 @@ class WaitingResponse(asyncio.Future[Bytes], AfterWrite[Settled]):
 
     correlation_id: int
     began_ms: int
-    _tell: Callable[["WaitingResponse"], object] | None = None
+    _callback: Callable[["WaitingResponse"], object] | None = None
 
     def add_done_callback(self, fn: Callable[[Any], object], /, *, context: Context | None = None) -> None:
-        if context is not None or self._tell is not None or self.done():
+        if context is not None or self._callback is not None or self.done():
             super().add_done_callback(fn, context=context)
         else:
-            self._tell = fn
+            self._callback = fn
 
     def set_result(self, result: Bytes, /) -> None:
         super().set_result(result)
-        tell = self._tell
-        self._tell = None
-        if tell is not None:
+        callback = self._callback
+        self._callback = None
+        if callback is not None:
             try:
-                tell(self)
+                callback(self)
             except Exception as e:  # not an error of the caller that set the result
                 self.get_loop().call_exception_handler({"message": "a response could not be sent", "exception": e})
 

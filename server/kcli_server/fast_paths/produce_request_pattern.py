@@ -32,16 +32,16 @@ Run = list[tuple[int, int, int]]  # of requests: (correlation id, where the reco
 
 @dataclass(slots=True)
 class KnownRequest(Generic[T]):
-    """Requests that differ only in their records, and the object that `answers` them, if any."""
+    """A family of Produce requests that differ only in their records. `answers` is their handler, if any."""
 
     api: bytes  # key and version, as they are sent
     tail: int  # bytes after the records
     answers: T | None = None
-    begins: tuple[int, bytes, int] = (-1, b"", 0)  # a frame's size, the length in it, where the data begins then
+    begins: tuple[int, bytes, int] = (-1, b"", 0)  # cached: frame size, records length, start of the records
 
 
 class ProduceRequestPatterns(Generic[T]):
-    """The requests that one connection has sent."""
+    """The Produce request patterns that one connection has sent."""
 
     __slots__ = ("_head", "_known")
 
@@ -50,10 +50,9 @@ class ProduceRequestPatterns(Generic[T]):
         self._head = _head_up_to(BEGIN)
 
     def run(self, received: memoryview, start: int, end: int, longest: int) -> tuple[KnownRequest[T], T, Run] | None:
-        """The complete frames at received[start:end] that repeat one known request, at most `longest`.
+        """Match up to `longest` complete frames in received[start:end] that repeat one known Produce request.
 
-        Returns that request, the object that answers it, and the frames. None may only mean that the normal way has to
-        examine the first frame.
+        Returns the known request, its handler, and the frames; or None if the normal path must examine the first frame.
         """
         unpack = self._head.unpack_from
         head_size = self._head.size
@@ -123,7 +122,7 @@ def _head_up_to(end: int) -> Struct:
 
 
 def _data_begins(length: bytes, position: int, end: int, flexible: bool) -> int:
-    """Where in a frame the records begin whose length is at `position`, if they end at `end`; otherwise 0."""
+    """Return where a frame's records begin, given their length field at `position`; 0 unless they end at `end`."""
     if not flexible:
         position += _int32.size
         return position if _int32.unpack_from(length)[0] == end - position else 0

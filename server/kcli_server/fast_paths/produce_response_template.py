@@ -1,6 +1,6 @@
-"""The response for a batch that is in the log: always the same bytes, except for three numbers.
+"""The Produce response for an appended batch: always the same bytes, except for three numbers.
 
-It is encoded once, with marks in their places; after that one `pack` writes the whole frame.
+It is encoded once, with placeholders for those numbers; after that one `pack` writes the whole frame.
 """
 
 from struct import Struct
@@ -15,12 +15,12 @@ from kcli_server.fast_paths.produce_request_pattern import Run
 from kcli_server.log.appendable_log import Appended
 
 _IDS = 8  # size and correlation id
-_MARK = -0x1234567890ABCDEF  # three in a row are in no topic's name or id
+_MARK = -0x1234567890ABCDEF  # a placeholder; no topic name or id can contain three in a row
 _MARKS = Struct(">qqq").pack(_MARK, _MARK, _MARK)
 
 
 class ProduceResponseTemplate:
-    """For one partition and one version of Produce, at least 5, which has the log start offset."""
+    """A pre-encoded Produce response for one partition and one version (5 or later, with the log start offset)."""
 
     __slots__ = ("_head", "_index", "_pack", "_size", "_tail", "_topic", "_version")
 
@@ -37,7 +37,7 @@ class ProduceResponseTemplate:
         self._pack = Struct(f">4si{len(self._head)}sqqq{len(self._tail)}s").pack
 
     def done(self, run: Run, batches: list[Appended]) -> bytes:
-        """The frames for the first requests of a run, whose batches are in the log."""
+        """Return the response frames for the first requests of `run`, whose `batches` were appended to the log."""
         pack = self._pack
         size = self._size
         head = self._head
@@ -51,8 +51,8 @@ class ProduceResponseTemplate:
     def failed(self, correlation_id: int, code: ErrorCode) -> bytes:
         return self._frame(correlation_id, PartitionProduceResponse(self._index, int(code), -1, -1, -1))
 
-    def _frame(self, correlation_id: int, row: PartitionProduceResponse) -> bytes:
+    def _frame(self, correlation_id: int, partition: PartitionProduceResponse) -> bytes:
         body = api.encode_response(
-            ApiKey.PRODUCE, self._version, ProduceResponse([TopicProduceResponse(*self._topic, [row])])
+            ApiKey.PRODUCE, self._version, ProduceResponse([TopicProduceResponse(*self._topic, [partition])])
         )
         return response_frame(correlation_id, api.header_versions(ApiKey.PRODUCE, self._version)[1], body)

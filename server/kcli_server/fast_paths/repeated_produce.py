@@ -1,11 +1,11 @@
-"""Answers Produce requests that differ from an earlier one of their connection only in their records.
+"""A fast path for Produce requests that differ from an earlier request on their connection only in their records.
 
-It keeps what the earlier request said besides its batch: the partition, the acks, and the bytes of the response.
-Requests received together are staged and answered together. This skips decoding the request, the handler, and encoding
-the response; `Partition.stage` checks and stages each batch, as it does for the handler. Conditions: one partition,
-acks 1 or all, no transaction, a version since Kafka 2.1, and a topic that keeps the producer's compression.
+It caches everything about the earlier request except its batch: the partition, the acks, and the bytes of the response.
+Requests received together are staged and responded to together. This skips decoding the request, the handler, and
+encoding the response; `Partition.stage` checks and stages each batch, as it does for the handler. Conditions: one
+partition, acks 1 or all, no transaction, a version since Kafka 2.1, and a topic that keeps the producer's compression.
 
-A batch that is rejected or has to wait is left to the normal way, `handlers/produce`, with those that follow it.
+A batch that is rejected or has to wait is left to the normal path, `handlers/produce`, as are all later batches.
 
 Requests that wait for replicas time out in the order in which they arrived, so one timer is enough for all of them.
 """
@@ -28,7 +28,7 @@ from kcli_server.log.appendable_log import Appended
 from kcli_server.log.producer_state_manager import CLIENT
 from kcli_server.net.service import AfterWrite, Bytes, Settled
 
-FIRST_VERSION = 7  # earlier versions refuse zstd, and may lack the log start offset in the response
+FIRST_VERSION = 7  # earlier versions reject zstd, and may lack the log start offset in the response
 FIRST_ID_VERSION = 13
 
 
@@ -40,7 +40,7 @@ class RepeatedProduce:
         requested = request.topic_data[0]
         self._topic = topic
         self._partition = partition
-        self._answer = ProduceResponseTemplate(version, requested.name, requested.topic_id, partition.index)
+        self._response_template = ProduceResponseTemplate(version, requested.name, requested.topic_id, partition.index)
         self._all = request.acks == ALL
         self._clock = broker.clock
         self._rejected_batches = broker.rejected_batches
@@ -52,7 +52,7 @@ class RepeatedProduce:
 
     @staticmethod
     def of(broker: Broker, version: int, request: ProduceRequest) -> "RepeatedProduce | None":
-        """The object that answers repetitions of this request for one partition; None if only the normal way can."""
+        """Return a handler for repetitions of this single-partition request, or None if they need the normal path."""
         if version < FIRST_VERSION or request.acks not in (ALL, 1) or request.transactional_id is not None:
             return None
         requested = request.topic_data[0]
@@ -67,13 +67,13 @@ class RepeatedProduce:
 
     @property
     def closed(self) -> bool:
-        """Whether this object cannot answer any more: this node does not lead the partition."""
+        """Whether this handler is unusable, because this node no longer leads the partition."""
         return self._partition.leader is None
 
     def stage(self, received: memoryview, run: Run) -> "ProducedRun | None":
-        """Stage the batches of a run, up to the first one that needs the normal way.
+        """Stage the batches of a run of requests, stopping at the first batch that needs the normal path.
 
-        Returns None if that is the very first.
+        Return None if no batch was staged.
         """
         partition = self._partition
         log = self._partition.log
@@ -120,7 +120,7 @@ class RepeatedProduce:
         return produced.answer
 
     def replicated(self, produced: "ProducedRun") -> Bytes:
-        """The responses to requests that waited, once their batches are committed, or cannot be any more."""
+        """Return the responses to waiting requests, once their batches are committed or can no longer be committed."""
         waiting = self._waiting
         partition = self._partition
         while waiting and (waiting[0] is produced or waiting[0].answered):
@@ -134,21 +134,21 @@ class RepeatedProduce:
         return self._done(produced, committed) + self._failed(produced, code, committed)
 
     def _done(self, produced: "ProducedRun", count: int | None = None) -> Bytes:
-        """The responses to the first `count` requests, or else to all."""
+        """Encode the success responses to the first `count` requests, or to all requests if `count` is None."""
         batches = produced.batches[:count]
-        self._took(produced, len(batches))
-        return [self._answer.done(produced.run, batches)]
+        self._record_request_times(produced, len(batches))
+        return [self._response_template.done(produced.run, batches)]
 
     def _failed(self, produced: "ProducedRun", code: ErrorCode, since: int = 0) -> Bytes:
-        """The error responses to the requests from number `since` on."""
+        """Encode the error responses to the requests from index `since` on."""
         failed = produced.run[since : len(produced.batches)]
         served = self._served
-        self._took(produced, len(failed))
+        self._record_request_times(produced, len(failed))
         served.failed += len(failed)
         served.errors[code] += len(failed)
-        return [self._answer.failed(each, code) for each, _, _ in failed]
+        return [self._response_template.failed(correlation_id, code) for correlation_id, _, _ in failed]
 
-    def _took(self, produced: "ProducedRun", requests: int) -> None:
+    def _record_request_times(self, produced: "ProducedRun", requests: int) -> None:
         written_ms = produced.written_ms
         waited_ms = self._clock.now_ms() - written_ms if self._all else 0
         self._served.count_requests(requests, written_ms - produced.began_ms, waited_ms)
@@ -188,7 +188,7 @@ class ProducedRun(AfterWrite[Settled]):
         leader_epoch: LeaderEpoch,
         began_ms: int,
     ) -> None:
-        """Of the requests in `run`, only the first ones, for which there are `batches`, were staged."""
+        """Only the first `len(batches)` requests in `run` were staged."""
         self.handler = handler
         self.run = run
         self.leader_epoch = leader_epoch

@@ -3,14 +3,14 @@
 from collections.abc import Hashable
 from typing import Any, TypeVar
 
-from kcli_server.model.coordination import Answer, Cancel, Decision, Entry, Now, Timer
+from kcli_server.model.coordination import Cancel, Decision, Entry, Now, Respond, Timer
 
 R = TypeVar("R")
 NO_TOKEN = 0
 
 
 class DecisionBuilder:
-    """Collects the records and effects of a decision. `token` identifies its request, if that may be answered later."""
+    """Collects the records and effects of a decision. `token` identifies its request, for a deferred response."""
 
     def __init__(self, now: Now, token: int = NO_TOKEN) -> None:
         self.now = now
@@ -19,7 +19,7 @@ class DecisionBuilder:
         self.effects: list[Any] = []
 
     def set_timer(self, key: Hashable, delay_ms: int, *, keep_existing: bool = False) -> None:
-        """Start a timer, in place of an earlier one of this key unless `keep_existing`."""
+        """Start a timer. It replaces an existing timer with the same key, unless `keep_existing` is set."""
         self.effects.append(Timer(key, self.now.ms + delay_ms, keep_existing))
 
     def cancel_timer(self, key: Hashable, *, if_recorded: bool = False) -> None:
@@ -27,8 +27,8 @@ class DecisionBuilder:
         self.effects.append(Cancel(key, if_recorded))
 
     def respond(self, token: int, response: Any) -> None:
-        """Answer a request that waits."""
-        self.effects.append(Answer(token, response))
+        """Send the response to the parked request that `token` identifies."""
+        self.effects.append(Respond(token, response))
 
     def build(self, response: R) -> Decision[R]:
         return Decision(tuple(self.records), response, tuple(self.effects))

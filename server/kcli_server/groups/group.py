@@ -12,7 +12,7 @@ from kcli_server.model.coordination import Entry
 
 
 class Group(Protocol):
-    """The `check_` methods raise Rejected."""
+    """The interface common to all group types. The `check_` methods raise Rejected."""
 
     group_id: str
     # The type as ListGroups shows it: classic, consumer, share or streams.
@@ -29,12 +29,12 @@ class Group(Protocol):
 
     @property
     def is_empty(self) -> bool:
-        """Whether it has no members."""
+        """Whether the group has no members."""
         ...
 
     @property
     def is_replaceable(self) -> bool:
-        """Whether it is only kept for its offsets: it goes with the last of them, or for a group of another type."""
+        """Whether the group exists only for its offsets, so it may expire with them or yield its id to another type."""
         ...
 
     def check_commit(
@@ -62,13 +62,13 @@ class Group(Protocol):
         ...
 
     def on_offset_commit(self, decision: DecisionBuilder, member_id: str) -> None:
-        """A member has committed offsets, which shows that it is alive."""
+        """Handle a member's offset commit, which shows that the member is alive."""
         ...
 
     def on_topics_changed(self, names: AbstractSet[str]) -> None:
-        """Topics of these names were created or deleted, or got more partitions."""
+        """Handle the creation, deletion or expansion of the topics `names`."""
         ...
 
     def tombstones(self) -> list[Entry]:
-        """The tombstones of all its records except offsets."""
+        """Return tombstones for all of the group's records except its committed offsets."""
         ...

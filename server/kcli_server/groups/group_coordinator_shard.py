@@ -105,7 +105,7 @@ class GroupCoordinatorShard:
         """Make a shard without groups.
 
         topics                the topics that exist, at any time
-        ..._settings_of       the settings of one group of that type; by default those of the broker
+        ..._settings_of       the configs of one group of that type; by default those of the broker
         counts                counts rebalances by group type, and the uses of topology descriptions by their kind
         """
         self.settings = settings
@@ -179,7 +179,7 @@ class GroupCoordinatorShard:
         self.offsets.on_transaction_end(producer_id, committed)
 
     def on_loaded(self, now: Now) -> Decision[None]:
-        """All sessions start anew: members could not reach a coordinator before."""
+        """Start all members' sessions afresh after loading, as they could not reach a coordinator in the meantime."""
         self.is_live = True
         decision = DecisionBuilder(now)
         for group in self.groups.values():
@@ -187,7 +187,7 @@ class GroupCoordinatorShard:
         decision.set_timer(EXPIRE_OFFSETS, self.settings.retention_check_interval_ms)
         return decision.build(None)
 
-    # settings and groups
+    # configs and groups
 
     def _settings_of(self, group: Group) -> Any:
         return self.settings_by_type[group.group_type](group.group_id)
@@ -198,11 +198,11 @@ class GroupCoordinatorShard:
         return group if isinstance(group, group_class) else None
 
     def _require(self, group_class: type[G], group_id: str) -> G:
-        """The group of this id. Raises Rejected(GROUP_ID_NOT_FOUND), also if it is of another type."""
+        """Return the group with this id. Raises Rejected(GROUP_ID_NOT_FOUND) if it is missing or of another type."""
         return _check_type(group_class, group_id, self.groups.get(group_id))
 
     def _group_to_join(self, group_class: type[G], group_id: str, decision: DecisionBuilder) -> Group:
-        """The group of this id; a new one if there is none, or a classic group that is only kept for its offsets."""
+        """Return the group to join: the existing group, or a new one if it is missing or an empty classic group."""
         group = self.groups.get(group_id)
         if isinstance(group, ClassicGroup) and group.is_replaceable:
             decision.records += group.tombstones()
@@ -248,7 +248,9 @@ class GroupCoordinatorShard:
         return decision.build(None)
 
     def _delete_topic_offsets(self, decision: DecisionBuilder) -> None:
-        """Sweep until a whole sweep finds nothing: a transaction may have committed pending offsets in the meantime."""
+        """Delete offsets of deleted topics, until a full sweep finds none, as a transaction may commit some
+        meanwhile.
+        """
         for group_id in self._deletion_sweep.next_groups(self.offsets.group_ids()):
             for topic, partition in self.offsets.partitions_of_topics(group_id, self._deleted_topics):
                 decision.records.append(offset_tombstone(group_id, topic, partition))
@@ -261,7 +263,7 @@ class GroupCoordinatorShard:
             self._deleted_in_sweep = False
 
     def on_topics_changed(self, names: AbstractSet[str], now: Now) -> Decision[None]:
-        """Topics were created or deleted, or got more partitions: their groups check this at the next heartbeat."""
+        """Notify groups that topics were created, deleted or expanded. They recheck at their next heartbeat."""
         for group in self.groups.values():
             group.on_topics_changed(names)
         return DecisionBuilder(now).build(None)
@@ -278,7 +280,7 @@ class GroupCoordinatorShard:
         return self.on_timer((timer, group_id, member_id), now)
 
     def begin_rebalance(self, group_id: str, now: Now) -> Decision[None]:
-        """Let the members of a classic group join again, unless they are doing that."""
+        """Make the members of a classic group rejoin, unless the group is empty or already preparing a rebalance."""
         decision = DecisionBuilder(now)
         group = self.groups.get(group_id)
         if isinstance(group, ClassicGroup) and group.state in (ClassicGroupState.STABLE, ClassicGroupState.COMPLETING):
@@ -334,12 +336,12 @@ class GroupCoordinatorShard:
         return decision.build(HeartbeatResponse(error_code=code))
 
     def leave_group(self, request: LeaveGroupRequest, now: Now) -> Decision[LeaveGroupResponse]:
-        """A group that does not exist has no members: each gets the error UNKNOWN_MEMBER_ID."""
+        """Handle LeaveGroup. If the group does not exist, each member gets UNKNOWN_MEMBER_ID."""
         decision = DecisionBuilder(now)
         try:
             group, module = self._classic_protocol_group(request.group_id)
         except Rejected as e:
-            members = [MemberResponse(row.member_id, row.group_instance_id, e.code) for row in request.members]
+            members = [MemberResponse(member.member_id, member.group_instance_id, e.code) for member in request.members]
             return decision.build(LeaveGroupResponse(members=members))
         return decision.build(module.leave_group(group, decision, self._settings_of(group), request))
 
@@ -348,8 +350,10 @@ class GroupCoordinatorShard:
     def consumer_group_heartbeat(
         self, request: ConsumerGroupHeartbeatRequest, caller: HeartbeatCaller, now: Now
     ) -> Decision[ConsumerGroupHeartbeatResponse]:
-        """A classic group becomes a consumer group when the first member of the new protocol joins, if migration.py
-        allows that.
+        """Handle ConsumerGroupHeartbeat.
+
+        A classic group becomes a consumer group when the first member of the new protocol joins, if migration.py allows
+        that.
 
         Raises Rejected: GROUP_ID_NOT_FOUND, and what `consumer_group_heartbeat.heartbeat` raises.
         """
@@ -380,7 +384,7 @@ class GroupCoordinatorShard:
     def on_regexes_resolved(
         self, group_id: str, matches: Mapping[str, frozenset[str]], topic_changes: int, now: Now
     ) -> Decision[None]:
-        """The topics that regular expressions match: the answer to a ResolveRegexes."""
+        """Record the topics that a group's regular expressions match, as the result of a `ResolveRegexes` effect."""
         decision = DecisionBuilder(now)
         group = self._find(ConsumerGroup, group_id)
         if group is not None:
@@ -393,7 +397,7 @@ class GroupCoordinatorShard:
     def share_group_heartbeat(
         self, request: ShareGroupHeartbeatRequest, caller: HeartbeatCaller, now: Now, *, full: bool = False
     ) -> Decision[ShareHeartbeatResult]:
-        """The first member creates the group, unless there is a group of another type with this id.
+        """Handle ShareGroupHeartbeat. The first member creates the group, unless another group type has its id.
 
         Raises Rejected: GROUP_ID_NOT_FOUND, and what `share_group_heartbeat.heartbeat` raises.
         """
@@ -410,7 +414,7 @@ class GroupCoordinatorShard:
     def on_share_states_initialized(
         self, group_id: str, partitions: PartitionsByTopic, now: Now, *, failed: bool = False
     ) -> Decision[None]:
-        """The share coordinator has answered a request to initialize the states of these partitions."""
+        """Record the share coordinator's response to a request to initialize the state of these partitions."""
         decision = DecisionBuilder(now)
         group = self._find(ShareGroup, group_id)
         if group is not None:
@@ -418,7 +422,7 @@ class GroupCoordinatorShard:
         return decision.build(None)
 
     def begin_altering_share_offsets(self, group_id: str, partitions: PartitionsByTopic, now: Now) -> Decision[int]:
-        """Prepare setting the offsets of partitions; returns the state epoch for that.
+        """Prepare to alter a share group's offsets for these partitions, and return the state epoch to use.
 
         Raises Rejected: GROUP_ID_NOT_FOUND (it is not a share group), NON_EMPTY_GROUP.
         """
@@ -432,7 +436,8 @@ class GroupCoordinatorShard:
     def begin_deleting_share_offsets(
         self, group_id: str, topic_ids: Collection[UUID] | None, now: Now
     ) -> Decision[dict[UUID, frozenset[int]]]:
-        """Prepare deleting the states of these topics, or of all; returns the partitions that may have one.
+        """Prepare to delete a share group's state for `topic_ids` (None: all). Returns the partitions that may have
+        state.
 
         Raises Rejected: GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP.
         """
@@ -444,7 +449,7 @@ class GroupCoordinatorShard:
         return decision.build(share_partition_states.begin_deletion(group, decision, topic_ids))
 
     def on_share_offsets_deleted(self, group_id: str, topic_ids: Collection[UUID], now: Now) -> Decision[None]:
-        """The share coordinator has deleted the states of these topics."""
+        """Record that the share coordinator has deleted a share group's state for these topics."""
         decision = DecisionBuilder(now)
         group = self._find(ShareGroup, group_id)
         if group is not None:
@@ -461,7 +466,7 @@ class GroupCoordinatorShard:
     def streams_group_heartbeat(
         self, request: StreamsGroupHeartbeatRequest, caller: HeartbeatCaller, now: Now, *, api_version: int = 1
     ) -> Decision[StreamsHeartbeatResult]:
-        """A classic group without members becomes a streams group.
+        """Handle StreamsGroupHeartbeat. An empty classic group with the same id becomes a streams group.
 
         Raises Rejected: GROUP_ID_NOT_FOUND, and what `streams_group_heartbeat.heartbeat` raises.
         """
@@ -480,7 +485,7 @@ class GroupCoordinatorShard:
     def update_topology_description(
         self, request: StreamsGroupTopologyDescriptionUpdateRequest, now: Now
     ) -> Decision[None]:
-        """A member sends the description of its topology.
+        """Store the topology description that a member of a streams group has sent.
 
         Raises Rejected: GROUP_ID_NOT_FOUND, and what `StreamsGroupUpdate.set_description` raises.
         """
@@ -504,7 +509,7 @@ class GroupCoordinatorShard:
     def commit_offsets_in_transaction(
         self, request: TxnOffsetCommitRequest, api_version: int, now: Now
     ) -> Decision[TxnOffsetCommitResponse]:
-        """The records belong to the transaction of the request's producer."""
+        """Handle TxnOffsetCommit. The offset records are written in the transaction of the request's producer."""
         decision = DecisionBuilder(now)
         group = self.groups.get(request.group_id)
         response = offset_requests.commit_offsets_in_transaction(group, decision, self.settings, request, api_version)
@@ -522,7 +527,7 @@ class GroupCoordinatorShard:
     # list, describe, delete
 
     def list_groups(self, states: Collection[str], types: Collection[str]) -> list[ListedGroup]:
-        """The groups in these states and of these types, in any case of letters. An empty filter matches all."""
+        """List the groups with these states and types, compared case-insensitively. An empty filter matches all."""
         lower_states = {state.strip().lower() for state in states}
         lower_types = {group_type.strip().lower() for group_type in types}
         return [
@@ -533,7 +538,7 @@ class GroupCoordinatorShard:
         ]
 
     def describe_classic_group(self, group_id: str, api_version: int) -> DescribedGroup:
-        """A group that does not exist, or is of another type, is described as dead."""
+        """Describe a group for DescribeGroups. A group that is missing, or of another type, is described as Dead."""
         group = self.groups.get(group_id)
         if isinstance(group, ClassicGroup):
             return group.describe()
@@ -568,7 +573,7 @@ class GroupCoordinatorShard:
         return described
 
     def delete_groups(self, group_ids: Iterable[str], now: Now) -> Decision[list[DeletableGroupResult]]:
-        """Delete groups with their offsets. Row errors: GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP."""
+        """Delete groups with their offsets. Per-group errors: GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP."""
         decision = DecisionBuilder(now)
         results = []
         for group_id in group_ids:
@@ -590,7 +595,7 @@ class GroupCoordinatorShard:
 def _with_consumer_settings(
     settings: GroupSettings, consumer_settings_of: Callable[[str], ConsumerSettings], group_id: str
 ) -> GroupSettings:
-    """The broker's settings, with those of a consumer group in them."""
+    """Return the broker's group configs with one consumer group's overrides applied."""
     own = consumer_settings_of(group_id)
     return settings if own is settings.consumer else replace(settings, consumer=own)
 

@@ -22,17 +22,20 @@ from kcli_server.groups.streams.streams_group import StreamsGroup
 
 
 class GroupModule(Protocol):
-    """What the module of each group type offers, with the group and the settings of its type."""
+    """The interface of each group type's module. Its functions take a group and the configs of that type."""
 
     def on_loaded(self, group: Any, decision: DecisionBuilder, settings: Any) -> None:
-        """This broker has become the group's coordinator: start the sessions of its members."""
+        """Start the sessions of a group's members after this broker has become its coordinator."""
 
     def on_timer(self, group: Any, decision: DecisionBuilder, settings: Any, kind: str, member_id: str) -> None:
-        """Handle a timer, which may be that of an earlier group of this id. A group's own timer has no member id."""
+        """Handle a timer, possibly left by an earlier group with this id.
+
+        `member_id` is empty for a group-level timer.
+        """
 
 
 class ClassicProtocolModule(Protocol):
-    """The requests of the classic protocol, with the group and the settings of its type."""
+    """The handlers for the classic protocol's requests. They take a group and the configs of its type."""
 
     def join_group(
         self,

@@ -1,4 +1,4 @@
-"""The settings of the group coordinator: those of the broker, and those that a group can override."""
+"""The configs of the group coordinator: those of the broker, and those that a group can override."""
 
 from collections.abc import Sequence
 from dataclasses import field
@@ -8,10 +8,10 @@ from kcli_protocol.values import value_class
 
 @value_class
 class ConsumerSettings:
-    """The settings group.consumer.*, with times in ms.
+    """The configs group.consumer.*, with times in ms.
 
     assignors      the names of the assignors; the first is the default
-    assignment_ms  the least time between two target assignments
+    assignment_ms  the minimum time between two target assignments
     upgrades       whether a classic group with members may become a consumer group
     downgrades     whether a consumer group may become a classic group
     """
@@ -27,9 +27,9 @@ class ConsumerSettings:
 
 @value_class
 class ShareSettings:
-    """The settings group.share.* that concern members, with times in ms.
+    """The configs group.share.* that concern members, with times in ms.
 
-    assignment_ms  the least time between two target assignments
+    assignment_ms  the minimum time between two target assignments
     """
 
     max_size: int = 200
@@ -40,15 +40,15 @@ class ShareSettings:
 
 @value_class
 class StreamsSettings:
-    """The settings group.streams.*, with times in ms.
+    """The configs group.streams.*, with times in ms.
 
-    assignment_ms     the least time between two target assignments
+    assignment_ms     the minimum time between two target assignments
     initial_delay_ms  how long the first assignment waits for more members
     standbys          the standby copies of each stateful task
     rack_tags         the tags that members should have, so that standby copies can be spread over their values
     offset_ms         how often members report the offsets of their tasks
     acceptable_lag    the lag, in records, up to which the state of a task counts as restored
-    keeps_topologies  whether members are asked for the description of their topology
+    keeps_topologies  whether the coordinator requests and stores topology descriptions
     """
 
     max_size: int = (1 << 31) - 1
@@ -65,7 +65,7 @@ class StreamsSettings:
 
 @value_class
 class GroupSettings:
-    """The settings group.*, offset.* and offsets.*, with times in ms."""
+    """The configs group.*, offset.* and offsets.*, with times in ms."""
 
     initial_rebalance_delay_ms: int = 3000
     min_session_timeout_ms: int = 6000

@@ -27,14 +27,14 @@ GROUP_ID_START = 4
 
 @value_class
 class TakeoverKey:
-    """Names the partition whose misplaced groups were taken over."""
+    """The key of a takeover record: the __consumer_offsets partition whose misplaced groups were copied."""
 
     partition: int
 
 
 @value_class
 class TakeoverValue:
-    """Says at which offset the next scan of that partition starts."""
+    """The value of a takeover record: the offset at which the next scan of the source partition starts."""
 
     next_offset: int
 
@@ -65,15 +65,18 @@ class MisplacedGroupKeys:
         return is_misplaced
 
     def _is_misplaced(self, group_id: str) -> bool:
-        """A group that neither rule puts here is ignored: it dates from when the topic had other partitions."""
+        """Return whether only kcli 0.1's rule maps a group to this partition.
+
+        A group that neither rule maps here is ignored: it dates from when the topic had another partition count.
+        """
         former_partition = former_partition_for(group_id, self._partition_count)
         return former_partition == self.index != partition_for(group_id, self._partition_count)
 
 
 class MisplacedRecordScan:
-    """Reads what a log says about some keys.
+    """Scans a coordinator log for the latest records of the given keys.
 
-    latest_records  the last committed record of each key, also if it is a tombstone
+    latest_records  the last committed record of each key, even if it is a tombstone
     next_offset     where to continue reading
     """
 
@@ -118,11 +121,11 @@ class MisplacedRecordScan:
                 self.latest_records[record.key] = record
 
     def records_missing_in(self, target: "MisplacedRecordScan") -> list[Record]:
-        """The records to copy to the log where the keys belong, which `target` has read; in the order of offsets.
+        """Return the records to copy to the log where the keys belong, in offset order. `target` has scanned that log.
 
-        If both logs have a committed offset, the later commit is valid: version 0.1 may have run once more. Any other
+        If both logs have a committed offset, the later commit wins: version 0.1 may have run once more. Any other
         record of the target log is kept, and no tombstone is copied: Apache Kafka, which coordinates misplaced groups
-        where they are, ends their sessions and expires their offsets while the group goes on where it belongs.
+        where they are, ends their sessions and expires their offsets while the group continues where it belongs.
         """
 
         def is_missing(key: bytes, record: Record) -> bool:

@@ -1,8 +1,8 @@
 """ModernGroup: what consumer, share and streams groups have in common. The coordinator assigns their work (KIP-848).
 
 A group has three kinds of epochs. The group epoch rises with each change of the members, of their subscriptions, or of
-the topics. The target assignment is made for a group epoch, and follows it. Each member has an epoch of its own, and
-reaches that of the target assignment as soon as other members have given up what it is to get (reconciliation.py).
+the topics. The target assignment is computed for a group epoch, and follows it. Each member has a member epoch, which
+reaches the target assignment's epoch as soon as other members have revoked what it is to get (reconciliation.py).
 
 Source: KIP-848, KIP-932, KIP-1071.
 """
@@ -90,7 +90,7 @@ class ModernGroup(Generic[M]):
         """Apply a record of this group, other than the tombstone of its epoch."""
         match key:
             case EpochKey() if value is not None:
-                # A new epoch with the same hash does not tell whether the topics have changed since.
+                # A new epoch with the same hash does not show whether the topics have changed since.
                 if value.metadata_hash != self.metadata_hash:
                     self.topics_may_have_changed = False
                 self.epoch = value.epoch
@@ -103,11 +103,11 @@ class ModernGroup(Generic[M]):
         return commit_timestamp_ms
 
     def on_offset_commit(self, decision: DecisionBuilder, member_id: str) -> None:
-        """Only heartbeats show that a member is alive."""
+        """Do nothing: in these group types, only heartbeats keep a member alive."""
 
 
 class ReconcilingGroup(ModernGroup[R]):
-    """A group whose members share out their work: none gets anything before its former owner has given it up.
+    """A group with exclusive assignments: a member gets a partition or task only after its previous owner revokes it.
 
     static_members  member ids by instance id (KIP-345)
     """
@@ -119,7 +119,7 @@ class ReconcilingGroup(ModernGroup[R]):
         self.static_members: dict[str, str] = {}
 
     def require_sender(self, member_id: str, instance_id: str | None) -> R:
-        """The member that sends a request, and has joined before.
+        """Return the existing member that sent a request, looked up by instance id if it is static.
 
         Raises Rejected: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID.
         """
@@ -134,7 +134,7 @@ class ReconcilingGroup(ModernGroup[R]):
         return self.members[owner_id]
 
     def _set_instance_id(self, member_id: str, former_id: str | None, instance_id: str | None) -> None:
-        """A record has changed the instance id of a member from `former_id`, or removed the member."""
+        """Update `static_members` after a record has changed a member's instance id, or removed the member."""
         if former_id is not None and self.static_members.get(former_id) == member_id:
             del self.static_members[former_id]
         if instance_id is not None:
@@ -212,7 +212,7 @@ class ReconcilingGroup(ModernGroup[R]):
             raise self.stale_epoch_error(member_epoch, member)
 
     def check_offset_delete(self) -> None:
-        """Allowed at any time: `is_subscribed_to` protects the topics that members read."""
+        """Always allow OffsetDelete: `is_subscribed_to` protects the topics that members read."""
 
 
 def unreleased_instance_error(member_id: str, instance_id: str | None, owner_id: str) -> Rejected:

@@ -29,19 +29,19 @@ class GroupKey:
 
 @value_class
 class EpochKey(GroupKey):
-    """The group epoch. Its tombstone removes the group."""
+    """The key of the group epoch record. Its tombstone removes the group."""
 
 
 @value_class
 class MemberKey(GroupKey):
-    """A member as it described itself."""
+    """The key of the record with a member's metadata and subscription."""
 
     member_id: str
 
 
 @value_class
 class TargetEpochKey(GroupKey):
-    """The epoch of the target assignment."""
+    """The key of the record with the target assignment's epoch."""
 
 
 @value_class
@@ -54,14 +54,14 @@ class TargetEpochValue:
 
 @value_class
 class TargetKey(GroupKey):
-    """The target assignment of a member."""
+    """The key of the record with a member's target assignment."""
 
     member_id: str
 
 
 @value_class
 class CurrentKey(GroupKey):
-    """The current assignment of a member."""
+    """The key of the record with a member's current assignment."""
 
     member_id: str
 
@@ -105,8 +105,8 @@ class ClassicMember:
     supported_protocols: Sequence[Protocol] = ()
 
 
-# Apache Kafka takes a record without this field for that of a classic member whose session has ended. So null is
-# written.
+# Apache Kafka reads a record without this field as a classic member whose session has ended, so null is written
+# explicitly.
 MISSING = ClassicMember()
 
 
@@ -125,7 +125,7 @@ class ConsumerMemberValue:
 
 @value_class
 class CurrentPartitions:
-    """`assignment_epochs` has the epoch in which the member got each partition. It is empty in older logs."""
+    """A member's current partitions of a topic, with the epoch in which it got each (empty in older logs)."""
 
     topic_id: UUID
     partitions: Sequence[int]
@@ -143,7 +143,7 @@ class ConsumerCurrentValue:
 
 @value_class
 class RegexKey(GroupKey):
-    """The topics that a regular expression matches."""
+    """The key of the record with the topics that a regular expression matches."""
 
     regular_expression: str
 
@@ -170,7 +170,7 @@ class ShareMemberValue:
 
 @value_class
 class ShareCurrentValue:
-    """The state is always 0 (stable), because a member gets its target assignment at once."""
+    """A share group member's current assignment. `state` is always 0 (stable), as a member gets its target at once."""
 
     member_epoch: int
     previous_member_epoch: int
@@ -180,7 +180,7 @@ class ShareCurrentValue:
 
 @value_class
 class StatesKey(GroupKey):
-    """The partitions for which the share coordinator has a state."""
+    """The key of the record that lists a share group's partitions with state at the share coordinator."""
 
 
 @value_class
@@ -198,7 +198,9 @@ class DeletingTopic:
 
 @value_class
 class StatesValue:
-    """The partitions whose state the share coordinator was asked to initialize, has, and was asked to delete."""
+    """A share group's partitions whose state at the share coordinator is initializing, initialized, or being
+    deleted.
+    """
 
     initializing_topics: Sequence[StatesTopic]
     initialized_topics: Sequence[StatesTopic]
@@ -220,9 +222,9 @@ class StreamsEpochValue:
 
     metadata_hash                      the hash of the topology's topics at this epoch
     validated_topology_epoch           the epoch of the topology, if its topics existed and fitted it
-    last_assignment_configs            the settings that the assignor uses
+    last_assignment_configs            the configs that the assignor uses
     stored_description_topology_epoch  the topology epoch whose description the coordinator keeps; -2 if uncertain
-    failed_description_topology_epoch  the topology epoch whose description a plugin of Apache Kafka refused for good
+    failed_description_topology_epoch  the topology epoch whose description a Kafka plugin rejected permanently
     """
 
     epoch: int
@@ -235,7 +237,7 @@ class StreamsEpochValue:
 
 @value_class
 class TopologyKey(GroupKey):
-    """The topology of the group."""
+    """The key of the record with a streams group's topology."""
 
 
 @value_class
@@ -308,7 +310,7 @@ class StreamsTargetValue:
 
 @value_class
 class CurrentTasks:
-    """`assignment_epochs` has the epoch in which the member got each active task. It is empty for other tasks."""
+    """A member's current tasks of a subtopology. `assignment_epochs` is set only for active tasks: when it got each."""
 
     subtopology_id: str
     partitions: Sequence[int]
@@ -343,12 +345,12 @@ def _structs_in(struct: type) -> Iterator[tuple[str, type]]:
                 yield from _structs_in(inner)
 
 
-def _record_types(*rows: tuple[int, type[GroupKey], type]) -> RecordTypes:
+def _record_types(*definitions: tuple[int, type[GroupKey], type]) -> RecordTypes:
     schema_of = schemas("GROUPS")
     return RecordTypes(
         *(
             RecordType(number, key, value, schema_of[number], nested=dict(_structs_in(value)))
-            for number, key, value in rows
+            for number, key, value in definitions
         )
     )
 

@@ -10,8 +10,8 @@ from kcli_server.groups.modern_group_records import CurrentKey, GroupKey, Target
 from kcli_server.groups.reconciliation import STATIC_LEAVE_EPOCH, MemberState, ReconciliationStep
 from kcli_server.model.coordinator_records import RecordTypes
 
-# Timers of a member: it sends no heartbeats; it does not give up partitions. And one of the group: a new target
-# assignment may be made.
+# Member timers: the session timeout, and the rebalance timeout for revoking partitions. Group timer: the next target
+# assignment may be computed.
 SESSION, REBALANCE, ASSIGN = "member session", "member rebalance", "assign"
 M = TypeVar("M", bound=Any)
 
@@ -51,7 +51,10 @@ class ModernGroupUpdate(Generic[M]):
         self.add_record(TargetEpochKey(self.group_id), TargetEpochValue(self.epoch))
 
     def record_absence(self, member: M) -> None:
-        """A static member restarts: it keeps its assignment until it returns, or its session ends."""
+        """Record that a static member has left temporarily.
+
+        It keeps its assignment until it returns or its session ends.
+        """
         absent = replace(member, epoch=STATIC_LEAVE_EPOCH, state=MemberState.STABLE, revoking={})
         self.add_record(CurrentKey(self.group_id, member.member_id), absent.to_current_value())
         self.decision.cancel_timer((REBALANCE, self.group_id, member.member_id), if_recorded=True)

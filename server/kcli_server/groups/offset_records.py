@@ -11,7 +11,7 @@ from kcli_protocol.values import value_class
 from kcli_server.model.coordinator_records import RecordType, RecordTypes
 
 NO_TIMESTAMP = -1
-# This version of the value has an expiry time of its own, which old clients ask for.
+# This version of the value has an explicit expiry time, which old clients request.
 EXPIRE_TIMESTAMP_VERSION = 1
 
 

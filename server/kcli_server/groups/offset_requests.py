@@ -50,7 +50,7 @@ NO_OFFSET, NO_EPOCH = -1, -1
 DEFAULT_RETENTION = -1
 # Clients with older versions of OffsetCommit do not know GROUP_ID_NOT_FOUND.
 FIRST_GROUP_ERROR_VERSION = 9
-# Those with older versions of TxnOffsetCommit know neither that error nor STALE_MEMBER_EPOCH.
+# Clients with older versions of TxnOffsetCommit know neither GROUP_ID_NOT_FOUND nor STALE_MEMBER_EPOCH.
 FIRST_TXN_GROUP_ERROR_VERSION = 6
 PartitionToCommit = OffsetCommitRequestPartition | TxnOffsetCommitRequestPartition
 
@@ -62,10 +62,10 @@ def commit_offsets(
     request: OffsetCommitRequest,
     api_version: int,
 ) -> OffsetCommitResponse:
-    """Commit offsets. Error of single partitions: OFFSET_METADATA_TOO_LARGE.
+    """Handle an OffsetCommit request. Per-partition error: OFFSET_METADATA_TOO_LARGE.
 
-    Raises Rejected: what the group's `check_commit` raises. For the request of a member of a group that does not exist:
-    GROUP_ID_NOT_FOUND or ILLEGAL_GENERATION.
+    Raises Rejected with the errors of the group's `check_commit`, or with GROUP_ID_NOT_FOUND or ILLEGAL_GENERATION if a
+    member commits to a group that does not exist.
     """
     generation = request.generation_id_or_member_epoch
     if group is not None:
@@ -75,7 +75,9 @@ def commit_offsets(
             request.group_instance_id,
             generation,
             transactional=False,
-            partitions=((topic.name, row.partition_index) for topic in request.topics for row in topic.partitions),
+            partitions=(
+                (topic.name, partition.partition_index) for topic in request.topics for partition in topic.partitions
+            ),
         )
         group.on_offset_commit(decision, request.member_id)
     elif generation >= 0:
@@ -86,17 +88,23 @@ def commit_offsets(
     topics = []
     for topic in request.topics:
         partitions = []
-        for row in topic.partitions:
+        for partition in topic.partitions:
             code = _commit_partition(
-                request.group_id, topic.name, row, decision, settings, topic_id=topic.topic_id, expires_ms=expires_ms
+                request.group_id,
+                topic.name,
+                partition,
+                decision,
+                settings,
+                topic_id=topic.topic_id,
+                expires_ms=expires_ms,
             )
-            partitions.append(OffsetCommitResponsePartition(row.partition_index, code))
+            partitions.append(OffsetCommitResponsePartition(partition.partition_index, code))
         topics.append(OffsetCommitResponseTopic(topic.name, topic.topic_id, partitions))
     return OffsetCommitResponse(topics=topics)
 
 
 def _check_version(group: Group, member_id: str, api_version: int) -> None:
-    """Older clients do not know the errors about member epochs. Raises Rejected(UNSUPPORTED_VERSION)."""
+    """Raise Rejected(UNSUPPORTED_VERSION) if a member with a member epoch uses an OffsetCommit version below 9."""
     if api_version >= FIRST_GROUP_ERROR_VERSION or member_id not in group.members:
         return
     if isinstance(group, StreamsGroup):
@@ -119,14 +127,16 @@ def commit_offsets_in_transaction(
     request: TxnOffsetCommitRequest,
     api_version: int,
 ) -> TxnOffsetCommitResponse:
-    """Commit offsets as part of a transaction. The caller makes the records part of it.
+    """Handle a TxnOffsetCommit request. The caller appends the resulting records as part of the transaction.
 
     Raises Rejected: as `commit_offsets`. Older clients get ILLEGAL_GENERATION for GROUP_ID_NOT_FOUND and
     STALE_MEMBER_EPOCH.
     """
     knows_errors = api_version >= FIRST_TXN_GROUP_ERROR_VERSION
     if group is not None:
-        partitions = ((topic.name, row.partition_index) for topic in request.topics for row in topic.partitions)
+        partitions = (
+            (topic.name, partition.partition_index) for topic in request.topics for partition in topic.partitions
+        )
         try:
             group.check_commit(
                 request.member_id,
@@ -144,9 +154,11 @@ def commit_offsets_in_transaction(
     topics = []
     for topic in request.topics:
         results = []
-        for row in topic.partitions:
-            code = _commit_partition(request.group_id, topic.name, row, decision, settings, topic_id=topic.topic_id)
-            results.append(TxnOffsetCommitResponsePartition(row.partition_index, code))
+        for partition in topic.partitions:
+            code = _commit_partition(
+                request.group_id, topic.name, partition, decision, settings, topic_id=topic.topic_id
+            )
+            results.append(TxnOffsetCommitResponsePartition(partition.partition_index, code))
         topics.append(TxnOffsetCommitResponseTopic(topic.name, topic.topic_id, results))
     return TxnOffsetCommitResponse(topics=topics)
 
@@ -154,31 +166,33 @@ def commit_offsets_in_transaction(
 def _commit_partition(
     group_id: str,
     topic: str,
-    row: PartitionToCommit,
+    partition: PartitionToCommit,
     decision: DecisionBuilder,
     settings: GroupSettings,
     *,
     topic_id: UUID,
     expires_ms: int = NO_TIMESTAMP,
 ) -> ErrorCode:
-    metadata = row.committed_metadata or ""
+    metadata = partition.committed_metadata or ""
     if len(metadata) > settings.metadata_max_bytes:
         return ErrorCode.OFFSET_METADATA_TOO_LARGE
     now_ms = decision.now.timestamp_ms
-    committed = StoredOffset(row.committed_offset, row.committed_leader_epoch, metadata, now_ms, expires_ms, topic_id)
-    decision.records.append(offset_record(group_id, topic, row.partition_index, committed))
+    committed = StoredOffset(
+        partition.committed_offset, partition.committed_leader_epoch, metadata, now_ms, expires_ms, topic_id
+    )
+    decision.records.append(offset_record(group_id, topic, partition.partition_index, committed))
     return ErrorCode.NONE
 
 
 def fetch_offsets(
     group: Group | None, store: OffsetStore, request: OffsetFetchRequestGroup, *, require_stable: bool
 ) -> OffsetFetchResponseGroup:
-    """The offsets of a group for the requested partitions, or for all; -1 if none is committed.
+    """Return a group's committed offsets for the requested partitions, or for all; -1 where none is committed.
 
     The offset of a deleted topic is not returned for a new topic of the same name: a consumer would skip records.
 
-    require_stable: the client waits for open transactions that may change an offset (error UNSTABLE_OFFSET_COMMIT of
-    single partitions). Raises Rejected: what the group's `check_fetch` raises.
+    With `require_stable`, a partition with a pending transactional offset gets UNSTABLE_OFFSET_COMMIT. Raises Rejected
+    with the errors of the group's `check_fetch`.
     """
     group_id = request.group_id
     if group is not None:
@@ -213,7 +227,7 @@ def fetch_offsets(
 def delete_offsets(
     group: Group | None, store: OffsetStore, decision: DecisionBuilder, request: OffsetDeleteRequest
 ) -> OffsetDeleteResponse:
-    """Delete offsets. Error of single partitions: GROUP_SUBSCRIBED_TO_TOPIC.
+    """Handle an OffsetDelete request. Per-partition error: GROUP_SUBSCRIBED_TO_TOPIC.
 
     Raises Rejected: GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP.
     """
@@ -231,15 +245,15 @@ def _delete_topic_offsets(
     group: Group, store: OffsetStore, decision: DecisionBuilder, topic: OffsetDeleteRequestTopic
 ) -> Iterator[OffsetDeleteResponsePartition]:
     code = ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC if group.is_subscribed_to(topic.name) else ErrorCode.NONE
-    for row in topic.partitions:
-        partition = (group.group_id, topic.name, row.partition_index)
+    for requested in topic.partitions:
+        partition = (group.group_id, topic.name, requested.partition_index)
         if code is ErrorCode.NONE and (store.get_offset(*partition) is not None or store.is_pending(*partition)):
             decision.records.append(offset_tombstone(*partition))
-        yield OffsetDeleteResponsePartition(row.partition_index, code)
+        yield OffsetDeleteResponsePartition(requested.partition_index, code)
 
 
 def expire_offsets(group: Group, store: OffsetStore, decision: DecisionBuilder, retention_ms: int) -> bool:
-    """Remove the offsets whose retention is over; returns whether the group has none left."""
+    """Delete a group's expired offsets, and return whether the group has no offsets left."""
     group_id, now_ms, has_offsets = group.group_id, decision.now.timestamp_ms, False
     for topic, partitions in store.offsets_of(group_id).items():
         for index, committed in partitions.items():

@@ -80,14 +80,14 @@ class OffsetStore:
         return group_id in self._producers
 
     def all_partitions(self, group_id: str) -> Iterator[tuple[str, int]]:
-        """Each partition that has an offset, committed or pending; once, in order."""
+        """Iterate over the group's partitions with a committed or pending offset, sorted and without duplicates."""
         stores = (self.offsets_of(group_id), *self._pending_offsets_of(group_id))
         return iter(sorted({(topic, index) for offsets in stores for topic in offsets for index in offsets[topic]}))
 
     def partitions_of_topics(self, group_id: str, topic_ids: Mapping[str, AbstractSet[UUID]]) -> list[tuple[str, int]]:
-        """The partitions of these topics that have an offset, committed or pending; each once.
+        """Return the partitions of these topics for which the group has a committed or pending offset.
 
-        topic_ids: by name. An offset without a topic id may belong to any topic of that name.
+        `topic_ids` maps topic names to ids. An offset without a topic id matches any topic of that name.
         """
         partitions = {
             (topic, index)
@@ -126,7 +126,7 @@ class OffsetStore:
         groups.setdefault(key.group, {}).setdefault(key.topic, {})[key.partition] = committed
 
     def _remove(self, key: OffsetCommitKey) -> None:
-        """A tombstone also removes pending offsets."""
+        """Apply an offset tombstone, which removes both the committed offset and pending transactional offsets."""
         for offsets in (self.offsets_of(key.group), *self._pending_offsets_of(key.group)):
             if key.topic in offsets:
                 offsets[key.topic].pop(key.partition, None)

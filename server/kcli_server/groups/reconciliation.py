@@ -24,7 +24,7 @@ class MemberState(IntEnum):
     STABLE = 0
     UNREVOKED = 1
     UNRELEASED = 2
-    # A state that a later version has written.
+    # A state written by a newer broker version.
     UNKNOWN = 127
 
 
@@ -34,7 +34,7 @@ class ReconcilingMember(Generic[Item]):
 
     epoch     the epoch of the target assignment that the member has reached
     assigned  the items that it owns, with the epoch in which it got each
-    revoking  items that it was asked to give up, and has not confirmed yet
+    revoking  items that it must give up, and whose revocation it has not confirmed yet
     """
 
     _: KW_ONLY
@@ -55,8 +55,8 @@ M = TypeVar("M", bound=ReconcilingMember[Any])
 class ReconciliationStep(Generic[Item]):
     """One step of a member towards its target assignment.
 
-    target, epoch  its target assignment, and the epoch of that
-    is_taken       whether the member cannot get an item yet, because another one has not given it up
+    target, epoch  the member's target assignment, and the epoch of that assignment
+    is_taken       whether the member cannot get an item yet, because another member has not given it up
     owned          the items that the member reports as its own, or None if it reported none
     """
 
@@ -66,7 +66,7 @@ class ReconciliationStep(Generic[Item]):
     owned: Collection[Item] | None
 
     def apply_to(self, member: M) -> M:
-        """The member after this step; the same object if there is nothing to do."""
+        """Return the member after this reconciliation step, or the same object if nothing changes."""
         match member.state:
             case MemberState.STABLE if member.epoch == self.epoch and member.assigned.keys() <= self.target:
                 return member
@@ -83,15 +83,15 @@ class ReconciliationStep(Generic[Item]):
         return self.owned is None or any(item in self.owned for item in items)
 
     def _next_assignment(self, member: M, revocation_epoch: int) -> M:
-        """The member's next state. It keeps `revocation_epoch` as its epoch while it has something to give up."""
-        kept = {item: epoch for item, epoch in member.assigned.items() if item in self.target}
+        """Return the member with its next assignment. While it has items to revoke, its epoch is `revocation_epoch`."""
+        retained = {item: epoch for item, epoch in member.assigned.items() if item in self.target}
         revoked = {item: epoch for item, epoch in member.assigned.items() if item not in self.target}
         if revoked and self._still_owns(revoked):
-            return _with_assignment(member, revocation_epoch, MemberState.UNREVOKED, kept, revoked)
-        missing = self.target - kept.keys()
+            return _with_assignment(member, revocation_epoch, MemberState.UNREVOKED, retained, revoked)
+        missing = self.target - retained.keys()
         free = {item: self.epoch for item in missing if not self.is_taken(item)}
         state = MemberState.STABLE if len(free) == len(missing) else MemberState.UNRELEASED
-        return _with_assignment(member, self.epoch, state, {**kept, **free}, {})
+        return _with_assignment(member, self.epoch, state, {**retained, **free}, {})
 
 
 def _with_assignment(

@@ -30,7 +30,7 @@ from kcli_server.txn.transaction_log_records import partitions_by_topic
 from kcli_server.txn.transaction_metadata import TV2, TopicPartition
 
 FIRST_FENCED_VERSION, FIRST_BATCHED_VERSION = 2, 4
-BATCH_PATIENCE_MS = 20  # while one transaction ends, all others of the request wait
+BATCH_PATIENCE_MS = 20  # kept short: while one transaction is ending, all others in the request wait
 
 
 @in_slices("transactions", answers="results_by_transaction", most=100)
@@ -39,7 +39,7 @@ async def handle(broker: Broker, ctx: RequestContext, request: AddPartitionsToTx
         results = await asyncio.gather(*(_add(broker, txn, TV2, BATCH_PATIENCE_MS) for txn in request.transactions))
         return AddPartitionsToTxnResponse(
             results_by_transaction=[
-                AddPartitionsToTxnResult(txn.transactional_id, _rows(codes))
+                AddPartitionsToTxnResult(txn.transactional_id, _topic_results(codes))
                 for txn, codes in zip(request.transactions, results, strict=True)
             ]
         )
@@ -51,8 +51,8 @@ async def handle(broker: Broker, ctx: RequestContext, request: AddPartitionsToTx
     )
     codes = await _add(broker, txn, 0, PATIENCE_MS)
     if ctx.api_version < FIRST_FENCED_VERSION:
-        codes = {txn: _older(code) for txn, code in codes.items()}
-    return AddPartitionsToTxnResponse(results_by_topic_v3_and_below=_rows(codes))
+        codes = {txn: _without_producer_fenced(code) for txn, code in codes.items()}
+    return AddPartitionsToTxnResponse(results_by_topic_v3_and_below=_topic_results(codes))
 
 
 async def _add(
@@ -68,11 +68,11 @@ async def _add(
     )
 
 
-def _older(code: ErrorCode) -> ErrorCode:
+def _without_producer_fenced(code: ErrorCode) -> ErrorCode:
     return ErrorCode.INVALID_PRODUCER_EPOCH if code == ErrorCode.PRODUCER_FENCED else code
 
 
-def _rows(codes: Mapping[TopicPartition, ErrorCode]) -> list[AddPartitionsToTxnTopicResult]:
+def _topic_results(codes: Mapping[TopicPartition, ErrorCode]) -> list[AddPartitionsToTxnTopicResult]:
     return [
         AddPartitionsToTxnTopicResult(
             topic, [AddPartitionsToTxnPartitionResult(index, codes[TopicPartition(topic, index)]) for index in indexes]

@@ -11,5 +11,5 @@ from kcli_server.request_context import RequestContext
 
 
 async def handle(broker: Broker, ctx: RequestContext, request: AddRaftVoterRequest) -> AddRaftVoterResponse:
-    answer: AddRaftVoterResponse = await broker.controller.answer_replica(request)
-    return answer
+    response: AddRaftVoterResponse = await broker.controller.handle_replica_request(request)
+    return response

@@ -1,6 +1,6 @@
 """AlterClientQuotas (key 49): set and remove the quotas of users, client ids and addresses.
 
-Errors, each entity its own: INVALID_REQUEST; of all: NOT_CONTROLLER.
+Errors per entity: INVALID_REQUEST; for the whole request: NOT_CONTROLLER.
 Source: KIP-546, KIP-612.
 """
 
@@ -11,6 +11,6 @@ from kcli_server.request_context import RequestContext
 
 
 async def handle(broker: Broker, ctx: RequestContext, request: AlterClientQuotasRequest) -> AlterClientQuotasResponse:
-    return await broker.controller.decide_by_rows(
+    return await broker.controller.decide_by_entries(
         client_quotas.alter_client_quotas, request, "entries", "entries", key=client_quotas.quota_entity
     )

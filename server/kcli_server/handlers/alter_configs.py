@@ -1,7 +1,7 @@
-"""AlterConfigs (key 33): replace all settings of resources; what the request leaves out goes back to its default.
+"""AlterConfigs (key 33): replace all configs of resources; what the request leaves out goes back to its default.
 
-A broker looks at changes of its own settings itself; the rest is the controller's. It cannot set levels of loggers.
-Errors, each resource its own: as IncrementalAlterConfigs.
+A broker checks changes to its own configs itself; the controller handles the rest. This API cannot set logger levels.
+Errors per resource: as for IncrementalAlterConfigs.
 Source: KIP-133, KIP-226 (brokers).
 """
 

@@ -1,7 +1,7 @@
 """AlterPartitionReassignments (key 45): move replicas of partitions to other brokers, or cancel such moves.
 
-Answered when the moves have begun; ListPartitionReassignments returns those in progress.
-Errors: NOT_CONTROLLER; each partition its own: INVALID_REPLICATION_FACTOR, INVALID_REPLICA_ASSIGNMENT,
+The response is sent once the moves have begun; ListPartitionReassignments returns the moves in progress.
+Errors: NOT_CONTROLLER; per partition: INVALID_REPLICATION_FACTOR, INVALID_REPLICA_ASSIGNMENT,
 NO_REASSIGNMENT_IN_PROGRESS, POLICY_VIOLATION, UNKNOWN_TOPIC_OR_PARTITION.
 Source: KIP-455, KIP-860 (v1: whether the replication factor may change).
 """

@@ -1,12 +1,12 @@
 """AlterReplicaLogDirs (key 34): move replicas to other log directories of this broker.
 
-An answer without an error means that a move has begun, or was cancelled because the replica is in that directory.
+A response without an error means that a move has begun, or was cancelled because the replica is in that directory.
 DescribeLogDirs returns its progress. The directory for a replica that does not exist yet is remembered until it is
 created.
 
-Errors, each partition its own: INVALID_REPLICA_ASSIGNMENT (a cordoned directory), INVALID_TOPIC_EXCEPTION (too long a
-name), KAFKA_STORAGE_ERROR, LOG_DIR_NOT_FOUND, REPLICA_NOT_AVAILABLE, UNKNOWN_TOPIC_OR_PARTITION (for replicas that do
-not exist yet).
+Errors per partition: INVALID_REPLICA_ASSIGNMENT (a cordoned directory), INVALID_TOPIC_EXCEPTION (the name is too long),
+KAFKA_STORAGE_ERROR, LOG_DIR_NOT_FOUND, REPLICA_NOT_AVAILABLE, UNKNOWN_TOPIC_OR_PARTITION (for replicas that do not
+exist yet).
 Source: KIP-113, KIP-1066.
 """
 
@@ -27,7 +27,7 @@ from kcli_server.request_context import RequestContext
 async def handle(
     broker: Broker, ctx: RequestContext, request: AlterReplicaLogDirsRequest
 ) -> AlterReplicaLogDirsResponse:
-    rows: dict[str, list[AlterReplicaLogDirPartitionResult]] = {}
+    results_by_topic: dict[str, list[AlterReplicaLogDirPartitionResult]] = {}
     number = count(1)
     for directory in request.dirs:
         for topic in directory.topics:
@@ -35,9 +35,9 @@ async def handle(
                 if next(number) % ROWS_PER_TURN == 0:
                     await broker.loop_turns.next_turn()
                 code = _move(broker, topic.name, index, directory.path)
-                rows.setdefault(topic.name, []).append(AlterReplicaLogDirPartitionResult(index, code))
+                results_by_topic.setdefault(topic.name, []).append(AlterReplicaLogDirPartitionResult(index, code))
     return AlterReplicaLogDirsResponse(
-        results=[AlterReplicaLogDirTopicResult(name, results) for name, results in rows.items()]
+        results=[AlterReplicaLogDirTopicResult(name, results) for name, results in results_by_topic.items()]
     )
 
 

@@ -1,7 +1,7 @@
 """AlterShareGroupOffsets (key 91): set the offsets of a share group without members.
 
 Errors: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, GROUP_ID_NOT_FOUND (it is a group of another protocol),
-INVALID_GROUP_ID, NON_EMPTY_GROUP, NOT_COORDINATOR, UNSUPPORTED_VERSION; each partition its own:
+INVALID_GROUP_ID, NON_EMPTY_GROUP, NOT_COORDINATOR, UNSUPPORTED_VERSION; per partition:
 UNKNOWN_TOPIC_OR_PARTITION, and errors of the share coordinator.
 Source: KIP-932.
 """
@@ -35,16 +35,16 @@ async def handle(
     topics, unknown = list[AlterShareGroupOffsetsResponseTopic](), list[AlterShareGroupOffsetsResponseTopic]()
     for requested_topic in request.topics:
         topic = broker.image.topics.get(requested_topic.topic_name)
-        rows = []
-        for row in requested_topic.partitions:
-            exists = topic is not None and row.partition_index in topic.partitions
-            rows.append(AlterShareGroupOffsetsResponsePartition(row.partition_index))
+        partitions = []
+        for partition in requested_topic.partitions:
+            exists = topic is not None and partition.partition_index in topic.partitions
+            partitions.append(AlterShareGroupOffsetsResponsePartition(partition.partition_index))
             if topic is None or not exists:
-                rows[-1].error_code, rows[-1].error_message = UNKNOWN, UNKNOWN.words
+                partitions[-1].error_code, partitions[-1].error_message = UNKNOWN, UNKNOWN.words
             else:
-                offsets[SharePartitionKey(group_id, topic.topic_id, row.partition_index)] = row.start_offset
+                offsets[SharePartitionKey(group_id, topic.topic_id, partition.partition_index)] = partition.start_offset
         topic_id = ZERO_UUID if topic is None else topic.topic_id
-        topic_response = AlterShareGroupOffsetsResponseTopic(requested_topic.topic_name, topic_id, rows)
+        topic_response = AlterShareGroupOffsetsResponseTopic(requested_topic.topic_name, topic_id, partitions)
         (unknown if topic is None else topics).append(topic_response)
     error = await _alter(broker, group_id, offsets)
     for topic_response in topics if error is not None else ():

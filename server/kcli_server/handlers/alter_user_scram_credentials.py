@@ -1,7 +1,7 @@
 """AlterUserScramCredentials (key 51): set and remove the SCRAM credentials of users.
 
-Errors of a user: DUPLICATE_RESOURCE, RESOURCE_NOT_FOUND, UNACCEPTABLE_CREDENTIAL, UNSUPPORTED_SASL_MECHANISM; of all:
-NOT_CONTROLLER.
+Errors per user: DUPLICATE_RESOURCE, RESOURCE_NOT_FOUND, UNACCEPTABLE_CREDENTIAL, UNSUPPORTED_SASL_MECHANISM; for the
+whole request: NOT_CONTROLLER.
 Source: KIP-554.
 """
 
@@ -22,7 +22,7 @@ async def handle(
     broker: Broker, ctx: RequestContext, request: AlterUserScramCredentialsRequest
 ) -> AlterUserScramCredentialsResponse:
     responses = await broker.controller.decide_in_turns(
-        partial(scram_credentials.alter_scram_credentials, request=some)
-        for some in scram_credentials.split_by_user(request, USERS_A_TURN)
+        partial(scram_credentials.alter_scram_credentials, request=sub_request)
+        for sub_request in scram_credentials.split_by_user(request, USERS_A_TURN)
     )
-    return AlterUserScramCredentialsResponse(results=[row for response in responses for row in response.results])
+    return AlterUserScramCredentialsResponse(results=[result for response in responses for result in response.results])

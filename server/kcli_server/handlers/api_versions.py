@@ -1,11 +1,11 @@
 """ApiVersions (key 18): the APIs that this listener serves, and the features of the cluster.
 
-Made from the table of APIs, so that the two always agree. `dispatch` answers versions that this server does not have.
-The client may name its software, and the cluster and broker that it expects at this address.
+The response is built from the table of APIs, so that the two always agree. `dispatch` handles unsupported versions. The
+client may report its software, and the cluster and broker that it expects at this address.
 
-Two kinds of APIs are served, but not always listed. Those that Apache Kafka does not have are listed only for kcli's
-own programs. Those for client metrics are listed while a subscription exists: Apache Kafka lists them only if it has a
-plugin for the metrics, and clients that find them ask at once, and log a line.
+Two kinds of APIs are served, but not always listed. APIs that Apache Kafka does not have are listed only for kcli's own
+programs. The client metrics APIs are listed only while a subscription exists: Apache Kafka lists them only if it has a
+metrics plugin, and clients that find them send a request at once, and log a line.
 
 Errors: INVALID_REQUEST (an invalid software name or version; a cluster without a node, or the reverse),
 REBOOTSTRAP_REQUIRED (this is another broker).
@@ -77,13 +77,16 @@ def _unlisted_keys(software: str, *, has_subscriptions: bool) -> frozenset[int]:
     return frozenset(keys)
 
 
-@cache  # every connection asks, and hundreds may open at once
+@cache  # every connection requests this, and hundreds may open at once
 def _api_keys(advertised: tuple[tuple[int, tuple[int, int]], ...], unlisted: frozenset[int]) -> tuple[ApiVersion, ...]:
     return tuple(ApiVersion(key, low, high) for key, (low, high) in sorted(advertised) if key not in unlisted)
 
 
 def _check_destination(broker: Broker, ctx: RequestContext, request: ApiVersionsRequest) -> None:
-    """Refuse a client whose metadata is outdated. As in Apache Kafka, controllers do not compare. Raises Rejected."""
+    """Reject a client that expects another cluster or broker here. As in Apache Kafka, controllers skip the comparison.
+
+    Raises Rejected.
+    """
     if (request.cluster_id is None) != (request.node_id == ANY_NODE):
         raise Rejected(ErrorCode.INVALID_REQUEST)
     if request.cluster_id is None or ctx.controller:

@@ -1,6 +1,6 @@
 """AssignReplicasToDirs (key 73): a broker reports the log directories of its replicas.
 
-Errors: BROKER_ID_NOT_REGISTERED, NOT_CONTROLLER, STALE_BROKER_EPOCH; each row its own: NOT_LEADER_OR_FOLLOWER,
+Errors: BROKER_ID_NOT_REGISTERED, NOT_CONTROLLER, STALE_BROKER_EPOCH; per partition: NOT_LEADER_OR_FOLLOWER,
 UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION.
 Source: KIP-858.
 """

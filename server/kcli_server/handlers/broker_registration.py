@@ -1,4 +1,4 @@
-"""BrokerRegistration (key 62): a starting broker registers at the active controller.
+"""BrokerRegistration (key 62): a starting broker registers with the active controller.
 
 Errors: DUPLICATE_BROKER_REGISTRATION, INCONSISTENT_CLUSTER_ID, INVALID_REGISTRATION, INVALID_REQUEST, NOT_CONTROLLER,
 UNSUPPORTED_VERSION.

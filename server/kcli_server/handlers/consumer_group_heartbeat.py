@@ -3,7 +3,7 @@
 Errors: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, FENCED_INSTANCE_ID, FENCED_MEMBER_EPOCH,
 GROUP_ID_NOT_FOUND, GROUP_MAX_SIZE_REACHED, INVALID_REGULAR_EXPRESSION, INVALID_REQUEST, NOT_COORDINATOR,
 UNKNOWN_MEMBER_ID, UNRELEASED_INSTANCE_ID, UNSUPPORTED_ASSIGNOR, UNSUPPORTED_VERSION.
-Source: KIP-848, KIP-1082 (v1: member ids are made by clients).
+Source: KIP-848, KIP-1082 (v1: clients generate member ids).
 """
 
 from collections.abc import Iterator
@@ -28,7 +28,7 @@ async def handle(
     broker: Broker, ctx: RequestContext, request: ConsumerGroupHeartbeatRequest
 ) -> ConsumerGroupHeartbeatResponse:
     check_consumer_protocol(broker.config, broker.image)
-    error = next(_wrong(request, ctx.api_version), None)
+    error = next(_validation_errors(request, ctx.api_version), None)
     if error is not None:
         raise Rejected(ErrorCode.INVALID_REQUEST, error)
     assignors = broker.group_settings.consumer.assignors
@@ -47,7 +47,7 @@ async def handle(
 
 
 async def _check_regex(broker: Broker, regex: str) -> None:
-    """Check the regular expression of a subscription. Raises Rejected(INVALID_REGULAR_EXPRESSION), in Kafka's words."""
+    """Validate a subscription's regex. Raises Rejected(INVALID_REGULAR_EXPRESSION) with Kafka's message."""
     try:
         await broker.regex_matcher.validate(regex)
     except Rejected as refused:
@@ -55,8 +55,8 @@ async def _check_regex(broker: Broker, regex: str) -> None:
         raise Rejected(refused.code, message) from refused
 
 
-def _wrong(request: ConsumerGroupHeartbeatRequest, api_version: int) -> Iterator[str]:
-    """Errors in the request itself, with Kafka's messages."""
+def _validation_errors(request: ConsumerGroupHeartbeatRequest, api_version: int) -> Iterator[str]:
+    """Yield Kafka's error message for each invalid field of the heartbeat request."""
     epoch = request.member_epoch
     if not request.group_id.strip():
         yield "GroupId can't be empty."

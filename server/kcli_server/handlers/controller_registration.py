@@ -1,4 +1,4 @@
-"""ControllerRegistration (key 70): a controller registers its end points at the active one.
+"""ControllerRegistration (key 70): a controller registers its endpoints with the active controller.
 
 Errors: NOT_CONTROLLER, UNSUPPORTED_VERSION.
 Source: KIP-919.

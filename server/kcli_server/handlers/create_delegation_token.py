@@ -1,4 +1,4 @@
-"""CreateDelegationToken (key 38): a temporary password for the client, or for another user if the client may do that.
+"""CreateDelegationToken (key 38): issue a token for the client or, if it is authorized to, for another user.
 
 Errors: DELEGATION_TOKEN_REQUEST_NOT_ALLOWED, DELEGATION_TOKEN_AUTH_DISABLED, DELEGATION_TOKEN_AUTHORIZATION_FAILED,
 INVALID_PRINCIPAL_TYPE, UNSUPPORTED_VERSION, NOT_CONTROLLER.

@@ -1,8 +1,7 @@
 """CreatePartitions (key 37): add partitions to topics. With validate_only, the request is only checked.
 
-Errors, each topic its own: INVALID_PARTITIONS, INVALID_REPLICA_ASSIGNMENT, INVALID_REPLICATION_FACTOR,
-INVALID_REQUEST, NOT_CONTROLLER, POLICY_VIOLATION, THROTTLING_QUOTA_EXCEEDED,
-UNKNOWN_TOPIC_OR_PARTITION.
+Errors, per topic: INVALID_PARTITIONS, INVALID_REPLICA_ASSIGNMENT, INVALID_REPLICATION_FACTOR, INVALID_REQUEST,
+NOT_CONTROLLER, POLICY_VIOLATION, THROTTLING_QUOTA_EXCEEDED, UNKNOWN_TOPIC_OR_PARTITION.
 Source: KIP-195, KIP-599 (v3).
 """
 
@@ -12,7 +11,7 @@ from kcli_server.metadata.controller import create_partitions
 from kcli_server.quotas.controller_mutation_quota import ControllerMutationQuota
 from kcli_server.request_context import RequestContext
 
-FIRST_STRICT_VERSION = 3  # its clients know THROTTLING_QUOTA_EXCEEDED
+FIRST_STRICT_VERSION = 3  # from this version on, clients know THROTTLING_QUOTA_EXCEEDED
 
 
 async def handle(broker: Broker, ctx: RequestContext, request: CreatePartitionsRequest) -> CreatePartitionsResponse:

@@ -1,6 +1,6 @@
 """CreateTopics (key 19): create topics. With validate_only, the request is only checked.
 
-Errors, each topic its own: INVALID_CONFIG, INVALID_PARTITIONS, INVALID_REPLICA_ASSIGNMENT, INVALID_REPLICATION_FACTOR,
+Errors, per topic: INVALID_CONFIG, INVALID_PARTITIONS, INVALID_REPLICA_ASSIGNMENT, INVALID_REPLICATION_FACTOR,
 INVALID_REQUEST, INVALID_TOPIC_EXCEPTION, NOT_CONTROLLER, POLICY_VIOLATION, THROTTLING_QUOTA_EXCEEDED,
 TOPIC_ALREADY_EXISTS.
 Source: KIP-4, KIP-525 (v5), KIP-599 (v6), KIP-516 (v7).
@@ -12,7 +12,7 @@ from kcli_server.broker.broker import Broker
 from kcli_server.quotas.controller_mutation_quota import ControllerMutationQuota
 from kcli_server.request_context import RequestContext
 
-FIRST_STRICT_VERSION = 6  # its clients know THROTTLING_QUOTA_EXCEEDED
+FIRST_STRICT_VERSION = 6  # from this version on, clients know THROTTLING_QUOTA_EXCEEDED
 
 
 async def handle(broker: Broker, ctx: RequestContext, request: CreateTopicsRequest) -> CreateTopicsResponse:

@@ -1,6 +1,6 @@
 """DeleteAcls (key 31): delete the ACLs that filters match, and return them.
 
-Errors: NOT_CONTROLLER, SECURITY_DISABLED (there is no authorizer); of a filter: INVALID_REQUEST.
+Errors: NOT_CONTROLLER, SECURITY_DISABLED (there is no authorizer); per filter: INVALID_REQUEST.
 Source: KIP-140, KIP-290 (v1: patterns).
 """
 
@@ -13,4 +13,4 @@ from kcli_server.request_context import RequestContext
 
 async def handle(broker: Broker, ctx: RequestContext, request: DeleteAclsRequest) -> DeleteAclsResponse:
     guarding.require_authorizer(broker.authorizer)
-    return await broker.controller.decide_by_rows(acls.delete_acls, request, "filters", "filter_results", key=id)
+    return await broker.controller.decide_by_entries(acls.delete_acls, request, "filters", "filter_results", key=id)

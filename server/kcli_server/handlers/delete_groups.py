@@ -1,7 +1,7 @@
 """DeleteGroups (key 42): delete groups without members, with all their offsets or share-partition states.
 
-Errors, each group its own: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, GROUP_ID_NOT_FOUND,
-NON_EMPTY_GROUP, NOT_COORDINATOR.
+Errors, per group: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP,
+NOT_COORDINATOR.
 Source: KIP-229.
 """
 

@@ -29,7 +29,7 @@ from kcli_server.request_context import RequestContext
 
 
 class Deleted(NamedTuple):
-    """A row that is valid once all replicas start at `offset` or later."""
+    """A partition's DeleteRecords result, which is valid once the log start offset of all replicas reaches `offset`."""
 
     row: DeleteRecordsPartitionResult
     partition: Partition
@@ -66,19 +66,19 @@ async def _wait(
 
 
 def _response(deleted: list[Deleted], topics: list[DeleteRecordsTopicResult]) -> DeleteRecordsResponse:
-    for row, partition, leader_epoch, offset in deleted:
-        row.low_watermark = partition.low_watermark
+    for result, partition, leader_epoch, offset in deleted:
+        result.low_watermark = partition.low_watermark
         if partition.leader is None or partition.leader_epoch != leader_epoch:
-            row.error_code, row.low_watermark = ErrorCode.NOT_LEADER_OR_FOLLOWER, -1
+            result.error_code, result.low_watermark = ErrorCode.NOT_LEADER_OR_FOLLOWER, -1
         elif partition.low_watermark < offset:
-            row.error_code, row.low_watermark = ErrorCode.REQUEST_TIMED_OUT, -1
+            result.error_code, result.low_watermark = ErrorCode.REQUEST_TIMED_OUT, -1
     return DeleteRecordsResponse(topics=topics)
 
 
 def _delete(
     broker: Broker, topic: str, requested: DeleteRecordsPartition, deleted: list[Deleted]
 ) -> DeleteRecordsPartitionResult:
-    row = DeleteRecordsPartitionResult(requested.partition_index)
+    result = DeleteRecordsPartitionResult(requested.partition_index)
     try:
         if topic in INTERNAL_TOPICS:
             raise Rejected(ErrorCode.INVALID_TOPIC_EXCEPTION)
@@ -86,5 +86,5 @@ def _delete(
         offset = partition.delete_records(requested.offset)
     except Rejected as e:
         return DeleteRecordsPartitionResult(requested.partition_index, -1, e.code)
-    deleted.append(Deleted(row, partition, partition.leader_epoch, offset))
-    return row
+    deleted.append(Deleted(result, partition, partition.leader_epoch, offset))
+    return result

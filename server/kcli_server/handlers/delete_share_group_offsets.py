@@ -1,8 +1,8 @@
 """DeleteShareGroupOffsets (key 92): delete the offsets of a share group without members in some topics.
 
 Errors: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, GROUP_ID_NOT_FOUND, INVALID_GROUP_ID, NON_EMPTY_GROUP,
-NOT_COORDINATOR, UNSUPPORTED_VERSION; each topic its own: UNKNOWN_TOPIC_OR_PARTITION (no such topic, or no
-offsets), and errors of the share coordinator.
+NOT_COORDINATOR, UNSUPPORTED_VERSION; per topic: UNKNOWN_TOPIC_OR_PARTITION (no such topic, or no offsets), and errors
+of the share coordinator.
 Source: KIP-932.
 """
 
@@ -29,18 +29,20 @@ async def handle(
     if not request.group_id:
         raise Rejected(ErrorCode.INVALID_GROUP_ID)
     topics = broker.image.topics
-    ids = {row.topic_name: topics[row.topic_name].topic_id for row in request.topics if row.topic_name in topics}
+    ids = {
+        topic.topic_name: topics[topic.topic_name].topic_id for topic in request.topics if topic.topic_name in topics
+    }
     codes = await forget_states(broker, request.group_id, [*ids.values()])
-    rows = []
-    for row in request.topics:
-        topic_id = ids.get(row.topic_name)
+    responses = []
+    for topic in request.topics:
+        topic_id = ids.get(topic.topic_name)
         if topic_id is None:
-            rows.append(
-                DeleteShareGroupOffsetsResponseTopic(row.topic_name, error_code=UNKNOWN, error_message=UNKNOWN.words)
+            responses.append(
+                DeleteShareGroupOffsetsResponseTopic(topic.topic_name, error_code=UNKNOWN, error_message=UNKNOWN.words)
             )
             continue
         code = codes.get(topic_id, UNKNOWN)
         message = NO_OFFSETS if topic_id not in codes else None if code is ErrorCode.NONE else code.words
-        told_id = topic_id if topic_id in codes else ZERO_UUID
-        rows.append(DeleteShareGroupOffsetsResponseTopic(row.topic_name, told_id, code, message))
-    return DeleteShareGroupOffsetsResponse(responses=rows)
+        reported_id = topic_id if topic_id in codes else ZERO_UUID
+        responses.append(DeleteShareGroupOffsetsResponseTopic(topic.topic_name, reported_id, code, message))
+    return DeleteShareGroupOffsetsResponse(responses=responses)

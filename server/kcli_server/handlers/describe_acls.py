@@ -28,9 +28,9 @@ def handle(broker: Broker, ctx: RequestContext, request: DescribeAclsRequest) ->
         permission=request.permission_type,
     )
     filter_.check()
-    found: dict[tuple[int, str, int], list[AclDescription]] = {}
+    by_resource: dict[tuple[int, str, int], list[AclDescription]] = {}
     for acl in acls.matching_acls(broker.image, filter_):
-        rows = found.setdefault((acl.resource_type, acl.resource_name, acl.pattern_type), [])
-        rows.append(AclDescription(acl.principal, acl.host, acl.operation, acl.permission_type))
-    resources = [DescribeAclsResource(*resource, rows) for resource, rows in found.items()]
+        entries = by_resource.setdefault((acl.resource_type, acl.resource_name, acl.pattern_type), [])
+        entries.append(AclDescription(acl.principal, acl.host, acl.operation, acl.permission_type))
+    resources = [DescribeAclsResource(*resource, entries) for resource, entries in by_resource.items()]
     return DescribeAclsResponse(resources=resources)

@@ -1,8 +1,8 @@
-"""DescribeConfigs (key 32): the settings of topics, brokers, groups and client metrics, with the source of each
+"""DescribeConfigs (key 32): the configs of topics, brokers, groups and client metrics, with the source of each
 value, and the levels of this node's loggers.
 
-Errors, each resource its own: INVALID_REQUEST, INVALID_TOPIC_EXCEPTION, UNKNOWN_TOPIC_OR_PARTITION.
-Source: KIP-133, KIP-226 (v1: synonyms), KIP-412 (loggers), KIP-569 (v3: types, words), KIP-714 (client metrics).
+Errors, per resource: INVALID_REQUEST, INVALID_TOPIC_EXCEPTION, UNKNOWN_TOPIC_OR_PARTITION.
+Source: KIP-133, KIP-226 (v1: synonyms), KIP-412 (loggers), KIP-569 (v3: types, docs), KIP-714 (client metrics).
 """
 
 from functools import cached_property
@@ -35,17 +35,20 @@ PORTION = 100  # resources described at a time; other requests are served in bet
 
 
 def handle(broker: Broker, ctx: RequestContext, request: DescribeConfigsRequest) -> DescribeConfigsResponse | Portions:
-    question, wanted = _Question(broker, request), request.resources
-    if any(resource.resource_type not in TYPES for resource in wanted):
+    describer, resources = _ConfigDescriber(broker, request), request.resources
+    if any(resource.resource_type not in TYPES for resource in resources):
         raise Rejected(ErrorCode.INVALID_REQUEST, ErrorCode.INVALID_REQUEST.words)
-    if len(wanted) <= PORTION:
-        return DescribeConfigsResponse(results=[question.result(resource) for resource in wanted])
-    rows = ([question.result(each) for each in wanted[at : at + PORTION]] for at in range(0, len(wanted), PORTION))
-    return Portions(DescribeConfigsResponse(), "results", len(wanted), rows)
+    if len(resources) <= PORTION:
+        return DescribeConfigsResponse(results=[describer.result(resource) for resource in resources])
+    results = (
+        [describer.result(resource) for resource in resources[at : at + PORTION]]
+        for at in range(0, len(resources), PORTION)
+    )
+    return Portions(DescribeConfigsResponse(), "results", len(resources), results)
 
 
-class _Question:
-    """One request. It may name thousands of topics that mostly have default settings, so these are described once."""
+class _ConfigDescriber:
+    """Serves one DescribeConfigs request. It may list thousands of topics, so their default configs are built once."""
 
     def __init__(self, broker: Broker, request: DescribeConfigsRequest) -> None:
         self._broker, self._request = broker, request
@@ -57,18 +60,18 @@ class _Question:
         )
 
     @cached_property
-    def _default_rows(self) -> dict[int, DescribeConfigsResourceResult]:
-        """By the entry's identity: while the defaults live, no other entry has it."""
-        return {id(entry): _row(self._request, entry) for entry in self._defaults}
+    def _default_results(self) -> dict[int, DescribeConfigsResourceResult]:
+        """The response entries of the default configs, by id(), which stays unique while `_defaults` holds them."""
+        return {id(entry): _config_result(self._request, entry) for entry in self._defaults}
 
     def result(self, resource: DescribeConfigsResource) -> DescribeConfigsResult:
         try:
             entries = config_descriptions.select_configs(self._entries(resource), resource.configuration_keys or None)
         except Rejected as e:
             return DescribeConfigsResult(e.code, e.message or "", resource.resource_type, resource.resource_name)
-        shared = self._default_rows if resource.resource_type == ResourceType.TOPIC else {}
-        rows = [shared.get(id(entry)) or _row(self._request, entry) for entry in entries]
-        return DescribeConfigsResult(ErrorCode.NONE, "", resource.resource_type, resource.resource_name, rows)
+        shared = self._default_results if resource.resource_type == ResourceType.TOPIC else {}
+        configs = [shared.get(id(entry)) or _config_result(self._request, entry) for entry in entries]
+        return DescribeConfigsResult(ErrorCode.NONE, "", resource.resource_type, resource.resource_name, configs)
 
     def _entries(self, resource: DescribeConfigsResource) -> list[DescribedConfig]:
         broker, name = self._broker, resource.resource_name
@@ -105,19 +108,19 @@ class _Question:
 
 
 def _check_broker(broker: Broker, name: str, but: str) -> None:
-    """Each broker describes only itself, because only it knows its settings file. Raises Rejected."""
+    """Raise Rejected unless `name` is this broker's id. Only a broker itself knows its properties file."""
     try:
-        wanted = int(name)
+        broker_id = int(name)
     except ValueError:
         raise Rejected(ErrorCode.INVALID_REQUEST, f"Broker id must be an integer, but it is: {name}") from None
-    if wanted != broker.node_id:
+    if broker_id != broker.node_id:
         raise Rejected(
             ErrorCode.INVALID_REQUEST,
             f"Unexpected broker id, expected {broker.node_id} {but} received {name}",
         )
 
 
-def _row(request: DescribeConfigsRequest, entry: DescribedConfig) -> DescribeConfigsResourceResult:
+def _config_result(request: DescribeConfigsRequest, entry: DescribedConfig) -> DescribeConfigsResourceResult:
     synonyms = entry.synonyms if request.include_synonyms else ()
     return DescribeConfigsResourceResult(
         entry.name,

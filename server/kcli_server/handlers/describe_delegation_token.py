@@ -1,9 +1,9 @@
 """DescribeDelegationToken (key 41): delegation tokens, of some owners or of all.
 
-An authorizer removes those that the client may not see.
+An authorizer filters out the tokens that the client may not see.
 
 Errors: DELEGATION_TOKEN_REQUEST_NOT_ALLOWED, DELEGATION_TOKEN_AUTH_DISABLED.
-Source: KIP-48, KIP-373 (v3: who asked for it).
+Source: KIP-48, KIP-373 (v3: the requester).
 """
 
 from kcli_protocol.errors import ErrorCode, Rejected
@@ -33,14 +33,14 @@ def handle(
         else [f"{owner.principal_type}:{owner.principal_name}" for owner in request.owners]
     )
     tokens_found = [
-        _told(record, secret)
+        _describe_token(record, secret)
         for record in broker.image.tokens.values()
         if owners is None or any(is_owner_or_renewer(record, owner) for owner in owners)
     ]
     return DescribeDelegationTokenResponse(ErrorCode.NONE, tokens_found)
 
 
-def _told(record: DelegationTokenRecord, secret: str) -> DescribedDelegationToken:
+def _describe_token(record: DelegationTokenRecord, secret: str) -> DescribedDelegationToken:
     owner_type, _, owner_name = record.owner.partition(":")
     requester_type, _, requester_name = record.requester.partition(":")
     return DescribedDelegationToken(

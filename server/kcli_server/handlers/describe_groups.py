@@ -1,7 +1,7 @@
 """DescribeGroups (key 15): the state, protocol and members of classic groups.
 
-Errors, each group its own: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, GROUP_ID_NOT_FOUND (v6; before,
-such a group is dead), NOT_COORDINATOR.
+Errors, per group: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, GROUP_ID_NOT_FOUND (v6; earlier versions
+report such a group as Dead), NOT_COORDINATOR.
 Source: KIP-430 (v3), KIP-345 (v4), KIP-1043 (v6).
 """
 

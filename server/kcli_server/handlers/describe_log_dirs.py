@@ -1,8 +1,8 @@
 """DescribeLogDirs (key 35): the log directories of this broker, how full they are, and the size of each log.
 
 An offline directory has KAFKA_STORAGE_ERROR and nothing else. The lag of a log is its distance to the leader's high
-watermark, 0 for a leader. A copy that is moving to a directory has a row of its own, with its distance to the original
-log. The metadata log is left out. No directory counts as cordoned while the metadata.version is too low for that.
+watermark, 0 for a leader. A future replica has a separate entry, with its distance to the current log. The metadata log
+is left out. No directory counts as cordoned while the metadata.version is too low for that.
 
 Errors: KAFKA_STORAGE_ERROR, for a directory.
 Source: KIP-113, KIP-827 (v4), KIP-1066 (v5).
@@ -41,14 +41,14 @@ async def _described(
 ) -> DescribeLogDirsResult:
     if directory.error is not None:
         return DescribeLogDirsResult(ErrorCode.KAFKA_STORAGE_ERROR, directory.path)
-    rows: dict[str, list[DescribeLogDirsPartition]] = {}
+    by_topic: dict[str, list[DescribeLogDirsPartition]] = {}
     for start in range(0, len(directory.logs), ROWS_PER_TURN):
         await broker.loop_turns.next_turn()
         for log in directory.logs[start : start + ROWS_PER_TURN]:
             if log.topic != METADATA_TOPIC and (requested is None or (log.topic, log.partition) in requested):
-                row = DescribeLogDirsPartition(log.partition, log.size, log.lag, log.is_future)
-                rows.setdefault(log.topic, []).append(row)
-    topics = [DescribeLogDirsTopic(name, partitions) for name, partitions in rows.items()]
+                partition = DescribeLogDirsPartition(log.partition, log.size, log.lag, log.is_future)
+                by_topic.setdefault(log.topic, []).append(partition)
+    topics = [DescribeLogDirsTopic(name, partitions) for name, partitions in by_topic.items()]
     return DescribeLogDirsResult(
         error_code=0,
         log_dir=directory.path,

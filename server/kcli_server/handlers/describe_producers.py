@@ -1,6 +1,6 @@
 """DescribeProducers (key 61): the producers known to a replica, with epochs, sequence numbers and open transactions.
 
-Followers answer, too, so that administrators can find hanging transactions in their logs.
+Followers respond, too, so that administrators can find hanging transactions in their logs.
 Errors: INVALID_TOPIC_EXCEPTION, KAFKA_STORAGE_ERROR, NOT_LEADER_OR_FOLLOWER (this broker has no replica),
 UNKNOWN_TOPIC_OR_PARTITION.
 Source: KIP-664.
@@ -19,16 +19,16 @@ from kcli_server.broker.broker import Broker
 from kcli_server.model import topic_names
 from kcli_server.request_context import RequestContext
 
-A_TURN = 500  # partitions
+A_TURN = 500  # partitions per turn of the event loop
 
 
 async def handle(broker: Broker, ctx: RequestContext, request: DescribeProducersRequest) -> DescribeProducersResponse:
     response = DescribeProducersResponse(topics=(topics := []))
     for topic in request.topics:
-        topics.append(TopicResponse(topic.name, rows := []))
+        topics.append(TopicResponse(topic.name, partitions := []))
         for index in topic.partition_indexes:
             await broker.loop_turns.next_turn(ROWS_PER_TURN // A_TURN)
-            rows.append(_describe(broker, topic.name, index))
+            partitions.append(_describe(broker, topic.name, index))
     return response
 
 
@@ -41,5 +41,5 @@ def _describe(broker: Broker, topic: str, index: int) -> PartitionResponse:
         words = None if topic in broker.image.topics else e.code.words
         return PartitionResponse(index, e.code, e.message or words)
     return PartitionResponse(
-        index, active_producers=[ProducerState(*row) for row in partition.log.producers.describe()]
+        index, active_producers=[ProducerState(*producer) for producer in partition.log.producers.describe()]
     )

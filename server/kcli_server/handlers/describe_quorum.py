@@ -25,19 +25,24 @@ UNKNOWN = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 
 
 def handle(broker: Broker, ctx: RequestContext, request: DescribeQuorumRequest) -> DescribeQuorumResponse:
-    wanted = [(topic.topic_name, row.partition_index) for topic in request.topics for row in topic.partitions]
-    if wanted != [(METADATA_TOPIC, 0)]:
-        rows = [
+    requested = [
+        (topic.topic_name, partition.partition_index) for topic in request.topics for partition in topic.partitions
+    ]
+    if requested != [(METADATA_TOPIC, 0)]:
+        topics = [
             ResponseTopicData(
                 topic.topic_name,
-                [ResponsePartitionData(row.partition_index, UNKNOWN, UNKNOWN.words) for row in topic.partitions],
+                [
+                    ResponsePartitionData(partition.partition_index, UNKNOWN, UNKNOWN.words)
+                    for partition in topic.partitions
+                ],
             )
             for topic in request.topics
         ]
-        return DescribeQuorumResponse(topics=rows)
-    row = _partition(broker)
-    nodes = [] if row.error_code else [_node(voter) for voter in broker.controller.voters]
-    return DescribeQuorumResponse(topics=[ResponseTopicData(METADATA_TOPIC, [row])], nodes=nodes)
+        return DescribeQuorumResponse(topics=topics)
+    partition = _partition(broker)
+    nodes = [] if partition.error_code else [_node(voter) for voter in broker.controller.voters]
+    return DescribeQuorumResponse(topics=[ResponseTopicData(METADATA_TOPIC, [partition])], nodes=nodes)
 
 
 def _partition(broker: Broker) -> ResponsePartitionData:

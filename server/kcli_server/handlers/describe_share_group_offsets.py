@@ -1,8 +1,8 @@
 """DescribeShareGroupOffsets (key 90): the offsets and the lag of share groups.
 
 -1 means unknown: a partition that the group has not read yet has neither an offset nor a lag.
-Errors, each group its own: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, INVALID_GROUP_ID, NOT_COORDINATOR,
-UNSUPPORTED_VERSION; and each partition its own: the error of its leader.
+Errors, per group: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, INVALID_GROUP_ID, NOT_COORDINATOR,
+UNSUPPORTED_VERSION; per partition: the error of its leader.
 Source: KIP-932, KIP-1226 (v1: lag).
 """
 
@@ -54,13 +54,13 @@ async def _topics(
         keys = [SharePartitionKey(group_id, id_, index) for id_, indexes in states.items() for index in sorted(indexes)]
         keys = [key for key in keys if image.topic_of(TopicId(key.topic_id)) is not None]
     else:
-        for row in requested.topics:
-            topic = image.topics.get(row.topic_name)
+        for entry in requested.topics:
+            topic = image.topics.get(entry.topic_name)
             if topic is None:
-                rows = [DescribeShareGroupOffsetsResponsePartition(index, -1) for index in row.partitions]
-                unknown.append(DescribeShareGroupOffsetsResponseTopic(row.topic_name, partitions=rows))
+                partitions = [DescribeShareGroupOffsetsResponsePartition(index, -1) for index in entry.partitions]
+                unknown.append(DescribeShareGroupOffsetsResponseTopic(entry.topic_name, partitions=partitions))
             else:
-                keys += [SharePartitionKey(group_id, topic.topic_id, index) for index in row.partitions]
+                keys += [SharePartitionKey(group_id, topic.topic_id, index) for index in entry.partitions]
     summaries = await broker.share_state_client.summaries(keys) if keys else {}
     started = {
         key: state
@@ -72,16 +72,17 @@ async def _topics(
     for key in keys:
         state, end = summaries[key], ends.get(key)
         if isinstance(end, ErrorCode):
-            partition_row = DescribeShareGroupOffsetsResponsePartition(
-                key.partition, error_code=end, error_message=end.words
-            )
+            result = DescribeShareGroupOffsetsResponsePartition(key.partition, error_code=end, error_message=end.words)
         elif state.error_code:
-            partition_row = DescribeShareGroupOffsetsResponsePartition(key.partition, -1, 0)
+            result = DescribeShareGroupOffsetsResponsePartition(key.partition, -1, 0)
         else:
             lag = -1 if end is None else end - state.start_offset - state.delivery_complete_count
-            partition_row = DescribeShareGroupOffsetsResponsePartition(
+            result = DescribeShareGroupOffsetsResponsePartition(
                 key.partition, state.start_offset, state.leader_epoch, lag
             )
-        topics.setdefault(TopicId(key.topic_id), []).append(partition_row)
+        topics.setdefault(TopicId(key.topic_id), []).append(result)
     names = image.topic_names
-    return [*(DescribeShareGroupOffsetsResponseTopic(names[id_], id_, rows) for id_, rows in topics.items()), *unknown]
+    return [
+        *(DescribeShareGroupOffsetsResponseTopic(names[id_], id_, partitions) for id_, partitions in topics.items()),
+        *unknown,
+    ]

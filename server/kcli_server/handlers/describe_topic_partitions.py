@@ -34,10 +34,10 @@ def handle(
     cursor = request.cursor
     if cursor is not None and cursor.partition_index < 0:
         raise Rejected(ErrorCode.INVALID_REQUEST, "DescribeTopicPartitionsRequest cursor partition must be valid.")
-    if cursor is not None and request.topics and all(row.name != cursor.topic_name for row in request.topics):
+    if cursor is not None and request.topics and all(topic.name != cursor.topic_name for topic in request.topics):
         message = f"DescribeTopicPartitionsRequest topic list should contain the cursor topic: {cursor.topic_name}"
         raise Rejected(ErrorCode.INVALID_REQUEST, message)
-    names = [row.name for row in request.topics] if request.topics else list(broker.image.topics)
+    names = [topic.name for topic in request.topics] if request.topics else list(broker.image.topics)
     if len(names) > SORTED_AT_ONCE:
         return _described_later(broker, ctx, request, names)
     return _described(broker, ctx, request, sorted(set(names)))
@@ -65,7 +65,7 @@ def _described(
     remaining = min(request.response_partition_limit, broker.config.number("max.request.partition.size.limit"))
     remaining = max(remaining, 1)
     view = MetadataView(image, ctx.listener)
-    response = DescribeTopicPartitionsResponse(topics=(rows := []))
+    response = DescribeTopicPartitionsResponse(topics=(topics := []))
     for name in names:
         topic = image.topics.get(name)
         if topic is None:
@@ -75,16 +75,16 @@ def _described(
             if request.topics:
                 remaining -= 1
                 internal = name in INTERNAL_TOPICS
-                row = DescribeTopicPartitionsResponseTopic(missing(name), name, is_internal=internal)
-                row.topic_authorized_operations = TOPIC_OPERATIONS
-                rows.append(row)
+                entry = DescribeTopicPartitionsResponseTopic(missing(name), name, is_internal=internal)
+                entry.topic_authorized_operations = TOPIC_OPERATIONS
+                topics.append(entry)
             continue
         first = cursor.partition_index if cursor is not None and cursor.topic_name == name else 0
         if remaining == 0:
             response.next_cursor = Cursor(name, first)
             break
         indexes = [index for index in sorted(topic.partitions) if index >= first]
-        rows.append(_topic(view, topic, indexes[:remaining]))
+        topics.append(_topic(view, topic, indexes[:remaining]))
         if len(indexes) > remaining:
             response.next_cursor = Cursor(name, indexes[remaining])
             break

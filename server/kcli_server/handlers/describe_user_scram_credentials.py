@@ -1,7 +1,7 @@
 """DescribeUserScramCredentials (key 50): the SCRAM mechanisms of users, with their iterations.
 
-Errors of a user: DUPLICATE_RESOURCE, RESOURCE_NOT_FOUND.
-Source: KIP-554; the words are Kafka's.
+Errors, per user: DUPLICATE_RESOURCE, RESOURCE_NOT_FOUND.
+Source: KIP-554; the error messages are Kafka's.
 """
 
 from collections import Counter

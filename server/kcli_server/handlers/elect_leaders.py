@@ -1,7 +1,8 @@
 """ElectLeaders (key 43): elect the preferred leaders of partitions, or any leader for partitions without one.
 
-Without a list it applies to all partitions, and the response leaves out those that need no election.
-Errors: INVALID_REQUEST, NOT_CONTROLLER, POLICY_VIOLATION; each partition its own: ELECTION_NOT_NEEDED,
+Without a partition list, the request applies to all partitions, and the response omits partitions that need no
+election.
+Errors: INVALID_REQUEST, NOT_CONTROLLER, POLICY_VIOLATION; per partition: ELECTION_NOT_NEEDED,
 ELIGIBLE_LEADERS_NOT_AVAILABLE, PREFERRED_LEADER_NOT_AVAILABLE, UNKNOWN_TOPIC_OR_PARTITION.
 Source: KIP-183, KIP-460 (v1: the type of the election).
 """

@@ -1,6 +1,6 @@
 """EndQuorumEpoch (key 54): the leader of the metadata quorum steps down.
 
-Errors: INCONSISTENT_CLUSTER_ID, INVALID_REQUEST; in the row the error of the quorum.
+Errors: INCONSISTENT_CLUSTER_ID, INVALID_REQUEST; per partition: the quorum's error.
 Source: KIP-595, KIP-853 (v1).
 """
 
@@ -10,5 +10,5 @@ from kcli_server.request_context import RequestContext
 
 
 async def handle(broker: Broker, ctx: RequestContext, request: EndQuorumEpochRequest) -> EndQuorumEpochResponse:
-    answer: EndQuorumEpochResponse = await broker.controller.answer_replica(request)
-    return answer
+    response: EndQuorumEpochResponse = await broker.controller.handle_replica_request(request)
+    return response

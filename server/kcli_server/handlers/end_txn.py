@@ -1,7 +1,7 @@
 """EndTxn (key 26): a producer commits or aborts its transaction.
 
-Answered when the outcome is committed; the markers follow. From version 5 on (transactions v2) the response has the
-epoch, and perhaps the producer id, for the next transaction.
+The response is sent once the outcome is committed; the markers follow. From version 5 on (transactions v2) the response
+has the epoch, and perhaps the producer id, for the next transaction.
 
 Errors: CONCURRENT_TRANSACTIONS, COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, INVALID_PRODUCER_EPOCH (for
 PRODUCER_FENCED before v2), INVALID_PRODUCER_ID_MAPPING, INVALID_REQUEST, INVALID_TXN_STATE, NOT_COORDINATOR,

@@ -1,9 +1,11 @@
 """Envelope (key 58): a broker forwards a client's request to the active controller.
 
-The forwarded request has a header of its own, and so has its response. The broker has authenticated the client, and
-names it here. That can be trusted, because only nodes of the cluster have access to a controller's listener. Errors:
-INVALID_REQUEST (an invalid client, or an API that is not forwarded), NOT_CONTROLLER, UNSUPPORTED_VERSION (an API or
-version that is not served). Source: KIP-590.
+The forwarded request and its response each keep their header. The broker has authenticated the client, and passes its
+principal here. That can be trusted, because only nodes of the cluster have access to a controller's listener.
+
+Errors: INVALID_REQUEST (an invalid client, or an API that is not forwarded), NOT_CONTROLLER, UNSUPPORTED_VERSION (an
+API or version that is not served).
+Source: KIP-590.
 """
 
 from ipaddress import ip_address
@@ -32,5 +34,5 @@ async def handle(broker: Broker, ctx: RequestContext, request: EnvelopeRequest) 
     except Rejected as e:
         if e.code != ErrorCode.NOT_CONTROLLER:
             raise
-        # The request may have been carried out, so the broker must see a broken connection instead of a refusal.
+        # The request may have been carried out, so the broker must see a broken connection instead of a rejection.
         raise Disconnect("this node ceased to be the active controller while it served a request") from e

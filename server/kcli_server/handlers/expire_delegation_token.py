@@ -1,4 +1,4 @@
-"""ExpireDelegationToken (key 40): end a token earlier, or at once.
+"""ExpireDelegationToken (key 40): make a delegation token expire earlier, or immediately.
 
 Errors: DELEGATION_TOKEN_REQUEST_NOT_ALLOWED, DELEGATION_TOKEN_AUTH_DISABLED, DELEGATION_TOKEN_NOT_FOUND,
 DELEGATION_TOKEN_EXPIRED, DELEGATION_TOKEN_OWNER_MISMATCH, NOT_CONTROLLER.

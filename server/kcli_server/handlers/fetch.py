@@ -1,16 +1,17 @@
 """Fetch (key 1): return whole record batches of each requested partition, from an offset on.
 
 Consumers get committed records: up to the high watermark, or with read_committed up to the last stable offset, with a
-list of aborted transactions. Followers get all records, and by fetching tell which ones they have. The response is sent
-at once if it has min_bytes, or anything else to report. Otherwise one wait covers all partitions, until records are
-added or max_wait_ms is over. A response with only a new high watermark is delayed a little, because the next records
-include it. Records that are not in the page cache are loaded by a thread first, however short max_wait_ms is.
+list of aborted transactions. Followers get all records, and their fetch offsets report how far they have replicated.
+The response is sent at once if it has min_bytes, or anything else to report. Otherwise one wait covers all partitions,
+until records are added or max_wait_ms is over. A response with only a new high watermark is delayed a little, because
+the next records include it. Records that are not in the page cache are loaded by a thread first, however short
+max_wait_ms is.
 
-A consumer that names its rack may be referred to a nearer replica, and gets no records then. A follower serves
-consumers up to the high watermark that it knows, and lets them wait for more. Beyond the end of its log it answers
+A consumer that specifies its rack may be referred to a nearer replica, and gets no records then. A follower serves
+consumers up to the high watermark that it knows, and lets them wait for more. Beyond the end of its log it returns
 OFFSET_OUT_OF_RANGE, which sends the consumer back to the leader: it cannot know whether such records exist.
 
-Consumers name the partitions of a session once, but their permission to read is checked with each request, as in Apache
+Consumers list the partitions of a session once, but their permission to read is checked with each request, as in Apache
 Kafka. A client whose quota is used up gets no records, and a throttle time.
 
 The first partition with records returns a batch even if that exceeds all limits.
@@ -58,7 +59,7 @@ FIRST_STATE_VERSION = 15
 FIRST_HINTS_VERSION = 16
 PARTITIONS_A_TURN = 500  # how many partitions of a consumer are read in one turn of the event loop
 CONSUMER = -1  # the replica id of consumers
-DEBUGGER = -2  # that of tools that compare replicas
+DEBUGGER = -2  # the replica id of tools that compare replicas
 
 
 def handle(broker: Broker, ctx: RequestContext, request: FetchRequest) -> FetchResponse | Awaitable[FetchResponse]:
@@ -81,7 +82,9 @@ def handle(broker: Broker, ctx: RequestContext, request: FetchRequest) -> FetchR
     meter = None if follows else ctx.meter
     if meter is not None:
         limit = min(limit, meter.max_fetch_bytes)  # the quota never allows more
-    refused = _refused(broker, ctx, plan, by_id) if request.session_epoch != FINAL_EPOCH and not follows else NONE
+    refused = (
+        _unauthorized_topics(broker, ctx, plan, by_id) if request.session_epoch != FINAL_EPOCH and not follows else NONE
+    )
     if refused:
         plan = plan.without(refused, by_id=by_id)
     reader = FetchReader(broker, request, limit, by_id=by_id, name_leaders=ctx.api_version >= FIRST_HINTS_VERSION)
@@ -98,24 +101,27 @@ def handle(broker: Broker, ctx: RequestContext, request: FetchRequest) -> FetchR
 
 
 def _consumer_conditions(broker: Broker, ctx: RequestContext, request: FetchRequest, any_replica: bool) -> object:
-    """What a consumer's results depend on, besides its partitions and their offsets."""
+    """Return everything that a consumer's fetch results depend on, besides its partitions and their offsets."""
     acls = None if broker.authorizer is None else broker.authorizer.authorizer()
     return acls, ctx.principal, ctx.client_host, request.isolation_level, request.rack_id, any_replica
 
 
-def _refused(broker: Broker, ctx: RequestContext, plan: FetchPlan, by_id: bool) -> Topics:
-    """The topics that the client may not read. Partitions that rest were authorized under the same conditions."""
+def _unauthorized_topics(broker: Broker, ctx: RequestContext, plan: FetchPlan, by_id: bool) -> Topics:
+    """Return the topics that the client may not read.
+
+    Idle partitions of a fetch session are not checked: they were authorized under the same conditions.
+    """
     authorizer = broker.authorizer
     session = plan.session
     if authorizer is None or (session is not None and session.is_authorized):
         return NONE
     names = broker.image.topic_names
     topics = dict[str | UUID, str | None]()
-    for row in plan.partitions:
+    for partition in plan.partitions:
         if by_id:
-            topics[row.topic_id] = names.get(TopicId(row.topic_id))
+            topics[partition.topic_id] = names.get(TopicId(partition.topic_id))
         else:
-            topics[row.topic] = row.topic
+            topics[partition.topic] = partition.topic
     client = ctx.principal, ctx.client_host, ApiKey.FETCH, ctx.api_version, "fetch"
     refused = frozenset(
         topic for topic, name in topics.items() if name is not None and not authorizer.can_read_topic(*client, name)
@@ -127,7 +133,7 @@ def _refused(broker: Broker, ctx: RequestContext, plan: FetchPlan, by_id: bool) 
 
 @dataclass(slots=True)
 class _Fetch:
-    """One request, which may have to read repeatedly."""
+    """A Fetch request in progress, which may have to read its partitions repeatedly."""
 
     broker: Broker
     ctx: RequestContext
@@ -157,12 +163,12 @@ class _Fetch:
 
     async def wait(self, result: FetchResult, delayed_fetch: DelayedFetch, deadline_ms: int) -> FetchResponse:
         while True:
-            look_again = await delayed_fetch.wait()
-            if not look_again and delayed_fetch.quiet and not delayed_fetch.follows:
+            should_retry = await delayed_fetch.wait()
+            if not should_retry and delayed_fetch.quiet and not delayed_fetch.follows:
                 break  # nothing has changed, as for most fetches of idle consumers
             result = self._read_again()
             wait_ms = deadline_ms - self.broker.clock.now_ms()
-            if not look_again or wait_ms <= 0 or self.is_complete(result):
+            if not should_retry or wait_ms <= 0 or self.is_complete(result):
                 break
             delayed_fetch = self.start_waiting(result, wait_ms)
         return _response(self.broker, self.ctx, self.plan, result, self.by_id, self.meter)
@@ -209,10 +215,13 @@ class _Fetch:
 
 
 def _has_new_records(result: FetchResult) -> bool:
-    """Whether a partition has got new records since it was read, of which no waiting fetch would be notified."""
+    """Return whether a partition's high watermark or last stable offset has moved since it was read.
+
+    A fetch that started waiting now would not be notified of these records.
+    """
     return any(
-        (partition.hw, partition.lso) != (row.high_watermark, row.last_stable_offset)
-        for partition, row in result.rows_without_error()
+        (partition.hw, partition.lso) != (data.high_watermark, data.last_stable_offset)
+        for partition, data in result.rows_without_error()
     )
 
 
@@ -229,19 +238,19 @@ def _response(
         if wait_ms:
             return FetchResponse(throttle_time_ms=wait_ms, session_id=broker.fetch_sessions.withhold(plan))
     topics: list[FetchableTopicResponse] = []
-    rows_by_topic: dict[str | UUID, list[PartitionData]] = {}
+    by_topic: dict[str | UUID, list[PartitionData]] = {}
     leaders: set[int] = set()
     topic: str | UUID | None = None
-    rows: list[PartitionData] = []
-    for tracked, row in plan.changed_partitions(result.rows):
+    partitions: list[PartitionData] = []
+    for tracked, data in plan.changed_partitions(result.rows):
         if (next_topic := tracked.topic_id if by_id else tracked.topic) is not topic:
             topic = next_topic
-            rows = rows_by_topic.setdefault(next_topic, [])
-            if not rows:
-                topics.append(FetchableTopicResponse(tracked.topic, tracked.topic_id, rows))
-        rows.append(row)
-        if row.current_leader.leader_id != NO_LEADER:
-            leaders.add(row.current_leader.leader_id)
+            partitions = by_topic.setdefault(next_topic, [])
+            if not partitions:
+                topics.append(FetchableTopicResponse(tracked.topic, tracked.topic_id, partitions))
+        partitions.append(data)
+        if data.current_leader.leader_id != NO_LEADER:
+            leaders.add(data.current_leader.leader_id)
     result.count()
     if result.throttled_bytes:
         broker.throttles.leader.record_bytes(result.throttled_bytes, broker.clock.now_ms())

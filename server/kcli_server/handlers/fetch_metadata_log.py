@@ -1,7 +1,7 @@
 """Fetch (key 1) on a controller's listener: a replica of the metadata log fetches the next records.
 
 Unlike a broker's Fetch, it has no sessions and one partition; epochs show where two logs diverge.
-Errors: INCONSISTENT_CLUSTER_ID, INVALID_REQUEST; in the row the error of the quorum.
+Errors: INCONSISTENT_CLUSTER_ID, INVALID_REQUEST; per partition: the quorum's error.
 Source: KIP-595, KIP-630, KIP-853 (v17), KIP-1166 (v18).
 """
 
@@ -11,5 +11,5 @@ from kcli_server.request_context import RequestContext
 
 
 async def handle(broker: Broker, ctx: RequestContext, request: FetchRequest) -> FetchResponse:
-    answer: FetchResponse = await broker.controller.answer_replica(request)
-    return answer
+    response: FetchResponse = await broker.controller.handle_replica_request(request)
+    return response

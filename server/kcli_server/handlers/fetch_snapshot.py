@@ -1,6 +1,6 @@
 """FetchSnapshot (key 59): a replica of the metadata log fetches a piece of a snapshot.
 
-Errors: INCONSISTENT_CLUSTER_ID, INVALID_REQUEST; in the row the error of the quorum.
+Errors: INCONSISTENT_CLUSTER_ID, INVALID_REQUEST; per partition: the quorum's error.
 Source: KIP-630, KIP-853 (v1).
 """
 
@@ -10,5 +10,5 @@ from kcli_server.request_context import RequestContext
 
 
 async def handle(broker: Broker, ctx: RequestContext, request: FetchSnapshotRequest) -> FetchSnapshotResponse:
-    answer: FetchSnapshotResponse = await broker.controller.answer_replica(request)
-    return answer
+    response: FetchSnapshotResponse = await broker.controller.handle_replica_request(request)
+    return response

@@ -1,9 +1,9 @@
 """FindCoordinator (key 10): the coordinators of groups, transactional ids or share partitions.
 
 The first request creates the coordinator's topic. Until the topic exists and has leaders, the coordinator is not
-available, and clients retry. The response names the reason, where Kafka leaves that field empty.
+available, and clients retry. The response gives the reason, where Kafka leaves that field empty.
 
-Errors, each key its own: COORDINATOR_NOT_AVAILABLE, INVALID_REQUEST (an unknown type of coordinator).
+Errors, per key: COORDINATOR_NOT_AVAILABLE, INVALID_REQUEST (an unknown type of coordinator).
 Source: KIP-98 (v1), KIP-699 (v4, several keys), KIP-890 (v5), KIP-932 (v6, share partitions).
 """
 
@@ -38,15 +38,15 @@ async def handle(broker: Broker, ctx: RequestContext, request: FindCoordinatorRe
     rows = [_find(broker, ctx, kind=request.key_type, shards=shards, key=key, reason=reason) for key in keys]
     if batched:
         return FindCoordinatorResponse(coordinators=rows)
-    row = rows[0]
-    name = ErrorCode(row.error_code).name
+    result = rows[0]
+    name = ErrorCode(result.error_code).name
     return FindCoordinatorResponse(
         throttle_time_ms=0,
-        error_code=row.error_code,
-        error_message=row.error_message or name,
-        node_id=row.node_id,
-        host=row.host,
-        port=row.port,
+        error_code=result.error_code,
+        error_message=result.error_message or name,
+        node_id=result.node_id,
+        host=result.host,
+        port=result.port,
     )
 
 
@@ -69,14 +69,16 @@ def _find(
     index = shards.partition_for(key)
     partition = None if topic is None else topic.partitions.get(index)
     if partition is None:
-        return _none(key, reason)
+        return _not_available(key, reason)
     if partition.leader == broker.node_id and index not in shards:
         # librdkafka gives up if it is sent here too early
-        return _none(key, f"Broker {broker.node_id} has not loaded {shards.topic}-{index} yet")
+        return _not_available(key, f"Broker {broker.node_id} has not loaded {shards.topic}-{index} yet")
     address = end_point(broker, ctx.listener, partition.leader)
     if address is None:
         replicas = ", ".join(map(str, partition.replicas))
-        return _none(key, f"{shards.topic}-{index} has no leader that can be reached; its replicas: {replicas}")
+        return _not_available(
+            key, f"{shards.topic}-{index} has no leader that can be reached; its replicas: {replicas}"
+        )
     return Coordinator(key, partition.leader, *address[:2])
 
 
@@ -91,7 +93,7 @@ def _is_share_partition(key: str) -> bool:
     return bool(group_id.strip())
 
 
-def _none(key: str, reason: str) -> Coordinator:
+def _not_available(key: str, reason: str) -> Coordinator:
     return Coordinator(
         key=key,
         node_id=-1,

@@ -1,10 +1,9 @@
 """GetReplicaLogInfo (key 10966): the log ends of replicas on this broker, for a controller that needs a leader.
 
-Leaders and followers answer alike. `current_leader_epoch` is the latest one that this broker knows: while it is older
-than the controller's, the log may still change.
+Leaders and followers respond alike. `current_leader_epoch` is the latest epoch that this broker knows: while it is
+older than the controller's, the log may still change.
 
-Errors: each partition its own: KAFKA_STORAGE_ERROR, NOT_LEADER_OR_FOLLOWER, UNKNOWN_TOPIC_ID,
-UNKNOWN_TOPIC_OR_PARTITION.
+Errors, per partition: KAFKA_STORAGE_ERROR, NOT_LEADER_OR_FOLLOWER, UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION.
 Source: KIP-966, part 2.
 """
 

@@ -2,7 +2,7 @@
 
 A client without an id gets one. Clients that connected before there was any subscription do not use this API until they
 connect again.
-Errors: THROTTLING_QUOTA_EXCEEDED (it has just sent this request).
+Errors: THROTTLING_QUOTA_EXCEEDED (the client repeats this request too soon).
 Source: KIP-714.
 """
 

@@ -1,7 +1,7 @@
-"""IncrementalAlterConfigs (key 44): set, delete, append to and subtract from single settings of resources.
+"""IncrementalAlterConfigs (key 44): set, delete, append to and subtract from single configs of resources.
 
-A broker looks at changes of its own settings itself, and sets the levels of its loggers; the rest is the controller's.
-Errors, each resource its own: BROKER_ID_NOT_REGISTERED, INVALID_CONFIG, INVALID_REQUEST, INVALID_TOPIC_EXCEPTION,
+A broker validates changes to its own configs, and sets the levels of its loggers; the controller does the rest.
+Errors, per resource: BROKER_ID_NOT_REGISTERED, INVALID_CONFIG, INVALID_REQUEST, INVALID_TOPIC_EXCEPTION,
 NOT_CONTROLLER, UNKNOWN_TOPIC_OR_PARTITION.
 Source: KIP-339, KIP-226 (brokers), KIP-412 (loggers).
 """

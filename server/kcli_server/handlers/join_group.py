@@ -1,6 +1,6 @@
 """JoinGroup (key 11): become a member of a classic group, or take part in its next generation.
 
-Answers when the rebalance is over: when all members have joined, or their time is up.
+The response is sent when the join phase is over: when all members have joined, or the rebalance timeout has expired.
 
 Errors: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, FENCED_INSTANCE_ID, GROUP_MAX_SIZE_REACHED,
 INCONSISTENT_GROUP_PROTOCOL, INVALID_GROUP_ID, INVALID_SESSION_TIMEOUT, MEMBER_ID_REQUIRED, NOT_COORDINATOR,
@@ -28,7 +28,7 @@ async def handle(broker: Broker, ctx: RequestContext, request: JoinGroupRequest)
         return join_error(request.member_id, ErrorCode.INVALID_SESSION_TIMEOUT)
     name = request.group_instance_id if request.group_instance_id is not None else ctx.client_id or ""
     new_id = f"{name}-{broker.rng.uuid()}"
-    who = JoinGroupCaller(ctx.client_id or "", f"/{ctx.client_host}", new_id, ctx.api_version)
+    caller = JoinGroupCaller(ctx.client_id or "", f"/{ctx.client_host}", new_id, ctx.api_version)
     return await broker.group_coordinator.shard_for(request.group_id).decide_or_park(
-        lambda core, now, token: core.join_group(request, who, now, token)
+        lambda core, now, token: core.join_group(request, caller, now, token)
     )

@@ -1,6 +1,6 @@
-"""LeaveGroup (key 13): take members out of a classic group; from v3 on several, and static ones by their instance id.
+"""LeaveGroup (key 13): remove a member from a classic group; from v3 on several, and static members by instance id.
 
-Errors, each member its own from v3 on: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, FENCED_INSTANCE_ID,
+Errors, per member from v3 on: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, FENCED_INSTANCE_ID,
 INVALID_GROUP_ID, NOT_COORDINATOR, UNKNOWN_MEMBER_ID.
 Source: KIP-345 (v3), KIP-800 (v5).
 """

@@ -1,6 +1,6 @@
-"""ListConfigResources (key 74): the resources that can have settings, by type.
+"""ListConfigResources (key 74): the resources that can have configs, by type.
 
-Version 0 is for client metrics only, and does not name the type.
+Version 0 is for client metrics only, and has no resource type.
 Errors: UNSUPPORTED_VERSION (an unknown type).
 Source: KIP-714 (v0), KIP-1142 (v1).
 """
@@ -28,21 +28,24 @@ KINDS = (
 
 def handle(broker: Broker, ctx: RequestContext, request: ListConfigResourcesRequest) -> ListConfigResourcesResponse:
     supported = KINDS if ctx.api_version else (ResourceType.CLIENT_METRICS,)
-    wanted = set(request.resource_types) or set(supported)
-    if not wanted <= set(supported):
+    requested = set(request.resource_types) or set(supported)
+    if not requested <= set(supported):
         raise Rejected(ErrorCode.UNSUPPORTED_VERSION)
     return ListConfigResourcesResponse(
         config_resources=[
             ConfigResource(name, kind)
             for kind in supported
-            if kind in wanted
+            if kind in requested
             for name in _names(broker.image, kind, ctx.listener)
         ]
     )
 
 
 def _names(image: Image, kind: ResourceType, listener: str) -> list[str]:
-    """Topics and brokers always have settings; other resources exist once one of their settings is set."""
+    """Return the names of the config resources of one type.
+
+    Topics and brokers always have configs; other resources exist once one of their configs is set.
+    """
     if kind == ResourceType.TOPIC:
         return sorted(image.topics)
     if kind in (ResourceType.BROKER, ResourceType.BROKER_LOGGER):

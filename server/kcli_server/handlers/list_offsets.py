@@ -3,11 +3,11 @@
 For a timestamp, the result is the first record with that timestamp or a later one; -1 if the client can read none.
 Special positions are negative timestamps:
 
-    -1  latest: that end              -2  earliest: the log start       -3  the record with the largest timestamp
+    -1  latest: the readable end      -2  earliest: the log start       -3  the record with the largest timestamp
     -4  earliest on this broker       -5  latest in tiered storage      -6  earliest to be uploaded there
 
-There is no tiered storage, so -4 is -2, and -5 and -6 give -1. A new leader that does not know yet what the
-former one committed answers OFFSET_NOT_AVAILABLE, so that the latest offset never decreases.
+There is no tiered storage, so -4 is -2, and -5 and -6 give -1. A new leader that does not know yet what the previous
+leader committed responds with OFFSET_NOT_AVAILABLE, so that the latest offset never decreases.
 
 Errors: FENCED_LEADER_EPOCH, INVALID_REQUEST (a duplicate partition), KAFKA_STORAGE_ERROR,
 LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER, OFFSET_NOT_AVAILABLE, UNKNOWN_LEADER_EPOCH, UNKNOWN_TOPIC_OR_PARTITION,
@@ -59,24 +59,24 @@ async def handle(broker: Broker, ctx: RequestContext, request: ListOffsetsReques
     counts = Counter(
         (topic.name, requested.partition_index) for topic in request.topics for requested in topic.partitions
     )
-    rows: dict[str, dict[int, ListOffsetsPartitionResponse]] = {}
+    by_topic: dict[str, dict[int, ListOffsetsPartitionResponse]] = {}
     number = count(1)
     for topic in request.topics:
-        answers = rows.setdefault(topic.name, {})
+        responses = by_topic.setdefault(topic.name, {})
         for requested in topic.partitions:
             if next(number) % ROWS_PER_TURN == 0:
                 await broker.loop_turns.next_turn()
             index = requested.partition_index
             if counts[topic.name, index] > 1:
-                answers[index] = ListOffsetsPartitionResponse(index, ErrorCode.INVALID_REQUEST)
+                responses[index] = ListOffsetsPartitionResponse(index, ErrorCode.INVALID_REQUEST)
             else:
-                answers[index] = await _answer(broker, ctx, request, topic.name, requested)
+                responses[index] = await _partition_response(broker, ctx, request, topic.name, requested)
     return ListOffsetsResponse(
-        topics=[ListOffsetsTopicResponse(name, [*partitions.values()]) for name, partitions in rows.items()]
+        topics=[ListOffsetsTopicResponse(name, [*partitions.values()]) for name, partitions in by_topic.items()]
     )
 
 
-async def _answer(
+async def _partition_response(
     broker: Broker, ctx: RequestContext, request: ListOffsetsRequest, topic: str, requested: ListOffsetsPartition
 ) -> ListOffsetsPartitionResponse:
     try:
@@ -84,11 +84,11 @@ async def _answer(
             raise Rejected(ErrorCode.UNSUPPORTED_VERSION)
         partition = broker.partition(topic, requested.partition_index)
         partition.require_leader(requested.current_leader_epoch)
-        result = _special_position(partition, requested.timestamp, _end(partition, request))
+        result = _special_position(partition, requested.timestamp, _readable_end(partition, request))
         if result is None:
             record = await _by_time(broker, partition, requested.timestamp)
             partition.require_leader(requested.current_leader_epoch)  # the leadership may have ended meanwhile
-            result = _visible_result(partition, record, _end(partition, request))
+            result = _visible_result(partition, record, _readable_end(partition, request))
     except Rejected as e:
         is_old_client = e.code == ErrorCode.OFFSET_NOT_AVAILABLE and ctx.api_version < FIRST_NOT_AVAILABLE_VERSION
         return ListOffsetsPartitionResponse(
@@ -97,8 +97,8 @@ async def _answer(
     return ListOffsetsPartitionResponse(requested.partition_index, 0, *result)
 
 
-def _end(partition: Partition, request: ListOffsetsRequest) -> int:
-    """The end of the records that this client can read."""
+def _readable_end(partition: Partition, request: ListOffsetsRequest) -> int:
+    """Return the end offset that this client can read: LEO for replicas, else the LSO or the high watermark."""
     if request.replica_id not in (CONSUMER, DEBUGGING_CONSUMER):
         return partition.leo
     return partition.lso if request.isolation_level == READ_COMMITTED else partition.hw
@@ -107,7 +107,7 @@ def _end(partition: Partition, request: ListOffsetsRequest) -> int:
 def _special_position(partition: Partition, timestamp: int, end: int) -> Result | None:
     """The result for a special position; None if a record has to be searched.
 
-    Raises Rejected(OFFSET_NOT_AVAILABLE): a former leader may have committed more records.
+    Raises Rejected(OFFSET_NOT_AVAILABLE): a previous leader may have committed more records.
     """
     log = partition.log
     if timestamp in (EARLIEST, EARLIEST_LOCAL):
@@ -132,12 +132,12 @@ async def _by_time(broker: Broker, partition: Partition, timestamp: int) -> Foun
     return await lookups.offset_by_timestamp(broker.logs, log, timestamp, start=0) if timestamp >= 0 else None
 
 
-def _visible_result(partition: Partition, found: FoundOffset | None, end: int) -> Result:
+def _visible_result(partition: Partition, record: FoundOffset | None, end: int) -> Result:
     """The result for a record, if the client can read it. Raises Rejected(OFFSET_NOT_AVAILABLE)."""
-    if found is None or found[1] >= end:
+    if record is None or record[1] >= end:
         _require_caught_up(partition, end)
         return NOT_FOUND
-    return found[0], found[1], _epoch(found[2])
+    return record[0], record[1], _epoch(record[2])
 
 
 def _require_caught_up(partition: Partition, end: int) -> None:

@@ -1,4 +1,4 @@
-"""ListPartitionReassignments (key 46): the reassignments in progress, of all or of the named partitions.
+"""ListPartitionReassignments (key 46): the reassignments in progress, of all or of the specified partitions.
 
 Errors: NOT_CONTROLLER.
 Source: KIP-455.

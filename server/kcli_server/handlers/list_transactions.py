@@ -23,7 +23,7 @@ async def handle(broker: Broker, ctx: RequestContext, request: ListTransactionsR
     for shard in broker.txn_coordinator.shards:
         await broker.loop_turns.next_turn()
         await shard.wait_until_loaded()
-        transactions += _chosen(shard.core.list_transactions(), request, broker.clock.timestamp_ms())
+        transactions += _filter_transactions(shard.core.list_transactions(), request, broker.clock.timestamp_ms())
     if pattern:
         ids = [transaction.transactional_id for transaction in transactions]
         matches = set(await broker.regex_matcher.matching_names(pattern, ids))
@@ -34,7 +34,7 @@ async def handle(broker: Broker, ctx: RequestContext, request: ListTransactionsR
     )
 
 
-def _chosen(
+def _filter_transactions(
     transactions: Iterator[tuple[str, TransactionMetadata]], request: ListTransactionsRequest, now_ms: int
 ) -> Iterator[TransactionState]:
     """The transactions that match all filters except the pattern."""

@@ -47,47 +47,47 @@ def handle(broker: Broker, ctx: RequestContext, request: MetadataRequest) -> Ans
     if ctx.api_version < FIRST_NULL_FOR_ALL_VERSION and not requested:
         requested = None
     if requested and len(requested) > PORTION:
-        return _long(broker, ctx, request, requested)
+        return _handle_large_request(broker, ctx, request, requested)
     if requested and len(requested) > 1:
         requested = list(_distinct(requested).values())
-    return _answer(broker, ctx, request, requested)
+    return _respond(broker, ctx, request, requested)
 
 
-async def _long(
+async def _handle_large_request(
     broker: Broker, ctx: RequestContext, request: MetadataRequest, requested: Sequence[MetadataRequestTopic]
 ) -> Answer:
-    rows: dict[Hashable, MetadataRequestTopic] = {}
+    distinct: dict[Hashable, MetadataRequestTopic] = {}
     for start in range(0, len(requested), PORTION):
         await broker.loop_turns.next_turn()
-        rows |= _distinct(requested[start : start + PORTION])
-    answer = _answer(broker, ctx, request, list(rows.values()))
-    return await answer if isinstance(answer, Awaitable) else answer
+        distinct |= _distinct(requested[start : start + PORTION])
+    result = _respond(broker, ctx, request, list(distinct.values()))
+    return await result if isinstance(result, Awaitable) else result
 
 
 def _distinct(requested: Sequence[MetadataRequestTopic]) -> dict[Hashable, MetadataRequestTopic]:
-    """The topics without duplicates, as in Apache Kafka: each may have ten thousand partitions."""
-    return {(row.name, row.topic_id): row for row in requested}
+    """Remove duplicate topics from a request, as Apache Kafka does: each may have ten thousand partitions."""
+    return {(topic.name, topic.topic_id): topic for topic in requested}
 
 
-def _answer(
+def _respond(
     broker: Broker, ctx: RequestContext, request: MetadataRequest, requested: Sequence[MetadataRequestTopic] | None
 ) -> Answer | Awaitable[Answer]:
     if ctx.api_version in NAMES_ONLY_VERSIONS and not all(map(_is_named, requested or ())):
         raise Rejected(ErrorCode.INVALID_REQUEST)
     if requested and request.allow_auto_topic_creation and broker.config.flag("auto.create.topics.enable"):
         topics = broker.image.topics
-        absent = (row.name for row in requested if row.name is not None and row.name not in topics)
+        absent = (topic.name for topic in requested if topic.name is not None and topic.name not in topics)
         new_topics = list(islice(absent, MAX_CREATED + 1))
         if 0 < len(new_topics) <= MAX_CREATED:
-            return _create_and_answer(broker, ctx, request, requested, new_topics)
+            return _create_and_respond(broker, ctx, request, requested, new_topics)
     return _response(broker, ctx, request, requested, {})
 
 
-def _is_named(row: MetadataRequestTopic) -> bool:
-    return row.name is not None and row.topic_id == ZERO_UUID
+def _is_named(topic: MetadataRequestTopic) -> bool:
+    return topic.name is not None and topic.topic_id == ZERO_UUID
 
 
-async def _create_and_answer(
+async def _create_and_respond(
     broker: Broker,
     ctx: RequestContext,
     request: MetadataRequest,
@@ -109,16 +109,16 @@ def _response(
 ) -> Answer:
     image = broker.image
     operations = TOPIC_OPERATIONS if request.include_topic_authorized_operations else NO_OPERATIONS
-    # A client that has just lost a leader asks at once. If the response named it again, the client would retry it for a
-    # second.
+    # A client that has just lost a leader requests metadata at once. If the response listed that leader again, the
+    # client would retry it for a second.
     view = MetadataView(image, ctx.listener, broker.replica_manager.disconnected_leaders())
-    rows: Iterator[MetadataResponseTopic]
+    topics: Iterator[MetadataResponseTopic]
     if requested is None:
         count, is_long = len(image.topics), _is_long(image.topics.values())
-        rows = (_topic(view, ctx, topic, operations) for topic in image.topics.values())
+        topics = (_topic(view, ctx, topic, operations) for topic in image.topics.values())
     else:
-        count, is_long = len(requested), _is_long(_find_topic(image, row) for row in requested)
-        rows = (_requested_topic(image, view, ctx, row, operations, failed) for row in requested)
+        count, is_long = len(requested), _is_long(_find_topic(image, entry) for entry in requested)
+        topics = (_requested_topic(image, view, ctx, entry, operations, failed) for entry in requested)
     response = MetadataResponse(
         brokers=[
             MetadataResponseBroker(node.broker_id, host, port, node.rack)
@@ -126,16 +126,16 @@ def _response(
         ],
         cluster_id=broker.cluster_id,
         controller_id=broker.node_id,  # any broker: it forwards requests to the controller
-        topics=[] if is_long else list(rows),
+        topics=[] if is_long else list(topics),
         cluster_authorized_operations=CLUSTER_OPERATIONS
         if request.include_cluster_authorized_operations
         else NO_OPERATIONS,
     )
-    return Portions(response, "topics", count, _portions(rows)) if is_long else response
+    return Portions(response, "topics", count, _chunks(topics)) if is_long else response
 
 
 def _is_long(topics: Iterable[Topic | None]) -> bool:
-    """Whether the topics need more than one portion."""
+    """Return whether the topics and their partitions exceed one chunk of the response."""
     size = 0
     for topic in topics:
         size += 1 if topic is None else 1 + len(topic.partitions)
@@ -144,37 +144,41 @@ def _is_long(topics: Iterable[Topic | None]) -> bool:
     return False
 
 
-def _find_topic(image: Image, row: MetadataRequestTopic) -> Topic | None:
-    return image.topics.get(row.name or "") if row.topic_id == ZERO_UUID else image.topic_of(TopicId(row.topic_id))
+def _find_topic(image: Image, requested: MetadataRequestTopic) -> Topic | None:
+    return (
+        image.topics.get(requested.name or "")
+        if requested.topic_id == ZERO_UUID
+        else image.topic_of(TopicId(requested.topic_id))
+    )
 
 
-def _portions(rows: Iterable[MetadataResponseTopic]) -> Iterator[list[MetadataResponseTopic]]:
-    portion, size = list[MetadataResponseTopic](), 0
-    for row in rows:
-        portion.append(row)
-        size += 1 + len(row.partitions)
+def _chunks(topics: Iterable[MetadataResponseTopic]) -> Iterator[list[MetadataResponseTopic]]:
+    chunk, size = list[MetadataResponseTopic](), 0
+    for topic in topics:
+        chunk.append(topic)
+        size += 1 + len(topic.partitions)
         if size >= PORTION:
-            yield portion
-            portion, size = [], 0
-    if portion:
-        yield portion
+            yield chunk
+            chunk, size = [], 0
+    if chunk:
+        yield chunk
 
 
 def _requested_topic(
     image: Image,
     view: MetadataView,
     ctx: RequestContext,
-    row: MetadataRequestTopic,
+    requested: MetadataRequestTopic,
     operations: int,
     failed: dict[str, ErrorCode],
 ) -> MetadataResponseTopic:
-    topic = _find_topic(image, row)
+    topic = _find_topic(image, requested)
     if topic is not None and topic.name not in failed:
         return _topic(view, ctx, topic, operations)
-    if row.topic_id != ZERO_UUID:
-        return MetadataResponseTopic(ErrorCode.UNKNOWN_TOPIC_ID, None, row.topic_id)
-    code = failed.get(row.name or "") or missing(row.name or "")
-    return MetadataResponseTopic(code, row.name, is_internal=row.name in INTERNAL_TOPICS)
+    if requested.topic_id != ZERO_UUID:
+        return MetadataResponseTopic(ErrorCode.UNKNOWN_TOPIC_ID, None, requested.topic_id)
+    code = failed.get(requested.name or "") or missing(requested.name or "")
+    return MetadataResponseTopic(code, requested.name, is_internal=requested.name in INTERNAL_TOPICS)
 
 
 def _topic(view: MetadataView, ctx: RequestContext, topic: Topic, operations: int) -> MetadataResponseTopic:

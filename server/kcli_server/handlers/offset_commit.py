@@ -1,8 +1,8 @@
 """OffsetCommit (key 8): store the offsets up to which a group has read partitions.
 
-Errors, each partition its own: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, FENCED_INSTANCE_ID,
-GROUP_ID_NOT_FOUND, ILLEGAL_GENERATION, NOT_COORDINATOR, OFFSET_METADATA_TOO_LARGE, REBALANCE_IN_PROGRESS,
-UNKNOWN_MEMBER_ID, UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION.
+Errors, per partition: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, FENCED_INSTANCE_ID, GROUP_ID_NOT_FOUND,
+ILLEGAL_GENERATION, NOT_COORDINATOR, OFFSET_METADATA_TOO_LARGE, REBALANCE_IN_PROGRESS, UNKNOWN_MEMBER_ID,
+UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION.
 Source: KIP-211 (v5), KIP-320 (v6), KIP-345 (v7), KIP-848 (v9, v10).
 """
 
@@ -23,7 +23,7 @@ from kcli_server.background.loop_turns import split_topics
 from kcli_server.broker.broker import Broker
 from kcli_server.broker.coordinators.coordinator_runtime import ShardState
 from kcli_server.broker.coordinators.coordinator_shard import StagedDecision
-from kcli_server.broker.requests.topic_rows import merge_topic_rows
+from kcli_server.broker.requests.topic_rows import merge_topic_entries
 from kcli_server.groups.group_coordinator_shard import GroupCoordinatorShard
 from kcli_server.model.coordination import Decision, Now
 from kcli_server.request_context import RequestContext
@@ -41,16 +41,16 @@ def handle(
     for topic in request.topics:
         topic_image = broker.image.topic_of(TopicId(topic.topic_id)) if by_id else broker.image.topics.get(topic.name)
         partitions = {} if topic_image is None else topic_image.partitions
-        rows_found = [row for row in topic.partitions if row.partition_index in partitions]
-        missing = [row.partition_index for row in topic.partitions if row.partition_index not in partitions]
-        if topic_image is not None and rows_found:
-            existing.append(OffsetCommitRequestTopic(topic_image.name, topic_image.topic_id, rows_found))
+        known = [entry for entry in topic.partitions if entry.partition_index in partitions]
+        missing = [entry.partition_index for entry in topic.partitions if entry.partition_index not in partitions]
+        if topic_image is not None and known:
+            existing.append(OffsetCommitRequestTopic(topic_image.name, topic_image.topic_id, known))
         if missing:
             unknown_id = by_id and topic_image is None
             code = ErrorCode.UNKNOWN_TOPIC_ID if unknown_id else ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-            rows = [OffsetCommitResponsePartition(index, code) for index in missing]
+            errors = [OffsetCommitResponsePartition(index, code) for index in missing]
             refused.append(
-                OffsetCommitResponseTopic(topic_image.name if topic_image else topic.name, topic.topic_id, rows)
+                OffsetCommitResponseTopic(topic_image.name if topic_image else topic.name, topic.topic_id, errors)
             )
     if refused and not existing:
         return OffsetCommitResponse(topics=refused)
@@ -60,7 +60,7 @@ def handle(
         return _commit_in_batches(broker, ctx, accepted, refused)
     staged = shard.stage(lambda core, now: core.commit_offsets(accepted, ctx.api_version, now))
     if refused and isinstance(staged.response, OffsetCommitResponse):
-        staged.response.topics = merge_topic_rows(refused, staged.response.topics)
+        staged.response.topics = merge_topic_entries(refused, staged.response.topics)
     return staged
 
 
@@ -68,15 +68,15 @@ async def _commit_in_batches(
     broker: Broker, ctx: RequestContext, accepted: OffsetCommitRequest, refused: list[OffsetCommitResponseTopic]
 ) -> OffsetCommitResponse:
     """Commit thousands of offsets in several batches, which is possible because they are independent."""
-    answered: list[OffsetCommitResponseTopic] = []
+    responses: list[OffsetCommitResponseTopic] = []
     shard = broker.group_coordinator.shard_for(accepted.group_id)
     async for topics in broker.loop_turns.one_per_turn(split_topics(accepted.topics, BATCH_PARTITIONS)):
-        some = replace(accepted, topics=topics)
+        chunk = replace(accepted, topics=topics)
 
         def commit(
-            core: GroupCoordinatorShard, now: Now, some: OffsetCommitRequest = some
+            core: GroupCoordinatorShard, now: Now, some: OffsetCommitRequest = chunk
         ) -> Decision[OffsetCommitResponse]:
             return core.commit_offsets(some, ctx.api_version, now)
 
-        answered += (await shard.decide(commit)).topics
-    return OffsetCommitResponse(topics=merge_topic_rows(refused, answered))
+        responses += (await shard.decide(commit)).topics
+    return OffsetCommitResponse(topics=merge_topic_entries(refused, responses))

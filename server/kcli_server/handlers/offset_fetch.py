@@ -1,7 +1,7 @@
-"""OffsetFetch (key 9): the committed offsets of groups, of all or of the named partitions; -1: there is none.
+"""OffsetFetch (key 9): the committed offsets of groups, for all or the specified partitions; -1 means none.
 
-Errors, each group its own from v8 on: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR,
-STALE_MEMBER_EPOCH, UNKNOWN_MEMBER_ID; each partition its own: UNKNOWN_TOPIC_ID, UNSTABLE_OFFSET_COMMIT.
+Errors, per group from v8 on: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR,
+STALE_MEMBER_EPOCH, UNKNOWN_MEMBER_ID; per partition: UNKNOWN_TOPIC_ID, UNSTABLE_OFFSET_COMMIT.
 Source: KIP-447 (v7, require_stable), KIP-709 (v8, several groups), KIP-848 (v9, v10).
 """
 
@@ -34,13 +34,20 @@ async def handle(broker: Broker, ctx: RequestContext, request: OffsetFetchReques
         requested.topics = [OffsetFetchRequestTopics(t.name, ZERO_UUID, t.partition_indexes) for t in request.topics]
     group = await _fetch(broker, requested, request.require_stable)
     return OffsetFetchResponse(
-        topics=[OffsetFetchResponseTopic(topic.name, [_old(row) for row in topic.partitions]) for topic in group.topics]
+        topics=[
+            OffsetFetchResponseTopic(topic.name, [_to_pre_v8(partition) for partition in topic.partitions])
+            for topic in group.topics
+        ]
     )
 
 
-def _old(row: OffsetFetchResponsePartitions) -> OffsetFetchResponsePartition:
+def _to_pre_v8(partition: OffsetFetchResponsePartitions) -> OffsetFetchResponsePartition:
     return OffsetFetchResponsePartition(
-        row.partition_index, row.committed_offset, row.committed_leader_epoch, row.metadata, row.error_code
+        partition.partition_index,
+        partition.committed_offset,
+        partition.committed_leader_epoch,
+        partition.metadata,
+        partition.error_code,
     )
 
 
@@ -55,7 +62,7 @@ async def _group(
     try:
         unknown: list[OffsetFetchResponseTopics] = []
         if by_id and requested.topics is not None:
-            requested, unknown = _named(broker, requested)
+            requested, unknown = _resolve_topic_ids(broker, requested)
         group = await _fetch(broker, requested, require_stable)
     except Rejected as e:
         return OffsetFetchResponseGroup(requested.group_id, error_code=e.code)
@@ -65,10 +72,10 @@ async def _group(
     return group
 
 
-def _named(
+def _resolve_topic_ids(
     broker: Broker, requested: OffsetFetchRequestGroup
 ) -> tuple[OffsetFetchRequestGroup, list[OffsetFetchResponseTopics]]:
-    """The request with names instead of ids, and the rows for topics that do not exist."""
+    """Return the request with topic names instead of ids, and UNKNOWN_TOPIC_ID results for the unknown ids."""
     topics, unknown = [], []
     for topic in requested.topics or ():
         topic_image = broker.image.topic_of(TopicId(topic.topic_id))
@@ -76,16 +83,16 @@ def _named(
             topics.append(OffsetFetchRequestTopics(topic_image.name, topic_image.topic_id, topic.partition_indexes))
             continue
         code = ErrorCode.UNKNOWN_TOPIC_ID
-        rows = [OffsetFetchResponsePartitions(index, -1, -1, "", code) for index in topic.partition_indexes]
-        unknown.append(OffsetFetchResponseTopics("", topic.topic_id, rows))
+        partitions = [OffsetFetchResponsePartitions(index, -1, -1, "", code) for index in topic.partition_indexes]
+        unknown.append(OffsetFetchResponseTopics("", topic.topic_id, partitions))
     return OffsetFetchRequestGroup(requested.group_id, requested.member_id, requested.member_epoch, topics), unknown
 
 
 def _with_ids(broker: Broker, group: OffsetFetchResponseGroup) -> list[OffsetFetchResponseTopics]:
     """Add the topic ids. Deleted topics have none, and are left out."""
-    rows = []
+    topics = []
     for topic in group.topics:
         topic_image = broker.image.topics.get(topic.name)
         if topic_image is not None:
-            rows.append(OffsetFetchResponseTopics(topic.name, topic_image.topic_id, topic.partitions))
-    return rows
+            topics.append(OffsetFetchResponseTopics(topic.name, topic_image.topic_id, topic.partitions))
+    return topics

@@ -1,9 +1,9 @@
-"""Produce (key 0): append one record batch to each named partition.
+"""Produce (key 0): append one record batch to each specified partition.
 
 The response is sent when the batch is in the leader's log (acks 1) or committed (acks all). With acks 0 there is no
-response, and after an error the connection is closed. Each partition may fail alone. Batches are staged: the response
-is made after the write that all requests of one socket read share. Requests that wait for replicas do not delay later
-ones.
+response, and after an error the connection is closed. Each partition may fail independently. Batches are staged: the
+response is built after the write that all requests of one socket read share. Requests that wait for replicas do not
+delay later requests.
 
 A transaction's first batch in a partition is verified with its coordinator (`txn_batch_checks`). Meanwhile later
 requests of this connection wait, so that batches keep their order. The same holds while a large batch is examined in a
@@ -55,7 +55,7 @@ from kcli_server.request_context import RequestContext
 
 FIRST_ZSTD_VERSION = 7
 FIRST_ID_VERSION = 13
-# Errors whose response has the log start offset: it tells producers whether their records were deleted.
+# Errors whose response has the log start offset, which shows producers whether their records were deleted.
 WITH_LOG_START = (
     ErrorCode.INVALID_PRODUCER_EPOCH,
     ErrorCode.INVALID_RECORD,
@@ -103,7 +103,7 @@ def _refuse_all(request: ProduceRequest, code: ErrorCode) -> ProduceResponse:
             TopicProduceResponse(
                 topic.name,
                 topic.topic_id,
-                [PartitionProduceResponse(row.index, code, -1) for row in topic.partition_data],
+                [PartitionProduceResponse(partition.index, code, -1) for partition in topic.partition_data],
             )
             for topic in request.topic_data
         ]
@@ -112,8 +112,8 @@ def _refuse_all(request: ProduceRequest, code: ErrorCode) -> ProduceResponse:
 
 async def _verify_first(broker: Broker, ctx: RequestContext, request: ProduceRequest, checks: TxnBatchChecks) -> Answer:
     await checks.verify()
-    answer = _produce(broker, ctx, request, checks)
-    return await answer if isinstance(answer, Awaitable) else answer
+    result = _produce(broker, ctx, request, checks)
+    return await result if isinstance(result, Awaitable) else result
 
 
 def _produce(
@@ -126,9 +126,9 @@ def _produce(
 
 
 class DelayedBatch(NamedTuple):
-    """A batch that cannot be staged yet, and its row of the response.
+    """A batch that cannot be staged yet, and its partition's entry in the response.
 
-    need  its examination, a sync of its log, or None for the next turn of the event loop
+    need  what it waits for: its examination, a sync of its log, or None for the next turn of the event loop
     """
 
     row: PartitionProduceResponse
@@ -164,7 +164,9 @@ class Staging:
 
     def answer(self) -> Answer:
         if self.acks == 0:
-            failed = [row for topic in self.response.responses for row in topic.partition_responses if row.error_code]
+            failed = [
+                result for topic in self.response.responses for result in topic.partition_responses if result.error_code
+            ]
             if failed:
                 raise Disconnect(f"produce with acks 0 failed: {ErrorCode(failed[0].error_code).name}")
             return None
@@ -202,28 +204,28 @@ class Staging:
     def stage_all(self, topic: TopicProduceData) -> None:
         name = topic.topic_id if self.ctx.api_version >= FIRST_ID_VERSION else topic.name
         replicas = self.broker.replica_manager.replicas_of(name)
-        rows: list[PartitionProduceResponse] = []
+        results: list[PartitionProduceResponse] = []
         for data in topic.partition_data:
-            row = PartitionProduceResponse(data.index)
-            rows.append(row)
-            self._stage(row, name, replicas.get(data.index), data.records or b"", None)
+            result = PartitionProduceResponse(data.index)
+            results.append(result)
+            self._stage(result, name, replicas.get(data.index), data.records or b"", None)
             data.records = None  # a view of the receive buffer, which is reused after the write
-        self.topics.append(TopicProduceResponse(topic.name, topic.topic_id, rows))
+        self.topics.append(TopicProduceResponse(topic.name, topic.topic_id, results))
 
     def _stage(
         self,
-        row: PartitionProduceResponse,
+        result: PartitionProduceResponse,
         topic: str | UUID,
         partition: Partition | None,
         records: Buffer,
         examined: ExaminedBatch | Rejected | None,
     ) -> None:
-        """Stage a batch and fill in its row, or delay it. Without `partition`, that is looked up here."""
+        """Stage a batch and fill in its partition response, or delay it. If `partition` is None, it is looked up."""
         if self.checked_records >= RECORDS_PER_TURN and examined is None:
-            return self._delay(row, topic, records, None)
+            return self._delay(result, topic, records, None)
         try:
             if partition is None:
-                partition = self.broker.partition(topic, row.index)
+                partition = self.broker.partition(topic, result.index)
             if partition.topic in INTERNAL_TOPICS:
                 raise Rejected(ErrorCode.INVALID_TOPIC_EXCEPTION)
             size = len(records)
@@ -235,7 +237,7 @@ class Staging:
             if partition.log.roll_needs_sync(size) and partition not in self.synced:
                 partition.require_leader()
                 self.synced.add(partition)
-                return self._delay(row, topic, records, partition.log)
+                return self._delay(result, topic, records, partition.log)
             staged = partition.stage(
                 records,
                 all_replicas=self.all_replicas,
@@ -245,15 +247,15 @@ class Staging:
                 examined=examined,
             )
         except Rejected as e:
-            return self._reject(row, topic, records, e)
+            return self._reject(result, topic, records, e)
         if type(staged) is ExamineBatch:
-            return self._delay(row, topic, records, staged)
-        row.base_offset = staged.base_offset
-        row.log_append_time_ms = staged.append_time_ms
-        row.log_start_offset = staged.log_start_offset
+            return self._delay(result, topic, records, staged)
+        result.base_offset = staged.base_offset
+        result.log_append_time_ms = staged.append_time_ms
+        result.log_start_offset = staged.log_start_offset
         next_offset = staged.last_offset + 1
-        self.checked_records += next_offset - row.base_offset
-        self.staged.append((row, partition, partition.leader_epoch, next_offset))
+        self.checked_records += next_offset - result.base_offset
+        self.staged.append((result, partition, partition.leader_epoch, next_offset))
         return None
 
     def _check_producer(self, topic: str | UUID, partition: Partition, records: Buffer) -> None:
@@ -269,22 +271,22 @@ class Staging:
 
     def _delay(
         self,
-        row: PartitionProduceResponse,
+        result: PartitionProduceResponse,
         topic: str | UUID,
         records: Buffer,
         need: ExamineBatch | PartitionLog | None,
     ) -> None:
         """Keep a batch for `finish`. Its records are copied, because the receive buffer is reused."""
-        self.delayed.append(DelayedBatch(row, topic, bytes(records), need))
+        self.delayed.append(DelayedBatch(result, topic, bytes(records), need))
         if need is not None:
             self._count_records(records)
 
-    def _reject(self, row: PartitionProduceResponse, topic: str | UUID, records: Buffer, error: Rejected) -> None:
+    def _reject(self, result: PartitionProduceResponse, topic: str | UUID, records: Buffer, error: Rejected) -> None:
         self._count_records(records)
         if error.code in rejected_batches.RETRIABLE:
-            self.broker.rejected_batches.note(topic, row.index, records)
+            self.broker.rejected_batches.note(topic, result.index, records)
             self.has_rejected_batches = True
-        _report(self.broker, self.ctx, topic, row, error, self.response)
+        _fill_error(self.broker, self.ctx, topic, result, error, self.response)
 
     def _count_records(self, records: Buffer) -> None:
         """Count the records of a batch that was not staged: checking them may have taken as long."""
@@ -292,34 +294,34 @@ class Staging:
             self.checked_records += max(batch.header(records).count, 0)
 
 
-def _report(
+def _fill_error(
     broker: Broker,
     ctx: RequestContext,
     topic: str | UUID,
-    row: PartitionProduceResponse,
+    result: PartitionProduceResponse,
     error: Rejected,
     response: ProduceResponse,
 ) -> None:
-    """Fill in the row of a rejected batch."""
-    index = row.index
-    row.error_code = error.code
-    row.base_offset = -1
+    """Fill in the partition response of a rejected batch."""
+    index = result.index
+    result.error_code = error.code
+    result.base_offset = -1
     if error.code in WITH_LOG_START:
-        row.log_start_offset = broker.partition(topic, index).log.log_start_offset
+        result.log_start_offset = broker.partition(topic, index).log.log_start_offset
     if isinstance(error, RecordsRejected):
         named = f"{KEYLESS} in topic partition {broker.partition(topic, index).topic}-{index}"
-        row.error_message = (error.message or "").replace(KEYLESS, named)
-        row.record_errors = [
+        result.error_message = (error.message or "").replace(KEYLESS, named)
+        result.record_errors = [
             BatchIndexAndErrorMessage(at, message.replace(KEYLESS, named)) for at, message in error.record_errors
         ]
     leader = current_leader(broker, topic, index, error.code)
     if leader is not None:
-        row.current_leader = LeaderIdAndEpoch(*leader)
-        _name(broker, ctx, leader[0], response)
+        result.current_leader = LeaderIdAndEpoch(*leader)
+        _add_node_endpoint(broker, ctx, leader[0], response)
 
 
-def _name(broker: Broker, ctx: RequestContext, node: NodeId, response: ProduceResponse) -> None:
-    """Add the end point of `node` to the response, if it is not there yet."""
+def _add_node_endpoint(broker: Broker, ctx: RequestContext, node: NodeId, response: ProduceResponse) -> None:
+    """Add the endpoint of `node` to the response, if it is not there yet."""
     address = end_point(broker, ctx.listener, node)
     if node != NO_LEADER and address is not None and all(known.node_id != node for known in response.node_endpoints):
         response.node_endpoints = [*response.node_endpoints, NodeEndpoint(node, *address)]

@@ -11,14 +11,14 @@ from kcli_server.request_context import RequestContext
 
 
 def handle(broker: Broker, ctx: RequestContext, request: ReadTelemetryRequest) -> ReadTelemetryResponse:
-    rows: list[TelemetryPush] = []
+    pushes: list[TelemetryPush] = []
     size = 0
     for push in broker.telemetry.since(request.from_number):
         if size > request.max_bytes:
-            return ReadTelemetryResponse(next_number=push.number, pushes=rows)
+            return ReadTelemetryResponse(next_number=push.number, pushes=pushes)
         if request.client_instance_id in (ZERO_UUID, push.instance):
             size += len(push.metrics)
-            rows.append(
+            pushes.append(
                 TelemetryPush(
                     push.number,
                     push.timestamp_ms,
@@ -33,4 +33,4 @@ def handle(broker: Broker, ctx: RequestContext, request: ReadTelemetryRequest) -
                     metrics=push.metrics,
                 )
             )
-    return ReadTelemetryResponse(next_number=broker.telemetry.next_number, pushes=rows)
+    return ReadTelemetryResponse(next_number=broker.telemetry.next_number, pushes=pushes)

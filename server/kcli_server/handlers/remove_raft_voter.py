@@ -11,5 +11,5 @@ from kcli_server.request_context import RequestContext
 
 
 async def handle(broker: Broker, ctx: RequestContext, request: RemoveRaftVoterRequest) -> RemoveRaftVoterResponse:
-    answer: RemoveRaftVoterResponse = await broker.controller.answer_replica(request)
-    return answer
+    response: RemoveRaftVoterResponse = await broker.controller.handle_replica_request(request)
+    return response

@@ -1,4 +1,4 @@
-"""SaslAuthenticate (key 36) without a SaslHandshake before it: see there.
+"""SaslAuthenticate (key 36) without a preceding SaslHandshake; see sasl_handshake.py.
 
 Errors: ILLEGAL_SASL_STATE.
 Source: KIP-152.

@@ -1,6 +1,6 @@
-"""SaslHandshake (key 17) when it is not allowed: on a listener without SASL, or after log-in.
+"""SaslHandshake (key 17) when it is not allowed: on a listener without SASL, or after authentication.
 
-Log-ins themselves are handled before the session of a connection, in kcli_server/authentication.py.
+Authentication itself is handled before the session of a connection, in kcli_server/authentication.py.
 Errors: ILLEGAL_SASL_STATE.
 Source: KIP-43.
 """

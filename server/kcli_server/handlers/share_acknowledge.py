@@ -3,7 +3,7 @@
 Epoch -1 ends its session, and other members get the records that it has not acknowledged.
 
 Errors: GROUP_AUTHORIZATION_FAILED, INVALID_REQUEST, INVALID_SHARE_SESSION_EPOCH, SHARE_SESSION_NOT_FOUND,
-UNSUPPORTED_VERSION; each partition its own: COORDINATOR_NOT_AVAILABLE, INVALID_RECORD_STATE, INVALID_REQUEST,
+UNSUPPORTED_VERSION; per partition: COORDINATOR_NOT_AVAILABLE, INVALID_RECORD_STATE, INVALID_REQUEST,
 NOT_LEADER_OR_FOLLOWER, TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION.
 Source: KIP-932, KIP-1222 (v2: renewals).
 """
@@ -44,15 +44,15 @@ async def handle(broker: Broker, ctx: RequestContext, request: ShareAcknowledgeR
     leaders = set()
     for topic in request.topics:
         for requested in topic.partitions:
-            key, row = (topic.topic_id, requested.partition_index), PartitionData(requested.partition_index)
-            topics.setdefault(topic.topic_id, []).append(row)
-            error = errors.get(key)
+            partition, result = (topic.topic_id, requested.partition_index), PartitionData(requested.partition_index)
+            topics.setdefault(topic.topic_id, []).append(result)
+            error = errors.get(partition)
             if error is None:
                 continue
-            row.error_code, row.error_message = error.code, error.message
-            leader = current_leader(broker, *key, error.code)
+            result.error_code, result.error_message = error.code, error.message
+            leader = current_leader(broker, *partition, error.code)
             if leader is not None:
-                row.current_leader = LeaderIdAndEpoch(*leader)
+                result.current_leader = LeaderIdAndEpoch(*leader)
                 leaders.add(leader[0])
     return ShareAcknowledgeResponse(
         acquisition_lock_timeout_ms=lock_ms,

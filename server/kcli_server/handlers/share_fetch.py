@@ -1,11 +1,11 @@
 """ShareFetch (key 78): deliver records to a member of a share group, and apply its acknowledgements.
 
-A session names the partitions once. Its first request (epoch 0) has no acknowledgements. Its last one (epoch -1)
-fetches nothing, and releases the member's records. A request that renews locks does not fetch, either, because that
+A session specifies its partitions once. Its first request (epoch 0) has no acknowledgements. Its last request (epoch
+-1) fetches nothing, and releases the member's records. A request that renews locks does not fetch, either, because that
 might take longer than the locks last.
 
 Errors: GROUP_AUTHORIZATION_FAILED, INVALID_REQUEST, INVALID_SHARE_SESSION_EPOCH, SHARE_SESSION_LIMIT_REACHED,
-SHARE_SESSION_NOT_FOUND, UNSUPPORTED_VERSION; each partition its own: COORDINATOR_NOT_AVAILABLE, INVALID_RECORD_STATE,
+SHARE_SESSION_NOT_FOUND, UNSUPPORTED_VERSION; per partition: COORDINATOR_NOT_AVAILABLE, INVALID_RECORD_STATE,
 INVALID_REQUEST, KAFKA_STORAGE_ERROR, NOT_LEADER_OR_FOLLOWER, TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_ID,
 UNKNOWN_TOPIC_OR_PARTITION.
 Source: KIP-932, KIP-1222 (v2: renewals), KIP-1206 (v2: strict limits).
@@ -32,13 +32,13 @@ from kcli_server.broker.requests.share_fetch_reader import ShareFetchReader
 from kcli_server.request_context import RequestContext
 from kcli_server.shares.share_sessions import FINAL_EPOCH, FIRST_EPOCH, ShareSession
 
-NONE_OF_THESE = ("max_bytes", "min_bytes", "max_records", "max_wait_ms")  # must be 0 when locks are renewed
+FETCH_LIMIT_FIELDS = ("max_bytes", "min_bytes", "max_records", "max_wait_ms")  # must be 0 when locks are renewed
 
 
 async def handle(broker: Broker, ctx: RequestContext, request: ShareFetchRequest) -> ShareFetchResponse:
     group_id, member_id = share_reading.check_request(broker, request)
     acknowledgements = share_reading.acknowledgements_of(request.topics)
-    if request.is_renew_ack and any(getattr(request, name) for name in NONE_OF_THESE):
+    if request.is_renew_ack and any(getattr(request, name) for name in FETCH_LIMIT_FIELDS):
         raise Rejected(ErrorCode.INVALID_REQUEST)
     session = await _session(broker, ctx, request, bool(acknowledgements))
     lock_ms = broker.share_settings.limits(group_id).lock_duration_ms
@@ -50,17 +50,17 @@ async def handle(broker: Broker, ctx: RequestContext, request: ShareFetchRequest
     errors = await share_reading.wait_until_written(results)
     if session is None:
         broker.share_partitions.end_member(group_id, member_id)
-    rows = {} if session is None else _told(session, fetched)
-    for key, error in errors.items():
-        row = rows.setdefault(key, PartitionData(key[1]))
+    by_partition = {} if session is None else _partitions_to_report(session, fetched)
+    for partition, error in errors.items():
+        data = by_partition.setdefault(partition, PartitionData(partition[1]))
         if error is not None:
-            row.acknowledge_error_code = error.code
-            row.acknowledge_error_message = error.message
-    leaders = {row.current_leader.leader_id for row in rows.values() if row.error_code}
+            data.acknowledge_error_code = error.code
+            data.acknowledge_error_message = error.message
+    leaders = {data.current_leader.leader_id for data in by_partition.values() if data.error_code}
     return ShareFetchResponse(
         throttle_time_ms=0 if reader is None else reader.throttle_ms,
         acquisition_lock_timeout_ms=lock_ms,
-        responses=_by_topic(rows),
+        responses=_by_topic(by_partition),
         node_endpoints=[NodeEndpoint(*end_point) for end_point in end_points(broker, ctx.listener, leaders - {-1})],
     )
 
@@ -74,10 +74,10 @@ async def _session(
     if epoch == FINAL_EPOCH:
         sessions.require_session(*member)
         return None
-    partitions = _places(request.topics, lambda row: row.partition_index)
+    partitions = _topic_id_partitions(request.topics, lambda entry: entry.partition_index)
     if epoch != FIRST_EPOCH:
         return sessions.resume_session(
-            *member, epoch, partitions, _places(request.forgotten_topics_data, lambda row: row)
+            *member, epoch, partitions, _topic_id_partitions(request.forgotten_topics_data, lambda entry: entry)
         )
     if has_acknowledgements:
         raise Rejected(ErrorCode.INVALID_REQUEST)
@@ -90,24 +90,24 @@ async def _session(
     return session
 
 
-def _places(topics: Any, index: Any) -> list[TopicIdPartition]:
-    return [(topic.topic_id, index(row)) for topic in topics for row in topic.partitions]
+def _topic_id_partitions(topics: Any, index: Any) -> list[TopicIdPartition]:
+    return [(topic.topic_id, index(entry)) for topic in topics for entry in topic.partitions]
 
 
-def _told(
+def _partitions_to_report(
     session: ShareSession, fetched: Mapping[TopicIdPartition, PartitionData]
 ) -> dict[TopicIdPartition, PartitionData]:
-    """The rows of the response."""
-    rows = {}
-    for key in session.partitions:
-        row = fetched.get(key) or PartitionData(key[1])
-        if session.must_report(key, records=bool(row.acquired_records), error=row.error_code != ErrorCode.NONE):
-            rows[key] = row
-    return rows
+    """Return the data of the session's partitions that the response must include."""
+    by_partition = {}
+    for partition in session.partitions:
+        data = fetched.get(partition) or PartitionData(partition[1])
+        if session.must_report(partition, records=bool(data.acquired_records), error=data.error_code != ErrorCode.NONE):
+            by_partition[partition] = data
+    return by_partition
 
 
-def _by_topic(rows: Mapping[TopicIdPartition, PartitionData]) -> list[ShareFetchableTopicResponse]:
+def _by_topic(by_partition: Mapping[TopicIdPartition, PartitionData]) -> list[ShareFetchableTopicResponse]:
     topics: dict[UUID, list[PartitionData]] = {}
-    for (topic_id, _), row in rows.items():
-        topics.setdefault(topic_id, []).append(row)
+    for (topic_id, _), data in by_partition.items():
+        topics.setdefault(topic_id, []).append(data)
     return [ShareFetchableTopicResponse(topic_id, partitions) for topic_id, partitions in topics.items()]

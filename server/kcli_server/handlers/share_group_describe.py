@@ -1,7 +1,7 @@
 """ShareGroupDescribe (key 77): the state, the epochs, the members and the assignments of share groups.
 
-Errors, each group its own: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, GROUP_ID_NOT_FOUND (or it is a
-group of another protocol), INVALID_GROUP_ID, NOT_COORDINATOR, UNSUPPORTED_VERSION.
+Errors, per group: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, GROUP_ID_NOT_FOUND (also for a group of
+another protocol), INVALID_GROUP_ID, NOT_COORDINATOR, UNSUPPORTED_VERSION.
 Source: KIP-932.
 """
 

@@ -15,7 +15,7 @@ from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages.share_group_heartbeat import ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse
 from kcli_server.broker.broker import Broker
 from kcli_server.broker.coordinators.group_coordinator import check_share_protocol
-from kcli_server.broker.requests.share_acknowledgements import MEMBER_ID_LETTERS
+from kcli_server.broker.requests.share_acknowledgements import MAX_MEMBER_ID_LENGTH
 from kcli_server.groups.consumer.consumer_group_heartbeat import HeartbeatCaller
 from kcli_server.groups.reconciliation import JOIN_EPOCH, LEAVE_EPOCH
 from kcli_server.request_context import RequestContext
@@ -26,9 +26,9 @@ async def handle(
     broker: Broker, ctx: RequestContext, request: ShareGroupHeartbeatRequest
 ) -> ShareGroupHeartbeatResponse:
     check_share_protocol(broker.image)
-    if not request.member_id or len(request.member_id) > MEMBER_ID_LETTERS:
+    if not request.member_id or len(request.member_id) > MAX_MEMBER_ID_LENGTH:
         raise Rejected(ErrorCode.INVALID_REQUEST)
-    error = next(_wrong(request), None)
+    error = next(_validation_errors(request), None)
     if error is not None:
         raise Rejected(ErrorCode.INVALID_REQUEST, error)
     caller = HeartbeatCaller(ctx.client_id or "", f"/{ctx.client_host}", "")
@@ -36,14 +36,14 @@ async def handle(
     heartbeat = await shard.decide(lambda core, now: core.share_group_heartbeat(request, caller, now))
     if not heartbeat.partitions_to_initialize:
         return heartbeat.response
-    await _make_states(broker, request.group_id, heartbeat.partitions_to_initialize, heartbeat.state_epoch)
+    await _initialize_states(broker, request.group_id, heartbeat.partitions_to_initialize, heartbeat.state_epoch)
     second_request = replace(request, member_epoch=heartbeat.response.member_epoch)
     return (
         await shard.decide(lambda core, now: core.share_group_heartbeat(second_request, caller, now, full=True))
     ).response
 
 
-def _wrong(request: ShareGroupHeartbeatRequest) -> Iterator[str]:
+def _validation_errors(request: ShareGroupHeartbeatRequest) -> Iterator[str]:
     """Errors in the request itself, with Kafka's messages."""
     if not request.member_id.strip():
         yield "MemberId can't be empty."
@@ -57,7 +57,7 @@ def _wrong(request: ShareGroupHeartbeatRequest) -> Iterator[str]:
         yield "MemberEpoch is invalid."
 
 
-async def _make_states(broker: Broker, group_id: str, states: Mapping[UUID, list[int]], epoch: int) -> None:
+async def _initialize_states(broker: Broker, group_id: str, states: Mapping[UUID, list[int]], epoch: int) -> None:
     """Create the states of partitions at the share coordinator. Raises Rejected."""
     created = {topic_id: frozenset(indexes) for topic_id, indexes in states.items()}
     error: Rejected | None = None

@@ -1,7 +1,7 @@
 """StreamsGroupDescribe (key 89): the state, the epochs, the topology, the members and the tasks of streams groups.
 
-Errors, each group its own: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, GROUP_ID_NOT_FOUND (or it is
-a group of another protocol), INVALID_GROUP_ID, NOT_COORDINATOR, UNSUPPORTED_VERSION.
+Errors, per group: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, GROUP_ID_NOT_FOUND (also for a group of
+another protocol), INVALID_GROUP_ID, NOT_COORDINATOR, UNSUPPORTED_VERSION.
 Source: KIP-1071.
 """
 

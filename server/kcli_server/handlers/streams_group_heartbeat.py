@@ -1,7 +1,7 @@
 """StreamsGroupHeartbeat (key 88): a member of a streams application joins its group, gets its tasks, and leaves.
 
 Missing internal topics of the application are created before the response, unless the controller takes too long. The
-response reports them all the same, and the member gets its tasks once the group knows the new topics.
+response still reports them as missing, and the member gets its tasks once the group knows the new topics.
 Errors: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, FENCED_INSTANCE_ID, FENCED_MEMBER_EPOCH,
 GROUP_ID_NOT_FOUND, GROUP_MAX_SIZE_REACHED, INVALID_REQUEST, NOT_COORDINATOR, STREAMS_INVALID_TOPOLOGY,
 UNKNOWN_MEMBER_ID, UNRELEASED_INSTANCE_ID, UNSUPPORTED_VERSION.
@@ -37,7 +37,7 @@ async def handle(
     check_streams_protocol(broker.config, broker.image)
     if request.topology is not None:
         _check_names(request.topology)
-    error = next(_wrong(request), None)
+    error = next(_validation_errors(request), None)
     if error is not None:
         raise Rejected(ErrorCode.INVALID_REQUEST, error)
     caller = HeartbeatCaller(ctx.client_id or "", f"/{ctx.client_host}", "")
@@ -46,17 +46,19 @@ async def handle(
         lambda core, now: core.streams_group_heartbeat(request, caller, now, api_version=ctx.api_version)
     )
     if heartbeat.missing_topics:
-        reason = await _make_topics(broker, ctx, heartbeat)
+        reason = await _create_internal_topics(broker, ctx, heartbeat)
         if reason:
-            row = next(
-                row for row in heartbeat.response.status or () if row.status_code == Code.MISSING_INTERNAL_TOPICS
+            status = next(
+                status
+                for status in heartbeat.response.status or ()
+                if status.status_code == Code.MISSING_INTERNAL_TOPICS
             )
-            row.status_detail = f"{row.status_detail}; {reason}."
+            status.status_detail = f"{status.status_detail}; {reason}."
             heartbeat.response.heartbeat_interval_ms = heartbeat.usual_interval_ms
     return heartbeat.response
 
 
-async def _make_topics(broker: Broker, ctx: RequestContext, heartbeat: StreamsHeartbeatResult) -> str:
+async def _create_internal_topics(broker: Broker, ctx: RequestContext, heartbeat: StreamsHeartbeatResult) -> str:
     """Create the missing topics; return the reason if that fails."""
     names = [topic.name for topic in heartbeat.missing_topics]
     if broker.authorizer is not None:
@@ -64,18 +66,18 @@ async def _make_topics(broker: Broker, ctx: RequestContext, heartbeat: StreamsHe
         if refused:
             return f"Unauthorized to CREATE on topics {', '.join(refused)}"
     failed = [
-        f"{name} ({row.error_message or ErrorCode(row.error_code).name})"
-        for name, row in (await broker.topic_creation.create(heartbeat.missing_topics)).items()
-        if row.error_code not in (*CREATED, *NO_CONTROLLER)  # without a controller, the next heartbeat tries again
+        f"{name} ({result.error_message or ErrorCode(result.error_code).name})"
+        for name, result in (await broker.topic_creation.create(heartbeat.missing_topics)).items()
+        if result.error_code not in (*CREATED, *NO_CONTROLLER)  # without a controller, the next heartbeat tries again
     ]
     more = f" and {len(failed) - MAX_LISTED_TOPICS} more" if len(failed) > MAX_LISTED_TOPICS else ""
     return f"Creation failed: {', '.join(failed[:MAX_LISTED_TOPICS])}{more}" if failed else ""
 
 
 def _check_names(topology: Topology) -> None:
-    """Check that a topology names no internal or invalid topic.
+    """Check that a topology uses no internal or invalid topic name.
 
-    Raises Rejected(STREAMS_INVALID_TOPOLOGY), in Kafka's words.
+    Raises Rejected(STREAMS_INVALID_TOPOLOGY), with Kafka's messages.
     """
     names = dict.fromkeys(topics_in(topology))
     internal = [name for name in names if name in INTERNAL_TOPICS]
@@ -105,7 +107,7 @@ def _is_valid(name: str) -> bool:
     return True
 
 
-def _wrong(request: StreamsGroupHeartbeatRequest) -> Iterator[str]:
+def _validation_errors(request: StreamsGroupHeartbeatRequest) -> Iterator[str]:
     """Errors in the request itself, with Kafka's messages."""
     if request.topology is not None and any(
         subtopology.source_topic_regex for subtopology in request.topology.subtopologies
@@ -118,24 +120,24 @@ def _wrong(request: StreamsGroupHeartbeatRequest) -> Iterator[str]:
         if value is not None and not value.strip():
             yield f"{name} can't be empty."
     if epoch == JOIN_EPOCH:
-        yield from _wrong_in_joining(request, tasks)
+        yield from _join_validation_errors(request, tasks)
     elif epoch < STATIC_LEAVE_EPOCH:
         yield f"MemberEpoch is {epoch}, but must be greater than or equal to -2."
     elif epoch == STATIC_LEAVE_EPOCH and request.instance_id is None:
         yield "InstanceId can't be null."
-    if any(some is not None for some in tasks) and any(some is None for some in tasks):
+    if any(task_list is not None for task_list in tasks) and any(task_list is None for task_list in tasks):
         yield "If one task-type is non-null, all must be non-null."
     if epoch != JOIN_EPOCH and request.topology is not None:
         yield "Topology can only be provided when (re-)joining."
 
 
-def _wrong_in_joining(
+def _join_validation_errors(
     request: StreamsGroupHeartbeatRequest, tasks: Collection[Collection[object] | None]
 ) -> Iterator[str]:
     if request.rebalance_timeout_ms == -1:
         yield "RebalanceTimeoutMs must be provided in first request."
-    for name, some in zip(("ActiveTasks", "StandbyTasks", "WarmupTasks"), tasks, strict=True):
-        if some is None or some:
+    for name, task_list in zip(("ActiveTasks", "StandbyTasks", "WarmupTasks"), tasks, strict=True):
+        if task_list is None or task_list:
             yield f"{name} must be empty when (re-)joining."
     if request.topology is None:
         yield "Topology must be non-null when (re-)joining."

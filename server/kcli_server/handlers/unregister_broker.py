@@ -1,4 +1,4 @@
-"""UnregisterBroker (key 64): remove the registration of a broker that was shut down for good.
+"""UnregisterBroker (key 64): remove the registration of a broker that was shut down permanently.
 
 Errors: BROKER_ID_NOT_REGISTERED, NOT_CONTROLLER.
 Source: KIP-631.

@@ -1,4 +1,4 @@
-"""UnregisterController (key 94): remove the registration of a controller that was shut down for good.
+"""UnregisterController (key 94): remove the registration of a controller that was shut down permanently.
 
 Its registration would otherwise prevent upgrades to features that it does not support.
 

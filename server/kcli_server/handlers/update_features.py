@@ -1,6 +1,6 @@
 """UpdateFeatures (key 57): set the levels of features; a request succeeds or fails as a whole.
 
-Errors: INVALID_REQUEST, INVALID_UPDATE_VERSION, NOT_CONTROLLER. Versions 0 and 1 name each feature if there was none.
+Errors: INVALID_REQUEST, INVALID_UPDATE_VERSION, NOT_CONTROLLER. On success, versions 0 and 1 list each feature.
 Source: KIP-584, KIP-778 (v1: upgrade types, validate_only), KIP-1022 (v2: no results), KIP-853 (kraft.version).
 """
 
@@ -30,5 +30,5 @@ async def handle(broker: Broker, ctx: RequestContext, request: UpdateFeaturesReq
     response = await controller.decide(decide)
     if ctx.api_version <= LAST_WITH_RESULTS and not response.error_code:
         done = (ErrorCode.NONE, ErrorCode.NONE.name)  # Kafka sets the message, too
-        response.results = [UpdatableFeatureResult(row.feature, *done) for row in request.feature_updates]
+        response.results = [UpdatableFeatureResult(update.feature, *done) for update in request.feature_updates]
     return response

@@ -1,4 +1,4 @@
-"""UpdateRaftVoter (key 82): a voter reports its end points and supported versions.
+"""UpdateRaftVoter (key 82): a voter reports its endpoints and supported versions.
 
 Errors: BROKER_NOT_AVAILABLE, DUPLICATE_VOTER, INCONSISTENT_CLUSTER_ID, INVALID_REQUEST, NOT_LEADER_OR_FOLLOWER,
 REQUEST_TIMED_OUT, UNSUPPORTED_VERSION, VOTER_NOT_FOUND.
@@ -11,5 +11,5 @@ from kcli_server.request_context import RequestContext
 
 
 async def handle(broker: Broker, ctx: RequestContext, request: UpdateRaftVoterRequest) -> UpdateRaftVoterResponse:
-    answer: UpdateRaftVoterResponse = await broker.controller.answer_replica(request)
-    return answer
+    response: UpdateRaftVoterResponse = await broker.controller.handle_replica_request(request)
+    return response

@@ -1,4 +1,4 @@
-"""The effects that alter a response after its work: corrupt and truncated batches, and stale leaders.
+"""Fault effects that alter the response of a processed request: corrupt and truncated batches, and stale leaders.
 
 Such a rule counts only the responses that it can alter: most responses to a Fetch have no records.
 """
@@ -26,7 +26,7 @@ class Topic(Protocol):
 
 
 def alter(response: Any, rule: Rule, topic_names: TopicNames, former_topics: Mapping[str, Topic]) -> Any | None:
-    """The response with the effect of a rule in its selected partitions; None if that changes nothing.
+    """Apply a fault rule's effect to the selected partitions of a response. Returns None if nothing changes.
 
     former_topics  the metadata when the rule began
     """
@@ -35,36 +35,36 @@ def alter(response: Any, rule: Rule, topic_names: TopicNames, former_topics: Map
     is_altered = False
     for topic in getattr(response, array):
         name = getattr(topic, "name", "") or getattr(topic, "topic", "") or topic_names.get(topic.topic_id, "")
-        rows = list(topic.partitions)
-        for position, row in enumerate(rows):
-            if row.error_code or not _selects(rule.selector, name, row.partition_index):
+        partitions = list(topic.partitions)
+        for position, partition in enumerate(partitions):
+            if partition.error_code or not _selects(rule.selector, name, partition.partition_index):
                 continue
             if rule.effect.stale:
-                rows[position] = _with_former_leader(row, former_topics.get(name))
+                partitions[position] = _with_former_leader(partition, former_topics.get(name))
             else:
-                rows[position] = _with_damage(row, _corrupt if rule.effect.corrupt else _truncate)
-            is_altered |= rows[position] != row
-        topics.append(replace(topic, partitions=rows))
+                partitions[position] = _with_damage(partition, _corrupt if rule.effect.corrupt else _truncate)
+            is_altered |= partitions[position] != partition
+        topics.append(replace(topic, partitions=partitions))
     return replace(response, **{array: topics}) if is_altered else None
 
 
 def _selects(selector: Selector, topic: str, partition: int) -> bool:
-    """The other parts of the selector have been compared with the request."""
+    """Return whether a selector matches a partition. Its other fields were already matched against the request."""
     return selector.topic in (None, topic) and selector.partition in (None, partition)
 
 
-def _with_former_leader(row: Any, former_topic: Topic | None) -> Any:
-    former = None if former_topic is None else former_topic.partitions.get(row.partition_index)
+def _with_former_leader(partition: Any, former_topic: Topic | None) -> Any:
+    former = None if former_topic is None else former_topic.partitions.get(partition.partition_index)
     if former is None:
-        return row
+        return partition
     # Before version 7, the epoch is always -1.
-    return replace(row, leader_id=former.leader, leader_epoch=min(former.leader_epoch, row.leader_epoch))
+    return replace(partition, leader_id=former.leader, leader_epoch=min(former.leader_epoch, partition.leader_epoch))
 
 
-def _with_damage(row: Any, damage: Callable[[bytes], bytes]) -> Any:
-    records = bytes(row.records or b"")
+def _with_damage(partition: Any, damage: Callable[[bytes], bytes]) -> Any:
+    records = bytes(partition.records or b"")
     # An older rule may have left no complete batch.
-    return replace(row, records=damage(records)) if any(batch.frames(records)) else row
+    return replace(partition, records=damage(records)) if any(batch.frames(records)) else partition
 
 
 def _corrupt(records: bytes) -> bytes:

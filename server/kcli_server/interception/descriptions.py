@@ -1,8 +1,8 @@
 """What a recording shows of a request and of its response, as JSON values.
 
-Nothing is shown unless it is known to be harmless. Numbers are; a text is if its field is in SHOWN_TEXTS; the value of
-a setting is if the setting is known and no password. Of records, only the headers of their batches are read. Other
-bytes are never shown, and neither are the messages of errors, which may quote a value.
+Nothing is shown unless it is known to be harmless. Numbers are harmless, as are strings whose field is in SHOWN_TEXTS,
+and the value of a known config that is not a password. Of records, only the batch headers are read. Other bytes are
+never shown, and neither are error messages, which may quote a value.
 """
 
 import math
@@ -33,16 +33,16 @@ SHOWN_TEXTS = frozenset({
     "topic", "topic_name", "topic_names", "transactional_id", "transactional_id_pattern", "transactional_ids",
     "types_filter", "v3_and_below_transactional_id",
 })  # fmt: skip
-# Bytes whose size is shown. That of others could be the length of a password.
+# Bytes fields whose size is shown. The size of other bytes fields could reveal the length of a password.
 SHOWN_SIZES = frozenset({"assignment", "metadata", "metrics"})
 TOPIC_NAME_FIELDS = ("name", "topic", "topic_name")
-# The fields that name a row of a response. A partition's number is added to the name of its topic.
-ROW_NAME_FIELDS = (*TOPIC_NAME_FIELDS, "group_id", "key", "transactional_id", "resource_name", "user", "feature")
+# The fields that identify an entry of a response. A partition's index is appended to its topic's name.
+ENTRY_NAME_FIELDS = (*TOPIC_NAME_FIELDS, "group_id", "key", "transactional_id", "resource_name", "user", "feature")
 PARTITION_FIELDS = ("index", "partition", "partition_index", "partition_id")
 
 
 def describe_fields(struct: Struct, message: Any, topic_names: TopicNames) -> dict[str, Any]:
-    """The fields that this version of a request has. A topic that it names by id also gets its name."""
+    """Return a request's fields in this version as JSON values. A topic given by id also gets its name."""
     fields: dict[str, Any] = {}
     for field in struct.fields:
         value = getattr(message, field.name)
@@ -77,14 +77,14 @@ def _describe(field: Field, message: Any, value: Any, topic_names: TopicNames) -
             return value
 
 
-def _is_plain_setting(row: Any) -> bool:
-    name = getattr(row, "name", "")
+def _is_plain_setting(config: Any) -> bool:
+    name = getattr(config, "name", "")
     settings = [table[name] for table in (TOPIC, DYNAMIC, GROUP, CLIENT_METRICS) if name in table]
     return bool(settings) and all(setting.type != Type.PASSWORD for setting in settings)
 
 
 def _describe_records(records: bytes) -> dict[str, Any]:
-    """The size, and the facts of the batch's header if it has one. A producer may send only one for each partition."""
+    """Describe produced records by their size and batch header, if any. A producer may send one batch per partition."""
     description: dict[str, Any] = {"bytes": len(records)}
     with suppress(Rejected, StopIteration):
         _, header = next(batch.headers(records))
@@ -100,26 +100,26 @@ def _describe_records(records: bytes) -> dict[str, Any]:
 
 
 def describe_errors(struct: Struct, response: Any, topic_names: TopicNames) -> dict[str, list[str]]:
-    """The names of the errors in a response, each with the rows that have it: {"OFFSET_OUT_OF_RANGE": ["orders-0"]}."""
+    """Map each error name in a response to the entries that have it: {"OFFSET_OUT_OF_RANGE": ["orders-0"]}."""
     errors: dict[str, list[str]] = {}
-    for code, row_name in _errors(struct, response, topic_names, ""):
-        errors.setdefault(ErrorCode(code).name, []).extend([row_name] if row_name else [])
+    for code, entry_name in _errors(struct, response, topic_names, ""):
+        errors.setdefault(ErrorCode(code).name, []).extend([entry_name] if entry_name else [])
     return errors
 
 
-def _errors(struct: Struct, row: Any, topic_names: TopicNames, row_name: str) -> Iterator[tuple[int, str]]:
+def _errors(struct: Struct, entry: Any, topic_names: TopicNames, entry_name: str) -> Iterator[tuple[int, str]]:
     for field in struct.fields:
-        value = getattr(row, field.name)
-        if field.name in ROW_NAME_FIELDS and value:
-            row_name = value
+        value = getattr(entry, field.name)
+        if field.name in ENTRY_NAME_FIELDS and value:
+            entry_name = value
         elif field.name == "topic_id" and value.int:
-            row_name = topic_names.get(value) or uuid_text(value)
+            entry_name = topic_names.get(value) or uuid_text(value)
         elif field.name in PARTITION_FIELDS:
-            row_name += f"-{value}"
+            entry_name += f"-{value}"
     for field in struct.fields:
-        value = getattr(row, field.name)
+        value = getattr(entry, field.name)
         if field.name in (*CODES, "acknowledge_error_code") and value:
-            yield value, row_name
+            yield value, entry_name
         elif field.array and isinstance(field.type, Struct):
-            for inner_row in value or ():
-                yield from _errors(field.type, inner_row, topic_names, row_name)
+            for inner_entry in value or ():
+                yield from _errors(field.type, inner_entry, topic_names, entry_name)

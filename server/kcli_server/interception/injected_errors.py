@@ -1,7 +1,8 @@
-"""Where the error of a rule stands in a response, and how it is combined with the rows that were served.
+"""Where a fault rule's error is placed in a response, and how it is merged with the entries that were served.
 
-An error for a whole request stands where Apache Kafka's getErrorResponse puts it. An error for some rows stands in
-those, and so does one that Kafka gives only to topics and partitions: clients look for it nowhere else.
+An error for a whole request is placed where Apache Kafka's getErrorResponse puts it. An error for some entries is
+placed in those entries, as is any error that Kafka returns only for topics and partitions: clients look for it nowhere
+else.
 """
 
 from collections.abc import Callable
@@ -10,7 +11,7 @@ from typing import Any, NamedTuple
 
 from kcli_protocol import api as wire
 from kcli_protocol.api_keys import ApiKey
-from kcli_protocol.error_response import CODES, has_error_rows, refusal, refused_rows, response_of
+from kcli_protocol.error_response import CODES, error_entries, has_per_entry_errors, refusal, response_of
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.schema import Struct
 from kcli_server.interception.selector import Selector
@@ -25,7 +26,7 @@ PARTITION_ERRORS = frozenset({
     ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.UNKNOWN_LEADER_EPOCH, ErrorCode.UNKNOWN_TOPIC_ID,
     ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.UNSTABLE_OFFSET_COMMIT, ErrorCode.UNSUPPORTED_COMPRESSION_TYPE,
 })  # fmt: skip
-# The fields that tell the rows of a response apart.
+# The fields that identify an entry of a response.
 IDENTIFYING = (
     "name", "topic", "topic_name", "topic_id", "index", "partition", "partition_index", "partition_id", "group_id",
     "key", "transactional_id", "resource_type", "resource_name",
@@ -33,10 +34,10 @@ IDENTIFYING = (
 
 
 class InjectedError(NamedTuple):
-    """An error for all or a part of a request.
+    """An injected error response for all or part of a request.
 
-    response  has only the rows with the error
-    is_whole  whether it is the entire response; otherwise `merge` adds its rows to that for the other rows
+    response  has only the entries with the error
+    is_whole  whether it is the entire response; otherwise `merge` combines it with the served response
     """
 
     response: Any
@@ -46,17 +47,17 @@ class InjectedError(NamedTuple):
 def inject_error(
     api_key: int, version: int, request: Any, selector: Selector, code: ErrorCode, topic_names: TopicNames
 ) -> InjectedError:
-    """The error for the rows of a request that a selector selects. There must be such rows."""
+    """Build the error response for the request entries that `selector` matches. At least one must match."""
     struct = wire.request_struct(api_key, version)
     selected = keep_rows(struct, request, topic_names, selector.selects_subject)
     is_for_topics = not {TOPIC, PARTITION}.isdisjoint(selector.subject) or (
         code in PARTITION_ERRORS and any(TOPIC in subject for subject in subjects(struct, selected, topic_names))
     )
     has_others = keep_rows(struct, request, topic_names, is_not_selected(selector)) is not None
-    if not (is_for_topics or has_others) or not has_error_rows(api_key, version):
+    if not (is_for_topics or has_others) or not has_per_entry_errors(api_key, version):
         return InjectedError(error_response(api_key, version, request, code), is_whole=True)
-    array, rows = refused_rows(api_key, version, selected, code, code.words, innermost=is_for_topics)
-    return InjectedError(replace(response_of(api_key), **{array: rows}), is_whole=False)
+    array, entries = error_entries(api_key, version, selected, code, code.words, innermost=is_for_topics)
+    return InjectedError(replace(response_of(api_key), **{array: entries}), is_whole=False)
 
 
 def is_not_selected(selector: Selector) -> Callable[[Subject], bool]:
@@ -68,37 +69,40 @@ def error_response(api_key: int, version: int, request: Any, code: ErrorCode) ->
     response = refusal(api_key, version, request, code, code.words)
     if response is None:
         return response_of(api_key)
-    # Here Kafka repeats the error in the rows, unless it is one that concerns only the top, like that of a session.
+    # For these APIs Kafka repeats the error in the entries, unless it is only a top-level error, like a session's.
     if api_key in (ApiKey.METADATA, ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS) or (
         api_key == ApiKey.FETCH and version < FIRST_FETCH_WITH_IDS
     ):
-        setattr(response, *refused_rows(api_key, version, request, code, code.words))
+        setattr(response, *error_entries(api_key, version, request, code, code.words))
     return response
 
 
 def merge(struct: Struct, served: Any, refused: Any) -> Any:
-    """A response, or one of its rows, in which the refused rows replace the served ones or are added to them."""
+    """Merge an injected error into a served response (or entry): rejected entries replace served ones, or are added."""
     if any(getattr(refused, field.name) for field in struct.fields if field.name in CODES):
         return refused
     arrays = {}
     for field in struct.fields:
         if field.array and isinstance(field.type, Struct) and (refused_array := getattr(refused, field.name)):
-            rows = list(getattr(served, field.name) or ())
+            entries = list(getattr(served, field.name) or ())
             names = _identifying_fields(field.type, refused_array[0])
-            positions = {tuple(getattr(row, name) for name in names): at for at, row in enumerate(rows)}
-            for row in refused_array:
-                position = positions.get(tuple(getattr(row, name) for name in names))
+            positions = {tuple(getattr(entry, name) for name in names): at for at, entry in enumerate(entries)}
+            for entry in refused_array:
+                position = positions.get(tuple(getattr(entry, name) for name in names))
                 if position is None:
-                    rows.append(row)
+                    entries.append(entry)
                 else:
-                    rows[position] = merge(field.type, rows[position], row)
-            arrays[field.name] = rows
+                    entries[position] = merge(field.type, entries[position], entry)
+            arrays[field.name] = entries
     return replace(served, **arrays)
 
 
-def _identifying_fields(struct: Struct, refused_row: Any) -> list[str]:
-    """A served row may have both the name and the id of a topic, and a refused one only what the request has."""
+def _identifying_fields(struct: Struct, rejected_entry: Any) -> list[str]:
+    """Return the fields by which entries are matched.
+
+    A rejected entry has a topic's name or id, a served one may have both.
+    """
     names = [field.name for field in struct.fields if field.name in IDENTIFYING]
     if "topic_id" not in names:
         return names
-    return ["topic_id"] if refused_row.topic_id.int else [name for name in names if name != "topic_id"]
+    return ["topic_id"] if rejected_entry.topic_id.int else [name for name in names if name != "topic_id"]

@@ -1,6 +1,6 @@
-"""The faults of `kcli cluster fault --random`: only those after which clients retry by themselves.
+"""The faults of `kcli cluster fault --random`: only faults that clients retry automatically.
 
-Administrative requests are left alone: many tools do not repeat them, and a repeated one can fail.
+Admin requests are not affected: many tools do not retry them, and a retry can fail.
 """
 
 from collections.abc import Mapping, Sequence
@@ -34,7 +34,7 @@ EFFECTS: Mapping[str, Sequence[Effect]] = {
     "FindCoordinator": (_DELAY, _LOST, _NO_COORDINATOR),
     # An idempotent producer sends it to any broker, so it has no coordinator to look for.
     "InitProducerId": (_DELAY, _LOST, _LOADING),
-    # After the other errors of coordinators, librdkafka does not ask again, and never reads the partitions.
+    # After the other coordinator errors, librdkafka does not retry, and never reads the partitions.
     "OffsetFetch": (_DELAY, _LOST, _LOADING),
     **dict.fromkeys(("JoinGroup", "SyncGroup", "Heartbeat", "OffsetCommit"), _AT_COORDINATOR),
     **dict.fromkeys(("ConsumerGroupHeartbeat", "ShareGroupHeartbeat", "StreamsGroupHeartbeat"), _AT_COORDINATOR),
@@ -43,7 +43,7 @@ EFFECTS: Mapping[str, Sequence[Effect]] = {
 
 
 def random_effect(seed: int, request: str, number: int) -> Effect:
-    """The effect for a request of EFFECTS. `number` counts the requests of this name."""
+    """Return the random fault for the `number`th request of the API `request`, which must be in EFFECTS."""
     effect = choose(EFFECTS[request], seed, "effect", request, number)
     if effect.delay_ms:
         return Effect(delay_ms=1 + int(effect.delay_ms * draw(seed, "delay", request, number)))

@@ -144,6 +144,6 @@ def as_release(response: ApiVersionsResponse, release: str) -> ApiVersionsRespon
 
 
 def _feature_levels(release: str) -> Mapping[str, int]:
-    """The levels of a new cluster of a release. A client chooses the protocol of transactions by them."""
+    """Return the feature levels of a new cluster of `release`. Clients choose their transaction protocol by them."""
     has_features = any(name.startswith(f"{release}-") for name in features.LEVELS)
     return features.defaults(features.metadata_version(release)) if has_features else {}

@@ -1,4 +1,4 @@
-"""A fault rule: which requests it selects, when it fires, and what it does to them. The file of a cluster's rules."""
+"""Fault rules: which requests a rule selects, when it fires, and what it does; and the file that stores the rules."""
 
 import json
 import re
@@ -18,12 +18,12 @@ T = TypeVar("T", "Effect", "Rule", Selector, "RulesFile")
 
 
 class Effect(NamedTuple):
-    """What happens to a request.
+    """What a fault rule does to a request.
 
     error             the name of an error code, which the client gets; for the schema registry, its number
-    after_work        the request is carried out in spite of the error
+    after_work        the request is processed despite the error
     close_connection  the connection is closed, and nothing is done
-    lose_response     the request is carried out, and then the connection is closed
+    lose_response     the request is processed, and then the connection is closed
     delay_ms          how long the response, or the end of the connection, is held back
     throttle_ms       the throttle time in the response, during which the connection is not read
     for_real          the state that the error reports is caused first (`true_errors`)
@@ -57,7 +57,7 @@ class Effect(NamedTuple):
 
     @property
     def possible_requests(self) -> Collection[str]:
-        """The requests on which it can have an effect."""
+        """The names of the APIs to which this effect can apply."""
         if self.alters_response:
             return ("Metadata",) if self.stale else ("Fetch", "ShareFetch")
         return TRUE_ERRORS[str(self.error)].requests if self.for_real else CLIENT_APIS
@@ -79,12 +79,12 @@ class Effect(NamedTuple):
 
 
 class Rule(NamedTuple):
-    """Of the selected requests, the first `skip` pass. Then the rule fires with its probability, at most `times` times.
+    """A fault rule. It lets `skip` selected requests pass, then fires with `probability`, at most `times` times.
 
     random    instead of `effect`, each request gets one of `random_faults`, and leaders change
     seed      decides which requests are hit, and the random effects
     id        its number in the cluster; 0 until it is added
-    released  it has let go of the requests that it held, and fires no more
+    released  it has released the requests that it held, and no longer fires
     """
 
     selector: Selector
@@ -111,7 +111,7 @@ class RulesFile(NamedTuple):
 
     @classmethod
     def parse(cls, data: bytes) -> "RulesFile":
-        """Raises ValueError if a field is missing or unknown, or has a value that no rule can have."""
+        """Parse the rules file. Raises ValueError if a field is missing or unknown, or has an invalid value."""
         try:
             document = json.loads(data)
             rules = tuple(map(_parse_rule, document["rules"]))
@@ -121,7 +121,10 @@ class RulesFile(NamedTuple):
             raise ValueError(repr(error)) from error
 
     def text(self) -> str:
-        """Fields with their default value are left out, so that running nodes of an earlier release know the others."""
+        """Serialize the rules to JSON.
+
+        Default values are omitted, so that nodes of an earlier release can still parse it.
+        """
         rules = [
             _without_defaults(rule) | {"selector": rule.selector._asdict(), "effect": _without_defaults(rule.effect)}
             for rule in self.rules
@@ -166,6 +169,6 @@ def _without_defaults(value: Effect | Rule) -> dict[str, Any]:
 
 
 def draw(seed: int, *occasion: object) -> float:
-    """A number from 0 up to 1 that looks random, and is always the same for a seed and an occasion."""
+    """Return a deterministic pseudo-random number in [0, 1) for a seed and the values that identify the draw."""
     digest = blake2b(repr((seed, *occasion)).encode(), digest_size=DRAW_BYTES).digest()
     return int.from_bytes(digest) / (1 << 8 * DRAW_BYTES)

@@ -35,9 +35,9 @@ NODE_APIS = frozenset(
 )
 # The key of each API that clients use, by Kafka's name of it.
 CLIENT_APIS: Mapping[str, int] = {name: key for key, (_, name, *_) in ALL.items() if key not in NODE_APIS}
-# The request name that stands for all HTTP requests of the schema registry.
+# The pseudo API name for all HTTP requests to the schema registry.
 REGISTRY = "SchemaRegistry"
-LOG_IN_APIS = CLIENT_APIS["SaslHandshake"], CLIENT_APIS["SaslAuthenticate"]
+AUTHENTICATION_APIS = CLIENT_APIS["SaslHandshake"], CLIENT_APIS["SaslAuthenticate"]
 # A follower has this client id in Apache Kafka, too.
 FOLLOWER_CLIENT_ID = re.compile(r"broker-\d+-fetcher-\d+")
 OTHER_NODE_CLIENT_ID = re.compile(r"broker-\d+(-(groups|dead-letters|schemas))?|unclean-recovery-\d+")
@@ -51,16 +51,16 @@ def is_reserved(client_id: str | None) -> bool:
 def is_exempt(api_key: int, client_id: str | None, software_name: str) -> bool:
     """Whether a node or `kcli cluster` itself has sent a request, so that it neither fails nor is recorded.
 
-    Nodes connect to the same listeners as clients. They log in before they name their software, so until then only
-    their client ids tell them apart.
+    Nodes connect to the same listeners as clients. They authenticate before they send their software name, so until
+    then only their client ids identify them.
     """
-    if api_key in LOG_IN_APIS and software_name == software_names.UNKNOWN:
+    if api_key in AUTHENTICATION_APIS and software_name == software_names.UNKNOWN:
         return is_reserved(client_id) or OTHER_NODE_CLIENT_ID.fullmatch(client_id or "") is not None
     return is_reserved(client_id) or software_name == software_names.NODES
 
 
 class Selector(NamedTuple):
-    """A request is selected if it has all values that are given here.
+    """A filter for requests. A request is selected if it matches every field that is set.
 
     requests  names of CLIENT_APIS, or only REGISTRY; empty: all of CLIENT_APIS
     node      the node that receives the request
@@ -80,7 +80,7 @@ class Selector(NamedTuple):
 
     @property
     def subject(self) -> Subject:
-        """The values that a subject of the request must have."""
+        """The topic, partition, group and transactional id, as far as set, that a request must refer to."""
         return {kind: getattr(self, kind) for kind in KINDS if getattr(self, kind) is not None}
 
     @property

@@ -1,7 +1,7 @@
 """What a request is about: its topics, partitions, groups and transactional ids, found through its schema.
 
-A request is a tree of rows. A *subject* has the values on the way to one innermost row, for example
-{"group": "billing", "topic": "orders", "partition": 0}. A request without rows has one subject.
+A request is a tree of entries. A *subject* has the values on the path to one innermost entry, for example {"group":
+"billing", "topic": "orders", "partition": 0}. A request without entries has one subject.
 """
 
 from collections.abc import Callable, Iterator, Mapping
@@ -18,7 +18,7 @@ Subject = Mapping[str, object]
 TopicNames = Mapping[TopicId, str]
 
 TOPIC, PARTITION, GROUP, TRANSACTIONAL_ID = KINDS = "topic", "partition", "group", "transactional_id"
-# The arrays whose rows are subjects. The others have details, such as settings, or what a session forgets.
+# The arrays whose entries are subjects. Other arrays hold details, such as configs, or a session's forgotten topics.
 ROW_ARRAYS = frozenset({
     "coordinator_keys", "dirs", "group_ids", "groups", "groups_names", "markers", "partition_data", "partition_indexes",
     "partitions", "resources", "topic_data", "topic_names", "topic_partitions", "topics", "transactional_ids",
@@ -38,7 +38,7 @@ FIELD_KINDS = {
     for name in names.split()
 }
 _COORDINATOR_KINDS = "key_type", {0: GROUP, 1: TRANSACTIONAL_ID}
-# Fields whose kind another field of their struct gives: the name of that field, and the kind for each of its values.
+# Fields whose kind depends on another field of their struct: that field's name, and the kind for each of its values.
 TYPED_FIELDS: Mapping[str, tuple[str, Mapping[int, str]]] = {
     "key": _COORDINATOR_KINDS,
     "coordinator_keys": _COORDINATOR_KINDS,
@@ -47,14 +47,14 @@ TYPED_FIELDS: Mapping[str, tuple[str, Mapping[int, str]]] = {
 
 
 def subject_kinds(api_key: int) -> frozenset[str]:
-    """The kinds of values that the subjects of a request can have, in any of its versions."""
+    """Return which of topic, partition, group and transactional id any version of an API's requests can refer to."""
     oldest, newest = wire.served_versions(api_key)
     structs = (wire.request_struct(api_key, version) for version in range(oldest, newest + 1))
     return frozenset(kind for struct in structs for kind in _kinds(struct))
 
 
 def subjects(struct: Struct, message: Any, topic_names: TopicNames) -> list[Subject]:
-    """The subjects of a request, in its order. A topic whose id is unknown is None."""
+    """List the topics, partitions, groups and transactional ids of a request, in order. An unknown topic id is None."""
     all_subjects: list[Subject] = []
 
     def note(subject: Subject) -> bool:
@@ -72,26 +72,28 @@ def keep_rows(
     is_kept: Callable[[Subject], bool],
     outer: Subject | None = None,
 ) -> Any | None:
-    """A request with only the rows whose subjects are to be kept; None if there are none.
+    """Return a copy of a request with only the entries for which `is_kept` is true, or None if none remain.
 
-    outer  the values of the rows around `message`, if that is a row
+    outer  the values of the entries that enclose `message`, if it is a nested entry
     """
     subject = dict(outer or {})
     for field in struct.fields:
         if not field.array:
             subject |= _value(field, message, getattr(message, field.name), topic_names)
-    kept_rows = {}
+    remaining = {}
     for field in _row_arrays(struct):
-        if not (rows := getattr(message, field.name)):
+        if not (entries := getattr(message, field.name)):
             continue
         if isinstance(field.type, Struct):
-            pruned = (keep_rows(field.type, row, topic_names, is_kept, subject) for row in rows)
-            kept_rows[field.name] = [row for row in pruned if row is not None]
+            pruned = (keep_rows(field.type, entry, topic_names, is_kept, subject) for entry in entries)
+            remaining[field.name] = [entry for entry in pruned if entry is not None]
         else:
-            kept_rows[field.name] = [row for row in rows if is_kept(subject | _value(field, message, row, topic_names))]
-    if not kept_rows:
+            remaining[field.name] = [
+                entry for entry in entries if is_kept(subject | _value(field, message, entry, topic_names))
+            ]
+    if not remaining:
         return message if is_kept(subject) else None
-    return replace(message, **kept_rows) if any(kept_rows.values()) else None
+    return replace(message, **remaining) if any(remaining.values()) else None
 
 
 def without_rows(struct: Struct, message: Any) -> Any:
@@ -99,7 +101,9 @@ def without_rows(struct: Struct, message: Any) -> Any:
 
 
 def _value(field: Field, message: Any, value: Any, topic_names: TopicNames) -> dict[str, object]:
-    """What a value of this field adds to a subject."""
+    """Return the field's value keyed by its kind (topic, partition, group, transactional id), or {} if it has no
+    kind.
+    """
     if field.name in TYPED_FIELDS:
         type_field, kinds = TYPED_FIELDS[field.name]
         kind = kinds.get(getattr(message, type_field))

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 
 class StateChange(Enum):
-    """What makes an error true. The value says what stays as it is without that."""
+    """The state change that makes an injected error real. The value describes what happens without the change."""
 
     REMOVE_MEMBER = "the member stays in its group"
     REBALANCE = "no rebalance begins"
@@ -17,7 +17,7 @@ class StateChange(Enum):
 
 
 class TrueError(NamedTuple):
-    """The change that makes an error true, and the requests that can get the error for that reason."""
+    """The state change that makes an injected error real, and the APIs that can return the error for that reason."""
 
     change: StateChange
     requests: tuple[str, ...]

@@ -1,7 +1,7 @@
 """The fault rules that are in force on this node, and their counts, which all nodes share through files.
 
 A node takes a number by appending one byte to a file: the position of that byte is the number. This needs no lock,
-which a paused node could hold for ever. `model/cluster_folder` names the files.
+which a paused node could hold forever. `model/cluster_folder` defines the file names.
 """
 
 import asyncio
@@ -17,16 +17,16 @@ from kcli_server.model.cluster_folder import FIRED_COUNT, FIRED_SUFFIX, RULES, S
 
 
 class ActiveRule:
-    """A rule, and how far it has counted.
+    """A fault rule in force on this node, with its counters.
 
     fired_here     how often it has fired on this node
     removed        is set when the rule ends, or is released
-    has_warned     whether it has logged that it cannot make its error true
+    has_warned     whether it has logged that it cannot cause its error for real
     former_topics  for stale metadata: the topics when this node first knew the rule
     """
 
     def __init__(self, rule: Rule, folder: str, node: int, topics: Mapping[str, Topic]) -> None:
-        """Open the rule's files in `folder`, and go on where their counts are. Raises OSError."""
+        """Open the rule's counter files in `folder`, and continue from their counts. Raises OSError."""
         self.rule = rule
         self.removed = asyncio.Event()
         self.has_warned = False
@@ -48,7 +48,7 @@ class ActiveRule:
         return self._times.is_reached or self.rule.released
 
     def fire(self, request: str) -> Effect | None:
-        """Count a selected request of this name, and return what happens to it; None: nothing. Raises OSError."""
+        """Count a selected request of the API `request`, and return the fault to apply, or None. Raises OSError."""
         rule = self.rule
         if (rule.random and request not in random_faults.EFFECTS) or self._skip.take():
             return None
@@ -60,7 +60,7 @@ class ActiveRule:
         return random_faults.random_effect(rule.seed, request, number) if rule.random else rule.effect
 
     def count_fired(self) -> None:
-        """Count that the rule has fired, where `kcli cluster` reads it. Raises OSError."""
+        """Increment this node's count of firings in the file that `kcli cluster` reads. Raises OSError."""
         self.fired_here += 1
         os.pwrite(self._fired_file, FIRED_COUNT.pack(self.fired_here), self._position)
 
@@ -100,7 +100,10 @@ def _open(files: ExitStack, path: str, flags: int = 0) -> int:
 
 
 class ActiveRules:
-    """The rules in the cluster's folder `folder`. Iterating gives those that can still fire, the oldest first."""
+    """The fault rules in the cluster directory `folder`.
+
+    Iteration yields the rules that can still fire, oldest first.
+    """
 
     def __init__(self, folder: str, node: int) -> None:
         self._folder = folder
@@ -111,7 +114,7 @@ class ActiveRules:
         return iter([active for active in self._rules.values() if not active.is_spent])
 
     def reload(self, topics: Mapping[str, Topic]) -> list[Rule]:
-        """Begin and end rules as their file says. Returns the new ones. Raises OSError; ValueError if it is damaged."""
+        """Reload the rules file, and return the new rules. Raises OSError, or ValueError if the file is corrupt."""
         try:
             with open(os.path.join(self._folder, RULES), "rb") as file:
                 rules = RulesFile.parse(file.read()).rules

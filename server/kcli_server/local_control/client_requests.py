@@ -1,4 +1,4 @@
-"""Tells the requests of clients from those of nodes and of `kcli cluster`, which arrive at the same listeners."""
+"""Distinguishes client requests from those of nodes and of `kcli cluster`, which arrive at the same listeners."""
 
 from contextlib import suppress
 from typing import NamedTuple
@@ -21,7 +21,7 @@ class ClientRequest(NamedTuple):
 
 
 def read_client_request(service: ClientSession | LogIn, frame: memoryview) -> ClientRequest | None:
-    """None: the frame has no header that can be read."""
+    """Decode a request frame's header and classify its sender. Returns None if the frame has no readable header."""
     # After an old handshake, a frame has no header, and may begin with a password.
     if isinstance(service, LogIn) and service.without_headers:
         return None

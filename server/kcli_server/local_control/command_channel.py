@@ -1,7 +1,7 @@
-"""The node's end of the channel for commands: it takes them from a folder, carries them out, and writes replies.
+"""The node's end of the command channel: it takes commands from a directory, runs them, and writes replies.
 
 The sender wakes the node with SIGURG, which a process ignores until it has a handler. A sender in another container
-cannot send signals, so the node also lists the folder every UNSIGNALLED_S. `model/cluster_folder` has the formats.
+cannot send signals, so the node also lists the directory every UNSIGNALLED_S. `model/cluster_folder` has the formats.
 """
 
 import asyncio
@@ -21,10 +21,10 @@ log = logging.getLogger(__name__)
 
 
 class CommandChannel:
-    """Commands run side by side, so that a long one does not hold up others.
+    """Runs `kcli cluster` commands from a directory, concurrently, so that a long command does not block others.
 
-    carry_out  gets the name and the arguments of a command, and returns its result, which JSON must be able to hold.
-               It refuses with Rejected, whose message the user reads
+    carry_out  takes a command's name and arguments, and returns a JSON-serializable result. It raises Rejected with a
+               message for the user
     """
 
     def __init__(self, folder: str, carry_out: Callable[[str, Mapping[str, Any]], Awaitable[object]]) -> None:
@@ -33,7 +33,7 @@ class CommandChannel:
         self._timer: asyncio.TimerHandle | None = None
 
     def receive(self) -> None:
-        """Begin the commands that are in the folder, and keep looking for further ones until `close`."""
+        """Start the commands that are in the directory, and keep polling for more until `close`."""
         loop = asyncio.get_running_loop()
         if self._timer is not None:
             self._timer.cancel()
@@ -41,11 +41,11 @@ class CommandChannel:
         try:
             names = sorted(os.listdir(self._folder))
         except OSError:
-            # The cluster's folder was removed or moved, so nobody can send commands.
+            # The cluster's directory was removed or moved, so no process can send commands.
             return
         for name in names:
             if name.endswith(COMMAND_SUFFIX) and (text := self._take(os.path.join(self._folder, name))):
-                task = loop.create_task(self._answer(name.removesuffix(COMMAND_SUFFIX), text))
+                task = loop.create_task(self._run_command(name.removesuffix(COMMAND_SUFFIX), text))
                 self._running.add(task)
                 task.add_done_callback(self._running.discard)
 
@@ -65,7 +65,7 @@ class CommandChannel:
             log.warning("Cannot read the command %s: %s", path, error.strerror)
         return None
 
-    async def _answer(self, command_id: str, text: bytes) -> None:
+    async def _run_command(self, command_id: str, text: bytes) -> None:
         try:
             command = json.loads(text)
             reply = json.dumps({"result": await self._carry_out(command["name"], command["arguments"])})

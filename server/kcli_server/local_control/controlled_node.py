@@ -1,4 +1,4 @@
-"""A node of a local cluster: it follows the files in its folder, and carries out the commands of `kcli cluster`.
+"""A node of a local cluster: it follows the files in its directory, and carries out the commands of `kcli cluster`.
 
 To add a command, write a coroutine that takes the running node and the command's arguments by name, and add it to
 NODE_COMMANDS. `kcli/cluster/node_commands.py` sends it.
@@ -39,7 +39,10 @@ NODE_COMMANDS: Mapping[str, Callable[..., Awaitable[object]]] = {
 
 
 class ControlledNode:
-    """Give `network` to the node, call `open` before its start, and `on_ready` after it."""
+    """The `kcli cluster` control of a node.
+
+    Give `network` to the node; call `open` before it starts, `on_ready` after.
+    """
 
     def __init__(self, folder: str, network: Network) -> None:
         self._folder = folder
@@ -59,8 +62,8 @@ class ControlledNode:
         loop = asyncio.get_running_loop()
         loop.add_signal_handler(signal.SIGURG, self._channel.receive)
         # A paused node gets no commands, so it has to find out what has changed meanwhile.
-        loop.add_signal_handler(signal.SIGCONT, self._reload_unasked)
-        self._reload_unasked()
+        loop.add_signal_handler(signal.SIGCONT, self._reload_or_warn)
+        self._reload_or_warn()
         self._channel.receive()
 
     def on_ready(self) -> None:
@@ -84,13 +87,13 @@ class ControlledNode:
         return await NODE_COMMANDS[name](self._node, **arguments)
 
     def _reload(self) -> None:
-        """Read all files again. Raises OSError, and ValueError if one is damaged."""
+        """Read all files again. Raises OSError, and ValueError if one is corrupt."""
         self.network.update(_read_text(os.path.join(self._folder, BLOCKED_ADDRESSES)))
         if self._interceptor is not None:
             self._interceptor.reload()
 
-    def _reload_unasked(self) -> None:
-        """No command waits that could report a damaged file, and the node has to run all the same."""
+    def _reload_or_warn(self) -> None:
+        """Reload the fault files, and only log a failure, as no command is waiting and the node must keep running."""
         try:
             self._reload()
         except (OSError, ValueError) as error:

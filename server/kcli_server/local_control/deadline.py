@@ -14,7 +14,7 @@ class Deadline:
         self._end = asyncio.get_running_loop().time() + timeout_s
 
     def check(self, obstacle: str) -> None:
-        """Raise Rejected if the time is over. `obstacle` tells the user what is still in the way."""
+        """Raise Rejected(REQUEST_TIMED_OUT) if the deadline has passed. `obstacle` describes what is still pending."""
         if asyncio.get_running_loop().time() >= self._end:
             raise Rejected(ErrorCode.REQUEST_TIMED_OUT, f"after {self._timeout_s:g} s, {obstacle}")
 

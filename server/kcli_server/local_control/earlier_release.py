@@ -1,4 +1,4 @@
-"""Lets a connection have only the API versions of an earlier release of Apache Kafka (`interception/releases`)."""
+"""Restricts a connection to the API versions of an earlier release of Apache Kafka (`interception/releases`)."""
 
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
@@ -10,14 +10,17 @@ from kcli_server.dispatch import ClientSession
 from kcli_server.interception import releases
 from kcli_server.local_control.client_requests import read_client_request
 from kcli_server.local_control.exchange import Exchange
-from kcli_server.net.service import Answer, Bytes, Disconnect
+from kcli_server.net.service import Bytes, Disconnect, ServiceResult
 
-# From this version of ApiVersions on, a broker tells a newer client which versions of it there are (KIP-511).
+# From this version of ApiVersions on, a broker reports its supported ApiVersions range to a newer client (KIP-511).
 FIRST_VERSION_WITH_FALLBACK = 3
 
 
 class EarlierRelease:
-    """Stands before the service of a connection. Nodes and `kcli cluster` keep all versions."""
+    """Wraps a connection's service to offer only an earlier release's API versions.
+
+    Nodes and `kcli cluster` are exempt.
+    """
 
     def __init__(self, broker: Broker, service: ClientSession | LogIn, release: str) -> None:
         self._broker = broker
@@ -25,8 +28,8 @@ class EarlierRelease:
         self._release = release
         self._newest = releases.newest_versions(release)
 
-    def __call__(self, frame: memoryview) -> Answer:
-        """Answer one frame. Raises Disconnect for a version that the release lacks, as its brokers do."""
+    def __call__(self, frame: memoryview) -> ServiceResult:
+        """Handle one request frame. Raises Disconnect for a version that the release lacks, as its brokers do."""
         request = read_client_request(self._service, frame)
         if request is None or request.is_exempt:
             return self._service(frame)
@@ -35,14 +38,14 @@ class EarlierRelease:
             if header.api_key != ApiKey.API_VERSIONS:
                 raise Disconnect(f"Kafka {self._release} has no version {header.version} of api key {header.api_key}")
             return self._unsupported_version(header.correlation_id)
-        answer = self._service(frame)
+        result = self._service(frame)
         route = apis.route(apis.BROKER, header.api_key, header.version)
-        if header.api_key != ApiKey.API_VERSIONS or route is None or not isinstance(answer, list):
-            return answer
+        if header.api_key != ApiKey.API_VERSIONS or route is None or not isinstance(result, list):
+            return result
         exchange = Exchange(
             self._broker, self._service.client, route=route, header=header, frame=bytes(frame), body_at=request.body_at
         )
-        response = exchange.decode_response(answer, with_records=False)
+        response = exchange.decode_response(result, with_records=False)
         return route.encode(header.correlation_id, releases.as_release(response, self._release))
 
     def _unsupported_version(self, correlation_id: int) -> Bytes:

@@ -22,7 +22,7 @@ from kcli_server.request_context import ClientConnection
 
 
 class Exchange:
-    """It has its own copy of the request, as handlers change theirs, and decodes that only if it is needed.
+    """An intercepted request. It keeps a separate copy, as handlers modify theirs, and decodes it only when needed.
 
     faults  the ids of the rules that have fired for it
     """
@@ -54,12 +54,12 @@ class Exchange:
 
     @cached_property
     def request(self) -> Any:
-        """The request as it was sent. Raises Malformed, and so does all that needs it."""
+        """The request as it was sent. Raises Malformed, as does every member that uses it."""
         return wire.decode_request(self.api_key, self.version, self._frame, self._body_at)
 
     @cached_property
     def full_request(self) -> Any:
-        """The request with the partitions that it leaves out because its session has them."""
+        """The request, completed with the partitions that it omits because they are in its session."""
         return session_partitions.add_to_request(self.broker, self.request)
 
     @cached_property
@@ -82,7 +82,10 @@ class Exchange:
         return memoryview(bytearray(self._frame[: self._body_at]) + body)
 
     def decode_response(self, pieces: Bytes, *, with_records: bool) -> Any:
-        """Without records, zeros stand for those that are in files. Raises Rejected: a file has lost them."""
+        """Decode an encoded response. Without `with_records`, records that are in files are replaced by zeros.
+
+        Raises Rejected if a file no longer has the records.
+        """
         data = b"".join(
             piece if isinstance(piece, Buffer) else piece.read(0, len(piece)) if with_records else bytes(len(piece))
             for piece in pieces
@@ -93,7 +96,7 @@ class Exchange:
         except Malformed:
             if self.api_key != ApiKey.API_VERSIONS:
                 raise
-            # An earlier release rejects a newer version of this request in version 0.
+            # An earlier release rejects a newer ApiVersions request with a version 0 response.
             return wire.decode_response(ApiKey.API_VERSIONS, 0, data, body_at)
 
     def encode_response(self, response: Any, throttle_ms: int) -> Bytes:

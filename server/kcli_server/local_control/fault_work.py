@@ -1,6 +1,6 @@
-"""The work of fault rules that outlasts a connection: held requests, and the changes that make errors true.
+"""Fault injection tasks that outlast a connection: held requests, and state changes that make injected errors real.
 
-A held request is like one that is delayed in the network: it is carried out even if its client has given up on it.
+A held request is like a request delayed in the network: it is processed even if its client has given up.
 """
 
 import asyncio
@@ -13,10 +13,10 @@ from kcli_server.net.node_client import Unreachable
 from kcli_server.net.service import Bytes
 from kcli_server.shared_futures import result_of
 
-# Further requests are dropped when their connection ends: a client may retry for ever.
+# Further requests are dropped when their connection ends, since a client may retry forever.
 MAX_KEPT_REQUESTS = 1_000
 # How long `finish` waits for released requests. A Fetch or a JoinGroup may wait for other clients.
-ANSWER_S = 2.0
+RESPONSE_WAIT_S = 2.0
 
 Change = Callable[[], Awaitable[object]]
 
@@ -30,12 +30,12 @@ class FaultWork:
         self._changes: dict[asyncio.Task[Any], Sequence[asyncio.Event]] = {}
 
     def keep_request(
-        self, answer: Coroutine[None, None, Bytes | None], holds: Sequence[asyncio.Event]
+        self, response: Coroutine[None, None, Bytes | None], holds: Sequence[asyncio.Event]
     ) -> Awaitable[Bytes | None]:
-        """The answer for the connection, whose end does not cancel the request."""
+        """Run a held request as a task that survives its connection, and return an awaitable for its response."""
         if len(self._requests) >= MAX_KEPT_REQUESTS:
-            return answer
-        task = asyncio.create_task(answer)
+            return response
+        task = asyncio.create_task(response)
         self._requests[task] = holds
         task.add_done_callback(self._forget_request)
         return result_of(task)
@@ -49,7 +49,10 @@ class FaultWork:
     def change_state(
         self, rule_id: int, changes: Sequence[Change], holds: Sequence[asyncio.Event]
     ) -> asyncio.Future[None]:
-        """Make the changes after the holds. A failure is logged: the rule has fired, so its error is sent anyway."""
+        """Apply a fault rule's state changes once its holds are released.
+
+        A failure is only logged: the rule has fired, so its error is sent anyway.
+        """
 
         async def run() -> None:
             for hold in holds:
@@ -69,15 +72,15 @@ class FaultWork:
 
     async def finish(self) -> None:
         """Wait for the changes that are not held, and for the requests that have been released."""
-        if changes := [task for task, holds in self._changes.items() if _are_over(holds)]:
+        if changes := [task for task, holds in self._changes.items() if _all_released(holds)]:
             await asyncio.wait(changes)
-        if requests := [task for task, holds in self._requests.items() if holds and _are_over(holds)]:
-            await asyncio.wait(requests, timeout=ANSWER_S)
+        if requests := [task for task, holds in self._requests.items() if holds and _all_released(holds)]:
+            await asyncio.wait(requests, timeout=RESPONSE_WAIT_S)
 
     def cancel(self) -> None:
         for task in (*self._changes, *self._requests):
             task.cancel()
 
 
-def _are_over(holds: Sequence[asyncio.Event]) -> bool:
+def _all_released(holds: Sequence[asyncio.Event]) -> bool:
     return all(hold.is_set() for hold in holds)

@@ -1,8 +1,8 @@
-"""A request for which fault rules have fired: the part of it that is carried out, and what the client gets instead.
+"""A request for which fault rules have fired: which part of it is processed, and what the client gets instead.
 
-All delays and throttle times apply. Each row can fail only once, so a rule does not count a request whose rows an
-older rule has failed already. The order is: hold the request, cause the state of an error, do the work, alter the
-response, delay it.
+All delays and throttle times apply. Each entry of a request (such as a partition) can fail only once, so a rule does
+not count a request whose entries an older rule has already failed. The order is: hold the request, cause the state
+behind an error, do the work, alter the response, delay the response.
 """
 
 import asyncio
@@ -27,11 +27,11 @@ from kcli_server.interception.true_errors import TRUE_ERRORS, StateChange
 from kcli_server.local_control.active_rules import ActiveRule
 from kcli_server.local_control.exchange import Exchange
 from kcli_server.local_control.fault_work import Change, FaultWork
-from kcli_server.net.service import AfterWrite, Answer, Bytes, Disconnect, Service
+from kcli_server.net.service import AfterWrite, Bytes, Disconnect, Service, ServiceResult
 
-# These are served even if no row is left: Metadata lists the brokers, and a share session counts its requests.
-SERVED_WITHOUT_ROWS = (ApiKey.METADATA, ApiKey.SHARE_ACKNOWLEDGE)
-# A rule that always fires would fill the log. One that is random has no other record of what it did.
+# These are served even if no entry is left: Metadata lists the brokers, and a share session counts its requests.
+SERVED_WITHOUT_ENTRIES = (ApiKey.METADATA, ApiKey.SHARE_ACKNOWLEDGE)
+# A rule that always fires would fill the log. A random rule gets a higher limit, as the log is its only record.
 MAX_LOGGED = 100
 MAX_LOGGED_RANDOM = 100_000
 NOT_COUNTED = "Fault %d cannot be counted, and does not fire: %s"
@@ -40,23 +40,23 @@ log = logging.getLogger(__name__)
 
 
 class FaultyCall:
-    """Fire the rules with `try_rule`, the oldest first; then get the answer from `serve` or `serve_later`.
+    """One request with injected faults. Call `try_rule` for each rule, oldest first, then `serve` or `serve_later`.
 
-    holds  the request is served when all of these are set
+    holds  the request is served once all these events are set
     """
 
     def __init__(self, exchange: Exchange, work: FaultWork) -> None:
-        """Begin with a request of which nothing fails. Raises Malformed."""
+        """Wrap a request, initially without any fault. Raises Malformed."""
         self._exchange = exchange
         self._work = work
         self.holds: list[asyncio.Event] = []
         self._state_changes: list[asyncio.Future[None]] = []
         self._altering_rules: list[ActiveRule] = []
-        # The request with the rows that have not failed, and with those that are carried out; None: there are none.
+        # The request reduced to the entries that have not failed, and to the entries to process; None if none are left.
         self._intact: Any | None = exchange.full_request
         self._carried_out: Any | None = exchange.full_request
-        # A response for each error of some rows; the response if the remaining rows fail as a whole.
-        self._row_errors: list[Any] = []
+        # A response for each error of individual entries; the response if the remaining entries fail as a whole.
+        self._entry_errors: list[Any] = []
         self._whole_error: Any | None = None
         self._is_served = True
         self._close_reason: str | None = None
@@ -72,7 +72,7 @@ class FaultyCall:
         return bool(self._altering_rules)
 
     def try_rule(self, active: ActiveRule) -> None:
-        """Let a rule that selects the request count it, and fire if it is time to. Raises OSError."""
+        """Count the request for a matching fault rule, and apply the rule's effect if it fires. Raises OSError."""
         exchange = self._exchange
         rule = active.rule
         if exchange.name not in rule.effect.possible_requests:
@@ -102,7 +102,7 @@ class FaultyCall:
             self._close_reason = f"fault {rule.id} has fired for {exchange.name}: {effect}"
 
     def _fire(self, active: ActiveRule) -> Effect | None:
-        """Let a rule count the request. If it fires, note that and its delay. Raises OSError."""
+        """Count the request for a fault rule. If the rule fires, record that, and return its effect. Raises OSError."""
         exchange = self._exchange
         rule = active.rule
         effect = active.fire(exchange.name)
@@ -131,7 +131,7 @@ class FaultyCall:
             self._whole_error = error.response
             self._is_served = is_carried_out
             return
-        self._row_errors.append(error.response)
+        self._entry_errors.append(error.response)
         self._intact = self._keep(self._intact, is_not_selected(selector))
         if not is_carried_out:
             self._carried_out = self._keep(self._carried_out, is_not_selected(selector))
@@ -143,32 +143,34 @@ class FaultyCall:
     def serve(
         self, service: Service, frame: memoryview, earlier: Collection[asyncio.Future[Bytes]]
     ) -> Awaitable[Bytes | None]:
-        """Let the service carry out what is left of the request. Raises Disconnect.
+        """Pass the part of the request that has not failed to the service. Raises Disconnect.
 
-        earlier  the answers of this connection that still wait for replicas; it is not closed before they are sent
+        earlier  the responses of this connection that still wait for replicas; it is not closed before they are sent
         """
         exchange = self._exchange
-        answer: Answer = None
+        response: ServiceResult = None
         if exchange.api_key == ApiKey.PRODUCE:
             self._note_refused_batches()
         if self._is_served and self._throttle_ms and exchange.api_key == ApiKey.FETCH:
-            answer = self._empty_fetch()
+            response = self._empty_fetch()
         elif self._is_served and self._throttle_ms and exchange.api_key == ApiKey.SHARE_FETCH:
-            answer = service(exchange.frame_with(replace(self._remaining_share_fetch(exchange.request), max_records=0)))
-        elif self._is_served and not self._row_errors:
-            answer = service(frame)
+            response = service(
+                exchange.frame_with(replace(self._remaining_share_fetch(exchange.request), max_records=0))
+            )
+        elif self._is_served and not self._entry_errors:
+            response = service(frame)
         elif self._is_served and (request := self._remaining_request()) is not None:
-            answer = service(exchange.frame_with(request))
-        return self._answer(answer, earlier)
+            response = service(exchange.frame_with(request))
+        return self._respond(response, earlier)
 
     async def serve_later(self, service: Service, earlier: Collection[asyncio.Future[Bytes]]) -> Bytes | None:
-        """The same for a request that is postponed."""
+        """Like `serve`, but first wait for the request's holds and state changes."""
         for hold in self.holds:
             await hold.wait()
         await asyncio.gather(*self._state_changes)
-        answer = self.serve(service, self._exchange.frame, earlier)
+        response = self.serve(service, self._exchange.frame, earlier)
         self._exchange.broker.staged_writes.flush()
-        return await answer
+        return await response
 
     def _empty_fetch(self) -> Bytes:
         """The response to a Fetch above its quota: it has no partitions, and its session continues (KIP-219)."""
@@ -188,49 +190,52 @@ class FaultyCall:
         return exchange.encode_response(response, self._throttle_ms)
 
     def _note_refused_batches(self) -> None:
-        """Keep a later batch of an idempotent producer from overtaking one that is refused here."""
+        """Keep a later batch of an idempotent producer from overtaking one that is rejected here."""
         topics = self._carried_out.topic_data if self._is_served and self._carried_out is not None else ()
-        appended = {(topic.name or topic.topic_id, row.index) for topic in topics for row in topic.partition_data}
+        appended = {
+            (topic.name or topic.topic_id, partition.index) for topic in topics for partition in topic.partition_data
+        }
         for topic in self._exchange.request.topic_data:
-            for row in topic.partition_data:
-                if (topic.name or topic.topic_id, row.index) not in appended:
+            for partition in topic.partition_data:
+                if (topic.name or topic.topic_id, partition.index) not in appended:
                     self._exchange.broker.rejected_batches.note(
-                        topic.name or topic.topic_id, row.index, row.records or b""
+                        topic.name or topic.topic_id, partition.index, partition.records or b""
                     )
 
     def _remaining_request(self) -> Any | None:
-        """The request for the service if some rows fail; None if there is nothing for it to do."""
+        """Return the request to pass to the service when some entries fail, or None if nothing is left to process."""
         exchange = self._exchange
-        # A session must keep its failed partitions, so these two keep their rows. An error is reported without a wait.
+        # A session must keep its failed partitions, so both fetch APIs keep their entries. Errors return without a
+        # wait.
         if exchange.api_key == ApiKey.FETCH:
             return replace(exchange.request, max_wait_ms=0)
         if exchange.api_key == ApiKey.SHARE_FETCH:
             return self._remaining_share_fetch(exchange.request)
-        if self._carried_out is None and exchange.api_key in SERVED_WITHOUT_ROWS:
+        if self._carried_out is None and exchange.api_key in SERVED_WITHOUT_ENTRIES:
             return without_rows(exchange.request_struct, exchange.request)
         return self._carried_out
 
     def _remaining_share_fetch(self, request: ShareFetchRequest) -> ShareFetchRequest:
-        """Neither acknowledge nor acquire records of the partitions that are not carried out."""
+        """Change a ShareFetch so that it neither acknowledges nor acquires records of the failed partitions."""
         withheld = _share_partitions(self._exchange.full_request) - _share_partitions(self._carried_out)
         self._exchange.client.withheld_partitions = withheld
         topics = [
             replace(
                 topic,
                 partitions=[
-                    replace(row, acknowledgement_batches=())
-                    if (topic.topic_id, row.partition_index) in withheld
-                    else row
-                    for row in topic.partitions
+                    replace(partition, acknowledgement_batches=())
+                    if (topic.topic_id, partition.partition_index) in withheld
+                    else partition
+                    for partition in topic.partitions
                 ],
             )
             for topic in request.topics
         ]
         return replace(request, topics=topics, max_wait_ms=0)
 
-    async def _answer(self, answer: Answer, earlier: Collection[asyncio.Future[Bytes]]) -> Bytes | None:
-        """This begins after the connection has written the staged records."""
-        settled = answer.settle() if isinstance(answer, AfterWrite) else answer
+    async def _respond(self, result: ServiceResult, earlier: Collection[asyncio.Future[Bytes]]) -> Bytes | None:
+        """Await the service's response, and apply the faults. Runs after the connection has written staged records."""
+        settled = result.settle() if isinstance(result, AfterWrite) else result
         try:
             pieces = await settled if isinstance(settled, Awaitable) else settled
         finally:
@@ -251,7 +256,7 @@ class FaultyCall:
         """The response with the errors, the alterations and the throttle time. Raises Disconnect."""
         exchange = self._exchange
         response = self._whole_error
-        if response is None and not self._row_errors and not (served and (self._throttle_ms or self._altering_rules)):
+        if response is None and not self._entry_errors and not (served and (self._throttle_ms or self._altering_rules)):
             return served
         if response is None:
             try:
@@ -260,7 +265,7 @@ class FaultyCall:
                 )
             except Rejected as error:
                 raise Disconnect(f"its answer cannot be read: {error}") from error
-        for errors in self._row_errors:
+        for errors in self._entry_errors:
             if exchange.api_key == ApiKey.SHARE_FETCH:
                 _fail_acknowledgements(exchange.request, errors)
             response = merge(exchange.response_struct, response, errors)
@@ -281,7 +286,7 @@ class FaultyCall:
 
 
 def _state_changes(exchange: Exchange, active: ActiveRule) -> list[Change] | None:
-    # A node does not need this to start.
+    # Imported late, as a node does not need this module to start.
     from kcli_server.local_control import state_changes
 
     return state_changes.plan(exchange, active)
@@ -289,14 +294,14 @@ def _state_changes(exchange: Exchange, active: ActiveRule) -> list[Change] | Non
 
 def _share_partitions(request: ShareFetchRequest | None) -> frozenset[TopicIdPartition]:
     topics = () if request is None else request.topics
-    return frozenset((topic.topic_id, row.partition_index) for topic in topics for row in topic.partitions)
+    return frozenset((topic.topic_id, partition.partition_index) for topic in topics for partition in topic.partitions)
 
 
 def _fail_acknowledgements(request: ShareFetchRequest, errors: ShareFetchResponse) -> None:
-    """Give the error of a partition also to its acknowledgements, which have a field of their own."""
+    """Copy each partition's error to its separate acknowledgement error fields, if it has acknowledgements."""
     acknowledged = acknowledgements_of(request.topics)
     for topic in errors.responses:
-        for row in topic.partitions:
-            if (topic.topic_id, row.partition_index) in acknowledged:
-                row.acknowledge_error_code = row.error_code
-                row.acknowledge_error_message = row.error_message
+        for partition in topic.partitions:
+            if (topic.topic_id, partition.partition_index) in acknowledged:
+                partition.acknowledge_error_code = partition.error_code
+                partition.acknowledge_error_message = partition.error_message

@@ -1,7 +1,8 @@
-"""Stands between the connections of clients and their services, and applies fault rules and recordings.
+"""Intercepts requests between client connections and their services, to apply fault rules and record requests.
 
-It works on frames, so it treats all requests alike: log-ins, forwarded ones, and those with quotas or ACLs. While there
-are neither rules nor recordings, it only passes frames on. The listeners of controllers have no interceptor.
+It works on frames, so it treats all requests alike, including authentication, forwarded requests, and requests subject
+to quotas or ACLs. While there are neither rules nor recordings, it only passes frames on. The listeners of controllers
+have no interceptor.
 """
 
 import asyncio
@@ -27,7 +28,7 @@ from kcli_server.local_control.faulty_call import NOT_COUNTED, FaultyCall
 from kcli_server.local_control.leader_changes import LeaderChanges
 from kcli_server.local_control.recordings import Recording, Recordings, record
 from kcli_server.model.cluster_folder import FAULTS, RECORDINGS
-from kcli_server.net.service import AfterWrite, Answer, Bytes, Disconnect, ServedFrames, Service, Settled
+from kcli_server.net.service import AfterWrite, Bytes, Disconnect, ServedFrames, Service, ServiceResult, Settled
 
 if TYPE_CHECKING:
     from kcli_server.net.http_server import HttpHandler
@@ -36,14 +37,14 @@ log = logging.getLogger(__name__)
 
 
 class Interceptor:
-    """The rules and recordings of a node, from the cluster's folder `folder`.
+    """A node's fault rules and request recordings, loaded from the cluster's directory `folder`.
 
-    rules, recordings  those that concern this node
-    stops_fast_paths   whether one of them has to see each Produce or Fetch of clients
+    rules, recordings  the fault rules and recordings that apply to this node
+    stops_fast_paths   whether a rule or recording must see every Produce or Fetch request of clients
     """
 
     def __init__(self, folder: str, broker: Broker, release: str | None = None) -> None:
-        """`release` is an earlier one of Apache Kafka, whose API versions clients get."""
+        """`release` is an earlier Apache Kafka release whose API versions are advertised to clients."""
         self.broker = broker
         self.work = FaultWork()
         self._release = release
@@ -55,37 +56,40 @@ class Interceptor:
         self.stops_fast_paths = False
 
     def intercept(self, service: Service) -> Service:
-        """The service that a new connection gets instead of this one."""
+        """Wrap a new connection's service, so that fault rules and recordings apply to its requests."""
         if not isinstance(service, ClientSession | LogIn):
             return service
         serve = service if self._release is None else EarlierRelease(self.broker, service, self._release)
         return InterceptedService(self, service, serve)
 
     def intercept_registry(self, handler: "HttpHandler") -> "HttpHandler":
-        """Return the handler that the schema registry uses instead of this one."""
+        """Wrap the schema registry's HTTP handler, so that fault rules apply to its requests."""
         from kcli_server.local_control.registry_faults import serve_with_faults  # most nodes never import HTTP
 
         return lambda request: serve_with_faults(self.rules, handler, request)
 
     def reload(self) -> None:
-        """Read the rules and recordings again. Raises OSError, and ValueError if a file is damaged."""
+        """Read the rules and recordings again. Raises OSError, and ValueError if a file is corrupt."""
         new_rules = self._all_rules.reload(self.broker.image.topics)
         self._leader_changes.follow(self._all_rules)
         self.update()
         if any(rule.effect.corrupt or rule.effect.truncate for rule in new_rules):
-            self._answer_waiting_fetches()
+            self._expire_waiting_fetches()
         self._all_recordings.reload()
 
-    def _answer_waiting_fetches(self) -> None:
-        """Consumers that wait for records send their Fetch again. Otherwise they would get the next batch intact."""
+    def _expire_waiting_fetches(self) -> None:
+        """End consumers' waiting fetches, so that they fetch again.
+
+        Otherwise the next batch would escape a new rule.
+        """
         for partition in self.broker.replica_manager:
-            partition.wake_idle()  # so that `polls` has the fetches in which it rests, too
+            partition.wake_idle()  # so that `polls` also has the fetches that skip it as idle
             for fetch in list(partition.polls):
                 if isinstance(fetch, DelayedFetch) and not fetch.follows:
                     fetch.expire()
 
     def update(self) -> None:
-        """Take note of rules and recordings that have begun or ended."""
+        """Refresh the lists of this node's rules and recordings, after any have started or ended."""
         here = None, self.broker.node_id
         self.rules = [active for active in self._all_rules if active.rule.selector.node in here]
         self.recordings = [recording for recording in self._all_recordings if recording.selector.node in here]
@@ -104,10 +108,10 @@ class Interceptor:
 
 
 class InterceptedService:
-    """The service of one connection."""
+    """The service of one connection, with fault rules and recordings applied."""
 
     def __init__(self, interceptor: Interceptor, service: ClientSession | LogIn, serve: Service) -> None:
-        """`serve` is the service itself, or stands before it."""
+        """`serve` is `service` itself, or a wrapper around it."""
         self._interceptor = interceptor
         self._service = service
         self._serve = serve
@@ -121,7 +125,7 @@ class InterceptedService:
             return None
         return self._service.serve_repeated(received, start, end)
 
-    def __call__(self, frame: memoryview) -> Answer:
+    def __call__(self, frame: memoryview) -> ServiceResult:
         interceptor = self._interceptor
         exchange = self._exchange(frame) if interceptor.rules or interceptor.recordings else None
         if exchange is None:
@@ -137,19 +141,19 @@ class InterceptedService:
             served = _observe(call.serve_later(self._serve, self._waiting_answers), on_end)
             return interceptor.work.keep_request(served, call.holds)
         try:
-            answer = self._serve(frame) if call is None else call.serve(self._serve, frame, self._waiting_answers)
+            response = self._serve(frame) if call is None else call.serve(self._serve, frame, self._waiting_answers)
         except Disconnect:
             on_end(None, is_closed=True)
             raise
-        if isinstance(answer, AfterWrite):
-            return _ObservedAfterWrite(answer, on_end, self._waiting_answers)
-        if isinstance(answer, Awaitable):
-            return _observe(answer, on_end)
-        on_end(answer, is_closed=False)
-        return answer
+        if isinstance(response, AfterWrite):
+            return _ObservedAfterWrite(response, on_end, self._waiting_answers)
+        if isinstance(response, Awaitable):
+            return _observe(response, on_end)
+        on_end(response, is_closed=False)
+        return response
 
     def _exchange(self, frame: memoryview) -> Exchange | None:
-        """None: the frame is no request that this node serves, or it is exempt."""
+        """Parse a frame into an Exchange. Return None if it is not a request that this node serves, or is exempt."""
         request = read_client_request(self._service, frame)
         if request is None:
             return None
@@ -162,7 +166,7 @@ class InterceptedService:
         return Exchange(broker, client, route, request.header, bytes(frame), request.body_at)
 
     def _fire_rules(self, exchange: Exchange) -> FaultyCall | None:
-        """None: no rule has fired, or waits for the response. Raises Malformed."""
+        """Try the matching fault rules. Return None if none fired and none may alter the response. Raises Malformed."""
         rules = [active for active in self._interceptor.rules if exchange.is_selected(active.rule.selector)]
         if not rules:
             return None
@@ -182,12 +186,12 @@ class _OnEnd(Protocol):
 
 
 def _ignore_end(response: Bytes | None, *, is_closed: bool) -> None:
-    """For a request that nobody records."""
+    """Do nothing at the end of a request that is not being recorded."""
 
 
-async def _observe(answer: Awaitable[Bytes | None], on_end: _OnEnd) -> Bytes | None:
+async def _observe(pending: Awaitable[Bytes | None], on_end: _OnEnd) -> Bytes | None:
     try:
-        response = await answer
+        response = await pending
     except Disconnect as disconnect:
         on_end(disconnect.last, is_closed=True)
         raise
@@ -204,11 +208,11 @@ class _ObservedAfterWrite(AfterWrite[Settled]):
     __slots__ = ("_answer", "_on_end", "_waiting_answers")
 
     def __init__(
-        self, answer: AfterWrite[Settled], on_end: _OnEnd, waiting_answers: set[asyncio.Future[Bytes]]
+        self, pending: AfterWrite[Settled], on_end: _OnEnd, waiting_responses: set[asyncio.Future[Bytes]]
     ) -> None:
-        self._answer = answer
+        self._answer = pending
         self._on_end = on_end
-        self._waiting_answers = waiting_answers
+        self._waiting_answers = waiting_responses
 
     def settle(self) -> Settled:
         settled = self._answer.settle()
@@ -219,7 +223,7 @@ class _ObservedAfterWrite(AfterWrite[Settled]):
             self._on_end(settled, is_closed=False)
         return settled
 
-    def _on_replicated(self, answer: asyncio.Future[Bytes]) -> None:
-        self._waiting_answers.discard(answer)
-        has_failed = answer.cancelled() or answer.exception() is not None
-        self._on_end(None if has_failed else answer.result(), is_closed=has_failed)
+    def _on_replicated(self, response: asyncio.Future[Bytes]) -> None:
+        self._waiting_answers.discard(response)
+        has_failed = response.cancelled() or response.exception() is not None
+        self._on_end(None if has_failed else response.result(), is_closed=has_failed)

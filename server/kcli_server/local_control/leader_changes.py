@@ -1,4 +1,4 @@
-"""The changes of leaders that a random rule causes. The active controller makes them, as in a preferred election.
+"""Leader changes caused by a random fault rule. The active controller makes them, as in a preferred election.
 
 A coordinator is the leader of a partition of an internal topic, so groups and transactions move in the same way.
 """
@@ -25,9 +25,9 @@ class LeaderChanges:
         self._tasks: dict[ActiveRule, asyncio.Task[None]] = {}
 
     def follow(self, rules: Iterable[ActiveRule]) -> None:
-        """Change leaders for the random rules among these, and for no others.
+        """Run one leader-changing task for each random fault rule in `rules`, and cancel the tasks of other rules.
 
-        All clients of a topic notice a new leader, so a rule that selects by anything else changes none.
+        All clients of a topic notice a new leader, so a rule that selects by anything but topic changes no leaders.
         """
         random_rules = [
             active for active in rules if active.rule.random and active.rule.selector._replace(topic=None) == Selector()

@@ -24,7 +24,7 @@ async def create_internal_topic(node: Node, topic: str, timeout_s: float) -> Non
 
 
 async def move_leader(node: Node, topic: str, partition: int, to: int, timeout_s: float) -> None:
-    # A node does not need this to start.
+    # Imported late, as a node does not need this module to start.
     from kcli_server.local_control import leader_moves
 
     await leader_moves.move(node.broker, topic, partition, to, timeout_s)

@@ -1,4 +1,4 @@
-"""Make a broker the leader of a partition, for `leader_commands` and for errors that are to be true.
+"""Makes a broker the leader of a partition, for `leader_commands` and for injected errors that must be real.
 
 Any node can do it, because it sends the requests of an administrator to the active controller: a reassignment that
 puts the broker first, and a preferred election. So the controller's own elections do not move the leader back.
@@ -24,7 +24,10 @@ from kcli_server.metadata.image import Partition
 
 
 async def move(broker: Broker, topic: str, index: int, to: int, timeout_s: float) -> None:
-    """Return when this node knows the new leader. A broker without a replica replaces the last one. Raises Rejected."""
+    """Make broker `to` the partition's leader, and return once this node knows the new leader.
+
+    If the broker has no replica, it replaces the last replica. Raises Rejected.
+    """
     deadline = Deadline(timeout_s)
     name = f"{topic}-{index}"
 
@@ -54,7 +57,7 @@ async def move(broker: Broker, topic: str, index: int, to: int, timeout_s: float
 
 
 def require_partition(broker: Broker, topic: str, index: int) -> Partition:
-    """The metadata of a partition. Raises Rejected."""
+    """Return a partition's metadata. Raises Rejected if the partition does not exist."""
     topics = broker.image.topics
     if topic not in topics or index not in topics[topic].partitions:
         raise Rejected(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"there is no partition {topic}-{index}")
@@ -66,11 +69,11 @@ def is_reassigning(partition: Partition) -> bool:
 
 
 async def _send(broker: Broker, api_key: int, handle: Callable[..., Any], request: object) -> Any:
-    """`handle` serves the request if this node is the active controller."""
+    """Send a request to the active controller. If that is this node, `handle` serves the request."""
     local = partial(handle, broker.controller, broker.config.static)
     return await broker.controller_channel.request(api_key, request, local=local)
 
 
-def _raise_error(row: Any) -> None:
-    if row.error_code not in (ErrorCode.NONE, ErrorCode.ELECTION_NOT_NEEDED):
-        raise Rejected(ErrorCode(row.error_code), row.error_message)
+def _raise_error(result: Any) -> None:
+    if result.error_code not in (ErrorCode.NONE, ErrorCode.ELECTION_NOT_NEEDED):
+        raise Rejected(ErrorCode(result.error_code), result.error_message)

@@ -1,6 +1,6 @@
 """The commands with which `kcli/cluster/log_cleanup.py` has a topic compacted, or its retention applied, at once.
 
-The leaders first say which offsets their partitions are to have. Then each replica waits for these offsets, and cleans
+The leaders first report which offsets their partitions must have. Then each replica waits for these offsets, and cleans
 up its own log. All nodes have the same metadata when the commands arrive.
 """
 
@@ -22,9 +22,9 @@ Offsets = Mapping[str, tuple[int, int]]
 
 
 async def led_partitions(node: Node, topic: str, deletes_expired: bool, timeout_s: float) -> Offsets:
-    """The offsets of the topic's partitions that this node leads, once all that was written is committed.
+    """Return the start and end offsets of the topic's partitions that this node leads, once all records are committed.
 
-    deletes_expired  whether the partitions begin after their expired records from now on
+    deletes_expired  whether to first advance each log start offset past the expired records
     """
     broker, deadline, offsets = node.broker, Deadline(timeout_s), {}
     for partition in _replicas(broker, topic):
@@ -47,7 +47,7 @@ async def compact(node: Node, topic: str, offsets: Offsets, timeout_s: float) ->
 
 
 async def apply_retention(node: Node, topic: str, offsets: Offsets, timeout_s: float) -> None:
-    """Let this node's replicas of a topic begin at their log start offsets, and run retention on their segments."""
+    """Wait until this node's replicas of a topic reach the given log start offsets, then delete old segments."""
     deadline = Deadline(timeout_s)
     for partition in _replicas(node.broker, topic):
         start, _ = offsets.get(str(partition.index), (0, 0))
@@ -65,7 +65,7 @@ async def _wait_until_committed(partition: Partition, end: int, deadline: Deadli
 
 
 async def _wait_until_unchanging(partition: Partition, deadline: Deadline) -> None:
-    """Raises Rejected(KAFKA_STORAGE_ERROR) if the log was deleted or has failed."""
+    """Wait until a log's segments stop changing. Raises Rejected(KAFKA_STORAGE_ERROR) if it was deleted or failed."""
     log = partition.log
     await deadline.wait_until(lambda: log.failed or not is_changing(log), f"segments of {partition} still change")
     if log.failed:
@@ -96,9 +96,9 @@ async def _compact(broker: Broker, partition: Partition, end: int, deadline: Dea
 
 
 async def _first_retained_offset(broker: Broker, log: PartitionLog, end: int) -> int:
-    """Where a log would begin after retention if its segments were as small as possible.
+    """Return the log start offset that retention would produce if segments were as small as possible.
 
-    Retention deletes only whole segments, and all records of a test are in one.
+    Retention deletes only whole segments, and all records of a test are usually in one segment.
     """
     settings, start = log.settings, log.log_start_offset
     if settings.retention_ms >= 0 and await largest_timestamp(broker.logs, log) >= 0:
@@ -111,7 +111,7 @@ async def _first_retained_offset(broker: Broker, log: PartitionLog, end: int) ->
 
 
 def _first_offset_within_size(log: PartitionLog, end: int) -> int:
-    """The start of the fewest batches at the end of a log that have retention.bytes, which is what Kafka keeps."""
+    """Return the first offset of the shortest run of final batches that reaches retention.bytes, as Kafka retains."""
 
     def bytes_before(offset: int) -> int:
         batch = log.read(offset, 1, end, minimum_one=False)

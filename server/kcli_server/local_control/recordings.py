@@ -1,8 +1,8 @@
-"""The recordings of requests that this node writes, one for each program that watches.
+"""The request recordings that this node writes, one for each watching program.
 
-A watcher holds a lock on the file that says what it wants to see. If it is killed, its lock goes, and the node ends
-that recording. Each request is a line of JSON, which is written before the response is sent. `model/cluster_folder`
-names the files.
+A watcher holds a lock on the file that specifies which requests to record. If the watcher is killed, its lock is
+released, and the node ends that recording. Each request is a line of JSON, which is written before the response is
+sent. `model/cluster_folder` defines the file names.
 """
 
 import asyncio
@@ -39,18 +39,18 @@ log = logging.getLogger(__name__)
 
 class Recording:
     def __init__(self, folder: str, node: int) -> None:
-        """Read what the watcher wants to see, and go on with this node's last segment. Raises OSError."""
+        """Read the watcher's selector, and continue this node's last segment of the recording. Raises OSError."""
         self._folder = folder
         self._node = node
         with open(os.path.join(folder, WATCHER), encoding="utf-8") as file:
-            wanted = json.load(file)
-        self.selector = Selector.from_json(wanted["selector"])
-        self.errors_only = bool(wanted["errors_only"])
+            options = json.load(file)
+        self.selector = Selector.from_json(options["selector"])
+        self.errors_only = bool(options["errors_only"])
         self._segment = max(segment_numbers(os.listdir(folder)).get(node, ()), default=0)
         self._file = self._open_segment()
 
     def write(self, line: bytes) -> None:
-        """Does nothing if the recording has ended since the request arrived."""
+        """Append a line to the recording, unless the recording has ended since the request arrived."""
         if self._file.closed:
             return
         try:
@@ -75,7 +75,7 @@ class Recording:
 
 
 class Recordings:
-    """The recordings in the cluster's folder `folder`."""
+    """This node's request recordings, in the directory `folder` of the cluster."""
 
     def __init__(self, folder: str, node: int, on_change: Callable[[], None]) -> None:
         self._folder = folder
@@ -88,7 +88,7 @@ class Recordings:
         return iter(self._recordings.values())
 
     def reload(self) -> None:
-        """Begin and end recordings. While there are any, this repeats itself."""
+        """Start and end recordings to match the running watchers. This repeats periodically while there are any."""
         watched = []
         with suppress(FileNotFoundError):
             watched = [name for name in os.listdir(self._folder) if _is_watched(os.path.join(self._folder, name))]

@@ -15,7 +15,7 @@ log = logging.getLogger(__name__)
 
 
 async def serve_with_faults(rules: Iterable[ActiveRule], serve: HttpHandler, request: HttpRequest) -> HttpResponse:
-    """As for Kafka requests, all delays apply, and only the oldest rule that fails the request fires.
+    """Serve a schema registry request, applying fault rules. All delays apply, but only the oldest failing rule fires.
 
     Raises Disconnect if a fault closes the connection.
     """
@@ -47,7 +47,7 @@ async def serve_with_faults(rules: Iterable[ActiveRule], serve: HttpHandler, req
 
 
 def _fire(active: ActiveRule, request: HttpRequest) -> bool:
-    """Let a rule count the request, and return whether it fires."""
+    """Count the request for a fault rule, and return whether the rule fires."""
     try:
         effect = active.fire(REGISTRY)
     except OSError as error:

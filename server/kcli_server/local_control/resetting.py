@@ -1,6 +1,6 @@
 """The commands with which `kcli/cluster/resetting.py` empties a cluster.
 
-Groups, transactions, the state of share groups and schemas are records of topics, so they go with these topics.
+Groups, transactions, share group state and schemas are stored in topics, so they are deleted with those topics.
 """
 
 from collections.abc import Mapping, Sequence
@@ -15,7 +15,7 @@ from kcli_server.node import Node
 
 
 async def reset_metadata(node: Node, kept_users: Sequence[str], credentials: Sequence[Mapping[str, str]]) -> bool:
-    """Remove all that clients have created. Returns False if this node is not the active controller.
+    """Delete all metadata that clients have created. Return False if this node is not the active controller.
 
     credentials  the fields of UserScramCredentialRecord as text; bytes are hexadecimal. Without any, the users are
                  those with which the node was formatted
@@ -49,7 +49,7 @@ def _credential_record(fields: Mapping[str, str]) -> UserScramCredentialRecord:
 
 
 async def finish_reset(node: Node, brokers: Sequence[NodeId], timeout_s: float) -> None:
-    """Forget what is not in the metadata, and wait until this node knows that all brokers can lead partitions."""
+    """Clear quota usage and cached schemas after a reset, and wait until this node sees all brokers as active."""
     node.broker.quotas.forget_usage()
     if node.schema_registry is not None:
         await node.schema_registry.forget()

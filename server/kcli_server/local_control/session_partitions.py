@@ -1,4 +1,4 @@
-"""Fetch and ShareFetch name a partition only once in a session, but are about all partitions that it has."""
+"""Expands incremental Fetch and ShareFetch requests, which apply to all partitions of their session."""
 
 from collections.abc import Iterable
 from contextlib import suppress
@@ -12,7 +12,7 @@ from kcli_server.broker.broker import Broker
 
 
 def add_to_request(broker: Broker, request: Any) -> Any:
-    """The request with a row for each partition of its session that it does not forget."""
+    """Return the request with an entry for each partition of its fetch session, except the partitions it forgets."""
     if isinstance(request, fetch.FetchRequest) and request.session_epoch > 0:
         return _full_fetch(broker, request)
     if isinstance(request, share_fetch.ShareFetchRequest) and request.share_session_epoch > 0:
@@ -26,10 +26,15 @@ def _full_fetch(broker: Broker, request: fetch.FetchRequest) -> fetch.FetchReque
     for partition in () if session is None else session.partitions.values():
         topics.setdefault((partition.topic, partition.topic_id), {})[partition.want.partition] = partition.want
     for topic in request.topics:
-        topics.setdefault((topic.topic, topic.topic_id), {}).update({row.partition: row for row in topic.partitions})
+        topics.setdefault((topic.topic, topic.topic_id), {}).update(
+            {partition.partition: partition for partition in topic.partitions}
+        )
     for forgotten in request.forgotten_topics_data:
         _forget(topics.get((forgotten.topic, forgotten.topic_id), {}), forgotten.partitions)
-    return replace(request, topics=[fetch.FetchTopic(*key, [*rows.values()]) for key, rows in topics.items() if rows])
+    return replace(
+        request,
+        topics=[fetch.FetchTopic(*key, [*partitions.values()]) for key, partitions in topics.items() if partitions],
+    )
 
 
 def _full_share_fetch(broker: Broker, request: share_fetch.ShareFetchRequest) -> share_fetch.ShareFetchRequest:
@@ -40,14 +45,21 @@ def _full_share_fetch(broker: Broker, request: share_fetch.ShareFetchRequest) ->
         for topic_id, index in session.partitions:
             topics.setdefault(topic_id, {})[index] = share_fetch.FetchPartition(index)
     for topic in request.topics:
-        topics.setdefault(topic.topic_id, {}).update({row.partition_index: row for row in topic.partitions})
+        topics.setdefault(topic.topic_id, {}).update(
+            {partition.partition_index: partition for partition in topic.partitions}
+        )
     for forgotten in request.forgotten_topics_data:
         _forget(topics.get(forgotten.topic_id, {}), forgotten.partitions)
     return replace(
-        request, topics=[share_fetch.FetchTopic(key, [*rows.values()]) for key, rows in topics.items() if rows]
+        request,
+        topics=[
+            share_fetch.FetchTopic(topic_id, [*partitions.values()])
+            for topic_id, partitions in topics.items()
+            if partitions
+        ],
     )
 
 
-def _forget(rows: dict[int, Any], partitions: Iterable[int]) -> None:
+def _forget(by_index: dict[int, Any], partitions: Iterable[int]) -> None:
     for index in partitions:
-        rows.pop(index, None)
+        by_index.pop(index, None)

@@ -1,4 +1,4 @@
-"""Causes the states that errors report (`interception/true_errors`), for the request that is to get the error."""
+"""Causes the cluster state that an injected error reports (`interception/true_errors`), so that the error is real."""
 
 import asyncio
 import logging
@@ -28,7 +28,10 @@ log = logging.getLogger(__name__)
 
 
 def plan(exchange: Exchange, active: ActiveRule) -> list[Change] | None:
-    """The changes that make a rule's error true for a request. None: that is impossible, so the rule must not fire."""
+    """Return the state changes that make a rule's error real.
+
+    If that is impossible, return None: the rule must not fire.
+    """
     rule = active.rule
     change = TRUE_ERRORS[str(rule.effect.error)].change
     # A request that joins a group for the first time has no member that could be removed.
@@ -48,7 +51,7 @@ def plan(exchange: Exchange, active: ActiveRule) -> list[Change] | None:
 
 
 def _changes(exchange: Exchange, change: StateChange, subjects: Sequence[Subject]) -> Iterator[Change]:
-    """Raises Rejected if a change is impossible."""
+    """Yield the actions that cause a state change for a request's subjects. Raises Rejected if that is impossible."""
     broker = exchange.broker
     match change:
         case StateChange.REMOVE_MEMBER:
@@ -79,14 +82,14 @@ def _changes(exchange: Exchange, change: StateChange, subjects: Sequence[Subject
 
 
 def _values(subjects: Sequence[Subject], kind: str) -> set[str]:
-    """Raises Rejected if the request has none."""
+    """Return the subjects' values of one kind, such as group ids. Raises Rejected if a subject lacks that kind."""
     if any(kind not in subject for subject in subjects):
         raise Rejected(ErrorCode.INVALID_REQUEST, f"the request has no {kind.replace('_', ' ')}")
     return {str(subject[kind]) for subject in subjects}
 
 
 def _move_away(broker: Broker, topic: str, index: int) -> Iterator[Change]:
-    """The move to the next replica in the ISR, if this broker is the leader. Raises Rejected."""
+    """Yield a change that moves leadership to the next ISR replica, if this broker is the leader. Raises Rejected."""
     partition = leader_moves.require_partition(broker, topic, index)
     if partition.leader != broker.node_id:
         return
@@ -99,7 +102,7 @@ def _move_away(broker: Broker, topic: str, index: int) -> Iterator[Change]:
 
 
 async def _fence_producer(broker: Broker, transactional_id: str) -> None:
-    """Begin a new epoch, as another producer with this id would. That aborts an open transaction."""
+    """Bump the producer epoch, as a new producer with this transactional id would. This aborts an open transaction."""
     deadline = Deadline(TIMEOUT_S)
     while True:
         try:

@@ -29,7 +29,7 @@ _stamp: Final = Struct(">qii").pack_into
 class Appended(NamedTuple):
     """The result of an append. Offsets are inclusive; append_time_ms is -1 unless the topic has LogAppendTime.
 
-    For a duplicate it is the timestamp of the batch in the log, which Apache Kafka returns in any case.
+    For a duplicate, append_time_ms is the original batch's timestamp, which Apache Kafka returns for any topic.
     """
 
     base_offset: int
@@ -39,7 +39,7 @@ class Appended(NamedTuple):
     duplicate: bool
 
 
-# Without the constructor that NamedTuple generates, which takes twice as long: every batch needs one.
+# Bypasses the constructor that NamedTuple generates, which takes twice as long: every batch needs an Appended.
 _appended: Final = cast(Callable[[tuple[int, int, int, int, bool]], Appended], partial(tuple.__new__, Appended))
 
 
@@ -78,7 +78,7 @@ class AppendableLog(TruncatableLog):
         elif origin is AppendOrigin.RAFT_LEADER:
             return self._stage_raft_batches(data, leader_epoch, timestamp_ms)
         else:
-            data, head = self._validator.validate_own_batch(data, timestamp_ms)
+            data, head = self._validator.validate_coordinator_batch(data, timestamp_ms)
         if head.producer_id < 0:
             base = self._stage_batch(data, head, leader_epoch, timestamp_ms)
         elif head.attributes & CONTROL:
@@ -158,11 +158,11 @@ class AppendableLog(TruncatableLog):
         """Append the leader's batches with their offsets and epochs; an incomplete batch at the end is ignored.
 
         A broker that loses its leadership while it sends a response may truncate its log and send what the next leader
-        wrote there. So a batch of a later epoch than `leader_epoch` is ignored, with everything behind it: records of
+        wrote there. So a batch of a later epoch than `leader_epoch` is ignored, with everything after it: records of
         the next leader may be missing before it, and nothing would detect that later.
 
         Offsets may have gaps, as compaction leaves them, but must not decrease. Only an empty log accepts a first batch
-        that begins before the log start and ends behind it, since a log start offset may lie within a batch.
+        that begins before the log start and ends after it, since a log start offset may lie within a batch.
 
         verified  the headers of all batches, if the caller has checked their CRCs
         raises    Rejected: CORRUPT_MESSAGE, OFFSET_OUT_OF_RANGE; then nothing has changed.

@@ -1,7 +1,7 @@
 """Work for a worker process: validate all records of a large batch, and compress it as the topic requires.
 
-The requirements depend on the topic's settings, which may change meanwhile: the caller compares the requirements of the
-result with the current ones.
+The requirements depend on the topic's configs, which may change in the meantime: the caller compares the result's
+requirements with the current requirements.
 """
 
 from collections.abc import Iterator
@@ -21,7 +21,7 @@ class BatchRequirements(NamedTuple):
 
     keyed             each record must have a key
     max_record_bytes  the largest record, after decompression; None: any
-    codec, level      the compression to apply; None: keep the batch's own
+    codec, level      the compression to apply; None: keep the batch's compression
     """
 
     keyed: bool
@@ -45,7 +45,8 @@ class ExamineBatch:
 
     data: bytes
     demands: BatchRequirements
-    times: TimeRange  # when the batch arrived; not among the requirements, because it moves with the clock
+    # The valid timestamps when the batch arrived; not a requirement, because the range moves with the clock.
+    times: TimeRange
 
     def steps(self, disk: Disk) -> Iterator[ExaminedBatch]:
         """Decompress the batch and check all its records. Raises Rejected."""

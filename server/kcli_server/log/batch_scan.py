@@ -9,14 +9,14 @@ from kcli_server.ports import File
 
 HEADERS_CHUNK = 8 * 1024  # two index intervals: most walks end within one read
 BATCHES_CHUNK = 1 << 20
-_MIN_OLD_MESSAGE = 14  # bytes behind offset and size, with neither key nor value
+_MIN_OLD_MESSAGE = 14  # bytes after the offset and size fields, with neither key nor value
 MAX_RELATIVE_OFFSET = 0x7FFFFFFF  # indexes have 32 bits for it
 
 
 def headers(file: File, at: int, end: int, chunk: int = HEADERS_CHUNK) -> Iterator[tuple[int, Header]]:
-    """Yield (position, header) of the whole batches in file[at:end], reading little of what lies between them.
+    """Yield (position, header) of each complete batch in file[at:end], reading as little record data as possible.
 
-    Raises Rejected(CORRUPT_MESSAGE): there is something else than a batch.
+    Raises Rejected(CORRUPT_MESSAGE) if the file contains something other than a batch.
     """
     data, origin = b"", at
     while at + HEADER_SIZE <= end:
@@ -59,12 +59,12 @@ def batches(file: File, at: int, end: int) -> Iterator[tuple[int, Header, memory
         at += head.size
 
 
-def sound_batches(file: File, base: int, size: int) -> Iterator[tuple[int, Header, memoryview]]:
-    """Yield the batches of a segment up to the first damaged one.
+def valid_batches(file: File, base: int, size: int) -> Iterator[tuple[int, Header, memoryview]]:
+    """Yield the batches of a segment up to the first corrupt one.
 
-    Damaged is a batch that is incomplete, has a wrong CRC, or has offsets that go back or are too high for this
-    segment. What follows it is lost. Raises Rejected(UNSUPPORTED_FOR_MESSAGE_FORMAT), because old formats are not
-    damage.
+    A batch is corrupt if it is incomplete, has a wrong CRC, or has offsets that decrease or are too high for this
+    segment. Everything after it is lost. Raises Rejected(UNSUPPORTED_FOR_MESSAGE_FORMAT) for an old message format,
+    which is not corruption.
     """
     at, next_offset = 0, base
     data, origin = memoryview(b""), 0
@@ -89,7 +89,7 @@ def sound_batches(file: File, base: int, size: int) -> Iterator[tuple[int, Heade
 
 
 def _is_old_message(file: File, at: int, size: int) -> bool:
-    """Whether this is a message of magic 0 or 1, and not a damaged end of the file: its own CRC shows it."""
+    """Whether the bytes at `at` are a magic 0 or 1 message with a valid CRC, rather than a corrupt end of the file."""
     length = int.from_bytes(file.pread(4, at + 8), "big", signed=True)
     if not _MIN_OLD_MESSAGE <= length <= size - at - LENGTH_END:
         return False

@@ -1,7 +1,7 @@
-"""Validation of the batches that clients and coordinators append, and their conversion to the topic's settings.
+"""Validation of the batches that clients and coordinators append, and their conversion to the topic's configs.
 
-Every record of a client is inspected. If a batch would take more than a few milliseconds, the result is the job
-that a worker process has to do first.
+Every record from a client is inspected. If a batch would take more than a few milliseconds, the result is a job that a
+worker process must run first.
 Source: KIP-110 and KIP-390 (compression).
 """
 
@@ -21,7 +21,7 @@ MAX_RECODED_BYTES = 128 << 10  # larger batches are recompressed in a worker pro
 
 
 class BatchValidator:
-    """The checks for one topic's settings."""
+    """Validates record batches against one topic's configs."""
 
     def __init__(self, settings: LogSettings) -> None:
         self._segment_bytes = settings.segment_bytes
@@ -46,7 +46,7 @@ class BatchValidator:
     def validate_client_batch(
         self, data: Buffer, timestamp_ms: int, zstd: bool, examined: ExaminedBatch | None
     ) -> tuple[Buffer, Header] | ExamineBatch:
-        """Check one batch with all its records; return it as the topic's settings require. Raises Rejected.
+        """Check one batch with all its records; return it as the topic's configs require. Raises Rejected.
 
         If that would take too long, return the job for a worker process, whose result is `examined` in the next call.
         """
@@ -84,15 +84,18 @@ class BatchValidator:
             return self._examination(data, head, times)
 
     def _check_compressed_records(self, data: Buffer, head: Header, times: TimeRange) -> int:
-        """Returns their largest timestamp. Raises Rejected; TooLarge if the check would take too long."""
+        """Validate the records of a compressed batch; return their largest timestamp.
+
+        Raises Rejected, or TooLarge if the check would take too long.
+        """
         plain = decompressed(data, head, MAX_BYTES)
         max_timestamp = record_validation.check_records(plain, head, self._compacted, times)
         if self._max_record_bytes is not None:
             record_validation.check_record_sizes(plain, self._max_record_bytes)
         return max_timestamp
 
-    def validate_own_batch(self, data: Buffer, timestamp_ms: int) -> tuple[Buffer, Header]:
-        """The same for a batch of a coordinator, whose records are not checked."""
+    def validate_coordinator_batch(self, data: Buffer, timestamp_ms: int) -> tuple[Buffer, Header]:
+        """Validate a coordinator's batch without checking its records; return it as the topic's configs require."""
         head = batch.verify(data)
         if head.size != len(data):
             raise Rejected(ErrorCode.INVALID_RECORD, "There must be exactly one record batch.")
@@ -120,7 +123,7 @@ class BatchValidator:
             )
 
     def _as_stored(self, data: Buffer, head: Header, timestamp_ms: int, max_bytes: int) -> tuple[Buffer, Header]:
-        """Give a batch the topic's compression and timestamp type.
+        """Convert a batch to the topic's compression codec and timestamp type.
 
         Raises Rejected; TooLarge if more than `max_bytes` would have to be compressed.
         """
@@ -142,12 +145,12 @@ class BatchValidator:
 
 @lru_cache(maxsize=256)
 def validator_for(settings: LogSettings) -> BatchValidator:
-    """The validator for all logs with these settings."""
+    """The validator for all logs with these configs."""
     return BatchValidator(settings)
 
 
 def writable(data: Buffer) -> bytearray | memoryview:
-    """The same buffer if it is writable, else a copy."""
+    """Return `data` if it is writable, or else a writable copy."""
     if type(data) is memoryview:
         return bytearray(data) if data.readonly else data
     if isinstance(data, bytearray):

@@ -1,7 +1,7 @@
 """The formats of the small text files in a log directory: checkpoints, partition.metadata, the clean shutdown file.
 
-Kafka's own formats. A checkpoint is a version line, a line with the number of rows, and the rows.
-Every parse raises ValueError for what it cannot read.
+These are Kafka's own formats. A checkpoint has a version line, a line with the number of entries, and the entries.
+Every parse function raises ValueError for invalid input.
 """
 
 import json
@@ -22,33 +22,33 @@ PartitionName = tuple[str, int]
 
 
 def format_offsets(offsets: Iterable[tuple[str, int, int]]) -> bytes:
-    """Write (topic, partition, offset) rows."""
+    """Format an offset checkpoint from (topic, partition, offset) entries."""
     return _format([f"{topic} {partition} {offset}" for topic, partition, offset in offsets])
 
 
 def parse_offsets(data: bytes) -> dict[PartitionName, int]:
     offsets = {}
-    for row in _parse(data):
-        topic, partition, offset = row
+    for entry in _parse(data):
+        topic, partition, offset = entry
         offsets[topic, int(partition)] = int(offset)
     return offsets
 
 
 def format_epochs(epochs: Iterable[tuple[int, int]]) -> bytes:
-    """Write (leader epoch, its first offset) rows."""
+    """Format a leader epoch checkpoint from (leader epoch, start offset) entries."""
     return _format([f"{epoch} {start}" for epoch, start in epochs])
 
 
 def parse_epochs(data: bytes) -> list[tuple[int, int]]:
     epochs = []
-    for row in _parse(data):
-        epoch, start = row
+    for entry in _parse(data):
+        epoch, start = entry
         epochs.append((int(epoch), int(start)))
     return epochs
 
 
-def _format(rows: list[str]) -> bytes:
-    return "\n".join([VERSION, str(len(rows)), *rows, ""]).encode()
+def _format(entries: list[str]) -> bytes:
+    return "\n".join([VERSION, str(len(entries)), *entries, ""]).encode()
 
 
 def _parse(data: bytes) -> Iterable[list[str]]:
@@ -60,10 +60,10 @@ def _parse(data: bytes) -> Iterable[list[str]]:
     if lines[0].strip() != VERSION:
         raise ValueError(f"unknown checkpoint version {lines[0][:20]!r}")
     count = int(lines[1])
-    rows = [line.split() for line in lines[2:] if line.strip()]
-    if count != len(rows) or count > MAX_ROWS:
-        raise ValueError(f"a checkpoint says {count} rows and has {len(rows)}")
-    return rows
+    entries = [line.split() for line in lines[2:] if line.strip()]
+    if count != len(entries) or count > MAX_ROWS:
+        raise ValueError(f"a checkpoint says {count} rows and has {len(entries)}")
+    return entries
 
 
 def format_partition_metadata(topic_id: UUID) -> bytes:
@@ -85,7 +85,7 @@ def format_clean_shutdown(broker_epoch: int) -> bytes:
 
 
 def parse_clean_shutdown(data: bytes) -> int:
-    """Read the broker epoch at the stop; -1 if the file does not have it, since only its existence matters."""
+    """Return the broker epoch in a clean shutdown file; -1 if it has none, since only the file's existence matters."""
     try:
         return int(json.loads(data)["brokerEpoch"])
     except (ValueError, KeyError, TypeError):

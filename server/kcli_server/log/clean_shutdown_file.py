@@ -10,13 +10,16 @@ NO_EPOCH = -1
 
 
 def read(disk: Disk, folder: str) -> int:
-    """The broker epoch of the last run if that stopped cleanly; -1 if it did not, or the file does not say."""
+    """Return the broker epoch of the last run if it shut down cleanly; -1 if it did not, or the file has no epoch."""
     path = f"{folder}/{checkpoint_formats.CLEAN_SHUTDOWN}"
     return checkpoint_formats.parse_clean_shutdown(disk.read(path)) if disk.exists(path) else NO_EPOCH
 
 
 def remove_file(disk: Disk, folder: str) -> bool:
-    """Remove the file; return whether there was one. The removal is durable once the folder is synced."""
+    """Remove the clean shutdown file; return whether it existed.
+
+    The removal is durable once the directory is synced.
+    """
     path = f"{folder}/{checkpoint_formats.CLEAN_SHUTDOWN}"
     if not disk.exists(path):
         return False

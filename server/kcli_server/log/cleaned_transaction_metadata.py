@@ -1,7 +1,7 @@
 """Which batches of a log under compaction belong to aborted transactions, and which markers are still needed.
 
-It receives every batch in order. A marker is needed as long as there are records of its transaction; an entry of the
-transaction index as long as its marker is there.
+Every batch is passed in, in order. A marker is needed as long as records of its transaction remain; an entry of the
+transaction index is needed as long as its marker remains.
 Source: KIP-98, KIP-534.
 """
 
@@ -16,7 +16,8 @@ from kcli_server.log.txn_index import AbortedTxn
 class CleanedTransactionMetadata:
     def __init__(self, aborted: Iterable[AbortedTxn]) -> None:
         self._upcoming = sorted(aborted, key=lambda txn: txn.first_offset, reverse=True)
-        self._aborted: dict[int, AbortedTxn] = {}  # by producer, those whose marker is still to come
+        # By producer ID: aborted transactions whose marker has not been read yet.
+        self._aborted: dict[int, AbortedTxn] = {}
         self._seen: set[int] = set()  # producers whose aborted transaction has data here
         self._committed: set[int] = set()  # producers whose open, not aborted, transaction has data here
         self.kept_aborted: list[AbortedTxn] = []  # of the segment being written

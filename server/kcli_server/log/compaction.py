@@ -1,4 +1,4 @@
-"""Compaction: of every key, a log with cleanup.policy=compact keeps the latest record.
+"""Log compaction: a log with cleanup.policy=compact keeps the latest record of every key.
 
 A round reads the dirty part of the log (which no round has covered yet) and records the latest position of each key;
 then it rewrites the segments from the log start on, without superseded records. Null values are tombstones: they are
@@ -6,8 +6,8 @@ kept for delete.retention.ms after a round first saw them, so that every reader 
 transaction markers. Batches keep their base and last offsets, and the last batch of each active producer stays, even
 without records, because its sequence number is still needed.
 
-All this runs in a worker process. It reads files that do not change any more, and writes files that nothing else uses
-yet; `compaction_round` puts them in the place of the old ones.
+All this runs in a worker process. It reads files that no longer change, and writes files that nothing else uses yet;
+`compaction_round` swaps them in for the old segments.
 Source: KIP-58, KIP-98 (transactions), KIP-534 (delete horizon).
 """
 
@@ -47,7 +47,10 @@ class SourceSegment(NamedTuple):
 
 
 class RewrittenSegment(NamedTuple):
-    """The new segment for those with base offsets from `first` to `last`: synced, under names with the work's mark."""
+    """A new segment that replaces the segments with base offsets from `first` to `last`.
+
+    Its files are synced, and their names end with the round's `mark`.
+    """
 
     first: int
     last: int
@@ -62,13 +65,14 @@ class CleanedUpTo(NamedTuple):
 
 @value_class
 class Compaction:
-    """The work of one round.
+    """The work of one round of log compaction.
 
     sources    the segments, oldest first, up to the offset `end`, exclusive; everything before `start` is clean
     aborted_across_end
-               the aborted transactions that begin before `end` and whose markers do not: no source may list them
+               the aborted transactions that begin before `end` but whose markers are at or after it, so the sources may
+    not list them
     mark       the suffix of the files that it writes
-    producers  (epoch, last offset) of each; offset -1: it wrote only markers
+    producers  (epoch, last offset) by producer ID; the offset is -1 if the producer has only markers
     """
 
     folder: str
@@ -151,7 +155,7 @@ class _Compactor:
         try:
             for at, head, data in batch_scan.batches(file, 0, source.size):
                 if batch.crc32c(data[CRC_FROM:]) != head.crc or not 0 <= head.count <= head.last_offset_delta + 1:
-                    batch.verify(data)  # reports what is wrong: a damaged batch must not get a valid checksum
+                    batch.verify(data)  # reports what is wrong: a corrupt batch must not get a valid checksum
                 yield at, head, data
         finally:
             file.close()
@@ -161,7 +165,9 @@ class _Compactor:
         return txn_index.parse(self._disk.read(path)).entries if self._disk.exists(path) else []
 
     def _groups(self, sources: list[SourceSegment]) -> Iterator[list[SourceSegment]]:
-        """Group neighbours whose remaining records fit into one segment: each new segment takes several syncs."""
+        """Group adjacent segments whose remaining records fit into one segment: each new segment takes several
+        syncs.
+        """
         group: list[SourceSegment] = []
         size = 0
         for source in sources:
@@ -194,7 +200,7 @@ class _Compactor:
     def _filtered(
         self, head: Header, data: memoryview, marks: bytes, txns: CleanedTransactionMetadata
     ) -> Buffer | None:
-        """What remains of a batch, if anything."""
+        """Return what compaction keeps of a batch, or None if the batch is dropped."""
         if head.base_offset >= self._end:
             return data
         now_ms = self._work.now_ms
@@ -216,7 +222,9 @@ class _Compactor:
         return self._filter_by_marks(head, data, marks, expired, horizon)
 
     def _marked_batches(self, source: SourceSegment) -> Iterator[tuple[int, Header, memoryview, bytes]]:
-        """The batches of a segment, each with the marks of its records. Markers and batches past the end have none."""
+        """Yield each batch of a segment with its records' marks, which are empty for control batches and past the
+        end.
+        """
         for run in _runs(self._batches(source)):
             clean = [(head, data) for _, head, data in run if self._is_clean(head) and not head.is_control]
             clean_marks = self._latest.marks_of_earlier(chain.from_iterable(starmap(_keys_and_marks, clean)))
@@ -262,7 +270,10 @@ class _Compactor:
     # -- writing segments
 
     def _rewrite(self, group: list[SourceSegment], txns: CleanedTransactionMetadata) -> Iterator[object]:
-        """Write what remains of a group; nothing, if a single segment remains as it is."""
+        """Rewrite a group of segments as one compacted segment.
+
+        A single segment that would not change is not rewritten.
+        """
         txns.begin_segment()
         output = _Output(self._work, self._disk, group[0]) if len(group) > 1 else None
         try:
@@ -286,15 +297,17 @@ class _Compactor:
                         written = len(remaining)
                     yield len(data) + written
             if output is not None:
-                behind = [entry for entry in self._aborted(group[-1]) if entry.last_offset >= self._end]
-                yield RewrittenSegment(group[0].base, group[-1].base, output.finish([*txns.kept_aborted, *behind]))
+                later_aborted = [entry for entry in self._aborted(group[-1]) if entry.last_offset >= self._end]
+                yield RewrittenSegment(
+                    group[0].base, group[-1].base, output.finish([*txns.kept_aborted, *later_aborted])
+                )
         finally:
             if output is not None:
                 output.close()
 
 
 class _Output:
-    """A new segment with its indexes, whose files have names that only this work uses."""
+    """The compacted segment being written, with its indexes, under file names unique to this round."""
 
     def __init__(self, work: Compaction, disk: Disk, first: SourceSegment) -> None:
         self._files = OpenFiles(disk)
@@ -319,7 +332,7 @@ class _Output:
         segment.written, self._unwritten = segment.size, []
 
     def finish(self, aborted: list[AbortedTxn]) -> int:
-        """Write and sync the rest; return the size."""
+        """Write the buffered batches and the indexes, sync them, and return the segment's size."""
         segment = self._segment
         self._write()
         segment.reset_txns(aborted)
@@ -337,14 +350,14 @@ def _runs(batches: Iterable[tuple[int, Header, memoryview]]) -> Iterator[list[tu
 
 
 def _keys_and_marks(head: Header, data: memoryview) -> Iterator[tuple[Keys, bytes]]:
-    """The keys of a batch in several lists, each with its `_marks`."""
+    """Yield the keys of a batch in chunks, each with the initial marks (STAYS or TOMBSTONE) of its records."""
     if head.count:
         for part in fast_reader.record_lists_of_batch(data, head):
             yield list(map(_key, part)), _marks(part)
 
 
 def _marks(part: Sequence[FastRecord]) -> bytes:
-    """For each record TOMBSTONE or STAYS, before it is compared with others."""
+    """Return each record's initial mark: TOMBSTONE for a null value, else STAYS."""
     if None not in map(_value, part):
         return b"\1" * len(part)
     return bytes([TOMBSTONE if record.value is None else STAYS for record in part])

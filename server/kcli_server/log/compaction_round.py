@@ -1,8 +1,8 @@
-"""One round of compaction in the node of the log: a worker process rewrites segments, which are put in place here.
+"""The broker's side of a round of compaction: a worker process rewrites segments, which are swapped in here.
 
-The log stays in use. Batches that are appended do not matter to the round. If the log is truncated, or retention
-deletes a segment that is to be replaced, the rest of the round is given up: a truncated record supersedes nothing. The
-next round begins where the last complete one ended.
+The log stays in use, and appended batches do not affect the round. If the log is truncated, or retention deletes a
+segment that is to be replaced, the rest of the round is abandoned: a truncated record supersedes nothing. The next
+round begins where the last complete round ended.
 """
 
 import logging
@@ -23,7 +23,7 @@ logger = logging.getLogger(__name__)
 
 
 class RoundLimits(NamedTuple):
-    """The limits of one round."""
+    """The memory and I/O rate limits of one round of compaction."""
 
     buffer_bytes: int
     bytes_a_second: float
@@ -42,7 +42,7 @@ class CompactionRound:
     ) -> None:
         """Plan a round. Raises StorageFailed.
 
-        unique       goes into the names of files. No other round may use it, not even one of a dead process
+        unique       a part of the round's file names that no other round may use, not even in a dead process
         ignores_lag  whether it also compacts records that are younger than min.compaction.lag.ms
         """
         self.log, self.cleaned_to = log, cleaned_to
@@ -77,7 +77,10 @@ class CompactionRound:
             segment_bytes=settings.segment_bytes,
             index_interval_bytes=settings.index_interval_bytes,
             buffer_bytes=self._limits.buffer_bytes,
-            producers={row.producer_id: (row.epoch, row.last_offset) for row in log.producers.snapshot_entries()},
+            producers={
+                producer.producer_id: (producer.epoch, producer.last_offset)
+                for producer in log.producers.snapshot_entries()
+            },
         )
 
     def begin(self, workers: Workers, on_end: Callable[[Exception | None], None]) -> None:
@@ -91,7 +94,7 @@ class CompactionRound:
         )
 
     def stop(self) -> None:
-        """Give up; a replacement in progress is finished by the log before it changes."""
+        """Abandon the round. The log completes any segment swap in progress before it changes again."""
         self._stop_work()
         self._on_ended = _ignore_end
         self._results.clear()
@@ -106,7 +109,7 @@ class CompactionRound:
             self._finish(error if self._is_undisturbed(list(self._segments.values())) else None)
 
     def _install_next(self) -> None:
-        """Put the next result in place, after the one before."""
+        """Swap in the next rewritten segment, or end the round, once the previous swap has completed."""
         if not self._results or self.log.swap is not None:
             return
         result = self._results.popleft()
@@ -122,7 +125,7 @@ class CompactionRound:
             return
         for segment in old:
             del self._segments[segment.base]
-        with suppress(StorageFailed):  # reported to the log's owner, which gives the round up
+        with suppress(StorageFailed):  # reported to the log's owner, which abandons the round
             SegmentSwap(
                 self.log, old, self._new_segment(old[0], result.size), self._workers.run_in_thread, self._install_next
             ).begin()
@@ -158,7 +161,7 @@ def _do_nothing() -> None:
 
 
 class _Leftovers:
-    """Deletes the files that a round wrote and that replaced nothing."""
+    """A job that deletes the files that a round of compaction wrote but never swapped in."""
 
     def __init__(self, disk: Disk, folder: str, mark: str) -> None:
         self._disk, self._folder, self._mark = disk, folder, mark

@@ -1,4 +1,4 @@
-"""Files and folders that were renamed for deletion, and are deleted after a delay.
+"""Files and directories that were renamed for deletion, and are deleted after a delay.
 
 Deleting a file of a gigabyte takes a while, so that is a job for another thread.
 """
@@ -20,7 +20,9 @@ class DelayedDeletions:
         self._waiting.append((None, path))
 
     def due(self, now_ms: int, delay_ms: int) -> list[str]:
-        """Return, once, what has waited for `delay_ms` since the first call that included it."""
+        """Remove and return the paths that have waited for `delay_ms`, counted from the first call after they were
+        added.
+        """
         timed = [(now_ms + delay_ms if when is None else when, path) for when, path in self._waiting]
         self._waiting = [(when, path) for when, path in timed if when > now_ms]
         due = [path for when, path in timed if when <= now_ms]
@@ -32,12 +34,12 @@ class DelayedDeletions:
         self._being_deleted.difference_update(paths)
 
     def __contains__(self, path: object) -> bool:
-        """Whether a file of this name is still to be deleted: no other file may get the name before."""
+        """Whether a file with this path is still to be deleted. Until then, the path must not be reused."""
         return path in self._being_deleted or any(path == waiting for _, waiting in self._waiting)
 
 
 class DeleteFiles:
-    """The job that deletes files and folders; missing ones are skipped."""
+    """The job that deletes files and directories; missing ones are skipped."""
 
     def __init__(self, disk: Disk, paths: list[str], on_done: Callable[[OSError | None], None]) -> None:
         self._disk, self._paths, self._done = disk, paths, on_done

@@ -3,7 +3,7 @@
 If one directory is not formatted and the others are, its disk is usually not mounted. An empty directory in its place
 would hide what the disk holds, so the node does not start. A new directory must be formatted first.
 
-Source: KIP-631, KIP-858; what Apache Kafka 4.3.1 refuses (MetaPropertiesEnsemble, KafkaRaftServer).
+Source: KIP-631, KIP-858; what Apache Kafka 4.3.1 rejects (MetaPropertiesEnsemble, KafkaRaftServer).
 """
 
 import logging
@@ -22,10 +22,10 @@ METADATA_FOLDER = file_names.folder(METADATA_TOPIC, 0)
 def check(
     dirs: Sequence[LogDir], metadata_dir: LogDir, unformatted: Sequence[LogDir], node_id: int, cluster_id: str | None
 ) -> str:
-    """The id of the cluster that the directories belong to.
+    """Check that the log directories belong to this node and cluster; return the cluster ID.
 
-    unformatted  those of `dirs` that have no meta.properties
-    cluster_id   the id that is expected; None: that of the metadata directory
+    unformatted  the directories in `dirs` that have no meta.properties
+    cluster_id   the expected ID; if None, the ID in the metadata log directory
 
     Raises UnusableDirectory, NotFormatted.
     """
@@ -110,7 +110,7 @@ def _check_owner(usable: Sequence[LogDir], node_id: int, cluster_id: str) -> Non
         seen[meta.directory_id] = directory.path
 
 
-def warn_of_older(dirs: Sequence[LogDir]) -> None:
+def warn_of_stale_directories(dirs: Sequence[LogDir]) -> None:
     """Warn about directories that were closed in an earlier run than the others, as after a restore from a backup."""
     closed = [directory for directory in dirs if directory.clean_epoch != clean_shutdown_file.NO_EPOCH]
     newest = max((directory.clean_epoch for directory in closed), default=clean_shutdown_file.NO_EPOCH)

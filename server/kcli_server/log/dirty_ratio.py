@@ -1,6 +1,6 @@
 """How much of a log is dirty, and whether that is enough for a round of compaction.
 
-Source: KIP-58 (lag), KIP-354 (largest lag).
+Source: KIP-58 (min.compaction.lag.ms), KIP-354 (max.compaction.lag.ms).
 """
 
 from kcli_protocol.records.batch import NO_TIMESTAMP
@@ -40,7 +40,7 @@ def is_changing(log: PartitionLog) -> bool:
 
 
 def dirty_share(log: PartitionLog, cleaned_to: int, timestamp_ms: int) -> tuple[float, bool]:
-    """The share of dirty bytes, and whether a round is due: that share is large enough, or a record waits too long."""
+    """Return the log's dirty ratio, and whether compaction is due by that ratio or by max.compaction.lag.ms."""
     if "compact" not in log.settings.cleanup_policy or is_changing(log):
         return 0.0, False
     start = dirty_from(log, cleaned_to)

@@ -11,7 +11,7 @@ from kcli_server.ports import Disk
 
 
 class DurableClose(Protocol):
-    """What closing needs of a log."""
+    """The interface that `close_all` needs from a log."""
 
     failed: bool
     unsynced: UnsyncedFiles

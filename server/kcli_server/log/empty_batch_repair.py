@@ -16,7 +16,7 @@ from kcli_protocol.records import batch, build
 from kcli_protocol.records.batch import Header
 from kcli_server.background.steps import Step
 from kcli_server.log import batch_scan, file_names
-from kcli_server.log.log_segment import HEADERS_A_TURN
+from kcli_server.log.log_segment import HEADERS_PER_STEP
 from kcli_server.log.sync import sync_in_thread
 from kcli_server.ports import Disk, File, Workers
 
@@ -51,13 +51,16 @@ def repair_log(disk: Disk, directory: str, workers: Workers) -> Iterator[Step]:
 
 
 def _find_compressed_empty_batches(segment: File) -> Generator[None, None, list[tuple[int, Header]]]:
-    """The position and header of each. A corrupt batch ends the search: it must not get a valid checksum."""
+    """Return the position and header of each compressed batch that has no records.
+
+    A corrupt batch ends the search, because it must not get a valid checksum.
+    """
     empty_batches = []
     try:
         for number, (position, head) in enumerate(batch_scan.headers(segment, 0, segment.size()), 1):
             if head.codec and not head.count:
                 empty_batches.append((position, batch.verify(segment.pread(head.size, position))))
-            if number % HEADERS_A_TURN == 0:
+            if number % HEADERS_PER_STEP == 0:
                 yield
     except Rejected as corruption:
         logger.debug("Leaving the rest of a segment to log recovery: %s", corruption)

@@ -1,4 +1,4 @@
-"""The names of a partition's folder and files, as in Apache Kafka."""
+"""The names of a partition's directory and files, as in Apache Kafka."""
 
 from typing import NamedTuple
 
@@ -14,7 +14,7 @@ MAX_FOLDER_NAME = 255  # of most filesystems
 
 
 class Folder(NamedTuple):
-    """The parts of a partition folder's name. `mark` is "", or one of the FOLDER_ suffixes."""
+    """The parts of a partition directory's name. `mark` is "", or one of the FOLDER_ suffixes."""
 
     topic: str
     partition: int
@@ -28,8 +28,8 @@ def stem(offset: int) -> str:
 def split(name: str) -> tuple[int, str] | None:
     """Split a segment file's name: 00000000000000000042.log -> (42, ".log"). Returns None for other files.
 
-    The suffix holds everything behind the digits: ".index.deleted", ".log.swap". A metadata snapshot's name, with its
-    epoch behind a dash, is another kind of file.
+    The suffix is everything after the digits: ".index.deleted", ".log.swap". A metadata snapshot's name, with its epoch
+    after a dash, does not match.
     """
     digits, rest = name[:DIGITS], name[DIGITS:]
     if len(digits) == DIGITS and digits.isascii() and digits.isdigit() and rest.startswith("."):
@@ -42,16 +42,16 @@ def folder(topic: str, partition: int) -> str:
 
 
 def marked_folder(topic: str, partition: int, unique: str, mark: str) -> str:
-    """The name of a folder that is being removed or added: topic-partition.unique-delete, shortened to fit."""
+    """The name of a directory that is being removed or added: topic-partition.unique-delete, shortened to fit."""
     tail = f"-{partition}.{unique}{mark}"
     return topic[: MAX_FOLDER_NAME - len(tail)] + tail
 
 
 def partition_of(path: str) -> tuple[str, int]:
-    """The topic and partition whose log is in the folder at `path`."""
+    """The topic and partition whose log is in the directory at `path`."""
     name = path.rpartition("/")[2]
     topic, _, partition = name.rpartition("-")
-    if topic and partition.isdigit():  # as most are: without a mark
+    if topic and partition.isdigit():  # the usual case: a name without a suffix such as -delete
         return topic, int(partition)
     parsed = parse_folder(name)
     assert parsed is not None, path
@@ -59,7 +59,7 @@ def partition_of(path: str) -> tuple[str, int]:
 
 
 def parse_folder(name: str) -> Folder | None:
-    """Split a folder's name. Returns None if it is no partition's folder."""
+    """Parse a directory's name. Returns None if it is not a partition directory."""
     mark = ""
     if name.endswith(FOLDER_MARKS):
         mark = next(suffix for suffix in FOLDER_MARKS if name.endswith(suffix))

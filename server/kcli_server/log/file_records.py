@@ -1,12 +1,12 @@
-"""Batches on their way to a client: a part of a segment's file, which is read in portions as the socket takes them.
+"""Batches being sent to a client: a range of a segment file, which is read in chunks as the socket accepts them.
 
 Whatever happens to the log meanwhile, the client gets the bytes that were there when the batches were found, or an
 error. A segment that retention or compaction removes from the log stays readable until the last such response is sent.
 After a truncation other batches may be written in the same place: then these objects are invalid.
 
-`send` gives the socket pages of the file without a copy, and they change with the file. So only committed batches are
-sent that way. A truncation keeps those, except after an unclean election: then the segment gets a new file, see
-`truncation`.
+`send` passes pages of the file to the socket without a copy, and the pages change with the file. So only committed
+batches are sent that way. A truncation keeps committed batches, except after an unclean election: then the segment gets
+a new file, see `truncation`.
 """
 
 from collections.abc import Callable
@@ -21,7 +21,7 @@ from kcli_server.ports import File
 
 
 class LogOfRecords(Protocol):
-    """What batches need of their log while they are sent."""
+    """The interface that `FileRecords` needs from a log while its batches are being sent."""
 
     hw: int  # only batches below the high watermark are sent without a copy
     leo: int
@@ -32,7 +32,7 @@ class LogOfRecords(Protocol):
 
 
 class FileRecords:
-    """See `kcli_protocol.buffers.Stored`."""
+    """A range of record batches in a segment file, read as it is sent. Implements `kcli_protocol.buffers.Stored`."""
 
     __slots__ = ("_committed", "_log", "_position", "_segment", "_size", "_truncation_count")
 
@@ -50,7 +50,7 @@ class FileRecords:
     def read(self, start: int, size: int) -> bytes:
         """Read a part of the batches.
 
-        Raises Rejected if they were cut off, their topic was deleted, or the disk failed.
+        Raises Rejected if the batches were truncated, their topic was deleted, or the disk failed.
         """
         with self._log.fence_on_error():
             data = self._file().pread(size, self._position + start)

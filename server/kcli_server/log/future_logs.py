@@ -1,10 +1,11 @@
 """Future logs: copies of partition logs in other directories of this node, which later replace the originals.
 
-A partition has at most one, in another directory than its log. broker/directories/replica_moves.py copies the records;
-here the copies are created, found again at a start, discarded, and put in the place of the originals.
+A partition has at most one future log, in a different directory from its log. broker/directories/replica_moves.py
+copies the records; this module creates the copies, finds them at startup, discards them, and swaps them in.
 
-A replacement loses nothing, wherever a crash interrupts it: the copy is made durable first; then the original gets its
-deleted name, then the copy the original's. In between there is no log and one whole copy, which `adopt` makes the log.
+A replacement loses nothing, wherever a crash interrupts it: the copy is made durable first; then the original is
+renamed for deletion; then the copy takes the original's name. In between there is only a complete copy, which `adopt`
+promotes.
 Source: KIP-113, KIP-858.
 """
 
@@ -25,7 +26,7 @@ logger = logging.getLogger(__name__)
 
 class FutureLogs:
     def __init__(self, logs: dict[PartitionName, PartitionLog], times: Callable[[], tuple[int, int]]) -> None:
-        """Begin without any log that moves to another directory.
+        """Start with no future logs.
 
         logs    the logs of all directories; a replacement changes it
         times   (monotonic, wall) milliseconds
@@ -35,7 +36,7 @@ class FutureLogs:
         self._futures: dict[PartitionName, PartitionLog] = {}
 
     def get(self, topic: str, partition: int) -> PartitionLog | None:
-        """The copy in progress of a partition's log; None if there is none, or its directory is offline."""
+        """Return a partition's future log; None if there is none, or its directory is offline."""
         log = self._futures.get((topic, partition))
         return None if log is None or log.failed else log
 
@@ -46,27 +47,27 @@ class FutureLogs:
         return iter([log for log in self._futures.values() if not log.failed])
 
     def register_loaded(self, dirs: Iterable[LogDir]) -> None:
-        """Register the copies found in the directories; those that are of no use are removed."""
+        """Register the future logs found in the directories, and remove those that are redundant."""
         for directory in dirs:
-            for key in list(directory.futures):
-                if key in directory.logs or key in self._futures:
+            for partition in list(directory.futures):
+                if partition in directory.logs or partition in self._futures:
                     with suppress(StorageFailed), _failing_directory(directory, "remove a copy from"):
-                        directory.discard_future(key)
+                        directory.discard_future(partition)
                 else:
-                    self._futures[key] = directory.futures[key]
+                    self._futures[partition] = directory.futures[partition]
 
     def create(
         self, topic: str, partition: int, topic_id: TopicId | None, settings: LogSettings, directory: LogDir
     ) -> PartitionLog:
-        """Start an empty copy in this directory. Raises StorageFailed, Rejected."""
-        key = topic, partition
-        assert self.get(*key) is None, f"{file_names.folder(*key)} is being moved already"
+        """Create an empty future log in this directory. Raises StorageFailed, Rejected."""
+        tp = topic, partition
+        assert self.get(*tp) is None, f"{file_names.folder(*tp)} is being moved already"
         with _failing_directory(directory, "make a copy in"):
-            self._futures[key] = directory.create(key, settings, topic_id, *self._times(), future=True)
-        return self._futures[key]
+            self._futures[tp] = directory.create(tp, settings, topic_id, *self._times(), future=True)
+        return self._futures[tp]
 
     def discard(self, topic: str, partition: int) -> None:
-        """Discard a copy; nothing happens if there is none. Raises StorageFailed."""
+        """Discard a partition's future log, if it has one. Raises StorageFailed."""
         log = self._futures.pop((topic, partition), None)
         if log is not None and not log.failed:
             directory = _dir_of(log)
@@ -74,48 +75,48 @@ class FutureLogs:
                 directory.discard_future((topic, partition))
 
     def replace_original(self, topic: str, partition: int) -> PartitionLog:
-        """Put the copy, which is complete, in the place of the original; return the partition's new log.
+        """Replace a partition's log with its complete future log; return the new log.
 
-        Raises StorageFailed, Rejected. If only the copy's directory failed, the partition has its former log then,
-        opened anew if it had been closed: callers must get it again.
+        Raises StorageFailed, Rejected. If only the future log's directory failed, the partition keeps its previous log,
+        which is reopened if it had been closed: callers must look it up again.
         """
-        key = topic, partition
-        current = self._logs[key]
-        future = self._futures[key]
+        tp = topic, partition
+        current = self._logs[tp]
+        future = self._futures[tp]
         source = _dir_of(current)
         target = _dir_of(future)
         future.close()
         hw = current.hw
         current.close()
         with _failing_directory(source, "delete a log in"):
-            source.delete(key, self._times()[0])
+            source.delete(tp, self._times()[0])
             source.sync_names()
-        del self._futures[key]
+        del self._futures[tp]
         try:
             with _failing_directory(target, "rename a copy in"):
-                self._logs[key] = target.promote(key, *self._times())
+                self._logs[tp] = target.promote(tp, *self._times())
         except StorageFailed:
             with _failing_directory(source, "undo the deletion of a log in"):
-                self._logs[key] = source.restore(key, current, *self._times())
+                self._logs[tp] = source.restore(tp, current, *self._times())
             raise
         finally:
-            self._logs[key].hw = hw
-        return self._logs[key]
+            self._logs[tp].hw = hw
+        return self._logs[tp]
 
     def adopt(self, topic: str, partition: int) -> PartitionLog:
-        """Make the copy the partition's log: the original was removed, and then the node stopped.
+        """Promote a future log whose original was removed just before the node stopped.
 
         Raises StorageFailed, Rejected.
         """
-        key = topic, partition
-        assert key not in self._logs
-        future = self._futures.pop(key)
+        tp = topic, partition
+        assert tp not in self._logs
+        future = self._futures.pop(tp)
         directory = _dir_of(future)
         logger.info("%s had taken the place of its original", future.path)
         future.close()
         with _failing_directory(directory, "rename a copy in"):
-            self._logs[key] = directory.promote(key, *self._times())
-        return self._logs[key]
+            self._logs[tp] = directory.promote(tp, *self._times())
+        return self._logs[tp]
 
 
 def _dir_of(log: PartitionLog) -> LogDir:

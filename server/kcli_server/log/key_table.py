@@ -1,9 +1,9 @@
 """For compaction: a hash table that has a number for each of millions of keys, in 16 bytes a key.
 
-A key is known by 95 bits of two hashes. The first is Python's own, SipHash with a secret of this process, so that
-nobody can choose keys that collide; the second, the check, is a CRC-32. A cell is two words: the first hash, which is
-never 0, and an entry, which has the number above the check. A cell is named by the index of its first word. A key that
-finds its cell taken goes on in steps of an odd number of cells, which its check determines, so it would reach them all.
+A key is identified by 95 bits of two hashes. The first is Python's own, SipHash with a per-process secret, so that a
+client cannot choose keys that collide; the second, the check, is a CRC-32. A cell is two words: the first hash, which
+is never 0, and an entry, which has the number above the check. A cell is addressed by the index of its first word. On a
+collision, probing continues in steps of an odd number of cells, which the check determines, so it can reach every cell.
 
 `NumpyKeyTable` is the same table, and is faster.
 """
@@ -17,18 +17,18 @@ CHECK_BITS = 32
 CHECK_MASK = (1 << CHECK_BITS) - 1
 
 
-def words_for(keys: int, full: float) -> int:
-    """The size of the smallest table in which these keys use no more than the share `full` of the cells."""
+def words_for(keys: int, load_factor: float) -> int:
+    """Return the size in words of the smallest table that holds `keys` keys within `load_factor`."""
     size = 2
-    while size // 2 * full < keys:
+    while size // 2 * load_factor < keys:
         size *= 2
     return size
 
 
 class KeyTable:
-    def __init__(self, full: float) -> None:
-        """The number of cells is doubled when more than the share `full` of them, which is below 1, would be in use."""
-        self._full = full
+    def __init__(self, load_factor: float) -> None:
+        """Create an empty table, which doubles in size when its load would exceed `load_factor` (below 1)."""
+        self._full = load_factor
         self._words = array("q", [0, 0])
         self._keys = 0
 
@@ -42,7 +42,7 @@ class KeyTable:
         self._keys += self._store(zip([hash(key) | 1 for key in keys], entries, strict=True))
 
     def lacks(self, keys: Sequence[bytes]) -> bytes:
-        """For each key 0 if it is in the table, else 1."""
+        """Return one byte per key: 0 if the key is in the table, else 1."""
         words, last_cell, lacking = self._words, len(self._words) - 2, bytearray()
         for key in keys:
             key_hash, check = hash(key) | 1, crc32(key)
@@ -53,7 +53,7 @@ class KeyTable:
         return bytes(lacking)
 
     def only_numbered(self, values: bytearray) -> bytearray:
-        """A copy of `values` with zeros, except at the indexes that are in the table as numbers."""
+        """Return a copy of `values` that is zeroed except at the indexes stored in the table as record numbers."""
         numbered_values = bytearray(len(values))
         for _, entry in _contents(self._words):
             number = entry >> CHECK_BITS
@@ -83,6 +83,6 @@ class KeyTable:
 
 
 def _contents(words: "array[int]") -> Iterator[tuple[int, int]]:
-    """The two words of all cells that are in use."""
+    """Yield (hash, entry) for each occupied cell."""
     hashes, entries = memoryview(words)[::2], memoryview(words)[1::2]
     return zip(filter(None, hashes), compress(entries, hashes), strict=True)

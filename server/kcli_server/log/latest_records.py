@@ -26,9 +26,9 @@ LEAST_CELLS = 64
 FULL = 3 / 5  # of the cells
 KEPT_BYTES = 160  # memory for a key in the dictionary, besides its own bytes, while the dictionary grows
 DICTIONARY_BYTES = 16 << 20
-AT_ONCE = 8192  # keys are stored or looked up together
+AT_ONCE = 8192  # the number of keys that are stored or looked up together
 _LISTS_AT_ONCE = 256  # of keys, which limits their memory: the reader of records makes lists of up to 64 KB
-_MOST_RECORDS = 1 << 31  # that a cell can number
+_MOST_RECORDS = 1 << 31  # the most that a cell can number
 
 Keys = Sequence[bytes | None]
 
@@ -45,7 +45,7 @@ class LatestRecords:
         self._waiting_lists = 0
 
     def has_room_for(self, records: int) -> bool:
-        """Whether so many more records certainly fit; the first ones always do."""
+        """Whether `records` more records are certain to fit. Always true for the first records."""
         if not self.marks:
             return True
         if len(self.marks) + records > self._most_records:
@@ -55,7 +55,7 @@ class LatestRecords:
         return len(self._table) + len(self._waiting) + records <= self._most_keys
 
     def skip(self, records: int) -> None:
-        """Number records that are dropped, whatever their keys."""
+        """Assign numbers to records that compaction drops regardless of their keys."""
         for start in range(0, records, AT_ONCE):
             count = min(records - start, AT_ONCE)
             self.add([None] * count, bytes(count))
@@ -74,7 +74,10 @@ class LatestRecords:
         self.marks = self._table.only_numbered(self.marks)
 
     def marks_of_earlier(self, lists: Iterable[tuple[Keys, bytes]]) -> bytes:
-        """The marks of records before all that were added, after `update_marks`. Each list is as for `add`."""
+        """Return the marks of records that precede the dirty part, given (keys, marks) lists as for `add`.
+
+        Call `update_marks` first.
+        """
         updated, marks = bytearray(), bytearray()
         keys: list[bytes | None] = []
         for count, (more_keys, more_marks) in enumerate(lists, 1):
@@ -104,7 +107,7 @@ class LatestRecords:
 
 
 class _KeyDictionary:
-    """What a `KeyTable` does, with the keys themselves."""
+    """The interface of `KeyTable`, backed by a dict that stores the keys themselves."""
 
     def __init__(self) -> None:
         self._numbers: dict[bytes, int] = {}

@@ -12,7 +12,7 @@ UNDEFINED = (-1, -1)
 
 
 class LeaderEpochCache:
-    """Epochs and their first offsets, both strictly growing."""
+    """A log's leader epochs and their start offsets, both strictly increasing."""
 
     __slots__ = ("_epochs", "_starts", "dirty", "latest")
 
@@ -48,10 +48,10 @@ class LeaderEpochCache:
         self._on_changed()
 
     def end_offset_for(self, epoch: int, leo: int) -> tuple[int, int]:
-        """Where the largest known epoch <= `epoch` ends: (that epoch, exclusive end offset).
+        """Return the largest known leader epoch <= `epoch`, and its exclusive end offset.
 
-        The latest epoch ends at `leo`. Before the first known epoch: (epoch, its start). UNDEFINED for an epoch that
-        this log has not reached, and for -1.
+        The latest epoch ends at `leo`. An epoch before the first known epoch is returned with that epoch's start
+        offset. Returns UNDEFINED for an epoch that this log has not reached, and for -1.
         """
         if epoch < 0 or not self._epochs or epoch > self._epochs[-1]:
             return UNDEFINED
@@ -66,7 +66,7 @@ class LeaderEpochCache:
         return self._epochs[at - 1] if at else None
 
     def truncate_end(self, offset: int) -> None:
-        """Forget the epochs that begin at `offset` or behind it."""
+        """Remove the epochs that begin at or after `offset`."""
         keep = bisect_left(self._starts, offset)
         if keep < len(self._starts):
             del self._epochs[keep:]
@@ -74,7 +74,7 @@ class LeaderEpochCache:
             self._on_changed()
 
     def truncate_start(self, offset: int) -> None:
-        """Forget the epochs that end at `offset` or before it; the oldest one left begins there at the earliest."""
+        """Remove the epochs that end at or before `offset`, and raise the oldest remaining start offset to `offset`."""
         first = bisect_right(self._starts, offset) - 1
         if first < 0 or (first == 0 and self._starts[0] == offset):
             return

@@ -53,8 +53,9 @@ class LeaderEpochCheckpoint:
         self._unpublished = offset, entries
         return [self._path + file_names.NEW]
 
-    def publish(self, synced: int, debt: UnsyncedFiles) -> bool:
-        """Rename the file that an offset up to `synced` requires.
+    def publish(self, synced: int, unsynced: UnsyncedFiles) -> bool:
+        """Rename the pending checkpoint file into place, if the log is synced up to the offset for which it was
+        written.
 
         Returns False if the recovery point has to wait for one more sync.
         """
@@ -65,5 +66,5 @@ class LeaderEpochCheckpoint:
             self._disk.rename(self._path + file_names.NEW, self._path)
             self._epochs.dirty = self._epochs.entries != entries
             self._unpublished = self._entries_in_place = None
-            debt.add_due(synced, [])  # the folder
+            unsynced.add_due(synced, [])  # the directory
         return False

@@ -1,4 +1,4 @@
-"""Choice of the logs to compact: the dirtiest first, as many in parallel as log.cleaner.threads allows.
+"""Chooses the logs to compact: the dirtiest first, as many in parallel as log.cleaner.threads allows.
 
 The offset where a round ended is kept in the directory's cleaner-offset-checkpoint.
 """
@@ -19,11 +19,11 @@ from kcli_server.ports import Rng, WorkerDied, Workers
 logger = logging.getLogger(__name__)
 IDLE_MS = 30_000  # before idle worker processes are stopped: starting one takes as long as compacting a small log
 NEVER = float("inf")
-RETRY_MS = 60_000  # before a log is compacted again whose worker process died: memory may have been short
+RETRY_MS = 60_000  # before retrying a log whose worker process died, possibly for lack of memory
 
 
 class CleanerLimits(NamedTuple):
-    """Settings log.cleaner.*: the limits of all rounds together."""
+    """The log.cleaner.* configs, which limit all concurrent compaction rounds together."""
 
     threads: int = 1
     buffer_bytes: int = 128 << 20
@@ -55,14 +55,14 @@ class LogCleaner:
         self._times = times
         self._limits = DEFAULT
         self._rounds: dict[PartitionLog, CompactionRound] = {}
-        # The dirty logs of the last check of all logs, the dirtiest last; then the logs whose settings changed.
+        # The dirty logs found by the last full check, the dirtiest last; and the logs whose configs changed.
         self._waiting: list[PartitionLog] = []
         self._reconfigured: list[PartitionLog] = []
-        # The logs of `request_round`, in the order of the requests.
+        # The logs passed to `request_round`, in request order.
         self._requested: dict[PartitionLog, None] = {}
         self._next_check_ms = self._stop_workers_at_ms = 0
         self._is_starting = False
-        self._retry_at_ms: dict[PartitionLog, float] = {}  # logs whose last round failed or was given up
+        self._retry_at_ms: dict[PartitionLog, float] = {}  # logs whose last round failed or was abandoned
         self._checked_ms = times()[0]
         self.dirtiest = 0.0  # the largest share of dirty bytes at the last check of all logs
 
@@ -72,16 +72,18 @@ class LogCleaner:
         return self._times()[0] - self._checked_ms
 
     def has_given_up(self, log: PartitionLog) -> bool:
-        """Whether a log cannot be compacted; the node's own log file says why."""
+        """Return whether compaction of a log has failed permanently. The reason is in the server log."""
         return self._retry_at_ms.get(log) == NEVER
 
     def check_soon(self, log: PartitionLog) -> None:
-        """Check a log whose settings changed as soon as its closed segments are synced, not only with all others."""
+        """Check a reconfigured log for compaction as soon as its closed segments are synced, ahead of the next full
+        check.
+        """
         if self._limits.threads and "compact" in log.settings.cleanup_policy:
             self._reconfigured.append(log)
 
     def request_round(self, log: PartitionLog) -> None:
-        """Compact the closed segments of a log before other logs, however young and however clean they are."""
+        """Compact a log's closed segments ahead of other logs, regardless of compaction lag and dirty ratio."""
         self._requested[log] = None
         self._begin_rounds()
 
@@ -90,7 +92,7 @@ class LogCleaner:
         return log in self._rounds or log in self._requested
 
     def tick(self, limits: CleanerLimits) -> None:
-        """Start rounds if there are logs that are dirty enough. When a round ends, it starts the next one."""
+        """Start compaction rounds for logs that are dirty enough. Each round that ends starts the next."""
         self._limits = limits
         for log in [log for log in self._rounds if log.failed]:
             self._rounds.pop(log).stop()
@@ -104,7 +106,7 @@ class LogCleaner:
 
     def _begin_rounds(self) -> None:
         if self._is_starting:
-            return  # called by a round that ended while it was started
+            return  # re-entered by a round that ended while it was being started
         self._is_starting = True
         try:
             self._start_until_full()
@@ -139,7 +141,7 @@ class LogCleaner:
         if error is None:
             if not log.failed and self._dir_of(log).cleaned_to(log) != round_.cleaned_to:
                 self._dir_of(log).note_cleaned(log, round_.cleaned_to)
-            else:  # it was given up, because the log was truncated
+            else:  # the round was abandoned because the log was truncated
                 self._retry_at_ms[log] = now_ms + self._limits.backoff_ms
         elif isinstance(error, OSError):
             self._dir_of(log).fail(error)
@@ -164,7 +166,11 @@ class LogCleaner:
         return None
 
     def _next_log(self, now_ms: int, timestamp_ms: int) -> PartitionLog | None:
-        """The dirtiest log of the last check: a node may have thousands, and a check goes through all of them."""
+        """Return the next log to compact: the dirtiest from the last full check, which is repeated only once its
+        results run out.
+
+        A full check is expensive, since a node may have thousands of logs.
+        """
         while self._waiting:
             log = self._waiting.pop()
             if log not in self._rounds and self._dirtiness(log, now_ms, timestamp_ms):
@@ -189,7 +195,7 @@ class LogCleaner:
         return ratio if is_due else 0.0
 
     def stop(self) -> None:
-        """Give up the rounds in progress."""
+        """Abort the compaction rounds in progress."""
         for round_ in self._rounds.values():
             round_.stop()
         self._rounds.clear()

@@ -1,7 +1,7 @@
 """One log directory: its lock, its identity, its logs and future logs, and their checkpoints.
 
-A partition has either its log here, or a future log (`-future` in its folder's name), which becomes its log once it is
-complete, never both. Checkpoints have either kind.
+A partition has either its log here or a future log, never both. A future log (`-future` in its directory's name)
+becomes the partition's log once it is complete. The checkpoints cover both kinds.
 
 When a disk operation fails, the directory goes offline with all its logs; the node continues with the others.
 """
@@ -62,9 +62,9 @@ class LogDir:
         self.logs: dict[PartitionName, PartitionLog] = {}
         self.futures: dict[PartitionName, PartitionLog] = {}
         self.metadata_log: PartitionLog | None = None
-        self.offline: str | None = None  # why
-        self.clean_epoch = clean_shutdown_file.NO_EPOCH  # of the broker that stopped cleanly here before
-        self._loaded = False  # until then the checkpoint files know more than this object, and are not written
+        self.offline: str | None = None  # why the directory is offline; None while it is online
+        self.clean_epoch = clean_shutdown_file.NO_EPOCH  # the broker epoch of the last clean shutdown
+        self._loaded = False  # until the logs are loaded, the checkpoint files are authoritative, and are not written
         self._files = files
         self._disk = files.disk
         self._rng = rng
@@ -72,18 +72,20 @@ class LogDir:
         self._workers = workers
         self._on_offline = on_offline
         self._lock: Lock | None = None
-        self._deleted_folders: list[tuple[int, str]] = []  # (when to delete, folder)
+        self._deleted_folders: list[tuple[int, str]] = []  # (when to delete, directory)
         self._leftover_folders: list[str] = []
         self._offsets = OffsetCheckpoints(self._disk, path)
         self._cleaned: dict[PartitionName, int] = {}  # where the last compaction ended
-        self.ticked: dict[PartitionLog, None] = {}  # those that may have more to do than retention
+        self.ticked: dict[PartitionLog, None] = {}  # the logs that may need more upkeep than retention
         # The logs whose index or epoch files are behind, the longest-waiting first.
         self._logs_with_stale_files: dict[PartitionLog, None] = {}  # a file is missing or wrong
         self._logs_with_short_indexes: dict[PartitionLog, None] = {}  # only the latest entries are missing
         self._written_state: list[tuple[str, int, int, int]] | None = None  # the state that was written last
-        self._checkpointed: set[PartitionName] = set()  # in the checkpoints, or in those that are being written
-        self._unopened: set[PartitionName] = set()  # whose folders are here, but were not opened
-        self._has_renamed = False  # since the folder was synced
+        # Partitions in the checkpoint files, including files that are being written.
+        self._checkpointed: set[PartitionName] = set()
+        # Partitions whose directories are here, but whose logs were not opened.
+        self._unopened: set[PartitionName] = set()
+        self._has_renamed = False  # whether a log was renamed since the directory was last synced
 
     @property
     def directory_id(self) -> DirectoryId | None:
@@ -99,9 +101,10 @@ class LogDir:
     # -- identity
 
     def claim(self) -> bool:
-        """Lock the directory and read meta.properties. Returns False if it is not formatted, and remains unchanged.
+        """Lock the directory and read meta.properties. Return False, changing nothing, if the directory is not
+        formatted.
 
-        It goes offline if it cannot be read. Raises UnusableDirectory: another process uses it.
+        The directory goes offline if it cannot be read. Raises UnusableDirectory: another process uses it.
         """
         path = f"{self.path}/{meta_properties.FILE}"
         try:
@@ -123,11 +126,11 @@ class LogDir:
         return True
 
     def has_folder(self, folder: str) -> bool:
-        """Whether the directory has a folder of this name."""
+        """Return whether this log directory has a subdirectory of this name."""
         return self._disk.is_dir(f"{self.path}/{folder}")
 
     def any_partition(self) -> str | None:
-        """The folder of a partition in this directory, but not of the metadata log. Raises OSError."""
+        """Return the path of any partition's subdirectory, excluding the metadata log, or None. Raises OSError."""
         folders = ((name, file_names.parse_folder(name)) for name in self._disk.list(self.path))
         names = (name for name, folder in folders if folder and not folder.mark and folder.topic != METADATA_TOPIC)
         return next((f"{self.path}/{name}" for name in names if self.has_folder(name)), None)
@@ -153,7 +156,7 @@ class LogDir:
         """Open every log, in steps. An OSError takes the directory offline."""
         try:
             clean = clean_shutdown_file.remove_file(self._disk, self.path)
-            if clean:  # nothing may change before that is durable
+            if clean:  # nothing may change until the removal of the clean shutdown file is durable
                 yield from wait_for_thread(self._workers, SyncJob(self._disk, [], [self.path], self._on_synced))
                 if self.offline is not None:
                     return
@@ -166,26 +169,26 @@ class LogDir:
                 folder = file_names.parse_folder(name)
                 if folder is None or folder.topic == METADATA_TOPIC or not self._disk.is_dir(f"{self.path}/{name}"):
                     continue
-                key = (folder.topic, folder.partition)
+                partition = (folder.topic, folder.partition)
                 future = folder.mark == file_names.FOLDER_FUTURE
-                if folder.mark == file_names.FOLDER_DELETED or (future and key in self.futures):
+                if folder.mark == file_names.FOLDER_DELETED or (future and partition in self.futures):
                     self._leftover_folders.append(f"{self.path}/{name}")
                 elif folder.mark and not future:
                     logger.warning("Ignoring %s/%s", self.path, name)
                 else:
                     starts = LogCheckpoint(
-                        offsets.recovery_points.get(key, 0), offsets.log_starts.get(key, 0), clean=clean
+                        offsets.recovery_points.get(partition, 0), offsets.log_starts.get(partition, 0), clean=clean
                     )
                     path = f"{self.path}/{name}"
                     settings = settings_of(folder.topic)
-                    if needs_repair and (key in self._cleaned or "compact" in settings.cleanup_policy):
+                    if needs_repair and (partition in self._cleaned or "compact" in settings.cleanup_policy):
                         yield from empty_batch_repair.repair_log(self._disk, path, self._workers)
                     log = yield from self._load_log(path, settings, starts, now_ms, timestamp_ms)
                     if log is None:
-                        self._unopened.add(key)
+                        self._unopened.add(partition)
                     else:
-                        log.hw = min(max(offsets.hws.get(key, 0), log.log_start_offset), log.leo)
-                        (self.futures if future else self.logs)[key] = log
+                        log.hw = min(max(offsets.hws.get(partition, 0), log.log_start_offset), log.leo)
+                        (self.futures if future else self.logs)[partition] = log
                     yield None
             if needs_repair:  # without a sync: if a crash loses the marker, the logs are checked again
                 self._disk.open(repair_marker, create=True).close()
@@ -200,7 +203,7 @@ class LogDir:
     def _load_log(
         self, path: str, settings: LogSettings, checkpoint: LogCheckpoint, now_ms: int, timestamp_ms: int
     ) -> Generator[Step, None, PartitionLog | None]:
-        """Load the log in the folder `path`. Returns None if it cannot be read."""
+        """Load the log in the directory `path`. Returns None if it cannot be read."""
         try:
             loaded = yield from log_loader.load_in_steps(
                 self._files, path, settings, checkpoint, timestamp_ms, self._workers
@@ -222,7 +225,10 @@ class LogDir:
         lazily: bool = False,
         log_start: int = 0,
     ) -> PartitionLog:
-        """Open a log that is not loaded, or create it; if `lazily`, with its first record. Raises OSError, Rejected."""
+        """Open a log that is not loaded yet, or create it. Raises OSError, Rejected.
+
+        If `lazily`, the log's directory is created only with its first record.
+        """
         self.sync_names()  # a log of this name may just have been deleted
         if key in self._checkpointed:
             self.checkpoint()  # the new log must not get the offsets of an earlier one of this name
@@ -241,23 +247,23 @@ class LogDir:
             (self.futures if future else self.logs)[key] = opened
         return opened
 
-    def promote(self, key: PartitionName, now_ms: int, timestamp_ms: int) -> PartitionLog:
+    def promote(self, partition: PartitionName, now_ms: int, timestamp_ms: int) -> PartitionLog:
         """Make a future log, which is complete and durably closed, the partition's log. Raises OSError, Rejected."""
-        future = self.futures.pop(key)
-        future.abandon()  # a sync that still runs in a thread must not fail because the folder is renamed
-        path = f"{self.path}/{file_names.folder(*key)}"
+        future = self.futures.pop(partition)
+        future.abandon()  # a sync that still runs in a thread must not fail because the directory is renamed
+        path = f"{self.path}/{file_names.folder(*partition)}"
         self._disk.rename(future.path, path)
         self._disk.sync_dir(self.path)
-        self.logs[key] = self._reopened(path, future, now_ms, timestamp_ms)
-        return self.logs[key]
+        self.logs[partition] = self._reopened(path, future, now_ms, timestamp_ms)
+        return self.logs[partition]
 
-    def restore(self, key: PartitionName, closed: PartitionLog, now_ms: int, timestamp_ms: int) -> PartitionLog:
-        """Undo the last `delete`, of this log, which was closed durably. Raises OSError, Rejected."""
+    def restore(self, partition: PartitionName, closed: PartitionLog, now_ms: int, timestamp_ms: int) -> PartitionLog:
+        """Undo the last `delete`, and reopen its log `closed`, which was closed durably. Raises OSError, Rejected."""
         _, path = self._deleted_folders.pop()
         self._disk.rename(path, closed.path)
         self._disk.sync_dir(self.path)
-        self.logs[key] = self._reopened(closed.path, closed, now_ms, timestamp_ms)
-        return self.logs[key]
+        self.logs[partition] = self._reopened(closed.path, closed, now_ms, timestamp_ms)
+        return self.logs[partition]
 
     def _reopened(self, path: str, closed: PartitionLog, now_ms: int, timestamp_ms: int) -> PartitionLog:
         checkpoint = LogCheckpoint(closed.leo, closed.log_start_offset, clean=True)
@@ -267,49 +273,50 @@ class LogDir:
         opened.hw = closed.hw
         return opened
 
-    def refuse(self, key: PartitionName) -> None:
-        """Close a log and keep its folder unchanged."""
-        self.logs.pop(key).abandon()
-        self._unopened.add(key)
+    def refuse(self, partition: PartitionName) -> None:
+        """Close a log and keep its directory unchanged."""
+        self.logs.pop(partition).abandon()
+        self._unopened.add(partition)
 
-    def delete(self, key: PartitionName, now_ms: int) -> None:
-        """Delete a log: its folder is renamed now, durably with `sync_names`, and deleted later. Raises OSError."""
-        log = self.logs[key]
-        path = self._rename(key, self.logs, file_names.FOLDER_DELETED)
+    def delete(self, partition: PartitionName, now_ms: int) -> None:
+        """Delete a log: rename its directory now (durable after `sync_names`), and remove it later. Raises OSError."""
+        log = self.logs[partition]
+        path = self._rename(partition, self.logs, file_names.FOLDER_DELETED)
         if log.has_folder:
             self._deleted_folders.append((now_ms + log.settings.file_delete_delay_ms, path))
 
-    def discard_future(self, key: PartitionName) -> None:
-        """Discard a future log; its folder is deleted at the next tick. Raises OSError."""
-        self._leftover_folders.append(self._rename(key, self.futures, file_names.FOLDER_DELETED))
+    def discard_future(self, partition: PartitionName) -> None:
+        """Discard a future log; its directory is deleted at the next tick. Raises OSError."""
+        self._leftover_folders.append(self._rename(partition, self.futures, file_names.FOLDER_DELETED))
         self.sync_names()
 
-    def set_aside(self, key: PartitionName) -> str:
-        """Take a log out of service and rename its folder, durably with `sync_names`; return the new path.
+    def set_aside(self, partition: PartitionName) -> str:
+        """Take a log out of service, rename its directory as stray (durable after `sync_names`), and return the new
+        path.
 
         Raises OSError.
         """
-        return self._rename(key, self.logs, file_names.FOLDER_STRAY)
+        return self._rename(partition, self.logs, file_names.FOLDER_STRAY)
 
-    def _rename(self, key: PartitionName, logs: dict[PartitionName, PartitionLog], mark: str) -> str:
-        """Close a log and rename its folder with the suffix `mark`; return the new path."""
-        log = logs.pop(key)
-        self._cleaned.pop(key, None)
+    def _rename(self, partition: PartitionName, logs: dict[PartitionName, PartitionLog], mark: str) -> str:
+        """Close a log and rename its directory with the suffix `mark`; return the new path."""
+        log = logs.pop(partition)
+        self._cleaned.pop(partition, None)
         log.abandon()
-        path = f"{self.path}/{file_names.marked_folder(*key, self._rng.uuid().hex, mark)}"
+        path = f"{self.path}/{file_names.marked_folder(*partition, self._rng.uuid().hex, mark)}"
         if log.has_folder:
             self._disk.rename(log.path, path)
             self._has_renamed = True
         return path
 
     def sync_names(self) -> None:
-        """Make deletions durable, many with one sync. Raises OSError."""
+        """Make all pending renames of deleted and stray logs durable, with one directory sync. Raises OSError."""
         if self._has_renamed:
             self._disk.sync_dir(self.path)
             self._has_renamed = False
 
     def delete_expired_folders(self, now_ms: int) -> None:
-        """Delete the folders whose delay is over, and those that a crash left behind."""
+        """Delete the directories whose delay is over, and those that a crash left behind."""
         due = [path for when, path in self._deleted_folders if when <= now_ms] + self._leftover_folders
         self._deleted_folders = [(when, path) for when, path in self._deleted_folders if when > now_ms]
         self._leftover_folders = []
@@ -363,7 +370,7 @@ class LogDir:
         self.checkpoint()
 
     def cleaned_to(self, log: PartitionLog) -> int:
-        """The offset where the last compaction of this log ended; 0 without any."""
+        """Return the offset where the last compaction of a log ended, or 0 if it was never compacted."""
         return self._cleaned.get((log.topic, log.partition), 0)
 
     def note_cleaned(self, log: PartitionLog, offset: int) -> None:
@@ -381,7 +388,7 @@ class LogDir:
             self._checkpointed = set(self._stored_logs())
 
     def checkpoint_job(self) -> SyncJob | None:
-        """The same as a job for any thread; until then the old files are valid.
+        """Return a job that writes the checkpoint files in any thread. The old files stay valid until it runs.
 
         Returns None if nothing has changed. Raises OSError.
         """
@@ -399,8 +406,8 @@ class LogDir:
             self.fail(error)
 
     def _stored_logs(self) -> dict[PartitionName, PartitionLog]:
-        """The logs that checkpoints contain: all that have files."""
-        return {key: log for key, log in (*self.logs.items(), *self.futures.items()) if log.has_folder}
+        """Return the logs to checkpoint: all that have files on disk."""
+        return {partition: log for partition, log in (*self.logs.items(), *self.futures.items()) if log.has_folder}
 
     def _state(self) -> list[tuple[str, int, int, int]]:
         """The content of the checkpoints, in a form that is quickly compared."""
@@ -409,20 +416,20 @@ class LogDir:
     def _checkpoint_files(self) -> dict[str, bytes]:
         logs = self._stored_logs().items()
         text = checkpoint_formats.format_offsets
-        cleaned = {checkpoint_formats.CLEANED: text((*key, end) for key, end in self._cleaned.items())}
+        cleaned = {checkpoint_formats.CLEANED: text((*partition, end) for partition, end in self._cleaned.items())}
         return (cleaned if self._cleaned or self._offsets.has(checkpoint_formats.CLEANED) else {}) | {
-            checkpoint_formats.RECOVERY_POINTS: text([(*key, log.recovery_point) for key, log in logs]),
-            # Even where the name of the first segment says it: that name may not be durable yet.
+            checkpoint_formats.RECOVERY_POINTS: text([(*partition, log.recovery_point) for partition, log in logs]),
+            # Written even if the first segment's name implies the offset: that name may not be durable yet.
             checkpoint_formats.LOG_STARTS: text(
-                (*key, log.log_start_offset) for key, log in logs if log.log_start_offset
+                (*partition, log.log_start_offset) for partition, log in logs if log.log_start_offset
             ),
-            checkpoint_formats.HIGH_WATERMARKS: text([(*key, log.hw) for key, log in logs]),
+            checkpoint_formats.HIGH_WATERMARKS: text([(*partition, log.hw) for partition, log in logs]),
         }
 
     # -- closing
 
     def close(self, broker_epoch: int, *, mark: bool = True) -> None:
-        """Close every log; if all went well, write the file that saves the next start its recovery.
+        """Close every log. If that succeeds, write the clean shutdown file, so that the next start skips recovery.
 
         A directory whose logs were never loaded remains unchanged.
         """

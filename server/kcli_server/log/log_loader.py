@@ -1,12 +1,12 @@
-"""Loading a log from disk: after a clean stop only its end is read, after a crash everything that may be damaged.
+"""Loading a log from disk: after a clean stop only its end is read, after a crash everything that may be corrupt.
 
 Segments below the recovery point were synced before it moved, with their indexes, snapshots and epochs. Everything from
-the segment with the recovery point on is read: batches up to the first damaged one are kept, the rest is dropped, and
-indexes, producer state and epochs are built again. Files are removed from the end, one durable step after the other, so
-that a crash in between leaves a shorter log, never a gap.
+the segment with the recovery point onward is read: batches up to the first corrupt one are kept, the rest is dropped,
+and indexes, producer state and epochs are rebuilt. Files are removed from the end, one durable step at a time, so that
+a crash in between leaves a shorter log, never a gap.
 
-A log is read in steps (`load_in_steps`), so that a node can go on voting while it recovers many. Large segments are
-read in a worker process, and so are those whose indexes are missing or damaged.
+A log is read in steps (`load_in_steps`), so that a node can continue to vote in the quorum while it recovers many logs.
+Large segments are read in a worker process, as are segments whose indexes are missing or corrupt.
 
 Unfinished files after a crash: `.deleted` and `.cleaned` are removed; a `.log.swap` is the result of a compaction, and
 its replacement of the old segments is finished.
@@ -22,7 +22,7 @@ from kcli_server.background.inline_workers import InlineWorkers
 from kcli_server.background.steps import Step, wait_for_process
 from kcli_server.log import batch_scan, checkpoint_formats, file_names, producer_snapshots, producer_state_replay
 from kcli_server.log.leader_epoch_cache import LeaderEpochCache
-from kcli_server.log.log_segment import HEADERS_A_TURN, UNINDEXED_BYTES, LogSegment
+from kcli_server.log.log_segment import HEADERS_PER_STEP, UNINDEXED_BYTES, LogSegment
 from kcli_server.log.log_segments import LogSegments
 from kcli_server.log.open_files import OpenFiles
 from kcli_server.log.producer_state_manager import ProducerStateManager
@@ -34,7 +34,7 @@ from kcli_server.ports import Workers
 log = logging.getLogger(__name__)
 
 READ_IN_PROCESS_BYTES = 16 << 20  # a larger segment is read in a worker process
-SEGMENTS_A_TURN = 100  # whose files are looked up in one step
+SEGMENTS_A_TURN = 100  # the number of segments whose files are looked up in one step
 
 
 class LogCheckpoint(NamedTuple):
@@ -103,7 +103,7 @@ class _Loader:
         self.names = keep
 
     def _finish_swaps(self, swaps: list[str]) -> Iterator[None]:
-        """Replace the old segments by each compacted one, whose indexes are built again."""
+        """Replace old segments with the compacted `.swap` segments. Their indexes are rebuilt later."""
         for name in swaps:
             if not name.endswith(file_names.LOG + file_names.SWAP):
                 continue
@@ -113,14 +113,14 @@ class _Loader:
             try:
                 for number, (_, head) in enumerate(batch_scan.headers(file, 0, file.size()), 1):
                     end = head.next_offset
-                    if number % HEADERS_A_TURN == 0:
+                    if number % HEADERS_PER_STEP == 0:
                         yield
             finally:
                 file.close()
-            for other in self.disk.list(self.folder):
-                parts = file_names.split(other)
+            for file_name in self.disk.list(self.folder):
+                parts = file_names.split(file_name)
                 if parts and (base <= parts[0] < end or parts[0] == base) and parts[1] in file_names.SEGMENT_SUFFIXES:
-                    self.disk.remove(f"{self.folder}/{other}")
+                    self.disk.remove(f"{self.folder}/{file_name}")
             self.disk.sync_dir(self.folder)
             self.disk.rename(path + file_names.SWAP, path)
             self.disk.sync_dir(self.folder)
@@ -178,7 +178,7 @@ class _Loader:
     # -- after a clean stop
 
     def read_end(self) -> bool:
-        """Read the end of the last segment. Returns False if it is damaged."""
+        """Read the end of the last segment. Returns False if it is corrupt."""
         try:
             self.leo = self.segments[-1].next_offset()
         except Rejected as damage:
@@ -187,7 +187,7 @@ class _Loader:
         return True
 
     def load_producers(self, end: int) -> Iterator[None]:
-        """Restore the producer state at offset `end`: from a snapshot, and from the batches behind it."""
+        """Restore the producer state at offset `end`, from a snapshot and the batches after it."""
         start = producer_snapshots.load(self.disk, self.folder, self.snapshots, end, self.producers)
         after_ms = self.settings.producer_id_expiration_ms
         self.producers.expire(self.timestamp_ms, after_ms)
@@ -198,8 +198,10 @@ class _Loader:
         self.producers.expire(self.timestamp_ms, after_ms)
 
     def _may_be_retried(self) -> bool:
-        """Whether a producer wrote lately: by its own timestamps, which may be wrong, or by the file's."""
-        since_ms = self.timestamp_ms - producer_state_replay.RECALLED_MS
+        """Return whether a producer wrote recently, judging by its own timestamps (which may be wrong) or the file's
+        mtime.
+        """
+        since_ms = self.timestamp_ms - producer_state_replay.LOOKBACK_MS
         return self.producers.wrote_since(since_ms) or self.disk.modified_ms(self.segments[-1].log_path) >= since_ms
 
     # -- after a crash
@@ -238,7 +240,7 @@ class _Loader:
         self.epochs.truncate_end(self.leo)
 
     def _recover_segment(self, segment: LogSegment) -> Generator[Step, None, int]:
-        """Read a whole segment; return the position where its sound part ends."""
+        """Read and check a whole segment. Return the file position where its valid part ends."""
         if segment.size < READ_IN_PROCESS_BYTES:
             reading = check_in_steps(segment, self.epochs, self.producers)
             while True:
@@ -260,7 +262,10 @@ class _Loader:
         return checked.end
 
     def build_missing_indexes(self, count: int) -> Generator[Step, None, None]:
-        """Build missing indexes of the first `count` segments; the others are read whole."""
+        """Rebuild the missing indexes of the first `count` segments.
+
+        Recovery reads the later segments in full anyway.
+        """
         existing = set(self.names)
         unindexed = []
         for number, segment in enumerate(self.segments[:count], 1):
@@ -274,21 +279,24 @@ class _Loader:
             yield from wait_for_process(self.workers, self.disk, RebuildIndexes(locations))
 
     def _cut(self, segment: LogSegment, end: int) -> Iterator[Step]:
-        """Truncate a segment's file durably: old batches could follow those that are written there next."""
+        """Truncate a segment's file durably.
+
+        Otherwise a crash could bring old batches back after newly written ones.
+        """
         segment.file().truncate(end)
         segment.size = segment.written = end
         yield from sync_in_thread(self.workers, self.disk, [segment.log_path])
 
 
 def _is_indexed(segment: LogSegment, existing: set[str]) -> bool:
-    """Whether readers of this segment find its indexes; `existing` are the names in its folder."""
+    """Return whether a segment has usable index files. `existing` has the file names in its directory."""
     stem = file_names.stem(segment.base)
     has_files = {stem + file_names.INDEX, stem + file_names.TIME_INDEX} <= existing
     return has_files and (segment.size < UNINDEXED_BYTES or segment.is_indexed())
 
 
 def blank(files: OpenFiles, folder: str, settings: LogSettings, log_start: int, timestamp_ms: int) -> LoadedLog:
-    """An empty log that has no folder yet."""
+    """An empty log that has no directory yet."""
     first = LogSegment(files, folder, log_start, 0, interval=settings.index_interval_bytes, created_ms=timestamp_ms)
     epochs = LeaderEpochCache()
     return LoadedLog(LogSegments([first]), log_start, log_start, log_start, epochs, ProducerStateManager(), [])
@@ -304,7 +312,7 @@ def load_in_steps(
 ) -> Generator[Step, None, LoadedLog]:
     """Load the log in `folder`, which exists, in steps; nothing else may use it meanwhile. Raises OSError, Rejected.
 
-    workers: read large segments; by default they are read here
+    workers  read the large segments; by default, they are read inline
     """
     recovery_point, log_start, clean = checkpoint
     loader = _Loader(files, folder, settings, timestamp_ms, workers or InlineWorkers(files.disk))

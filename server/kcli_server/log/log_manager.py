@@ -2,12 +2,12 @@
 
     dirs = LogManager(disk, clock, rng, paths, metadata_dir=paths[0])
     dirs.claim(node_id)                              # locks, meta.properties
-    metadata = dirs.open_metadata_log(settings)      # which has the topics' settings
+    metadata = dirs.open_metadata_log(configs)      # which has the topics' configs
     dirs.load(settings_of)
     ...
     dirs.close(broker_epoch)
 
-A directory whose disk fails goes offline with its logs: `on_offline` is called with it, its logs refuse everything.
+A directory whose disk fails goes offline with its logs: `on_offline` is called with it, its logs reject everything.
 Source: KIP-112, KIP-858.
 """
 
@@ -33,7 +33,7 @@ from kcli_server.model.duration_histogram import DurationHistogram
 from kcli_server.model.log_settings import LONG_MAX, LogSettings
 from kcli_server.ports import Clock, Disk, Rng, ThreadJob, Workers
 
-CHECKED_A_TICK = 2_000  # logs, for retention: some 15 ms
+CHECKED_A_TICK = 2_000  # logs checked for retention per tick; about 15 ms
 EVERY_DIR = "*"
 
 
@@ -68,7 +68,8 @@ class DirDescription(NamedTuple):
 class LogManagerSettings:
     """The limits and intervals of a node's logs.
 
-    In one tick, `folders_a_tick` new logs get their folders; the others get them with their first records.
+    In each tick, only `folders_a_tick` new logs get their directories at once; the rest get them with their first
+    records.
     """
 
     max_open_files: int = MAX_OPEN_FILES
@@ -95,9 +96,9 @@ class LogManager:
     ) -> None:
         """Create the manager of the logs in some directories.
 
-        paths          absolute
-        metadata_dir   where the metadata log is; default the first path; may be none of `paths`
-        workers        by default heavy work is done at once, by the caller
+        paths          the absolute paths of the log directories
+        metadata_dir   the directory of the metadata log, which need not be in `paths`; by default the first path
+        workers        run the heavy work; by default it is done inline, by the caller
         """
         self._clock = clock
         self._rng = rng
@@ -107,7 +108,7 @@ class LogManager:
         self.workers = workers or InlineWorkers(disk)
         self._on_offline = on_offline
         self._next_checkpoint_ms = self._next_retention_ms = 0
-        self._unchecked: list[PartitionLog] = []  # by the retention check in progress
+        self._unchecked: list[PartitionLog] = []  # logs that the retention check in progress has yet to visit
         self.syncs = 0
         self.sync_times = DurationHistogram()
         self.dirs = [self._directory(path) for path in dict.fromkeys(paths)]
@@ -148,16 +149,19 @@ class LogManager:
         for directory in self._all_directories:
             if directory.meta is not None and directory.directory_id is None:
                 directory.assign_id(DirectoryId(self._rng.uuid()), self._clock.timestamp_ms())
-        directory_identity.warn_of_older(self.dirs)
+        directory_identity.warn_of_stale_directories(self.dirs)
         return cluster_id
 
     @property
     def ignores_case(self) -> bool:
-        """Whether file names that differ in case are the same, as on a Mac: two such topics would share a folder."""
+        """Whether the file system ignores case, as on a Mac.
+
+        Topics that differ only in case would then share a directory.
+        """
         return any(self._files.disk.exists(f"{directory.path}/{FILE.upper()}") for directory in self.dirs)
 
     def any_partition(self) -> str | None:
-        """The folder of any partition in these directories; None if there is none. Their logs need not be loaded."""
+        """Return the path of any partition's directory, or None if there is none. The logs need not be loaded."""
         return next(
             filter(None, (directory.any_partition() for directory in self.dirs if directory.offline is None)), None
         )
@@ -177,17 +181,17 @@ class LogManager:
             pass
 
     def load_in_steps(self, settings_of: Callable[[str], LogSettings]) -> Generator[Step, None, None]:
-        """`load` in steps, so that other work can run in between."""
+        """Open all logs but the metadata log, in steps, so that other work can run in between."""
         for directory in self.dirs:
             if directory.offline is not None:
                 continue
             yield from directory.load_in_steps(settings_of, *self._times())
-            for key, log in directory.logs.items():
-                if key in self._logs and not self._logs[key].failed:
+            for partition, log in directory.logs.items():
+                if partition in self._logs and not self._logs[partition].failed:
                     raise UnusableDirectory(
-                        f"Partition {file_names.folder(*key)} is in {self._logs[key].path} and in {log.path}."
+                        f"Partition {file_names.folder(*partition)} is in {self._logs[partition].path} and in {log.path}."
                     )
-                self._logs[key] = log
+                self._logs[partition] = log
         self.future_logs.register_loaded([directory for directory in self.dirs if directory.offline is None])
         self._next_checkpoint_ms = self._clock.now_ms() + self._settings.checkpoint_ms
         self._next_retention_ms = self._clock.now_ms() + self._settings.retention_check_ms
@@ -199,7 +203,7 @@ class LogManager:
         return epochs.pop() if len(epochs) == 1 else -1
 
     def get(self, topic: str, partition: int) -> PartitionLog | None:
-        """The log of a partition, `failed` if its directory is offline; None if there is none."""
+        """Return a partition's log, or None if it has none. The log is `failed` if its directory is offline."""
         return self._logs.get((topic, partition))
 
     def __iter__(self) -> Iterator[PartitionLog]:
@@ -207,7 +211,7 @@ class LogManager:
         return iter(list(self._logs.values()))
 
     def cordon(self, paths: Collection[str]) -> None:
-        """Create no new logs in these directories while there is another one; EVERY_DIR stands for all."""
+        """Cordon these directories: they get new logs only if there is no other directory. EVERY_DIR stands for all."""
         self.cordoned = frozenset(directory.path for directory in self.dirs if {directory.path, EVERY_DIR} & set(paths))
 
     def dir_of(self, log: PartitionLog) -> LogDir:
@@ -226,35 +230,36 @@ class LogManager:
     ) -> PartitionLog:
         """Create a log in the directory with this id if that is online, else in the online one with the fewest logs.
 
-        Cordoned directories are used only if there is no other. If there is a single directory and many logs are
-        created, most of them get their folders with their first records.
+        Cordoned directories are used only if there is no other. If there is a single log directory and many logs are
+        created, most logs get their subdirectories only with their first records.
 
-        Raises Rejected: KAFKA_STORAGE_ERROR, INCONSISTENT_TOPIC_ID (the folder exists, of another topic).
+        Raises Rejected: KAFKA_STORAGE_ERROR, INCONSISTENT_TOPIC_ID (the subdirectory exists, but belongs to another
+        topic).
         """
-        key = (topic, partition)
-        former_log = self._logs.get(key)
-        assert former_log is None or former_log.failed, f"{file_names.folder(*key)} is open"
+        name = (topic, partition)
+        former_log = self._logs.get(name)
+        assert former_log is None or former_log.failed, f"{file_names.folder(*name)} is open"
         online = [directory for directory in self.dirs if directory.offline is None]
         if not online:
             raise StorageFailed("No log directory is online.")
-        chosen = next((directory for directory in online if directory.directory_id == directory_id), None)
-        chosen = chosen or min(online, key=lambda directory: (directory.path in self.cordoned, len(directory.logs)))
+        target = next((directory for directory in online if directory.directory_id == directory_id), None)
+        target = target or min(online, key=lambda directory: (directory.path in self.cordoned, len(directory.logs)))
         try:
-            # If there are several directories, the folder shows in which one the log is.
+            # With several log directories, only a log's subdirectory records which one it belongs to.
             lazily = len(self.dirs) == 1 and self._folders_left <= 0 and not log_start
-            log = chosen.create(key, settings, topic_id, *self._times(), lazily=lazily, log_start=log_start)
+            log = target.create(name, settings, topic_id, *self._times(), lazily=lazily, log_start=log_start)
             self._folders_left -= log.has_folder
         except OSError as error:
-            chosen.fail(error)
+            target.fail(error)
             raise StorageFailed(
-                f"Cannot create the log of {file_names.folder(*key)}: {error.strerror or error}"
+                f"Cannot create the log of {file_names.folder(*name)}: {error.strerror or error}"
             ) from error
         if topic_id is not None and log.topic_id != topic_id:
-            chosen.refuse(key)
+            target.refuse(name)
             raise Rejected(
                 ErrorCode.INCONSISTENT_TOPIC_ID, f"{log.path} belongs to another topic of the same name: {log.topic_id}"
             )
-        self._logs[key] = log
+        self._logs[name] = log
         return log
 
     def delete_log(self, topic: str, partition: int) -> None:
@@ -279,9 +284,10 @@ class LogManager:
         self._for_each_directory(LogDir.sync_names)
 
     def set_aside(self, topic: str, partition: int) -> str | None:
-        """Rename a log's folder, and forget the log; only the user deletes the folder, as in Apache Kafka.
+        """Rename a log's directory as stray, and forget the log. As in Apache Kafka, only the user deletes that
+        directory.
 
-        Returns the new path; None: the directory failed.
+        Returns the new path, or None if the log directory failed.
         """
         log = self._logs.pop((topic, partition))
         directory = self.dir_of(log)
@@ -316,12 +322,12 @@ class LogManager:
     def _tick_logs(self, directory: LogDir, now_ms: int, timestamp_ms: int, checked: list[PartitionLog]) -> None:
         """Do the upkeep of a directory's busy logs, and check the retention of the `checked` ones.
 
-        Some of those may have been deleted meanwhile.
+        Logs in `checked` may have been deleted in the meantime.
         """
         try:
             directory.ticked = {log: None for log in directory.ticked if _is_busy(log)}
             due = dict.fromkeys(directory.ticked, False)
-            # A copy follows its original.
+            # A future log follows its original, and has no retention check.
             due |= {log: not self.future_logs.has(log) for log in checked if not log.failed}
             for log, retain in due.items():
                 log.tick(now_ms, timestamp_ms, log.hw, retain=retain)
@@ -331,7 +337,7 @@ class LogManager:
     def sync(self) -> None:
         """Update some index and epoch files, and start the syncs of segments that are due, and compaction.
 
-        Call it often: the more a sync has to write, the longer do writers wait.
+        Call this often: the more a sync has to write, the longer writers wait.
         """
         for directory in self._all_directories:
             directory.save_next_logs()
@@ -374,11 +380,11 @@ class LogManager:
     def _online(self) -> list[LogDir]:
         return [directory for directory in self.dirs if directory.offline is None]
 
-    def _for_each_directory(self, do: Callable[[LogDir], None]) -> None:
-        """Call `do` for every directory that is online; one whose disk fails goes offline."""
+    def _for_each_directory(self, action: Callable[[LogDir], None]) -> None:
+        """Call `action` for every online directory. A directory whose disk fails goes offline."""
         for directory in self._online():
             try:
-                do(directory)
+                action(directory)
             except OSError as error:
                 directory.fail(error)
 

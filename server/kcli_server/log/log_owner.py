@@ -25,11 +25,16 @@ class LogOwner(Protocol[L]):
     def log_failed(self, log: L, error: OSError) -> None: ...
 
     def checkpoint_now(self, log: L) -> None:
-        """Write recovery points and log start offsets durably, before the log does what makes the old ones wrong."""
+        """Write recovery points and log start offsets durably, before the log makes a change that invalidates the old
+        ones.
+        """
         ...
 
     def schedule_tick(self, log: L) -> None:
-        """Call the log's `tick` not only for retention. Most of a node's thousands of logs do not need that."""
+        """Schedule regular calls of the log's `tick`, beyond retention checks.
+
+        Most of a node's logs do not need them.
+        """
         ...
 
     def schedule_save(self, log: L, *, only_appended: bool) -> None:
@@ -49,7 +54,7 @@ class LogOwner(Protocol[L]):
 class LogContext(Generic[K]):
     """What the logs of a directory share.
 
-    `jitter` draws a number from 0 to below its argument, for segment.jitter.ms.
+    `jitter(n)` returns a random number in [0, n), for segment.jitter.ms.
     """
 
     files: OpenFiles

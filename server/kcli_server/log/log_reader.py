@@ -19,9 +19,9 @@ from kcli_server.log.txn_index import AbortedTxn
 from kcli_server.log.uncached_reads import UncachedPart
 
 Data = TypeVar("Data", bound=Piece, covariant=True)
-REMEMBERED_ENDS = 64  # readers of one log that continue where they stopped
-READ_AT_ONCE_BYTES = 4 * 1024  # so few bytes are cheaper to read now than to keep for later
-SEARCHED_BYTES = 1024 * 1024  # what a look-up by time reads: one batch, of which the size is not known yet
+REMEMBERED_ENDS = 64  # the most read positions remembered for one log
+READ_AT_ONCE_BYTES = 4 * 1024  # up to this many bytes are cheaper to read now than when they are sent
+SEARCHED_BYTES = 1024 * 1024  # the assumed read size of a lookup by timestamp: one batch, whose size is not known yet
 _unpack_place = Struct(">qi").unpack_from  # base offset, length
 _unpack_delta = Struct(">i").unpack_from
 _DELTA_AT = 23
@@ -31,7 +31,7 @@ class LogSlice(NamedTuple, Generic[Data]):
     """Whole batches, which begin at `position` in the file of the segment with the base offset `segment`."""
 
     data: Data
-    next_offset: int  # behind the last batch; the requested offset if there is no data
+    next_offset: int  # after the last batch; the requested offset if there is no data
     segment: int
     position: int
 
@@ -56,10 +56,10 @@ class LogReader:
     def find(
         self, log: LogOfRecords, offset: int, max_bytes: int, end: int, minimum_one: bool, at_once: int
     ) -> LogSlice[Piece]:
-        """Find the batches from the one that holds `offset` on, all of whose offsets are below `end`.
+        """Return whole batches, starting with the batch that holds `offset`, whose offsets are all below `end`.
 
-        log       whose segments these are; it is not kept, as a deleted log must not stay in a reference cycle
-        at_once   read up to this many bytes now; where there are more, they are read when they are sent
+        log       the owner of the segments; not stored, since a deleted log must not stay in a reference cycle
+        at_once   read up to this many bytes now; larger results are read when they are sent
         """
         remembered = self._ends.get(offset)  # all followers and consumers that keep up are served here
         if remembered is not None:
@@ -75,7 +75,9 @@ class LogReader:
         return LogSlice(b"", offset, segments.active.base, segments.active.written)
 
     def uncached_parts(self, offset: int, max_bytes: int) -> list[UncachedPart]:
-        """What `find` would read first that is not in the page cache: the indexes, or else the batches."""
+        """Return the parts that `find` would read first and that are not in the page cache: indexes, or else
+        batches.
+        """
         remembered = self._ends.get(offset)
         if remembered is not None and remembered[1] < remembered[0].written:
             segment, position = remembered
@@ -101,7 +103,7 @@ class LogReader:
             size = room
             next_offset = end
         else:
-            size, next_offset = _whole(segment, position, data, room, offset, end)
+            size, next_offset = _whole_batches(segment, position, data, room, offset, end)
         if size == 0 or size > max_bytes:
             # The first batch is larger than max_bytes, or extends beyond `end`.
             size = 0
@@ -132,9 +134,9 @@ def _uncached_from(segment: LogSegment, offset: int, size: int) -> list[Uncached
     )
 
 
-def _whole(segment: LogSegment, position: int, data: bytes, room: int, first: int, end: int) -> tuple[int, int]:
-    """How many of the `room` bytes from `position` on are whole batches below offset `end`, and the offset behind them;
-    (0, 0) for none.
+def _whole_batches(segment: LogSegment, position: int, data: bytes, room: int, first: int, end: int) -> tuple[int, int]:
+    """Return the size of the whole batches below offset `end` within `room` bytes from `position`, and the offset after
+    them. Return (0, 0) if there is no such batch.
 
     data   what was read from `position` on; headers that it lacks are read from the file
     first  an offset in the first batch. The index points to a batch near the end of the room, so that only a few
@@ -152,7 +154,7 @@ def _whole(segment: LogSegment, position: int, data: bytes, room: int, first: in
             data = segment.file().pread(min(batch_scan.HEADERS_CHUNK, room - at), position + at)
             origin = at
         if len(data) < HEADER_SIZE or _last_offset(data, at - origin) != last:
-            at = 0  # the index is damaged: read every header
+            at = 0  # the index is corrupt: read every header
     start = at
     while at + HEADER_SIZE <= room:
         if not origin <= at <= origin + len(data) - HEADER_SIZE:
@@ -190,8 +192,12 @@ def batch_by_timestamp(segments: LogSegments, timestamp: int, start: int) -> tup
 
 
 def uncached_by_timestamp(segments: LogSegments, timestamp: int, start: int) -> list[UncachedPart]:
-    """What `batch_by_timestamp` would read first that is not in the page cache: the indexes, or else the batches."""
-    if indexes := [part for each in segments if not each.knows_max_timestamp for part in each.uncached_indexes()]:
+    """Return the parts that `batch_by_timestamp` would read first and that are not in the page cache: indexes, or else
+    batches.
+    """
+    if indexes := [
+        part for segment in segments if not segment.knows_max_timestamp for part in segment.uncached_indexes()
+    ]:
         return indexes
     for segment in segments:
         if segment.written and segment.max_timestamp[0] >= timestamp:

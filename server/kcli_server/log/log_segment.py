@@ -4,7 +4,7 @@ Files are opened and indexes read when they are first needed. The active segment
 files follow without a sync: after a crash they are built again from the batches. What is staged (`size`) may be ahead
 of what is written (`written`); only what is written can be read.
 
-Offsets are absolute, but for those inside indexes, which count from `base`.
+Offsets are absolute, except in the indexes, where they are relative to `base`.
 """
 
 import logging
@@ -28,13 +28,14 @@ from kcli_server.ports import Disk, File
 
 log = logging.getLogger(__name__)
 Index = TypeVar("Index", OffsetIndex, TimeIndex, TxnIndex)
-HEADERS_A_TURN = 2_000  # some 5 ms
-UNINDEXED_BYTES = 1 << 20  # an index that lacks no more than this at the end of the segment is good enough
+HEADERS_PER_STEP = 2_000  # about 5 ms
+# An index counts as complete if at most this many bytes at the end of the segment are unindexed.
+UNINDEXED_BYTES = 1 << 20
 
 
 @value_class
 class SegmentLimits:
-    """The limits that end a segment: topic settings segment.bytes, segment.ms, segment.index.bytes."""
+    """The limits at which a segment is rolled: topic configs segment.bytes, segment.ms, segment.index.bytes."""
 
     segment_bytes: int
     roll_ms: int
@@ -42,7 +43,7 @@ class SegmentLimits:
 
     @staticmethod
     def of(settings: LogSettings, jitter: Callable[[int], int]) -> "SegmentLimits":
-        """The limits of a new segment. `jitter` draws a number from 0 to below its argument."""
+        """Compute the limits of a new segment. `jitter(n)` returns a random number in [0, n)."""
         stop = min(settings.segment_jitter_ms, settings.segment_ms)
         roll_ms = settings.segment_ms - (jitter(stop) if stop > 0 else 0)
         if "compact" in settings.cleanup_policy:  # the active segment is not compacted (KIP-354)
@@ -55,7 +56,7 @@ class SegmentLimits:
 class Indexes(NamedTuple):
     """The indexes of one segment.
 
-    `since_index` counts the bytes behind the last entry; the other fields are as in `LogSegment`.
+    `since_index` counts the log bytes after the last index entry; the other fields are as in `LogSegment`.
     """
 
     offsets: OffsetIndex
@@ -92,7 +93,7 @@ class LogSegment:
     def __init__(
         self, files: OpenFiles, folder: str, base: int, size: int, *, interval: int, created_ms: int, mark: str = ""
     ) -> None:
-        """`mark` is the suffix of the files' names until compaction has finished with them."""
+        """`mark` is an extra file name suffix that the segment has until compaction is done with its files."""
         self._files = files
         self.base = base
         self.stem = f"{folder}/{file_names.stem(base)}"
@@ -101,10 +102,10 @@ class LogSegment:
         self.size = self.written = size
         self.interval = interval  # bytes between index entries
         self.created_ms = created_ms  # wall clock
-        self.truncation_count = 0  # how often batches were removed at its end
+        self.truncation_count = 0  # how many times the segment was truncated
         self.is_removed = False  # from the log
         self.sent_up_to = 0  # sockets may hold pages of its file up to this position
-        # Open while responses read from it, once the segment is removed.
+        # Keeps the file of a removed segment open while responses read from it.
         self._last_file: File | None = None
         self._offsets: OffsetIndex | None = None
         self._times: TimeIndex | None = None
@@ -117,16 +118,16 @@ class LogSegment:
     def create(
         cls, files: OpenFiles, folder: str, base: int, *, interval: int, created_ms: int, new: bool = False
     ) -> "LogSegment":
-        """Create an empty segment; files that a crash left under its name are emptied. Its name is not durable yet.
+        """Create an empty segment, discarding files that a crash left under its name. The directory is not synced.
 
-        new: the folder was just created, and is empty.
+        new: the directory was just created, and is empty.
         """
         segment = cls(files, folder, base, 0, interval=interval, created_ms=created_ms)
         segment.create_files(new=new)
         return segment
 
     def create_files(self, *, new: bool) -> None:
-        """Create the file of an empty segment; `new` as above."""
+        """Create the `.log` file of an empty segment. Leftover files are discarded, unless the directory is `new`."""
         disk = self._files.disk
         for suffix in () if new else (file_names.INDEX, file_names.TIME_INDEX, file_names.TXN_INDEX):
             if disk.exists(self._path(suffix)):
@@ -158,7 +159,7 @@ class LogSegment:
         return self._last_file
 
     def rename_indexes(self, mark: str) -> None:
-        """Give the index files another suffix; their names are not durable yet. Raises OSError."""
+        """Rename the index files to end with the suffix `mark`, without syncing the directory. Raises OSError."""
         disk = self._files.disk
         old_mark = self.mark
         for suffix in (file_names.INDEX, file_names.TIME_INDEX, file_names.TXN_INDEX):
@@ -167,7 +168,7 @@ class LogSegment:
         self.mark = mark
 
     def rename_log(self, mark: str) -> None:
-        """The same for the file with the batches."""
+        """Rename the `.log` file to end with the suffix `mark`, without syncing the directory."""
         path = self.stem + file_names.LOG + mark
         self._files.disk.rename(self.log_path, path)
         self.log_path = path
@@ -197,14 +198,14 @@ class LogSegment:
         return self._txns
 
     def uncached_indexes(self) -> list[UncachedPart]:
-        """The index files for which a read of this segment would wait for the disk. Raises OSError."""
+        """Return the index files that a read of this segment needs and the page cache lacks. Raises OSError."""
         if self._offsets is not None and self._times is not None:
             return []
         suffixes = file_names.INDEX, file_names.TIME_INDEX, file_names.TXN_INDEX
         return uncached_files(self._files.disk, map(self._path, suffixes))
 
     def uncached_batches(self, position: int, size: int) -> list[UncachedPart]:
-        """These bytes of the file, as far as it has them, unless they are in the page cache. Raises OSError."""
+        """Return the written part of this byte range of the file, or [] if it is in the page cache. Raises OSError."""
         size = min(size, self.written - position)
         if size <= 0 or self.file().is_cached(size, position):
             return []
@@ -212,7 +213,7 @@ class LogSegment:
 
     @property
     def knows_max_timestamp(self) -> bool:
-        """Whether `max_timestamp` needs no index file."""
+        """Whether `max_timestamp` is available without reading the time index file."""
         return self._max_timestamp is not None
 
     def _load(self) -> None:
@@ -231,14 +232,16 @@ class LogSegment:
             self.rebuild()
 
     def is_indexed(self) -> bool:
-        """Whether both indexes exist, are sound as far as their ends show, and reach to the end of the segment."""
+        """Return whether the offset and time indexes exist, have valid first and last entries, and cover the
+        segment.
+        """
         size = self.written
         offsets = self._parse(file_names.INDEX, lambda data: offset_index.parse(data, size), offset_index.ENTRY_BYTES)
         if offsets is None or self._parse(file_names.TIME_INDEX, time_index.parse, time_index.ENTRY_BYTES) is None:
             return False
         last = offsets.positions[-1] if offsets.positions else 0
         # Large batches have few entries, and batches that Apache Kafka's followers wrote together may have one.
-        return size - last <= UNINDEXED_BYTES or size - last <= HEADERS_A_TURN * self._batch_size(last)
+        return size - last <= UNINDEXED_BYTES or size - last <= HEADERS_PER_STEP * self._batch_size(last)
 
     def _batch_size(self, position: int) -> int:
         """The size of the batch at `position`; 0 if there is none."""
@@ -246,10 +249,17 @@ class LogSegment:
         return header(data).size if len(data) == HEADER_SIZE else 0
 
     def _parse(self, suffix: str, parse: Callable[[bytes], Index], entry_bytes: int = 0) -> Index | None:
-        """Read an index file. With `entry_bytes`, only the first and the last entry are read, which have this size."""
+        """Read an index file, or return None if it is missing or corrupt.
+
+        If `entry_bytes` (the entry size) is given, only the first and the last entry are read.
+        """
         path = self._path(suffix)
         try:
-            return parse(_ends(self._files.disk, path, entry_bytes) if entry_bytes else self._files.disk.read(path))
+            return parse(
+                _read_first_and_last_entry(self._files.disk, path, entry_bytes)
+                if entry_bytes
+                else self._files.disk.read(path)
+            )
         except FileNotFoundError:
             return None
         except ValueError as error:
@@ -271,14 +281,14 @@ class LogSegment:
             batch_scan.headers(self.file(), 0, self.written, batch_scan.BATCHES_CHUNK), 1
         ):
             self.note_batch(head.size, head.last_offset, head.max_timestamp)
-            if number % HEADERS_A_TURN == 0:
-                yield HEADERS_A_TURN * HEADER_SIZE
+            if number % HEADERS_PER_STEP == 0:
+                yield HEADERS_PER_STEP * HEADER_SIZE
         self.size = staged
         self.complete_time_index()
 
     @property
     def indexes(self) -> "Indexes":
-        """What is known about the batches; another `LogSegment` of the same file can use it."""
+        """The segment's in-memory index state, which another `LogSegment` of the same file can take over."""
         largest = self.max_timestamp
         first = self._first_timestamp
         return Indexes(self.offsets, self.times, self.txns, largest, first, self._since_index)
@@ -305,7 +315,7 @@ class LogSegment:
             self._txns.add(entry)
 
     def save_indexes(self) -> list[str]:
-        """Append to the index files what they lack, without a sync; return all paths that an index file may have."""
+        """Append unsaved entries to the index files, without a sync. Return all three paths, even of absent files."""
         for index, suffix, entry_bytes in (
             (self._offsets, file_names.INDEX, offset_index.ENTRY_BYTES),
             (self._times, file_names.TIME_INDEX, time_index.ENTRY_BYTES),
@@ -328,13 +338,13 @@ class LogSegment:
             finally:
                 file.close()
             index.saved += len(data) // entry_bytes
-        # All of them: a file that needed nothing now may still be unsynced since an earlier save.
+        # All paths: a file that is unchanged now may still be unsynced since an earlier save.
         return [self._path(suffix) for suffix in (file_names.INDEX, file_names.TIME_INDEX, file_names.TXN_INDEX)]
 
     # -- appending
 
     def note_batch(self, size: int, last_offset: int, max_timestamp: int) -> None:
-        """Record a batch of `size` bytes at the end."""
+        """Update the size, the indexes and the timestamps for a batch of `size` bytes appended to the segment."""
         offsets = self._offsets
         largest = self._max_timestamp
         if offsets is None or largest is None:
@@ -349,10 +359,10 @@ class LogSegment:
         self.size += size
         self._since_index += size
 
-    def note_if_fits(self, size: int, last_offset: int, max_timestamp: int, room: SegmentLimits) -> bool:
-        """Record a batch, as `note_batch` does, if it surely fits into this segment.
+    def note_if_fits(self, size: int, last_offset: int, max_timestamp: int, limits: SegmentLimits) -> bool:
+        """Record a batch, as `note_batch` does, if a quick check shows that it fits into this segment.
 
-        Returns False if the caller must check that.
+        Returns False, recording nothing, if the caller must run the full check for a segment roll.
         """
         offsets = self._offsets
         first = self._first_timestamp
@@ -362,9 +372,9 @@ class LogSegment:
             or largest is None
             or first is None
             or first < 0  # the segment is empty, or counts its age from its creation
-            or self.size + size > room.segment_bytes
-            or max_timestamp - first > room.roll_ms
-            or len(offsets.offsets) >= room.entries
+            or self.size + size > limits.segment_bytes
+            or max_timestamp - first > limits.roll_ms
+            or len(offsets.offsets) >= limits.entries
             or last_offset - self.base > MAX_RELATIVE_OFFSET
         ):
             return False
@@ -383,7 +393,7 @@ class LogSegment:
 
     @property
     def max_timestamp(self) -> tuple[int, int]:
-        """(largest timestamp, last offset of the first batch that has it); (-1, base) without any."""
+        """The largest timestamp and the last offset of the first batch that has it; (-1, base) without timestamps."""
         if self._max_timestamp is None:
             timestamp, offset = self.times.last
             self._max_timestamp = (timestamp, self.base + offset)
@@ -398,7 +408,7 @@ class LogSegment:
         return self._first_timestamp
 
     def complete_time_index(self) -> None:
-        """End the time index with the largest timestamp, which a segment needs that gets no more batches."""
+        """Append the largest timestamp to the time index, as is required when the segment gets no more batches."""
         timestamp, offset = self.max_timestamp
         self.times.add(timestamp, offset - self.base)
 
@@ -408,14 +418,14 @@ class LogSegment:
     # -- searching
 
     def locate(self, offset: int) -> tuple[int, Header] | None:
-        """Find the first batch that ends at `offset` or behind it. Returns None if all end before.
+        """Return the position and header of the first batch that ends at or after `offset`, or None.
 
         Raises Rejected(CORRUPT_MESSAGE), OSError.
         """
         relative = offset - self.base
         damaged = 0
         while (walk := self._headers(*self.offsets.entry_before(relative))) is None:
-            # Damaged entries lie together on disk. Without some of them the search only reads a little more.
+            # Corrupt entries are adjacent on disk. Dropping a few extra only makes the search read a little more.
             damaged = 2 * damaged or 1
             self.offsets.forget(relative, damaged)
         if damaged:
@@ -424,7 +434,9 @@ class LogSegment:
         return next((entry for entry in walk if entry[1].last_offset >= offset), None)
 
     def _headers(self, last: int, start: int) -> Iterator[tuple[int, Header]] | None:
-        """Read headers from an entry of the offset index on. Returns None if the entry points to no batch."""
+        """Iterate over batch headers from the offset index entry (last, start); None if the entry points to no
+        batch.
+        """
         if (last, start) == NO_ENTRY:
             return batch_scan.headers(self.file(), 0, self.written)
         if not 0 < start < self.written:
@@ -438,7 +450,7 @@ class LogSegment:
         return chain((first,), walk) if first and 0 <= first[1].last_offset - self.base <= last else None
 
     def next_offset(self) -> int:
-        """The offset behind the last batch, from a look at the end of the file.
+        """Return the offset after the last batch, reading only the end of the file.
 
         Raises Rejected(CORRUPT_MESSAGE): the file does not end with a whole batch.
         """
@@ -455,13 +467,16 @@ class LogSegment:
         return next_offset
 
     def _last_indexed_position(self) -> int:
-        """From the end of the offset index, without reading all of it: a start does this for every log."""
+        """Return the file position in the last offset index entry.
+
+        Avoids loading the whole index, because startup does this for every log.
+        """
         if self._offsets is None and (entry := self._last_entry()) is not None:
             return entry.positions[0] if entry.positions else 0
         return self.offsets.positions[-1] if self.offsets.positions else 0
 
     def _last_entry(self) -> OffsetIndex | None:
-        """The end of the index file, with one entry or none; None if the whole file must be read."""
+        """Read only the last entry (if any) of the offset index file. Return None if the whole file must be read."""
         path = self._path(file_names.INDEX)
         entry_bytes = offset_index.ENTRY_BYTES
         try:
@@ -482,7 +497,7 @@ class LogSegment:
     # -- truncating and closing
 
     def shorten(self, position: int, offset: int) -> None:
-        """Drop the batches from `position` on, whose offsets begin at `offset`; then `truncate` cuts the file."""
+        """Drop the batches from `position` (whose offset is `offset`) on, but leave cutting the file to `truncate`."""
         self.size = self.written = position
         self.truncation_count += 1
         relative = offset - self.base
@@ -496,11 +511,11 @@ class LogSegment:
         self.save_indexes()  # they may be read from disk again, without the dropped entries
 
     def truncate(self) -> None:
-        """Cut the file behind the last batch. Until that is synced, old batches may reappear after a crash."""
+        """Truncate the file after the last batch. Until the file is synced, old batches may reappear after a crash."""
         self.file().truncate(self.written)
 
     def _reload_max_timestamp(self) -> None:
-        """Find the largest timestamp again: the time index's last entry, or a batch behind it."""
+        """Recompute the largest timestamp from the time index's last entry and the batches after that entry."""
         timestamp, relative = self.times.last
         largest = (timestamp, self.base + relative)
         start = self.locate(self.base + relative)
@@ -510,7 +525,7 @@ class LogSegment:
         self._max_timestamp = largest
 
     def on_file_closed(self) -> None:
-        """The open file was closed to make room: drop the indexes from memory if the disk has them."""
+        """Drop the indexes from memory if they are fully saved. Called when `OpenFiles` evicts the segment's file."""
         for index in (self._offsets, self._times, self._txns):
             if index is not None and index.saved != (len(index.entries) if isinstance(index, TxnIndex) else len(index)):
                 return
@@ -529,8 +544,8 @@ class LogSegment:
         self.is_removed = True
 
 
-def _ends(disk: Disk, path: str, entry_bytes: int) -> bytes:
-    """The first and the last entry of an index file; the whole file if it is damaged or has no others."""
+def _read_first_and_last_entry(disk: Disk, path: str, entry_bytes: int) -> bytes:
+    """Read the first and the last entry of an index file, or the whole file if it is torn or has no other entries."""
     size = disk.size(path)
     if size <= 2 * entry_bytes or size % entry_bytes:
         return disk.read(path)

@@ -24,15 +24,15 @@ class LogSegments:
         return self._all[at]
 
     def floor(self, offset: int) -> int:
-        """The index of the segment in whose range `offset` falls; 0 if it is before all."""
+        """Return the index of the segment that contains `offset`, or 0 if the offset precedes all segments."""
         return max(0, bisect_right(self._bases, offset) - 1)
 
     def end_of(self, at: int, leo: int) -> int:
-        """Where the range of the segment at `at` ends, exclusive."""
+        """Return the exclusive end offset of the segment at index `at`."""
         return self._bases[at + 1] if at + 1 < len(self._bases) else leo
 
     def add(self, segment: LogSegment) -> None:
-        """Make `segment` the active one."""
+        """Append `segment` as the active segment."""
         self._all.append(segment)
         self._bases.append(segment.base)
         self.active = segment
@@ -45,7 +45,7 @@ class LogSegments:
             self.active = self._all[-1]
 
     def replace(self, old: list[LogSegment], new: LogSegment) -> None:
-        """Replace neighbouring segments by one."""
+        """Replace the adjacent segments `old` with the segment `new`."""
         at = self._all.index(old[0])
         self._all[at : at + len(old)] = [new]
         self._bases = [segment.base for segment in self._all]

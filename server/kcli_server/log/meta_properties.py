@@ -18,12 +18,12 @@ class UnusableDirectory(Exception):
 
 
 class NotFormatted(UnusableDirectory):
-    """It holds no meta.properties."""
+    """The log directory has no meta.properties file."""
 
 
 @value_class
 class MetaProperties:
-    """None: the file does not have the value."""
+    """The contents of meta.properties. A field is None if the file lacks the property."""
 
     cluster_id: str | None
     node_id: int | None
@@ -32,7 +32,7 @@ class MetaProperties:
 
 
 def parse(text: str | bytes, path: str = FILE) -> MetaProperties:
-    """Read the file's text. Raises UnusableDirectory, naming `path`."""
+    """Parse the contents of meta.properties. Raises UnusableDirectory, with `path` in the message."""
     try:
         fields = properties.parse_to_dict(text)
         version = _number(fields.get("version", "0"), "Invalid meta.properties version string '{}'")
@@ -57,15 +57,15 @@ def parse(text: str | bytes, path: str = FILE) -> MetaProperties:
         raise UnusableDirectory(f"Cannot read {path}: {str(error).rstrip('.')}.") from error
 
 
-def _number(text: str, otherwise: str, base: int = 10) -> int:
+def _number(text: str, error_template: str, base: int = 10) -> int:
     try:
         return int(text, base)
     except ValueError:
-        raise ValueError(otherwise.format(text)) from None
+        raise ValueError(error_template.format(text)) from None
 
 
 def format(meta: MetaProperties, timestamp_ms: int) -> str:
-    """Write the file's text as Java does, with a comment line that says when."""
+    """Format meta.properties as Java does, including the comment line with the date."""
     date = datetime.fromtimestamp(timestamp_ms / 1000, UTC).strftime("%a %b %d %H:%M:%S UTC %Y")
     fields = {"node.id": meta.node_id, "directory.id": None, "version": meta.version, "cluster.id": meta.cluster_id}
     if meta.directory_id is not None:

@@ -1,7 +1,7 @@
 """The hash table of `key_table` on NumPy, which the extra `compaction` installs.
 
-Nearly every cell that is visited is outside the processor's cache. So each step is taken for many keys at once, and
-the processor waits for their cells at the same time.
+Nearly every cell access misses the CPU cache. So each probing step is done for many keys at once, which lets the cache
+misses overlap.
 """
 
 from collections.abc import Iterator, Sequence
@@ -14,12 +14,12 @@ from kcli_server.log.key_table import CHECK_BITS, CHECK_MASK, words_for
 
 Words = NDArray[np.int64]
 
-_SLICE_WORDS = 1 << 16  # of the table, when all of it is read: copies of more would leave the cache
+_SLICE_WORDS = 1 << 16  # slice size for scans of the whole table: larger copies would not fit in the CPU cache
 
 
 class NumpyKeyTable:
     def __init__(self, full: float) -> None:
-        """The number of cells is doubled when more than the share `full` of them, which is below 1, would be in use."""
+        """`full` is the maximum load factor (below 1): the table doubles in size rather than exceed it."""
         self._full = full
         self._words: Words = np.zeros(2, np.int64)
         self._keys = 0
@@ -28,13 +28,13 @@ class NumpyKeyTable:
         return self._keys
 
     def put(self, keys: Sequence[bytes], numbers: Sequence[int]) -> None:
-        """Store the number of each key, unless the key has a higher one. No two numbers may be equal."""
+        """Map each key to its number, unless the key already has a higher number. All numbers must be distinct."""
         self._make_room(self._keys + len(keys))
         hashes, checks = _hashed(keys)
         self._keys += self._store(hashes, _array(numbers) << CHECK_BITS | checks)
 
     def lacks(self, keys: Sequence[bytes]) -> bytes:
-        """For each key 0 if it is in the table, else 1."""
+        """Return one byte per key: 0 if the key is in the table, else 1."""
         hashes, checks = _hashed(keys)
         lacking, indexes, cells = np.ones(len(keys), np.bool_), np.arange(len(keys)), self._first_cells(hashes)
         while len(cells):
@@ -46,7 +46,7 @@ class NumpyKeyTable:
         return lacking.tobytes()
 
     def only_numbered(self, values: bytearray) -> bytearray:
-        """A copy of `values` with zeros, except at the indexes that are in the table as numbers."""
+        """Return a copy of `values`, zeroed except at the indexes that the table stores as the number of some key."""
         numbered_values = bytearray(len(values))
         source, target = np.frombuffer(values, np.uint8), np.frombuffer(numbered_values, np.uint8)
         for _, entries in _contents(self._words):
@@ -79,21 +79,21 @@ class NumpyKeyTable:
         return new_keys
 
     def _are_in(self, cells: Words, hashes: Words, entries: Words) -> NDArray[np.bool_]:
-        """Whether each key is in its cell. Of the entries, only the checks count."""
+        """Return whether each cell holds the corresponding key, comparing the hash and the entry's check bits."""
         differences = (self._words[cells] ^ hashes) | ((self._words[cells + 1] ^ entries) & CHECK_MASK)
         return ~differences.astype(np.bool_)
 
     def _first_cells(self, hashes: Words) -> Words:
-        """Cells are named by the index of their first word."""
+        """Return the first cell to probe for each hash, as the index of the cell's first word."""
         return hashes & (len(self._words) - 2)
 
     def _next_cells(self, cells: Words, entries: Words) -> Words:
-        """The step is an odd number of cells, so that a key would reach all of them."""
+        """Return the next cells to probe. The stride is an odd number of cells, so probing can reach every cell."""
         return self._first_cells(cells + (entries & CHECK_MASK | 1) * 2)
 
 
 def _hashed(keys: Sequence[bytes]) -> tuple[Words, Words]:
-    """The first hash of each key, and its check."""
+    """Return each key's primary hash, and its CRC-32 as check bits."""
     return np.fromiter(map(hash, keys), np.int64, len(keys)) | 1, np.fromiter(map(crc32, keys), np.int64, len(keys))
 
 
@@ -104,7 +104,7 @@ def _array(numbers: Sequence[int]) -> Words:
 
 
 def _contents(words: Words) -> Iterator[tuple[Words, Words]]:
-    """The two words of all cells that are in use, in slices."""
+    """Yield the hashes and entries of all occupied cells, one slice of the table at a time."""
     for start in range(0, len(words), _SLICE_WORDS):
         part = words[start : start + _SLICE_WORDS]
         cells = np.flatnonzero(part[::2] != 0) * 2

@@ -1,8 +1,8 @@
 """The offset checkpoints of a log directory. They are written synchronously only where later changes rely on them.
 
-Usually nothing does: the old offsets are still valid, and only make the next start take longer. Then another thread
+Usually no change does: the old offsets are still valid, and only make the next start take longer. Then another thread
 syncs the files, because a sync may take long on a disk that is busy with records, and the event loop must not wait. If
-a file is written synchronously meanwhile, the one from the thread is dropped.
+a file is written synchronously meanwhile, the thread's version is dropped.
 """
 
 import logging
@@ -34,7 +34,7 @@ class OffsetCheckpoints:
         self._job: SyncJob | None = None
 
     def read(self, name: str) -> dict[PartitionName, int]:
-        """The offsets in a file; none if it is missing or damaged: then more is recovered, never less."""
+        """Read a checkpoint file. Return {} if it is missing or corrupt, which can only cause extra recovery."""
         path = f"{self._folder}/{name}"
         try:
             data = self._disk.read(path)
@@ -48,7 +48,7 @@ class OffsetCheckpoints:
         return offsets
 
     def has(self, name: str) -> bool:
-        """Whether there is such a file, as far as it was read or written."""
+        """Return whether this object has successfully read or written the checkpoint file `name`."""
         return name in self._last_written
 
     def read_all(self) -> CheckpointedOffsets:
@@ -60,14 +60,16 @@ class OffsetCheckpoints:
         )
 
     def write(self, files: Mapping[str, bytes]) -> None:
-        """Write these files, by name, durably. Raises OSError."""
+        """Durably write the checkpoint files (name -> contents) that have changed. Raises OSError."""
         self._writes += 1
         for name, data in self._changed(files).items():
             self._disk.replace(f"{self._folder}/{name}", data)
             self._last_written[name] = data
 
     def write_later(self, files: Mapping[str, bytes], on_done: Callable[[OSError | None], None]) -> SyncJob | None:
-        """The job that does the same, and then calls `on_done`; None if nothing changed, or a job is running.
+        """Write the changed checkpoint files under temporary names, and return a job that syncs and renames them.
+
+        The job then calls `on_done`. Returns None if nothing changed, or if a job is already running.
 
         Raises OSError.
         """

@@ -29,16 +29,16 @@ class OffsetIndex:
         self.positions.append(position)
 
     def before(self, relative_offset: int) -> int:
-        """The position of a batch that lies at or before the one which holds the offset; 0 without an entry."""
+        """Return the position of a batch at or before the batch that contains the offset; 0 without such an entry."""
         return self.entry_before(relative_offset)[1]
 
     def entry_before(self, relative_offset: int) -> tuple[int, int]:
-        """The last entry (offset, position) of a batch that ends by the offset."""
+        """Return the last entry (offset, position) of a batch that ends at or before the offset, or NO_ENTRY."""
         at = bisect_right(self.offsets, relative_offset)
         return (self.offsets[at - 1], self.positions[at - 1]) if at else NO_ENTRY
 
     def forget(self, relative_offset: int, count: int) -> None:
-        """Remove `count` damaged entries: the one that `entry_before` returns, and those before it."""
+        """Remove `count` corrupt entries: the one that `entry_before` returns, and those before it."""
         end = bisect_right(self.offsets, relative_offset)
         start = max(0, end - count)
         del self.offsets[start:end]
@@ -46,26 +46,26 @@ class OffsetIndex:
         self.saved = min(self.saved, start)
 
     def last_within(self, relative_offset: int, position: int) -> tuple[int, int]:
-        """The last entry (offset, position) of a batch that ends below `relative_offset` and begins by `position`.
+        """Return the last entry whose offset is below `relative_offset` and whose position is at most `position`.
 
-        NO_ENTRY without one.
+        The entry is (offset, position), or NO_ENTRY if no entry qualifies.
         """
         at = min(bisect_left(self.offsets, relative_offset), bisect_right(self.positions, position))
         return (self.offsets[at - 1], self.positions[at - 1]) if at else NO_ENTRY
 
     def count_below(self, relative_offset: int) -> int:
-        """How many entries are of batches that end below the offset."""
+        """Count the entries whose offset is below `relative_offset`."""
         return bisect_left(self.offsets, relative_offset)
 
     def truncate(self, position: int) -> None:
-        """Forget the batches that begin at `position` or behind it."""
+        """Remove the entries of batches that begin at or after `position`."""
         keep = bisect_left(self.positions, position)
         del self.offsets[keep:]
         del self.positions[keep:]
         self.saved = min(self.saved, keep)
 
     def unsaved(self) -> bytes:
-        """The entries that the file lacks, as it holds them."""
+        """Encode the entries that are not yet in the `.index` file."""
         count = len(self.offsets) - self.saved
         pairs = array("i", bytes(ENTRY_BYTES * count))
         pairs[0::2] = self.offsets[self.saved :]
@@ -74,7 +74,7 @@ class OffsetIndex:
 
 
 def parse(data: bytes, log_size: int) -> OffsetIndex:
-    """Read an `.index` file. Raises ValueError: its length or its last entry cannot be right."""
+    """Parse an `.index` file. Raises ValueError if its length or its last entry is invalid."""
     if len(data) % ENTRY_BYTES:
         raise ValueError(f"an offset index of {len(data)} bytes has a torn entry")
     data = data[: -(-len(data.rstrip(b"\0")) // ENTRY_BYTES) * ENTRY_BYTES]
@@ -82,7 +82,7 @@ def parse(data: bytes, log_size: int) -> OffsetIndex:
     index = OffsetIndex()
     index.offsets, index.positions = pairs[0::2], pairs[1::2]
     keep = len(index.offsets)
-    # No batch behind the first begins at position 0, so such an entry is preallocated space.
+    # Only the first batch begins at position 0, so such an entry is preallocated space.
     while keep and index.positions[keep - 1] == 0:
         keep -= 1
     del index.offsets[keep:]

@@ -14,7 +14,7 @@ class FileOwner(Protocol):
     log_path: str
 
     def on_file_closed(self) -> None:
-        """The file was closed to make room: what can be read again from disk may be dropped from memory."""
+        """Called when the file is evicted: the owner may drop from memory what it can read again from disk."""
         ...
 
 
@@ -42,7 +42,7 @@ class OpenFiles:
             file.close()
 
     def release(self, owner: FileOwner) -> File | None:
-        """Give the owner its open file, if there is one; it is closed when nothing refers to it any more."""
+        """Hand the open file, if any, over to its owner. The file is closed when its last reference is dropped."""
         return self._open.pop(owner, None)
 
     def __len__(self) -> int:

@@ -1,7 +1,7 @@
-"""The real disk: the port `Disk` of kcli_server/ports.py on the operating system's files.
+"""The real disk: implements the `Disk` interface of kcli_server/ports.py with the operating system's files.
 
-Source: open(2), pwritev(2), fsync(2): a file's name survives a power cut only after fsync of its folder. fsync(2) of
-macOS: it leaves data in the drive's own cache, fcntl(F_FULLFSYNC) does not; that is what Java takes there, too.
+Source: open(2), pwritev(2), fsync(2): a file's name survives a power cut only after fsync of its directory. On macOS
+fsync(2) leaves data in the drive's cache and fcntl(F_FULLFSYNC) does not; Java uses the latter there, too.
 """
 
 import ctypes
@@ -24,7 +24,7 @@ _UNSUPPORTED = frozenset({errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOTTY, errno.E
 
 
 def _sync(fd: int) -> None:
-    """Return when a file or folder is on disk."""
+    """Block until the file or directory is durable on disk."""
     if _FULL is not None:
         try:
             fcntl.fcntl(fd, _FULL)
@@ -75,7 +75,7 @@ class OsFile:
         return b"".join(parts)
 
     def is_cached(self, size: int, offset: int) -> bool:
-        """Samples some bytes: the system loads and evicts runs of pages, not single ones."""
+        """Return whether the range is in the page cache, by sampling: the OS loads and evicts runs of pages."""
         if _NOWAIT is None:
             return True
         try:
@@ -216,7 +216,9 @@ class OsDisk:
         return volume.f_blocks * volume.f_frsize, volume.f_bavail * volume.f_frsize
 
     def lock(self, path: str) -> OsLock:
-        """Two locks: the record lock that Apache Kafka takes on the same file, and one that holds within a process."""
+        """Lock a file with both the POSIX record lock that Apache Kafka takes and flock, which holds within a
+        process.
+        """
         fd = os.open(path, _FLAGS | os.O_CREAT, 0o644)
         try:
             if not stat.S_ISREG(os.fstat(fd).st_mode):

@@ -1,9 +1,9 @@
-"""The log of one partition: its batches, in the segments of a folder.
+"""The log of one partition: its batches, in the segments of a directory.
 
-Its functions are layers, each of which knows only those below it: `segmented_log` writes and syncs, `truncatable_log`
+The class is built in layers, each using only the layers below it: `segmented_log` writes and syncs, `truncatable_log`
 removes data, `appendable_log` appends, and this module opens, reads, maintains and closes the log.
 
-A crash may lose everything above the recovery point, from the end.
+A crash may lose any tail of the log above the recovery point.
 
 All methods are synchronous, and belong to one thread.
 """
@@ -49,9 +49,9 @@ class PartitionLog(AppendableLog):
         topic_id: UUID | None = None,
         checkpoint: LogCheckpoint = NO_CHECKPOINT,
     ) -> "PartitionLog":
-        """Open the log in folder `path`, which is created if needed. Raises OSError, Rejected.
+        """Open the log in directory `path`, which is created if needed. Raises OSError, Rejected.
 
-        topic_id   written into a folder that has none
+        topic_id   written into a directory that has none
         """
         files = context.files
         if not files.disk.is_dir(path):
@@ -75,7 +75,9 @@ class PartitionLog(AppendableLog):
         topic_id: UUID | None,
         log_start: int = 0,
     ) -> "PartitionLog":
-        """An empty log that has no folder yet: `create_files` is called before the first record is written."""
+        """Return an empty log that has no directory yet: `create_files` is called before the first record is
+        written.
+        """
         loaded = log_loader.blank(context.files, path, settings, log_start, timestamp_ms)
         return cls(context, path, settings, loaded, now_ms, topic_id, has_folder=False)
 
@@ -88,7 +90,7 @@ class PartitionLog(AppendableLog):
         loaded: log_loader.LoadedLog,
         now_ms: int,
     ) -> "PartitionLog":
-        """The log that was loaded from folder `path`."""
+        """Build the log from what `log_loader` loaded from directory `path`."""
         topic_id = topic_id_file.read(context.files.disk, path)
         return cls(context, path, settings, loaded, now_ms, topic_id)
 
@@ -126,7 +128,7 @@ class PartitionLog(AppendableLog):
             self._fail(error)
 
     def uncached_parts(self, offset: int, max_bytes: int, end_offset: int) -> list[UncachedPart]:
-        """For which bytes `find_batches` would wait for the disk first; none if it would fail."""
+        """Return the file ranges that `find_batches` needs and the page cache lacks; [] if the read would fail."""
         if self.failed or not self.log_start_offset <= offset < min(end_offset, self._written):
             return []
         try:
@@ -135,7 +137,7 @@ class PartitionLog(AppendableLog):
             self._fail(error)
 
     def file_records(self, batches: LogSlice[Buffer], begin: int, end: int) -> Piece:
-        """The bytes [begin, end) of batches that were just read, as they are in the segment's file."""
+        """Return a reference into the segment's file for the bytes [begin, end) of batches that were just read."""
         segment = self.segments[self.segments.floor(batches.segment)]
         return FileRecords(
             self,
@@ -154,7 +156,7 @@ class PartitionLog(AppendableLog):
             return log_reader.batch_by_timestamp(self.segments, timestamp, start)
 
     def uncached_by_timestamp(self, timestamp: int, start: int) -> list[UncachedPart]:
-        """For which bytes `batch_by_timestamp` would wait for the disk first."""
+        """Return the file ranges that `batch_by_timestamp` needs and the page cache lacks."""
         with self.fence_on_error():
             return log_reader.uncached_by_timestamp(self.segments, timestamp, start)
 
@@ -179,7 +181,7 @@ class PartitionLog(AppendableLog):
     # -- maintenance
 
     def tick(self, now_ms: int, timestamp_ms: int, hw: int, *, retain: bool = True) -> None:
-        """Do what is due: retention, delayed deletions, the time-based flush, the expiry of producers."""
+        """Run the periodic work that is due: retention, delayed deletions, the time-based flush, producer ID expiry."""
         self._raise_if_failed()
         if self.truncation is not None:
             return
@@ -225,7 +227,7 @@ class PartitionLog(AppendableLog):
 
     def _on_deleted(self, paths: list[str], error: OSError | None) -> None:
         self.deletions.mark_deleted(paths)
-        if error is not None and not self.failed:  # the folder of a deleted log has another name
+        if error is not None and not self.failed:  # the directory of a deleted log has another name
             with suppress(StorageFailed):  # reported to the owner
                 self._fail(error)
 
@@ -254,7 +256,7 @@ class PartitionLog(AppendableLog):
         return True
 
     def publish_epochs(self) -> None:
-        """Give the synced file with the leader epochs its final name."""
+        """Rename the synced leader epoch checkpoint file to its final name."""
         with self.fence_on_error():
             self.epochs_file.publish(self.leo, self.unsynced)
 
@@ -265,7 +267,7 @@ class PartitionLog(AppendableLog):
         self._changed = False
 
     def abandon(self) -> None:
-        """Close the files and refuse everything from now on: the log is being deleted."""
+        """Close the files and reject everything from now on: the log is being deleted."""
         self.failed = True
         self.notify_change()
         self.close_files()

@@ -1,4 +1,7 @@
-"""partition.metadata: the topic id of a folder. It becomes durable with the log's first sync, as the folder does."""
+"""partition.metadata: the topic id of a directory.
+
+It becomes durable with the log's first sync, as the directory does.
+"""
 
 import logging
 from uuid import UUID
@@ -11,13 +14,13 @@ log = logging.getLogger(__name__)
 
 
 def read(disk: Disk, folder: str) -> UUID | None:
-    """The id of the topic that a folder belongs to; None if there is none."""
+    """Return the topic ID in a directory's partition.metadata, or None if the file is missing or corrupt."""
     path = f"{folder}/{file_names.PARTITION_METADATA}"
     try:
         return checkpoint_formats.parse_partition_metadata(disk.read(path))
     except FileNotFoundError:
         return None
-    except ValueError as error:  # damaged by a crash soon after it was created
+    except ValueError as error:  # corrupted by a crash soon after it was created
         log.warning("Ignoring %s: %s", path, error)
         return None
 

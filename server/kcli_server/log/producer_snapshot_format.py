@@ -1,6 +1,6 @@
 """The format of a `.snapshot` file: the producer state of a log below the offset in the file's name.
 
-int16 version 1, uint32 CRC-32C of everything behind it, int32 count, and 46 bytes for each producer.
+int16 version 1, uint32 CRC-32C of everything after it, int32 count, and 46 bytes for each producer.
 Source: KIP-98; the record ProducerSnapshot of Apache Kafka 4.3.
 """
 
@@ -17,7 +17,7 @@ _CRC_FROM = 6
 
 
 class SnapshotEntry(NamedTuple):
-    """One producer.
+    """One producer's entry in a producer snapshot.
 
     A field is -1 if it has no batch (last_sequence, last_offset), no coordinator epoch, or no open transaction.
     """
@@ -33,14 +33,14 @@ class SnapshotEntry(NamedTuple):
 
 
 def format(rows: Iterable[SnapshotEntry]) -> bytes:
-    body = [_ENTRY.pack(*row) for row in rows]
+    body = [_ENTRY.pack(*entry) for entry in rows]
     data = bytearray(_HEAD.pack(VERSION, 0, len(body)) + b"".join(body))
     data[2:_CRC_FROM] = crc32c(memoryview(data)[_CRC_FROM:]).to_bytes(4, "big")
     return bytes(data)
 
 
 def parse(data: bytes) -> list[SnapshotEntry]:
-    """Read a snapshot. Raises ValueError: another version, torn, or a CRC that does not match."""
+    """Parse a producer snapshot. Raises ValueError for an unknown version, a torn file or a CRC mismatch."""
     try:
         version, crc, count = _HEAD.unpack_from(data)
     except error as torn:

@@ -1,4 +1,6 @@
-"""The producer snapshots in a log's folder: written at rolls and clean stops, so that a start reads fewer batches."""
+"""The producer snapshots in a log's directory: written at rolls and clean stops, so that a start reads fewer
+batches.
+"""
 
 import logging
 
@@ -21,9 +23,9 @@ def offsets(disk: Disk, folder: str) -> list[int]:
 
 
 def write(disk: Disk, folder: str, offset: int, producers: ProducerStateManager) -> str:
-    """Write the state below `offset`; return the path, which the caller syncs.
+    """Write a snapshot of the producer state below `offset`; return the path, which the caller syncs.
 
-    A crash before the sync may damage the file, which its CRC shows.
+    A crash before the sync may corrupt the file, which its CRC reveals.
     """
     path = path_of(folder, offset)
     write_whole(disk, path, producer_snapshot_format.format(producers.snapshot_entries()))
@@ -31,16 +33,16 @@ def write(disk: Disk, folder: str, offset: int, producers: ProducerStateManager)
 
 
 def drop(disk: Disk, folder: str, start: int) -> None:
-    """Remove the snapshots at `start` and behind it."""
+    """Remove the producer snapshots at offset `start` and above."""
     for offset in offsets(disk, folder):
         if offset >= start:
             disk.remove(path_of(folder, offset))
 
 
 def load(disk: Disk, folder: str, candidates: list[int], limit: int, producers: ProducerStateManager) -> int | None:
-    """Load the latest sound snapshot at `limit` or before it; return its offset. Damaged ones are removed.
+    """Load the latest valid snapshot at or below offset `limit`, and return its offset.
 
-    Without a snapshot the state is empty, and the result None.
+    Corrupt snapshots are removed. Without a valid snapshot, `producers` is cleared and None is returned.
     """
     for offset in reversed(candidates):
         if offset > limit:

@@ -17,7 +17,7 @@ NONE = -1
 
 
 class BatchMetadata(NamedTuple):
-    """A batch that a producer may send again. All ends are inclusive."""
+    """The sequence and offset ranges (inclusive) of a recent batch, kept to detect a producer's retry."""
 
     base_sequence: int
     last_sequence: int
@@ -31,7 +31,7 @@ _batch = cast(Callable[[tuple[int, ...]], BatchMetadata], partial(tuple.__new__,
 
 
 class ProducerDescription(NamedTuple):
-    """One row of DescribeProducers; -1 for a missing value."""
+    """One producer in a DescribeProducers response; -1 for a missing value."""
 
     producer_id: int
     producer_epoch: int

@@ -1,9 +1,9 @@
 """The producer state of a log: sequence numbers, open transactions, markers.
 
-A producer with an id numbers its records. A duplicate batch is recognized by its epoch and its first and last sequence
-(among the last five batches); one that comes too early is refused. Everything here follows from the batches in the log,
-so that a crash, a truncation and another replica lead to the same state; a snapshot only saves reading them.
-Source: KIP-98, KIP-360 (an unknown producer may go on with its sequence), KIP-890.
+An idempotent producer numbers its records. A duplicate batch is recognized by its epoch and its first and last sequence
+(among the last five batches); an out-of-order batch is rejected. All state is derived from the batches in the log, so
+that a crash, a truncation and another replica lead to the same state; a snapshot only saves reading the batches.
+Source: KIP-98, KIP-360 (an unknown producer may continue its sequence), KIP-890.
 """
 
 from collections.abc import Iterable
@@ -66,9 +66,9 @@ class ProducerStateManager:
     # -- checks before an append
 
     def check_batch(self, head: Header, origin: AppendOrigin) -> BatchMetadata | None:
-        """Check a data batch; return the earlier batch that it repeats, if any.
+        """Validate a data batch; return the earlier batch that it duplicates, if any.
 
-        A producer without any state may go on with any sequence: its batches may have been deleted, or the whole topic.
+        A producer without state may use any sequence: its batches may have been deleted, or the whole topic.
         Raises Rejected: OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE.
         """
         producer = self._producers.get(head.producer_id)
@@ -95,14 +95,14 @@ class ProducerStateManager:
         return None
 
     def check_pending_verification(self, head: Header) -> None:
-        """Refuse a batch that would overtake one that waits for its transaction's verification. Raises Rejected."""
+        """Reject a batch that would overtake an earlier batch awaiting transaction verification. Raises Rejected."""
         producer = self._producers.get(head.producer_id)
         self.verifications.check(head, () if producer is None else producer.batches)
 
     def check_new_epoch(self, producer_id: int, epoch: int) -> None:
         """Check a marker of transactions v2, which ends one epoch and begins the next. Raises Rejected.
 
-        A repeated marker is valid, and so is the highest epoch of all when it is repeated.
+        A repeated marker is valid, and so is a marker that stays at MAX_EPOCH.
         Source: KIP-1228: INVALID_PRODUCER_EPOCH.
         """
         producer = self._producers.get(producer_id)
@@ -116,7 +116,7 @@ class ProducerStateManager:
         )
 
     def check_marker(self, head: Header, marker: Marker) -> None:
-        """Check the end of a transaction. Raises Rejected: INVALID_PRODUCER_EPOCH, TRANSACTION_COORDINATOR_FENCED."""
+        """Validate a transaction marker. Raises Rejected: INVALID_PRODUCER_EPOCH, TRANSACTION_COORDINATOR_FENCED."""
         producer = self._producers.get(head.producer_id)
         if producer is None:
             return
@@ -142,7 +142,7 @@ class ProducerStateManager:
         """Record a data batch that is in the log at `base_offset`."""
         producer = self._producers.get(head.producer_id)
         if producer is None or producer.epoch != head.producer_epoch:
-            producer = self._of(head.producer_id, head.producer_epoch)
+            producer = self._entry_at_epoch(head.producer_id, head.producer_epoch)
         producer.note_batch(head.base_sequence, head.last_offset_delta, base_offset, head.max_timestamp)
         if head.attributes & TRANSACTIONAL:
             if producer.txn_first_offset < 0:
@@ -153,7 +153,7 @@ class ProducerStateManager:
     def complete_transaction(self, head: Header, marker: Marker, offset: int) -> AbortedTxn | None:
         """Record a marker at `offset`; return the entry for the transaction index, if it needs one."""
         producer_id = head.producer_id
-        producer = self._of(producer_id, head.producer_epoch)
+        producer = self._entry_at_epoch(producer_id, head.producer_epoch)
         producer.coordinator_epoch = marker.coordinator_epoch
         producer.timestamp = head.max_timestamp
         producer.txn_first_offset = NONE
@@ -167,7 +167,7 @@ class ProducerStateManager:
         return AbortedTxn(producer_id, first, offset, min(self._open.values(), default=offset + 1))
 
     def replay(self, head: Header, data: Buffer, at: int) -> AbortedTxn | None:
-        """Record a batch that is in the log already; it begins at data[at:]."""
+        """Apply a batch that is already in the log, at data[at:]. Return the transaction that it aborts, if any."""
         if head.producer_id < 0:
             return None
         if head.attributes & CONTROL:
@@ -176,7 +176,7 @@ class ProducerStateManager:
         self.update(head, head.base_offset)
         return None
 
-    def _of(self, producer_id: int, epoch: int) -> ProducerStateEntry:
+    def _entry_at_epoch(self, producer_id: int, epoch: int) -> ProducerStateEntry:
         producer = self._producers.get(producer_id)
         if producer is None:
             producer = self._producers[producer_id] = ProducerStateEntry(producer_id)
@@ -245,23 +245,27 @@ class ProducerStateManager:
     def snapshot_entries(self) -> list[SnapshotEntry]:
         return [producer.snapshot_entry() for producer in self._producers.values()]
 
-    def load_snapshot(self, rows: Iterable[SnapshotEntry]) -> None:
-        """Replace the state by what a snapshot holds."""
+    def load_snapshot(self, entries: Iterable[SnapshotEntry]) -> None:
+        """Replace the producer state with the entries of a snapshot."""
         self.clear()
-        for row in rows:
-            producer = self._of(row.producer_id, row.epoch)
-            producer.timestamp = row.timestamp
-            producer.coordinator_epoch = row.coordinator_epoch
-            if row.last_offset >= 0:
-                producer.last_sequence = row.last_sequence
-                first = (row.last_sequence - row.offset_delta) & MAX_SEQUENCE if row.last_sequence >= 0 else NONE
+        for entry in entries:
+            producer = self._entry_at_epoch(entry.producer_id, entry.epoch)
+            producer.timestamp = entry.timestamp
+            producer.coordinator_epoch = entry.coordinator_epoch
+            if entry.last_offset >= 0:
+                producer.last_sequence = entry.last_sequence
+                first = (entry.last_sequence - entry.offset_delta) & MAX_SEQUENCE if entry.last_sequence >= 0 else NONE
                 producer.batches.append(
                     BatchMetadata(
-                        first, row.last_sequence, row.last_offset - row.offset_delta, row.last_offset, row.timestamp
+                        first,
+                        entry.last_sequence,
+                        entry.last_offset - entry.offset_delta,
+                        entry.last_offset,
+                        entry.timestamp,
                     )
                 )
-            if row.txn_first_offset >= 0:
-                producer.txn_first_offset = self._open[row.producer_id] = row.txn_first_offset
+            if entry.txn_first_offset >= 0:
+                producer.txn_first_offset = self._open[entry.producer_id] = entry.txn_first_offset
 
     @property
     def last_write_ms(self) -> int:
@@ -273,11 +277,11 @@ class ProducerStateManager:
         return any(producer.timestamp >= timestamp_ms for producer in self._producers.values())
 
     def restore_batches(self, heads: Iterable[Header], since_ms: int) -> bool:
-        """Add the batches that a snapshot lacks: it has only each producer's last one.
+        """Restore the producers' earlier batches from the log, since a snapshot has only each producer's last batch.
 
-        heads      of a part of the log, oldest first; the parts come backwards, from the snapshot's offset on
+        heads      headers of one log chunk, oldest first; chunks are passed backward from the snapshot's offset
         since_ms   producers whose last write is older do not retry any more
-        returns    whether a producer may have more batches in the part before
+        returns    whether a producer may have more batches in the preceding chunk
         """
         earlier: dict[int, list[BatchMetadata]] = {}
         for head in heads:
@@ -314,7 +318,7 @@ def _lacks_batches(producer: ProducerStateEntry, since_ms: int) -> bool:
 def read_marker(data: Buffer, at: int, head: Header) -> Marker | None:
     """Read the marker in a control batch at data[at:].
 
-    Returns None for another kind of control record, or if there is none at all.
+    Returns None for another kind of control record, or if the batch has no record.
 
     Raises Rejected(CORRUPT_MESSAGE).
     """

@@ -6,18 +6,19 @@ from itertools import takewhile
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_server.log import batch_scan
-from kcli_server.log.log_segment import HEADERS_A_TURN
+from kcli_server.log.log_segment import HEADERS_PER_STEP
 from kcli_server.log.log_segments import LogSegments
 from kcli_server.log.producer_state_manager import ProducerStateManager
 from kcli_server.log.segment_check import TURN_BATCHES, TURN_BYTES
 
 log = logging.getLogger(__name__)
 
-# How far to look back for batches that may be sent again: index entries (one for each batch or 4 KB), in chunks, and
-# how much older than the latest write a producer's last write may be; clients give up after two minutes by default.
-RECALLED_ENTRIES = 8192
-RECALLED_CHUNK = 16
-RECALLED_MS = 900_000
+# Limits of the backward search for batches that may be retried: the number of index entries (one per batch or 4 KB),
+# the entries per chunk, and how much older than the latest write a producer's last write may be (clients give up after
+# two minutes by default).
+LOOKBACK_ENTRIES = 8192
+LOOKBACK_CHUNK = 16
+LOOKBACK_MS = 900_000
 
 
 def replay_in_steps(segments: LogSegments, producers: ProducerStateManager, start: int, end: int) -> Iterator[None]:
@@ -44,25 +45,25 @@ def replay_in_steps(segments: LogSegments, producers: ProducerStateManager, star
 
 
 def restore_recent_batches(segments: LogSegments, producers: ProducerStateManager, end: int) -> Iterator[None]:
-    """Restore the producers' last batches before `end`, which may be sent again.
+    """Restore each producer's last batches before offset `end`, so that retries are recognized as duplicates.
 
     Apache Kafka does not do this: a producer with several batches in flight when the broker stops, whose responses are
     lost, gets OUT_OF_ORDER_SEQUENCE_NUMBER after the restart, which librdkafka treats as fatal. The log is read
     backwards until every producer that may still retry has its last five batches.
     """
     at = segments.floor(end - 1)
-    budget = RECALLED_ENTRIES
+    budget = LOOKBACK_ENTRIES
     turn = 0
-    since_ms = producers.last_write_ms - RECALLED_MS
+    since_ms = producers.last_write_ms - LOOKBACK_MS
     try:
         while at >= 0 and budget > 0 and segments[at].base < end:
             segment = segments[at]
             positions = segment.offsets.positions
             stop = segment.written
-            # Batches at `end` or behind it may not be checked yet, and be damaged.
+            # Batches at or after `end` may not be validated yet, and may be corrupt.
             last = segment.offsets.count_below(end - segment.base)
             while stop > 0 and budget > 0:
-                first = max(last - RECALLED_CHUNK, 0)
+                first = max(last - LOOKBACK_CHUNK, 0)
                 start = positions[first] if first > 0 else 0
                 if not 0 <= start < stop:
                     raise Rejected(ErrorCode.CORRUPT_MESSAGE, f"The index of {segment.log_path} is corrupt.")
@@ -71,12 +72,12 @@ def restore_recent_batches(segments: LogSegments, producers: ProducerStateManage
                 if not producers.restore_batches(heads, since_ms):
                     return
                 turn += len(heads)
-                if turn >= HEADERS_A_TURN:
+                if turn >= HEADERS_PER_STEP:
                     turn = 0
                     yield
                 budget -= last - first + 1
                 last = first
                 stop = start
             at -= 1
-    except Rejected as damage:
-        log.warning("Cannot restore the producers' batches before offset %d: %s", end, damage)
+    except Rejected as error:
+        log.warning("Cannot restore the producers' batches before offset %d: %s", end, error)

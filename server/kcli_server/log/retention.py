@@ -1,6 +1,6 @@
 """Which segments retention may delete, oldest first: too old, above the size limit, or below the log start offset.
 
-A segment at or above the high watermark stays: the log start offset never passes it.
+A segment at or above the high watermark is kept: the log start offset never passes the high watermark.
 """
 
 from collections.abc import Callable
@@ -20,7 +20,7 @@ def deletable(
     timestamp_ms: int,
     modified_ms: Callable[[LogSegment], int],
 ) -> int:
-    """The number of oldest segments that may be deleted; if that is all of them, the log must roll first.
+    """Count the oldest segments that retention may delete. If that is all segments, the log must roll first.
 
     modified_ms   for segments without any timestamp: when the file was written last
     """

@@ -1,4 +1,5 @@
-"""Reading a whole segment: where its sound part ends, and which indexes, epochs and producer state its batches give.
+"""Validates a whole segment: finds the end of its valid batches, and rebuilds indexes, leader epochs and producer
+state.
 
 A small segment is read on the event loop, in steps. `CheckSegment` and `RebuildIndexes` run in a worker process, which
 may die at any time.
@@ -19,7 +20,7 @@ from kcli_server.ports import Disk
 
 log = logging.getLogger(__name__)
 
-# What is read in one step: some 10 ms of work, whether batches are large or small.
+# How much is read in one step: about 10 ms of work, whether batches are large or small.
 TURN_BYTES, TURN_BATCHES = 4 << 20, 500
 
 
@@ -43,11 +44,11 @@ class SegmentLocation:
 
 @value_class
 class CheckedSegment:
-    """The result of reading a segment up to its first damage.
+    """The result of validating a segment up to its first corrupt batch.
 
-    end        the position where the sound part ends
+    end        the file position where the valid batches end
     leo        the next offset
-    epochs     of the whole log up to there, as is the producer state
+    epochs     the leader epochs of the whole log up to `end`; `producers` covers the same range
     """
 
     end: int
@@ -59,7 +60,7 @@ class CheckedSegment:
 
 @value_class
 class CheckSegment:
-    """A job that checks one segment. `epochs` and `producers` are the state of the log where it begins."""
+    """A job that validates one segment. `epochs` and `producers` are the log's state at the segment's base offset."""
 
     location: SegmentLocation
     epochs: list[tuple[int, int]]
@@ -96,12 +97,15 @@ class RebuildIndexes:
 def check_in_steps(
     segment: LogSegment, epochs: LeaderEpochCache, producers: ProducerStateManager
 ) -> Generator[int, None, tuple[int, int]]:
-    """Read a segment in steps; yields the bytes that were read. Returns the position and offset of its sound end."""
+    """Validate a segment in steps, yielding the bytes read.
+
+    Return the position and offset after its last valid batch.
+    """
     size, leo = segment.size, segment.base
     segment.reset_indexes()
     segment.reset_txns()
     segment.size = turn_began = 0
-    for number, (at, head, data) in enumerate(batch_scan.sound_batches(segment.file(), segment.base, size), 1):
+    for number, (at, head, data) in enumerate(batch_scan.valid_batches(segment.file(), segment.base, size), 1):
         if at - turn_began >= TURN_BYTES or number % TURN_BATCHES == 0:
             yield at - turn_began
             turn_began = at
@@ -114,8 +118,8 @@ def check_in_steps(
                 epochs.assign(epoch, head.base_offset)
         try:
             aborted = producers.replay(head, data, 0)
-        except Rejected as damage:  # the CRC is right: the batch was written like this
-            log.warning("%s at offset %d: %s", segment.log_path, head.base_offset, damage)
+        except Rejected as error:  # the CRC is right: the batch was written like this
+            log.warning("%s at offset %d: %s", segment.log_path, head.base_offset, error)
             aborted = None
         if aborted is not None:
             segment.txns.add(aborted)

@@ -1,8 +1,8 @@
-"""Deletion of a log's oldest segments by retention, each after the one before is durably gone.
+"""Deletes a log's oldest segments for retention, each only after the previous deletion is durable.
 
-In order: if a crash brought back one segment and not the next, the log would have a gap. A sync takes a while, so it
-runs in a thread. Until then readers still find the segment, whose file already has its deleted name: the log start must
-not move back after a crash.
+The order matters: if a crash brought back one segment and not the next, the log would have a gap. A sync takes a while,
+so it runs in a thread. Until it finishes, readers still find the segment, whose file is already renamed as deleted: the
+log start offset must not move back after a crash.
 """
 
 from contextlib import AbstractContextManager, suppress
@@ -20,10 +20,10 @@ from kcli_server.ports import ThreadJob
 
 
 class DeletableLog(Protocol):
-    """What retention needs of a log.
+    """The interface of a log that retention needs.
 
-    deletion              the one in progress
-    retention_continues   at the next tick, as some old segments are not synced yet
+    deletion              the segment deletion in progress
+    retention_continues   whether retention continues at the next tick, as some old segments are not synced yet
     """
 
     path: str
@@ -49,7 +49,7 @@ class DeletableLog(Protocol):
     def drop_oldest(self) -> None: ...
 
     def finish_swap(self) -> bool:
-        """Finish the replacement of segments by compacted ones now; return whether there was any."""
+        """Finish a pending swap of compacted segments now; return whether there was one in progress."""
         ...
 
     def roll(self, timestamp_ms: int) -> None: ...
@@ -60,7 +60,7 @@ class DeletableLog(Protocol):
 
 
 def delete_old_segments(log: DeletableLog, timestamp_ms: int) -> None:
-    """Start to delete old segments, as far as what follows them is synced. Raises StorageFailed."""
+    """Start deleting expired segments, as far as the recovery point has passed them. Raises StorageFailed."""
     while count := _deletable(log, timestamp_ms):
         if not log.finish_swap():
             break
@@ -68,7 +68,7 @@ def delete_old_segments(log: DeletableLog, timestamp_ms: int) -> None:
         return
     if count == len(log.segments):
         log.roll(timestamp_ms)
-    # What the deleted segments say about producers must be in a durable snapshot.
+    # The producer state from the deleted segments must be in a durable snapshot.
     while log.recovery_point < log.segments[count].base and (job := log.sync_job()) is not None:
         log.run_in_thread(job)
     if log.recovery_point < log.segments[count].base and not log.unsynced.is_due:
@@ -77,7 +77,8 @@ def delete_old_segments(log: DeletableLog, timestamp_ms: int) -> None:
     log.retention_continues = durable < count
     segments = list(log.segments)[:durable]
     if any(segment.stem + file_names.LOG + file_names.DELETED in log.deletions for segment in segments):
-        log.retention_continues = True  # files of this name, from before the log started anew, are not deleted yet
+        # Files with this name, from before the log was fully truncated, are not deleted yet.
+        log.retention_continues = True
     elif segments and log.deletion is None:
         log.deletion = SegmentDeletion(log, segments)
         log.deletion.run_next_step()
@@ -97,12 +98,12 @@ def _deletable(log: DeletableLog, timestamp_ms: int) -> int:
 
 class SegmentDeletion:
     def __init__(self, log: DeletableLog, segments: list[LogSegment]) -> None:
-        """`segments` are the oldest ones of the log, but not all of them."""
+        """`segments` are the oldest segments of the log, but never all of its segments."""
         self._log, self._segments = log, segments
         self._is_syncing = self._is_running = False
 
     def run_next_step(self) -> None:
-        """Rename the next segment's file as deleted, and start a sync of the folder. Raises StorageFailed."""
+        """Rename the next segment's file as deleted, and start a sync of the directory. Raises StorageFailed."""
         log, self._is_running = self._log, True
         while self._segments and not self._is_syncing:
             with log.fence_on_error():
@@ -116,7 +117,7 @@ class SegmentDeletion:
     def _on_synced(self, error: OSError | None) -> None:
         log = self._log
         if log.failed or log.deletion is not self:
-            return  # its folder may be renamed already; or `finish` was faster
+            return  # its directory may be renamed already; or `finish` was faster
         with suppress(StorageFailed):  # reported to the owner
             with log.fence_on_error():
                 if error is not None:
@@ -126,7 +127,10 @@ class SegmentDeletion:
                 self.run_next_step()
 
     def _remove_segment(self) -> None:
-        """Rename the indexes, after the log file: without them, its aborted transactions would be read."""
+        """Rename the segment's indexes and snapshot as deleted, and remove the segment from the log.
+
+        The log file is renamed first: without the indexes, its aborted transactions would be read.
+        """
         self._is_syncing = False
         segment, disk = self._segments.pop(0), self._log.files.disk
         segment.rename_indexes(file_names.DELETED)
@@ -136,7 +140,7 @@ class SegmentDeletion:
         self._log.drop_oldest()
 
     def finish(self) -> None:
-        """Finish the segment in progress now. Raises OSError."""
+        """Finish deleting the current segment now, and skip the rest. Raises OSError."""
         if self._is_syncing:
             self._log.files.disk.sync_dir(self._log.path)
             self._remove_segment()

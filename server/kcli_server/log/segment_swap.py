@@ -1,9 +1,9 @@
-"""Replacement of segments by a compacted one. After a crash, the log has either the old ones or the new one.
+"""Replaces segments by a compacted segment. After a crash, the log has either the old segments or the new one.
 
-First the new files get the suffix `.swap`: once that is durable, the replacement is decided, and log_loader.py would
-finish it. Then the old files are removed, the indexes get their names, and last the log file. Each step is a few
+First the new files get the suffix `.swap`: once that is durable, the replacement is committed, and log_loader.py would
+finish it. Then the old files are removed, the indexes get their final names, and last the log file. Each step is a few
 renames on the event loop; the sync that the next step waits for runs in a thread. Readers see the old segments, then
-the new one, whatever its files are called.
+the new segment, whatever its files are called.
 
 If the log is truncated or closed meanwhile, all remaining steps are done at once.
 """
@@ -21,7 +21,7 @@ from kcli_server.ports import ThreadJob
 
 
 class SwappableLog(Protocol):
-    """What a replacement needs of a log, whose `swap` is the one in progress."""
+    """The interface of a log that a segment swap needs. `swap` is the swap in progress."""
 
     path: str
     files: OpenFiles
@@ -42,9 +42,9 @@ class SegmentSwap:
         run: Callable[[ThreadJob], None],
         on_done: Callable[[], None],
     ) -> None:
-        """Prepare to replace some segments of a log by one new one.
+        """Prepare to replace some segments of a log by one compacted segment.
 
-        old     neighbouring segments of the log
+        old     adjacent segments of the log
         new     synced; its files have the suffix of the compaction that wrote them
         on_done called once everything is durable; not if the log fails or is closed
         """

@@ -2,7 +2,7 @@
 
 `write` writes everything staged with one vectored write. A roll writes the indexes, the producer snapshot and the
 leader epochs of the old segment; `sync_job` makes them durable, and only then does the recovery point move. A compacted
-log is synced before the next segment begins: gaps are allowed there, so a lost end would not be noticed.
+log is synced before the next segment begins: gaps are allowed there, so a lost tail would not be noticed.
 
 After a failed write or sync the log is fenced: memory and disk may differ, so every request gets KAFKA_STORAGE_ERROR
 until the log is opened again.
@@ -79,7 +79,7 @@ class SegmentedLog:
         *,
         has_folder: bool = True,
     ) -> None:
-        """`has_folder` says whether the folder exists; a log without records needs none."""
+        """`has_folder` says whether the directory exists; a log without records needs none."""
         self.path = path
         self.owner = context.owner
         self.topic, self.partition = file_names.partition_of(path)
@@ -92,7 +92,7 @@ class SegmentedLog:
         self.recovery_point = loaded.recovery_point
         self.hw = loaded.log_start  # as last reported; LogManager keeps it in a checkpoint
         self.failed = False
-        # Called when reads get other results for another reason than an append: a new start or end, or a failure.
+        # Called when read results change for a reason other than an append: a new start or end offset, or a failure.
         self.on_change: Callable[[], None] | None = None
         self.files = context.files
         self.segments = loaded.segments
@@ -102,7 +102,7 @@ class SegmentedLog:
         self._reader = LogReader(self.segments)
         self._active = self.segments.active
         self._pending: list[Buffer] = []
-        self._written = loaded.leo  # what is below can be read
+        self._written = loaded.leo  # offsets below this can be read
         self.unsynced = UnsyncedFiles(path)
         self._changed = bool(loaded.unsynced)  # since it was opened
         if loaded.unsynced:
@@ -142,7 +142,7 @@ class SegmentedLog:
         return self.segments.size
 
     def run_in_thread(self, job: ThreadJob) -> None:
-        """Run a job in a thread. The metadata log has a queue of its own, and does not wait for other logs."""
+        """Run a job in a thread. The metadata log has a dedicated queue, and does not wait for other logs."""
         self.owner.run_in_thread(job, QUORUM if self.topic == METADATA_TOPIC else SYNCS)
 
     def load_into_cache(self, part: UncachedPart, on_loaded: Callable[[], None]) -> None:
@@ -179,7 +179,7 @@ class SegmentedLog:
     # -- writing
 
     def create_files(self) -> None:
-        """Create the folder and the first file. Raises OSError."""
+        """Create the directory and the first file. Raises OSError."""
         self._disk.make_dirs(self.path)
         self._active.create_files(new=True)
         self.unsynced.new_folder(self._active.log_path)
@@ -254,12 +254,14 @@ class SegmentedLog:
             self._start_segment(base, timestamp_ms)
 
     def roll_needs_sync(self, size: int) -> bool:
-        """Whether a batch of this size causes a roll that waits for a sync: call `sync_before_roll` first."""
+        """Return whether a batch of this size causes a roll that waits for a sync; if so, call `sync_before_roll`
+        first.
+        """
         settings = self._settings
         return 0 < self._active.size > settings.segment_bytes - size and "compact" in settings.cleanup_policy
 
     def sync_before_roll(self, on_done: Callable[[], None]) -> SyncJob:
-        """Sync what the next roll needs on disk, so that the roll itself waits only briefly."""
+        """Return a job that syncs the files that the next roll needs, so that the roll itself waits only briefly."""
         paths = [*self.unsynced.paths, self._active.log_path]
         return SyncJob(self._disk, paths, [], partial(self._on_synced_before_roll, on_done))
 
@@ -286,7 +288,7 @@ class SegmentedLog:
     # -- syncing
 
     def flush(self) -> None:
-        """Make everything in the log survive a power cut, and move the recovery point to the LEO."""
+        """Sync everything in the log to disk, and move the recovery point to the LEO."""
         self.write()
         if self.recovery_point >= self.leo and not self.unsynced:
             return
@@ -296,9 +298,9 @@ class SegmentedLog:
         self.recovery_point = self.leo
 
     def sync_job(self) -> SyncJob | None:
-        """The sync of what was written, for any thread; None if there is nothing to do.
+        """Return a job that syncs the files that are due, in any thread, or None if there is nothing to do.
 
-        Its `finish` moves the recovery point.
+        The job's `finish` moves the recovery point.
         """
         return None if self.failed else self.unsynced.job(self._disk, self._on_synced)
 

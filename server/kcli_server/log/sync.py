@@ -52,20 +52,20 @@ class UnsyncedFiles:
         self._files_by_offset: list[tuple[int, list[str]]] = []
         self._other_files: list[str] = []
         self.next_sync_size = PIECE_BYTES  # once the active segment has this size, `add_grown_segment` is due
-        self._folder_changed = False  # whether the folder's entries changed
-        self._is_new_folder = False  # whether the folder itself is new
+        self._folder_changed = False  # whether the directory's entries changed
+        self._is_new_folder = False  # whether the directory itself is new
         self._first_name_at_risk = False  # whether a crash may lose the name of the first segment
         self._running = False
         self._generation = 0
 
     def new_folder(self, path: str) -> None:
-        """Add the new folder of the log, with its first file."""
+        """Add the new directory of the log, with its first file."""
         self._is_new_folder = self._first_name_at_risk = True
         self.add(path)
 
     def recovered(self, paths: Iterable[str], end_offset: int | None) -> None:
-        """Add what a recovery wrote or trusted. `end_offset` is behind the segments that are closed, if any."""
-        self._first_name_at_risk = True  # the log may have started anew
+        """Add the files that log recovery wrote or trusted. `end_offset` is the end of the closed segments, if any."""
+        self._first_name_at_risk = True  # the log may have been fully truncated
         if end_offset is None:
             self._other_files += paths
             self._folder_changed = True
@@ -73,16 +73,16 @@ class UnsyncedFiles:
             self.add_due(end_offset, paths)
 
     def add(self, path: str) -> None:
-        """Add a file whose name may be new, and of which nothing may be synced."""
+        """Add a file whose directory entry and content may both be unsynced."""
         self._other_files.append(path)
         self._folder_changed = True
         self.next_sync_size = PIECE_BYTES
 
     def add_grown_segment(self, path: str, size: int, last_offset: int) -> None:
-        """Add the batches that the active segment has by now.
+        """Schedule a sync of the batches that the active segment has so far.
 
-        Without the last one: if a roll followed at once, its indexes would have to be synced before the recovery point
-        moves there.
+        The recovery point stays before the last offset: if a roll followed at once, the segment's indexes would have to
+        be synced before the recovery point moves there.
         """
         self.add_due(last_offset, [path])
         self.next_sync_size = size + PIECE_BYTES
@@ -100,13 +100,13 @@ class UnsyncedFiles:
 
     @property
     def folders(self) -> list[str]:
-        """The folders whose entries are unsynced; the log's own first."""
+        """The directories whose entries are unsynced; the log's own first."""
         return [self._folder, self._parent] if self._is_new_folder else [self._folder]
 
     def sync_first_segment_name(self, disk: Disk) -> None:
-        """Make the name of a log's first segment durable before there is a second one. Raises OSError.
+        """Make the directory entry of a log's first segment durable before a second segment is created. Raises OSError.
 
-        A crash that lost the first and not the second would leave a log that seems to begin there.
+        A crash that lost the first segment but not the second would leave a log that seems to begin at the second.
         """
         if self._first_name_at_risk:
             disk.sync_dir(self._folder)
@@ -126,7 +126,9 @@ class UnsyncedFiles:
         self.mark_synced()
 
     def discard_offsets(self) -> None:
-        """The log is truncated: everything is still unsynced, but a running sync proves nothing about offsets."""
+        """Forget the offsets after a truncation: all files stay unsynced, and a running sync cannot move the recovery
+        point.
+        """
         self._other_files, self._files_by_offset = self.paths, []
         self._generation += 1
 
@@ -137,9 +139,9 @@ class UnsyncedFiles:
         self._generation += 1
 
     def job(self, disk: Disk, on_done: Callable[[int, OSError | None], None]) -> SyncJob | None:
-        """The job that syncs what is due; on_done(offset below which everything is durable, error) is called after it.
+        """Return a job that syncs the files that are due, or None if none are due or a job is running.
 
-        None: nothing is due, or a job is running.
+        Afterwards, `on_done` is called with the offset below which everything is durable, and the error, if any.
         """
         if self._running or not self._files_by_offset:
             return None
@@ -176,7 +178,7 @@ def write_whole(disk: Disk, path: str, data: bytes) -> None:
 
 
 def sync_all(disk: Disk, paths: Iterable[str], folders: Iterable[str]) -> None:
-    """Sync files, then the folders with their names. Missing files are skipped."""
+    """Sync files, then the directories that contain them. Missing files are skipped."""
     for path in dict.fromkeys(paths):
         try:
             file = disk.open(path)
@@ -191,7 +193,7 @@ def sync_all(disk: Disk, paths: Iterable[str], folders: Iterable[str]) -> None:
 
 
 def sync_files(disk: Disk, paths: Sequence[str]) -> None:
-    """Sync files of one volume, however many."""
+    """Sync files that are on one volume: one by one, or the whole volume if there are many."""
     if len(paths) > FILES_ONE_BY_ONE:
         disk.sync_volume(paths[0].rpartition("/")[0])
     else:

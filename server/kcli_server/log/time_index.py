@@ -26,7 +26,7 @@ class TimeIndex:
 
     @property
     def last(self) -> tuple[int, int]:
-        """(timestamp, relative offset); (-1, 0) without an entry."""
+        """The last entry as (timestamp, relative offset); (-1, 0) if the index is empty."""
         return (self.timestamps[-1], self.offsets[-1]) if self.timestamps else (NO_TIMESTAMP, 0)
 
     def add(self, timestamp: int, relative_offset: int) -> None:
@@ -37,25 +37,28 @@ class TimeIndex:
             self.offsets.append(relative_offset)
 
     def before(self, timestamp: int) -> int:
-        """A relative offset such that every batch before it is older than `timestamp`; 0 without an entry."""
+        """Return a relative offset such that every batch before it is older than `timestamp`; 0 if no entry
+        qualifies.
+        """
         at = bisect_right(self.timestamps, timestamp)
-        # The timestamp of an entry is first reached at its offset: for an equal one, begin there.
+        # An entry's timestamp is first reached at its offset, so a search for an equal timestamp begins there.
         return self.offsets[at - 1] if at else 0
 
     def truncate(self, relative_offset: int) -> None:
-        """Forget the entries at `relative_offset` or behind it."""
+        """Remove the entries at or after `relative_offset`."""
         keep = bisect_left(self.offsets, relative_offset)
         del self.timestamps[keep:]
         del self.offsets[keep:]
         self.saved = min(self.saved, keep)
 
     def unsaved(self) -> bytes:
-        """The entries that the file lacks, as it holds them."""
+        """Return the entries that are not yet in the `.timeindex` file, in the file's format."""
         data = bytearray(ENTRY_BYTES * (len(self.timestamps) - self.saved))
         first = 0
         for column in self.timestamps[self.saved :], self.offsets[self.saved :]:
             numbers, width = _big_endian(column).tobytes(), column.itemsize
-            for at in range(width):  # byte by byte of all entries at once: entry by entry, a large index takes 50 ms
+            # Copy one byte position of all entries at once: entry by entry, a large index takes 50 ms.
+            for at in range(width):
                 data[first + at :: ENTRY_BYTES] = numbers[at::width]
             first += width
         return bytes(data)
@@ -64,7 +67,7 @@ class TimeIndex:
 def parse(data: bytes) -> TimeIndex:
     """Read a `.timeindex` file; trailing zeros are preallocated space.
 
-    Raises ValueError: its length cannot be right, or its entries go back.
+    Raises ValueError if the length is not a multiple of the entry size, or the entries decrease.
     """
     if len(data) % ENTRY_BYTES:
         raise ValueError(f"a time index of {len(data)} bytes has a torn entry")
@@ -85,7 +88,7 @@ def parse(data: bytes) -> TimeIndex:
 
 
 def _big_endian(column: "array[int]") -> "array[int]":
-    """The same array with its bytes reversed, unless this machine is big-endian."""
+    """Byte-swap the array in place unless this machine is big-endian, and return it."""
     if sys.byteorder == "little":
         column.byteswap()
     return column

@@ -7,7 +7,7 @@ from kcli_server.ports import Clock, ThreadJob
 
 class TimedJob:
     def __init__(self, job: ThreadJob, clock: Clock, took: Callable[[int], None]) -> None:
-        """`took` receives the milliseconds, on the event loop, after the job's own `finish`."""
+        """Wrap `job`. `took` receives its duration in ms, on the event loop, after the job's own `finish`."""
         self._job = job
         self._clock = clock
         self._took = took

@@ -1,8 +1,9 @@
-"""Verifications of transactions that a partition leader has requested from coordinators: may they begin here?
+"""Pending transaction verifications: a partition leader checks with the coordinator that a transaction may begin here.
 
-A verification is kept until the transaction's first batch or its marker is in the log. A batch may be written after a
-positive answer only while its own verification is still the current one. So a batch that arrives after the end of its
-transaction opens no other one. A producer may verify its next transaction before the marker of the last one is here.
+A verification is kept until the transaction's first batch or its marker is in the log. After a positive response, a
+batch may be written only while its verification is still current. So a batch that arrives after the end of its
+transaction does not open a new transaction. A producer may verify its next transaction before the marker of the
+previous transaction arrives.
 Source: KIP-890.
 """
 
@@ -12,7 +13,7 @@ from typing import Protocol
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.records.batch import TRANSACTIONAL, Header
 
-MAX_PENDING = 10_000  # of one partition; the oldest is dropped, and its producer tries again
+MAX_PENDING = 10_000  # per partition; the oldest is dropped, and its producer retries
 
 
 class Numbered(Protocol):
@@ -21,10 +22,10 @@ class Numbered(Protocol):
 
 
 class PendingVerification:
-    """One verification.
+    """A pending verification of one producer's transaction with its coordinator.
 
-    lowest_sequence  of the batches that wait for its answer; none may overtake another
-    starts_at_zero   with transactions v2 each transaction has an epoch of its own, and numbers from 0
+    lowest_sequence  the lowest sequence of the batches that wait for the response; none may overtake another
+    starts_at_zero   with transactions v2, each transaction has a new epoch, and its sequences start at 0
     """
 
     __slots__ = ("epoch", "lowest_sequence", "starts_at_zero")
@@ -59,13 +60,16 @@ class TransactionVerifications:
         return self.by_producer.get(producer_id)
 
     def transaction_started(self, producer_id: int, epoch: int) -> None:
-        """The producer's transaction of this epoch is open now."""
+        """Drop the producer's pending verification, because its transaction of this epoch is now open."""
         verification = self.by_producer.get(producer_id)
         if verification is not None and verification.epoch <= epoch:
             del self.by_producer[producer_id]
 
     def transaction_ended(self, producer_id: int, epoch: int) -> None:
-        """A marker of this epoch is written. With transactions v2 that is the epoch of the next transaction."""
+        """Drop the producer's pending verification, because a marker of this epoch was written.
+
+        With transactions v2, the marker has the epoch of the next transaction.
+        """
         verification = self.by_producer.get(producer_id)
         if verification is not None and verification.epoch <= epoch - verification.starts_at_zero:
             del self.by_producer[producer_id]
@@ -74,7 +78,8 @@ class TransactionVerifications:
         self.by_producer.clear()
 
     def check(self, head: Header, batches: Sequence[Numbered]) -> None:
-        """Refuse a batch that would overtake one that waits; `batches` are the producer's latest ones.
+        """Reject a batch that would overtake a batch awaiting verification. `batches` are the producer's latest
+        batches.
 
         Raises Rejected(OUT_OF_ORDER_SEQUENCE_NUMBER).
         """

@@ -1,6 +1,6 @@
 """The layer of a log that removes data: truncation, a later log start, replacement by compacted segments.
 
-Readers see each change at once; the files follow step by step, each when the one before is durable.
+Readers see each change at once; the files follow step by step, each after the previous step is durable.
 """
 
 from collections.abc import Iterator
@@ -16,9 +16,9 @@ from kcli_server.log.truncation import FilesToSync, Truncation
 
 class TruncatableLog(SegmentedLog):
     truncation_count = 0  # how often batches were removed at the end
-    truncation: Truncation | None = None  # in progress, as the next two
+    truncation: Truncation | None = None  # the work in progress, as are `deletion` and `swap`
     deletion: SegmentDeletion | None = None
-    swap: SegmentSwap | None = None  # by a compacted segment
+    swap: SegmentSwap | None = None  # the replacement by a compacted segment
     retention_continues = False  # at the next tick: some old segments were not synced yet
 
     # -- the end
@@ -26,8 +26,8 @@ class TruncatableLog(SegmentedLog):
     def truncate_to(self, offset: int, *, in_background: bool = False) -> None:
         """Drop every batch that holds `offset` or follows it, durably. The LEO may be lower than `offset` afterwards.
 
-        in_background: on return nobody can read them any more, and `truncation` does the rest; nothing may be appended
-        until it is finished
+        in_background: on return the dropped batches are unreadable, and `truncation` finishes the work on disk; nothing
+        may be appended until it is finished
         """
         self.write()
         if offset >= self.leo:
@@ -50,7 +50,7 @@ class TruncatableLog(SegmentedLog):
         self._run_truncation(truncation.truncate_in_steps(self, removed), in_background=in_background)
 
     def truncate_fully_and_start_at(self, offset: int, timestamp_ms: int = 0, *, in_background: bool = False) -> None:
-        """Drop everything, so that the log is empty and begins at `offset`. `in_background` is as above."""
+        """Drop all batches, so that the log is empty and begins at `offset`. For `in_background`, see `truncate_to`."""
         self.write()
         self._begin_truncation()
         with self.fence_on_error():
@@ -78,7 +78,7 @@ class TruncatableLog(SegmentedLog):
             self.segments.remove(segment)
 
     def _set_end(self, offset: int) -> None:
-        """End the log at `offset`: what is behind it can no longer be read."""
+        """Set the LEO to `offset`, so that later records can no longer be read."""
         self.leo = self._written = offset
         self.hw = min(self.hw, offset)
         self.epochs.truncate_end(offset)
@@ -121,7 +121,9 @@ class TruncatableLog(SegmentedLog):
         self.notify_change()
 
     def drop_oldest(self) -> None:
-        """Remove the first segment of a log that has others; its files already have their deleted names, durably."""
+        """Remove the log's first segment, which is not its only segment, after its files were durably renamed as
+        deleted.
+        """
         segment = self.segments[0]
         log.info("Deleting segment %d of %s", segment.base, self.path)
         self._reader.forget()
@@ -137,7 +139,7 @@ class TruncatableLog(SegmentedLog):
     # -- segments
 
     def replace_segments(self, old: list[LogSegment], new: LogSegment) -> None:
-        """Replace neighbouring segments by one whose files exist. Raises OSError."""
+        """Replace adjacent segments by the segment `new`, whose files exist. Raises OSError."""
         for segment in old:
             # The snapshot at the beginning stays valid: nothing before it has changed.
             self.mark_deleted(segment, snapshot=segment is not old[0])
@@ -162,14 +164,14 @@ class TruncatableLog(SegmentedLog):
             self._finish_pending_work()
 
     def finish_swap(self) -> bool:
-        """Finish the replacement of segments by compacted ones now; return whether there was any."""
+        """Finish a pending swap of compacted segments now; return whether there was one in progress."""
         is_swapping = self.swap is not None
         if is_swapping:
             self._finish_pending_work()
         return is_swapping
 
     def _begin_truncation(self) -> None:
-        """Batches are about to be removed at the end: what compaction knows about this log becomes invalid."""
+        """Prepare for a truncation: invalidate compaction's knowledge of this log, and finish pending work."""
         self.truncation_count += 1
         self._finish_pending_work()
 
@@ -181,6 +183,6 @@ class TruncatableLog(SegmentedLog):
         if self.deletion is not None:
             with self.fence_on_error():
                 self.deletion.finish()
-        while self.swap is not None:  # the next one may be waiting for it
+        while self.swap is not None:  # the next swap may be waiting for this one
             with self.fence_on_error():
                 self.swap.finish()

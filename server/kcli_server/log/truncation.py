@@ -1,8 +1,8 @@
 """Truncation of a log: readers see the new end at once, then the files are cut step by step.
 
-Each step waits until the one before it is durable, so that a crash leaves a shorter log, never a gap. The syncs run in
-a thread, and restoring the producer state lets other work run in between. Nothing may be appended meanwhile. Where the
-log is needed earlier, all remaining steps are done at once.
+Each step waits until the previous step is durable, so that a crash leaves a shorter log, never a gap. The syncs run in
+a thread, and restoring the producer state lets other work run in between. Nothing may be appended meanwhile. If the log
+is needed earlier, all remaining steps are done at once.
 """
 
 from collections.abc import Callable, Iterator
@@ -21,7 +21,10 @@ from kcli_server.ports import ThreadJob
 
 
 class FilesToSync(NamedTuple):
-    """What must be durable before the next step. If it is empty, the step only lets other work run."""
+    """The files and directories to sync before the next truncation step.
+
+    If empty, the step only lets other work run.
+    """
 
     paths: list[str]
     folders: list[str]
@@ -32,10 +35,10 @@ COPY_CHUNK_BYTES = 4 << 20
 
 
 class LogToTruncate(Protocol):
-    """What a truncation needs of a log.
+    """The interface of a log that a truncation needs.
 
-    leo          its new end
-    truncation   the one in progress
+    leo          the new log end offset
+    truncation   the truncation in progress
     """
 
     path: str
@@ -83,7 +86,7 @@ class Truncation:
     def _on_synced(self, error: OSError | None) -> None:
         log = self._log
         if log.failed or log.truncation is not self:
-            return  # its folder may be renamed already; or `finish` was faster
+            return  # its directory may be renamed already; or `finish` was faster
         with suppress(StorageFailed):  # reported to the owner
             with log.fence_on_error():
                 if error is not None:
@@ -104,7 +107,10 @@ class Truncation:
 
 
 def truncate_in_steps(log: LogToTruncate, removed: list[LogSegment]) -> Iterator[FilesToSync]:
-    """Cut the last segment at the new end; `removed` are the segments behind it, which have left the log."""
+    """Yield the steps that cut the last segment at the new LEO.
+
+    `removed` are the later segments, already out of the log.
+    """
     disk = log.files.disk
     active = log.segments.active
     yield from _delete_segments(log, removed)
@@ -150,7 +156,7 @@ def _copy_segment(log: LogToTruncate, segment: LogSegment) -> Iterator[FilesToSy
 
 
 def restart_in_steps(log: LogToTruncate, removed: list[LogSegment]) -> Iterator[FilesToSync]:
-    """Start the log anew, with one empty segment."""
+    """Yield the steps that reset the log to one empty segment."""
     yield from _delete_segments(log, removed)
     log.segments.active.create_files(new=False)
     producer_snapshots.drop(log.files.disk, log.path, 0)
@@ -167,7 +173,7 @@ def _delete_segments(log: LogToTruncate, removed: list[LogSegment]) -> Iterator[
 
 
 def _sync_end(log: LogToTruncate) -> Iterator[FilesToSync]:
-    """Sync everything else that belongs to the new end, and move the recovery point there."""
+    """Sync the remaining files of the truncated log, and move the recovery point to the new LEO."""
     log.unsynced.add(log.segments.active.log_path)
     epochs = log.epochs_file.write_unsynced(log.leo)
     yield FilesToSync([*log.unsynced.paths, *epochs], log.unsynced.folders)

@@ -20,7 +20,7 @@ _last_offset = attrgetter("last_offset")
 class AbortedTxn(NamedTuple):
     """An aborted transaction, from its first record's offset to its marker's, inclusive.
 
-    `lso` is the LSO once it had ended.
+    `lso` is the last stable offset just after the abort.
     """
 
     producer_id: int
@@ -40,7 +40,7 @@ class TxnIndex:
         self.entries.append(entry)
 
     def truncate(self, offset: int) -> None:
-        """Forget the transactions whose markers are at `offset` or behind it."""
+        """Remove the transactions whose markers are at or after `offset`."""
         keep = bisect_left(self.entries, offset, key=_last_offset)
         del self.entries[keep:]
         self.saved = min(self.saved, keep)
@@ -50,7 +50,7 @@ class TxnIndex:
 
 
 def overlapping(entries: Sequence[AbortedTxn], start: int, end: int) -> tuple[list[AbortedTxn], bool]:
-    """Find the aborted transactions that touch [start, end), and whether no later index can hold another one.
+    """Return the aborted transactions that overlap [start, end), and whether later indexes can be skipped.
 
     entries: in the order of their markers, as an index has them
     """

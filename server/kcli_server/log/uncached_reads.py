@@ -10,8 +10,8 @@ from kcli_server.ports import Disk
 logger = logging.getLogger(__name__)
 
 CHUNK_BYTES = 256 * 1024
-# How often one read waits for the thread: for the indexes, then for the batches. What is evicted again meanwhile is
-# read on the event loop, so that readers get on however little memory there is.
+# How often one read waits for the thread: for the indexes, then for the batches. Data that is evicted again meanwhile
+# is read on the event loop, so that readers make progress however little memory there is.
 LOADS_PER_READ = 2
 
 
@@ -22,7 +22,7 @@ class UncachedPart(NamedTuple):
 
 
 def uncached_files(disk: Disk, paths: Iterable[str]) -> list[UncachedPart]:
-    """Those of the files that exist and are not in the page cache. Raises OSError."""
+    """Return the files among `paths` that exist and are not in the page cache. Raises OSError."""
     parts = []
     for path in filter(disk.exists, paths):
         with closing(disk.open(path)) as file:
@@ -33,7 +33,10 @@ def uncached_files(disk: Disk, paths: Iterable[str]) -> list[UncachedPart]:
 
 
 class LoadIntoCache:
-    """The job of the thread. It opens the files itself, since the event loop may close its own meanwhile."""
+    """A thread job that reads file ranges into the page cache.
+
+    It opens the files itself, since the event loop may close its file handles meanwhile.
+    """
 
     def __init__(self, disk: Disk, parts: Sequence[UncachedPart], on_loaded: Callable[[], None]) -> None:
         self._disk, self._parts, self.finish = disk, parts, on_loaded

@@ -1,7 +1,7 @@
 """StandardAuthorizer: which principals may do what, by the ACLs of one image.
 
-A super user may do everything. For others, one matching ACL that denies is enough to refuse, then one that allows is
-enough to permit. A resource without any ACL is closed, or open to everybody if a node is set so.
+A super user may do everything. For other principals, a matching DENY ACL rejects; otherwise a matching ALLOW ACL
+permits. A resource without any ACL is closed, unless allow.everyone.if.no.acl.found is set.
 Source: KIP-801; the rules are those of Apache Kafka's StandardAuthorizerData.
 """
 
@@ -19,7 +19,7 @@ ANY_NAME = "hardcode"  # Apache Kafka uses this name to find out whether resourc
 class AuthorizationResult(NamedTuple):
     """Whether an action is allowed, and the ACL that decided.
 
-    If none did, `rule` has Apache Kafka's name for the rule that did.
+    If no ACL decided, `rule` has Apache Kafka's name for the rule that applied.
     """
 
     allowed: bool
@@ -27,7 +27,7 @@ class AuthorizationResult(NamedTuple):
     rule: str = ""
 
     def __str__(self) -> str:
-        """As in Apache Kafka's audit log."""
+        """Format the deciding rule as in Apache Kafka's audit log."""
         if self.acl is None:
             return self.rule
         acl = self.acl
@@ -59,7 +59,7 @@ class StandardAuthorizer:
         self._prefix_lengths = sorted({len(name) for _, name in self._prefixed})
 
     def allows(self, principal: str, host: str, operation: Operation, resource: Resource, name: str) -> bool:
-        """Whether a principal at an address may do this to the resource of this type and name."""
+        """Return whether a principal at this host may perform the operation on the resource."""
         return self.authorize(principal, host, operation, resource, name).allowed
 
     def authorize(
@@ -80,7 +80,7 @@ class StandardAuthorizer:
         return default if allowing_acl is None else AuthorizationResult(True, allowing_acl)
 
     def allows_on_any_resource(self, principal: str, host: str, operation: Operation, resource: Resource) -> bool:
-        """Whether there can be a resource of this type to which the principal may do this."""
+        """Return whether the principal may perform the operation on at least one possible resource of this type."""
         if self.allows(principal, host, operation, resource, ANY_NAME):
             return True
         denials = list[Acl]()
@@ -105,7 +105,7 @@ class StandardAuthorizer:
 
 
 def _applies_to(acl: Acl, principal: str, host: str) -> bool:
-    """Whether an ACL is for this client, whose host is given as Java writes it.
+    """Return whether an ACL's principal and host match a client. `host` is in Java's notation.
 
     ACLs may contain a range, or an IPv6 address in any form.
     """
@@ -121,7 +121,7 @@ def _is_for_all_names(acl: Acl) -> bool:
 
 
 def _cancels(denial: Acl, permission: Acl) -> bool:
-    """Whether the denial covers all resources of the permission."""
+    """Return whether a DENY ACL covers all resources of an ALLOW ACL."""
     if denial.pattern_type == Pattern.PREFIXED:
         return not _is_for_all_names(permission) and permission.resource_name.startswith(denial.resource_name)
     return permission.pattern_type == Pattern.LITERAL and permission.resource_name == denial.resource_name

@@ -3,7 +3,7 @@
 `format` writes the levels of the features to the first snapshot. The first controller writes them to the metadata log,
 in a transaction, together with the other first records.
 
-Source: KIP-778, KIP-868, KIP-966 (min.insync.replicas becomes a setting of the cluster).
+Source: KIP-778, KIP-868, KIP-966 (min.insync.replicas becomes a config of the cluster).
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -26,7 +26,7 @@ def bootstrap_records(
 ) -> tuple[Record, ...]:
     """The records of the first snapshot.
 
-    levels  of features that the user has set; the others get their defaults. Level 0 is not written
+    levels  the feature levels that the user has set; other features get their defaults. Level 0 is not written
     """
     all_levels = features.defaults(metadata_version) | dict(levels or {})
     all_levels.pop(features.KRAFT_VERSION, None)
@@ -38,9 +38,9 @@ def bootstrap_records(
 
 
 def first_records(bootstrap: Sequence[Record], min_insync_replicas: str) -> tuple[Record, ...]:
-    """The first batch that a controller writes.
+    """Return the first batch of metadata records that the controller of a new cluster writes.
 
-    min_insync_replicas  its own setting; it becomes that of all brokers if eligible leader replicas are enabled
+    min_insync_replicas  the controller's config; it becomes the cluster default if ELR is enabled
     """
     levels = {record.name: record.feature_level for record in bootstrap if isinstance(record, FeatureLevelRecord)}
     extra: Iterable[Record] = ()

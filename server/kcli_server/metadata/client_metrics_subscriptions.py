@@ -3,7 +3,7 @@
 A subscription has metrics, an interval and a filter for clients. A client pushes the metrics of all subscriptions that
 match it, at the shortest interval. After each change it has to request its subscription again. It may only push early
 after such a request, or when it terminates.
-Source: KIP-714; requests are accepted and refused as by Kafka 4.3.1.
+Source: KIP-714; requests are accepted and rejected as by Kafka 4.3.1.
 """
 
 import re
@@ -65,7 +65,7 @@ class _ClientState:
     version       the version of all subscriptions from which `subscription` was computed
     requested_ms  when it last requested its subscription
     pushed_ms     when it last pushed metrics
-    must_request  whether its last metrics were refused, so that it has to request its subscription again
+    must_request  whether its last metrics were rejected, so that it has to request its subscription again
     """
 
     client: MetricsClient
@@ -86,7 +86,7 @@ class ClientMetricsSubscriptions:
         self._configs: Mapping[Resource, Mapping[str, str]] = {}
         self._subscriptions: tuple[_ConfiguredSubscription, ...] = ()
         self._version = 0
-        self._clients: dict[UUID, _ClientState] = {}  # by instance id; the one that was silent longest is the first
+        self._clients: dict[UUID, _ClientState] = {}  # by instance id, least recently seen first
 
     def __len__(self) -> int:
         return len(self._clients)
@@ -98,9 +98,9 @@ class ClientMetricsSubscriptions:
     def get_subscription(
         self, image: Image, instance_id: UUID, client: MetricsClient, now_ms: int
     ) -> ClientMetricsSubscription:
-        """The metrics that a client is to send.
+        """Return the metrics that a client must push, for a GetTelemetrySubscriptions request.
 
-        Raises Rejected(THROTTLING_QUOTA_EXCEEDED) if it has sent a request too recently.
+        Raises Rejected(THROTTLING_QUOTA_EXCEEDED) if the client's last request was too recent.
         """
         state = self._update_client(image, instance_id, client, now_ms)
         times_ms = [time_ms for time_ms in (state.requested_ms, state.pushed_ms) if time_ms is not None]
@@ -120,7 +120,7 @@ class ClientMetricsSubscriptions:
         codec: int,
         terminates: bool,
     ) -> None:
-        """Check a request with metrics for the subscription `number`. A client that `terminates` sends no more.
+        """Validate a PushTelemetry request for the subscription id `number`. `terminates` marks a client's last push.
 
         Raises Rejected: INVALID_REQUEST (it has no id, or had terminated), THROTTLING_QUOTA_EXCEEDED (too early),
         UNKNOWN_SUBSCRIPTION_ID, UNSUPPORTED_COMPRESSION_TYPE.
@@ -148,7 +148,7 @@ class ClientMetricsSubscriptions:
         return state.requested_ms is not None and state.requested_ms > state.pushed_ms
 
     def remove_client(self, instance_id: UUID) -> None:
-        """The client has disconnected: after a reconnect it may send requests at once."""
+        """Forget a disconnected client, so that it is not throttled after reconnecting."""
         self._clients.pop(instance_id, None)
 
     def _update_client(self, image: Image, instance_id: UUID, client: MetricsClient, now_ms: int) -> _ClientState:
@@ -186,7 +186,7 @@ class ClientMetricsSubscriptions:
 
 
 def _parse_subscription(values: Mapping[str, str]) -> _ConfiguredSubscription | None:
-    """None: a pattern that only Java supports. Such a subscription matches no client."""
+    """Parse a client metrics subscription. Return None, matching no client, if it has a Java-only regex."""
 
     def value(name: str) -> Value:
         setting = CLIENT_METRICS[name]
@@ -210,7 +210,7 @@ def _parse_subscription(values: Mapping[str, str]) -> _ConfiguredSubscription | 
 
 
 def _subscription_id(instance_id: UUID, metrics: Sequence[str], interval_ms: int) -> int:
-    """The same on each broker. For up to one metric name it is also the number that Kafka computes."""
+    """Compute a subscription id that is the same on each broker. For up to one metric name it also equals Kafka's."""
     id_bits = (instance_id.int >> 64) ^ (instance_id.int & 0xFFFF_FFFF_FFFF_FFFF)
     number = crc32c(f"[{', '.join(metrics)}]{interval_ms}".encode()) ^ (id_bits >> 32) ^ (id_bits & 0xFFFF_FFFF)
     return number - (1 << 32) if number >> 31 else number

@@ -1,7 +1,7 @@
-"""The rows of DescribeConfigs: each setting of a resource with its value, where that comes from, and its synonyms.
+"""The entries of DescribeConfigs: each config of a resource with its value, its source, and its synonyms.
 
-The order of synonyms, and when there are none, is as in Kafka: for a topic setting, the synonyms start with the broker
-setting of the corresponding name; so `retention.ms` has none unless `log.retention.ms` is set.
+The order of synonyms, and when there are none, is as in Kafka: for a topic config, the synonyms start with the broker
+config of the corresponding name; so `retention.ms` has none unless `log.retention.ms` is set.
 
 Source: KIP-133, KIP-226 (synonyms), KIP-569 (types and documentation), KIP-1142 (groups).
 """
@@ -20,7 +20,7 @@ from kcli_server.model.settings.effective import BrokerSettings, Source, default
 from kcli_server.model.settings.group import CLIENT_METRICS, GROUP
 from kcli_server.model.settings.topic import TOPIC
 
-# Broker settings for the same thing in different units, the one with the highest priority first.
+# Broker configs for the same thing in different units, the one with the highest priority first.
 _FAMILIES = (
     ("log.roll.ms", "log.roll.hours"),
     ("log.roll.jitter.ms", "log.roll.jitter.hours"),
@@ -37,11 +37,11 @@ class ConfigSynonym(NamedTuple):
 
 
 class DescribedConfig(NamedTuple):
-    """A setting as DescribeConfigs reports it.
+    """A config as DescribeConfigs reports it.
 
-    value          None for sensitive settings
-    type           a `definition.Type`; 0 for an unknown setting
-    documentation  None for an unknown setting
+    value          None for sensitive configs
+    type           a `definition.Type`; 0 for an unknown config
+    documentation  None for an unknown config
     """
 
     name: str
@@ -55,7 +55,7 @@ class DescribedConfig(NamedTuple):
 
 
 def describe_topic_defaults(broker: BrokerSettings) -> list[DescribedConfig]:
-    """All settings of a topic without settings of its own."""
+    """Describe all configs of a topic that has no overrides."""
     configs = []
     for setting in (setting for setting in TOPIC.values() if not setting.internal):
         synonyms = _broker_synonyms(broker, BROKER[setting.synonyms[0][0]]) if setting.synonyms else ()
@@ -64,7 +64,7 @@ def describe_topic_defaults(broker: BrokerSettings) -> list[DescribedConfig]:
 
 
 def with_overrides(defaults: Sequence[DescribedConfig], overrides: Mapping[str, str]) -> list[DescribedConfig]:
-    """The defaults with a topic's own settings, in the same order."""
+    """Apply a topic's overrides to the described defaults, keeping their order."""
     return [
         _describe_override(TOPIC[config.name], overrides[config.name], config.synonyms)
         if config.name in overrides
@@ -74,7 +74,7 @@ def with_overrides(defaults: Sequence[DescribedConfig], overrides: Mapping[str, 
 
 
 def describe_internal_settings(overrides: Mapping[str, str]) -> list[DescribedConfig]:
-    """The internal settings of a topic, which are only described if they are set."""
+    """The internal configs of a topic, which are only described if they are set."""
     return [_describe_override(TOPIC[name], text, ()) for name, text in overrides.items() if TOPIC[name].internal]
 
 
@@ -84,9 +84,9 @@ def _describe_override(setting: Setting, text: str, synonyms: tuple[ConfigSynony
 
 
 def describe_broker(settings: BrokerSettings) -> list[DescribedConfig]:
-    """All settings of one broker by name, including unknown ones that are set.
+    """All configs of one broker by name, including unknown ones that are set.
 
-    Internal settings, and those that Apache Kafka does not have, are only described if they are set: tools compare the
+    Internal configs, and those that Apache Kafka does not have, are only described if they are set: tools compare the
     brokers of a cluster.
     """
     set_names = {**settings.static, **settings.cluster, **settings.dynamic}
@@ -109,12 +109,12 @@ def _describe_broker_setting(settings: BrokerSettings, setting: Setting) -> Desc
 
 @cache
 def _describe_broker_default(name: str) -> DescribedConfig:
-    """Most of a broker's hundreds of settings are not set, and monitors ask for all of them again and again."""
+    """Describe an unset broker config. Cached, because most configs are unset and monitors request them repeatedly."""
     return _describe_broker_setting(BrokerSettings(), BROKER[name])
 
 
 def describe_cluster_defaults(settings: BrokerSettings) -> list[DescribedConfig]:
-    """The settings that are set for all brokers."""
+    """The configs that are set for all brokers."""
     configs = []
     for name, text in sorted(settings.cluster.items()):
         setting = DYNAMIC.get(name)
@@ -140,7 +140,7 @@ def describe_cluster_defaults(settings: BrokerSettings) -> list[DescribedConfig]
 
 
 def _describe_other_setting(settings: BrokerSettings, name: str) -> DescribedConfig:
-    """A setting that can only be set dynamically, or for one listener; or an unknown one, which may be a secret."""
+    """Describe a dynamic-only or per-listener broker config, or an unknown config, which is treated as a secret."""
     base = base_name(name)
     setting = DYNAMIC.get(base)
     is_secret = setting is None or setting.sensitive
@@ -161,14 +161,16 @@ def _describe_other_setting(settings: BrokerSettings, name: str) -> DescribedCon
 
 
 def _broker_synonyms(settings: BrokerSettings, setting: Setting) -> tuple[ConfigSynonym, ...]:
-    """All sources of the setting's value; the first one is used."""
+    """All sources of the config's value; the first one is used."""
     synonyms = _synonyms(settings, FAMILY.get(setting.name, (setting.name,)), sensitive=setting.sensitive)
     start = next((index for index, synonym in enumerate(synonyms) if synonym.name == setting.name), len(synonyms))
     return synonyms[start:]
 
 
 def _synonyms(settings: BrokerSettings, names: Sequence[str], *, sensitive: bool) -> tuple[ConfigSynonym, ...]:
-    """All values under one of these names: layer by layer, and in each layer in the order of the names."""
+    """Return all values set under these names, ordered by config source, and within a source by the order of
+    `names`.
+    """
     synonyms = [
         ConfigSynonym(name, None if sensitive else text, source)
         for layer in (Source.DYNAMIC_BROKER, Source.DYNAMIC_DEFAULT_BROKER, Source.STATIC_BROKER)
@@ -184,12 +186,12 @@ def _synonyms(settings: BrokerSettings, names: Sequence[str], *, sensitive: bool
 
 
 def describe_group(image: Image, broker: BrokerSettings, name: str) -> list[DescribedConfig]:
-    """All settings of a group, with the defaults from `broker`."""
+    """All configs of a group, with the defaults from `broker`."""
     return _describe_table(GROUP, image.config(ResourceType.GROUP, name), Source.DYNAMIC_GROUP, broker)
 
 
 def describe_client_metrics(image: Image, name: str) -> list[DescribedConfig]:
-    """All settings of a subscription to client metrics."""
+    """All configs of a subscription to client metrics."""
     values = image.config(ResourceType.CLIENT_METRICS, name)
     return _describe_table(CLIENT_METRICS, values, Source.DYNAMIC_CLIENT_METRICS, None)
 
@@ -210,7 +212,7 @@ def describe_logger(name: str, level: str) -> DescribedConfig:
 def _describe_table(
     table: Table, values: Mapping[str, str], source: Source, broker: BrokerSettings | None
 ) -> list[DescribedConfig]:
-    """All settings of a table, of which `values` are set in `source`."""
+    """All configs of a table, of which `values` are set in `source`."""
     configs = []
     for setting in table.values():
         if setting.internal and setting.name not in values:
@@ -246,6 +248,6 @@ def _describe(
 
 
 def select_configs(configs: Iterable[DescribedConfig], names: Iterable[str] | None) -> list[DescribedConfig]:
-    """The settings with the requested names, or all if `names` is None."""
+    """The configs with the requested names, or all if `names` is None."""
     requested = None if names is None else set(names)
     return [config for config in configs if requested is None or config.name in requested]

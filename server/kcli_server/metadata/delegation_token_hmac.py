@@ -13,7 +13,7 @@ from kcli_security import scram
 from kcli_server.metadata.image import Image
 from kcli_server.metadata.metadata_records import DelegationTokenRecord
 
-MAX_CACHED_CREDENTIALS = 10_000  # computing one takes thousands of rounds
+MAX_CACHED_CREDENTIALS = 10_000  # computing a credential takes thousands of hash rounds
 
 
 def token_hmac(secret: str, token_id: str) -> bytes:
@@ -29,13 +29,13 @@ def find_token(image: Image, secret: str, expected_hmac: bytes) -> DelegationTok
 
 
 def is_owner_or_renewer(record: DelegationTokenRecord, principal: str) -> bool:
-    """These may renew a token, and see it without any ACL."""
+    """Return whether a principal is a token's owner or a renewer, who may renew it and see it without an ACL."""
     return principal == record.owner or principal in record.renewers
 
 
 @lru_cache(MAX_CACHED_CREDENTIALS)
 def scram_credential(secret: str, token_id: str, mechanism: str) -> scram.Credential:
-    """For clients that log in by SCRAM. The password is the HMAC in base64."""
+    """Derive the SCRAM credential for authenticating with a delegation token. The password is the HMAC in base64."""
     algorithm, password = scram.MECHANISMS[mechanism], base64.b64encode(token_hmac(secret, token_id))
     salt = hmac.digest(secret.encode(), f"{mechanism} {token_id}".encode(), "sha256")
     salted_password = hashlib.pbkdf2_hmac(algorithm, password, salt, scram.MIN_ITERATIONS)

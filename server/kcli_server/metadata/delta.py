@@ -1,6 +1,6 @@
 """Delta: replays records on an image, which gives the next image, and notes what has changed.
 
-Brokers learn from it which partitions to open, lead, follow or delete, and which settings have changed. Each map, and
+Brokers learn from it which partitions to open, lead, follow or delete, and which configs have changed. Each map, and
 the partitions of each topic, are copied when the first record changes them; all others are shared with the base image.
 
 Source: KIP-631.
@@ -20,7 +20,7 @@ V = TypeVar("V")
 
 
 class InconsistentRecord(Exception):
-    """A record does not fit the image on which it is replayed: the log is damaged, or its writer has an error."""
+    """A record does not fit the image on which it is replayed: the log is corrupt, or its writer has an error."""
 
 
 class _CopyOnWriteMap(Generic[K, V]):
@@ -44,12 +44,12 @@ class _CopyOnWriteMap(Generic[K, V]):
 
 
 class Delta:
-    """No record may be replayed after the first call of `image`.
+    """Replays metadata records on a base image, and tracks what changed. Do not replay after calling `image`.
 
     topics_created      ids of topics that the base image does not have
     topics_deleted      deleted topics of the base image
     partitions_changed  indexes of new and changed partitions by topic id; without deleted topics
-    configs_changed     resources with changed settings, including deleted topics that had some
+    configs_changed     resources with changed configs, including deleted topics that had some
     brokers_changed     brokers that were registered, changed or unregistered
     """
 
@@ -237,7 +237,7 @@ class Delta:
         self._controllers.write().pop(record.controller_id, None)
         self.controllers_changed.add(record.controller_id)
 
-    # All else
+    # Everything else
 
     def _config(self, record: records.ConfigRecord) -> None:
         resource = Resource(record.resource_type, record.resource_name)
@@ -295,7 +295,7 @@ class Delta:
         self.tokens_changed = True
 
     def _ignore(self, _: records.Record) -> None:
-        """No effect: a NoOpRecord, the start or end of a transaction, or the state of a ZooKeeper migration."""
+        """Ignore a NoOpRecord, the start or end of a transaction, or the state of a ZooKeeper migration."""
 
     def _abort(self, _: records.Record) -> None:
         raise InconsistentRecord("a transaction is aborted: only a MetadataLoader can undo its records")
@@ -318,7 +318,9 @@ def partition_from_record(record: records.PartitionRecord) -> Partition:
 
 
 def apply_partition_change(before: Partition, change: records.PartitionChangeRecord) -> Partition:
-    """Each change raises the partition epoch; a change with a leader also raises the leader epoch."""
+    """Return a partition after a change record, which bumps the partition epoch, and the leader epoch if it sets a
+    leader.
+    """
     has_leader = change.leader != records.NO_LEADER_CHANGE
     recovery = change.leader_recovery_state
     replicas = _or(change.replicas, before.replicas)

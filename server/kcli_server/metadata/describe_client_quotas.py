@@ -46,7 +46,7 @@ def describe_client_quotas(image: Image, request: DescribeClientQuotasRequest) -
 
 
 def _sort_key(entry: EntryData) -> list[tuple[int, bool, str]]:
-    """Defaults are listed after names."""
+    """Return the sort key of a quota entry. Default entities sort after named entities."""
     return [(TYPES.index(part.entity_type), part.entity_name is None, part.entity_name or "") for part in entry.entity]
 
 
@@ -55,7 +55,7 @@ def _matches(names: Mapping[str, str | None], components: Mapping[str, object]) 
 
 
 def _filter_components(request: DescribeClientQuotasRequest) -> dict[str, object]:
-    """By type: a name, None for the default, or ANY. Raises Rejected."""
+    """Return the quota filter by entity type: a name, None for the default entity, or ANY. Raises Rejected."""
     components: dict[str, object] = {}
     for component in request.components:
         type_ = component.entity_type

@@ -45,7 +45,7 @@ class Partition:
     last_known_elr: tuple[NodeId, ...] = ()
 
     def directory(self, node: NodeId) -> DirectoryId:
-        """The directory of the replica on `node`. Raises ValueError: it has none."""
+        """Return the log directory of the replica on `node`. Raises ValueError if the node has no replica."""
         return self.directories[self.replicas.index(node)]
 
 
@@ -74,7 +74,7 @@ class Broker:
 
     @property
     def active(self) -> bool:
-        """Whether it may lead partitions: it is neither fenced nor shutting down."""
+        """Whether the broker may lead partitions: it is neither fenced nor shutting down."""
         return not self.fenced and not self.in_controlled_shutdown
 
     def end_point(self, listener: str) -> EndPoint | None:
@@ -97,7 +97,7 @@ class PartitionRow(NamedTuple):
 
 
 class Resource(NamedTuple):
-    """What a setting belongs to. `type` is a `ResourceType`; the name is empty for the defaults of all brokers."""
+    """A config resource. `type` is a `ResourceType`; the name is empty for the defaults of all brokers."""
 
     type: int
     name: str
@@ -142,7 +142,7 @@ class Image:
         return None if topic is None else topic.partitions.get(index)
 
     def config(self, type_: int, name: str) -> Mapping[str, str]:
-        """The dynamic settings of one resource."""
+        """The dynamic configs of one resource."""
         return self.configs.get(Resource(type_, name), {})
 
     def unfenced(self) -> tuple[NodeId, ...]:

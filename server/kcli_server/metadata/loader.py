@@ -3,7 +3,7 @@
 The records of a transaction, which may span many batches, become visible together when it ends, or never if it is
 aborted.
 
-Long work is a generator that yields between steps of some 3 ms, so that the event loop can do other work.
+Long work is a generator that yields between steps of about 3 ms, so that the event loop can do other work.
 Source: KIP-868.
 """
 
@@ -35,7 +35,7 @@ class MetadataLoader:
         self._in_transaction = False
 
     def load_batch(self, base_offset: int, epoch: int, timestamp_ms: int, records: Sequence[Record]) -> list[Published]:
-        """`replay_batch` in one go."""
+        """Replay one committed batch without pauses (see `replay_batch`), and return the new images."""
         return run_to_end(self.replay_batch(base_offset, epoch, timestamp_ms, records))
 
     def replay_batch(
@@ -43,7 +43,7 @@ class MetadataLoader:
     ) -> Generator[None, None, list[Published]]:
         """Replay one committed batch; returns the new images: usually one, and none within a transaction.
 
-        base_offset  of the first record; for a batch of control records, which has no `records`, its last offset
+        base_offset  the first record's offset; for a control batch, which has no `records`, its last offset
         raises       InconsistentRecord: a record does not fit the image, or a transaction has no start or no end
         """
         published: list[Published] = []
@@ -75,7 +75,7 @@ class MetadataLoader:
     ) -> Generator[None, None, Published]:
         """Build the image of a snapshot. `offset` is that of the last record that the snapshot covers.
 
-        The delta is the difference to the current image, which stays the current one until `install_snapshot`.
+        The delta is the difference from the current image, which stays current until `install_snapshot`.
         """
         image = yield from build_image(records, offset, epoch, timestamp_ms)
         delta = yield from _compare_images(self.image, image)
@@ -94,7 +94,7 @@ class MetadataLoader:
 
 
 def build_image(records: Iterable[Record], offset: int, epoch: int, timestamp_ms: int) -> Generator[None, None, Image]:
-    """Replay records on an empty image. The last of them has this offset, epoch and timestamp."""
+    """Build an image by replaying `records` on an empty image. The last record has this offset, epoch and timestamp."""
     delta = Delta(Image())
     for number, record in enumerate(records, 1):
         delta.replay(record)
@@ -104,18 +104,18 @@ def build_image(records: Iterable[Record], offset: int, epoch: int, timestamp_ms
 
 
 def image_difference(old: Image, new: Image) -> Delta:
-    """The difference as a Delta of `old`. Do not call its `image` method: it has no records."""
+    """Return the Delta from image `old` to `new`. Do not call its `image` method, as it has no records."""
     return run_to_end(_compare_images(old, new))
 
 
 def all_but_topics(image: Image) -> Delta:
-    """All of an image as if it were new, except topics and their settings."""
+    """Return a Delta that reports everything in `image` as new, except topics and their configs."""
     configs = {resource: values for resource, values in image.configs.items() if resource.type != ResourceType.TOPIC}
     return image_difference(Image(), replace(image, topics={}, topic_names={}, configs=configs))
 
 
 def some_topics(image: Image, names: list[str]) -> Delta:
-    """The next of these topics as if they were new: as many as fit into one step. They are removed from the list."""
+    """Pop as many topics from `names` as fit into one step, and return a Delta that reports them as new."""
     delta, partition_count = Delta(image), 0
     while names and partition_count < TURN_COMPARED:
         topic = image.topics.get(names.pop())
@@ -158,5 +158,5 @@ def _compare_images(old: Image, new: Image) -> Generator[None, None, Delta]:
 
 
 def _changed_keys(old: Mapping[K, object], new: Mapping[K, object]) -> set[K]:
-    """The keys whose values differ, or that exist in only one of the two."""
+    """Return the keys whose values differ between `old` and `new`, or that exist in only one of the maps."""
     return {key for key in old.keys() | new.keys() if old.get(key) != new.get(key)}

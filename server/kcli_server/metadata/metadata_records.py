@@ -96,7 +96,7 @@ class ConfigRecord:
 
 @value_class
 class PartitionChangeRecord:
-    """Change one partition; every change bumps its partition epoch, one that names a leader its leader epoch too."""
+    """A change of one partition. It bumps the partition epoch and, if it specifies a leader, the leader epoch."""
 
     partition_id: int = -1
     topic_id: TopicId = NO_TOPIC
@@ -175,7 +175,7 @@ class ClientQuotaRecord:
 
 @value_class
 class ProducerIdsRecord:
-    """The block that ends below next_producer_id belongs to this broker."""
+    """Allocates the block of producer ids that ends before `next_producer_id` to a broker."""
 
     broker_id: NodeId = NO_ID
     broker_epoch: BrokerEpoch = NO_BROKER_EPOCH
@@ -217,7 +217,7 @@ class RemoveAccessControlEntryRecord:
 
 @value_class
 class NoOpRecord:
-    """Says nothing; the controller writes one when idle, so that offsets keep moving (KIP-835)."""
+    """An empty record that the controller writes when idle, so that offsets keep advancing (KIP-835)."""
 
 
 @value_class

@@ -1,7 +1,7 @@
-"""Whether a broker can run with other settings. It checks that before the controller stores them.
+"""Checks that a broker can run with changed dynamic configs, before the controller stores them.
 
-A change is checked together with all other settings, as if the broker started with them. Only the broker can do that,
-because the controller does not know its file. Changes that Kafka accepts, but this broker cannot apply, are refused
+A change is checked together with all other configs, as if the broker started with them. Only the broker can do that,
+because the controller does not know its file. Changes that Kafka accepts, but this broker cannot apply, are rejected
 with the reason.
 
 Source: KIP-226. The messages are those of Kafka 4.3.1, including the names of its exceptions: scripts look for them.
@@ -39,7 +39,10 @@ UNIT_MS = {"log.retention.ms": 1, "log.retention.minutes": 60_000, "log.retentio
 
 
 def check_resource_name(config: NodeConfig, name: str) -> None:
-    """Whether a change is for this broker, or for all. Raises Rejected(INVALID_REQUEST)."""
+    """Check that a broker config resource refers to this broker, or to all brokers.
+
+    Raises Rejected(INVALID_REQUEST).
+    """
     if name == CLUSTER:
         return
     try:
@@ -53,7 +56,7 @@ def check_resource_name(config: NodeConfig, name: str) -> None:
 
 
 def check_reconfiguration(config: NodeConfig, image: Image, name: str, changes: Mapping[str, str | None]) -> None:
-    """Whether this broker can run after a change of its own settings, or of those for all brokers.
+    """Check that this broker can run after a change of its own configs, or of the cluster-wide defaults.
 
     name     the broker's id, or CLUSTER
     changes  the new values; None restores the default
@@ -77,7 +80,7 @@ def check_reconfiguration(config: NodeConfig, image: Image, name: str, changes: 
 
 
 def _errors(config: NodeConfig, current: BrokerSettings, new: BrokerSettings) -> Iterator[str]:
-    """All that is wrong with the new settings, in the order in which Kafka finds it."""
+    """Yield every error in the new broker configs, in the order in which Kafka finds them."""
     texts = {key: next(text for _, text in new.layers(key)) for key in BROKER if any(new.layers(key))}
     try:
         check_together(config, texts)
@@ -109,14 +112,14 @@ def invalid_dynamic_config(error: str) -> str:
 
 
 def _connection_limits(settings: BrokerSettings) -> Iterator[tuple[str, str]]:
-    """The name and text of each limit, including those of single listeners."""
+    """Yield the name and value of each connection limit config, including per-listener limits."""
     for key in {**settings.static, **settings.cluster, **settings.dynamic}:
         if (name := dynamic.base_name(key)) in CONNECTION_LIMITS:
             yield name, next(text for _, text in settings.layers(key))
 
 
 def _component_errors(current: BrokerSettings, new: BrokerSettings) -> Iterator[str]:
-    """The errors of the broker's components that would have to change."""
+    """Yield the errors that Kafka's reconfigurable components (thread pools, cleaner, listeners) would report."""
     for name in THREAD_POOLS:
         old_count = _number(current, name)
         count = _number(new, name)
@@ -154,7 +157,7 @@ def _listener_errors(current: BrokerSettings, new: BrokerSettings) -> Iterator[s
 
 
 def _security_protocols(settings: BrokerSettings) -> dict[str, str]:
-    """By listener."""
+    """Return the security protocol of each listener, from listener.security.protocol.map."""
     text = settings.value("listener.security.protocol.map")
     assert isinstance(text, str)
     pairs = (pair.strip().rpartition(":") for pair in text.split(",") if pair.strip())
@@ -162,7 +165,7 @@ def _security_protocols(settings: BrokerSettings) -> dict[str, str]:
 
 
 def _retention_errors(new: BrokerSettings) -> Iterator[str]:
-    """The local retention of tiered segments cannot be longer than the whole retention."""
+    """Yield an error if log.local.retention.ms (tiered storage) exceeds the total retention."""
     local_ms = _number(new, LOCAL_RETENTION_MS)
     retention_ms = _retention_ms(new)
     if retention_ms == -1 or local_ms == -2:

@@ -165,7 +165,7 @@ def encode(record: records.Record, metadata_version: int) -> bytes:
 
 
 def encode_as(record: records.Record, version: int) -> bytes:
-    """Fields that this version does not have are left out."""
+    """Encode a metadata record in `version`, omitting the fields that this version lacks."""
     out = bytearray()
     for number in (FRAME_VERSION, FORMATS[type(record)][0], version):
         out += uvarint(number)
@@ -178,7 +178,7 @@ def decode(value: Buffer) -> records.Record:
 
 
 def decode_with_version(value: Buffer) -> tuple[records.Record, int]:
-    """The record, and its version.
+    """Decode a metadata record, and return it with its version.
 
     Raises Malformed: another frame version, an unknown type or version, a truncated record, or trailing bytes.
     """

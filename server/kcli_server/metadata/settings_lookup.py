@@ -1,6 +1,6 @@
-"""The current value of settings, from the metadata and from a node's own file.
+"""The current value of configs, from the metadata and from a node's own file.
 
-Source: KIP-226 (dynamic broker settings), KIP-966 (the cluster's min.insync.replicas).
+Source: KIP-226 (dynamic broker configs), KIP-966 (the cluster's min.insync.replicas).
 """
 
 from collections.abc import Mapping
@@ -16,9 +16,9 @@ StaticSettings = Mapping[str, str]  # a node's properties file, by name; see Nod
 
 
 def broker_settings(image: Image, static: StaticSettings, broker_id: int | None = None) -> BrokerSettings:
-    """The layers of one broker's settings; without an id, those of all brokers.
+    """Return one broker's layered configs or, without `broker_id`, the layers that all brokers share.
 
-    Dynamic settings that brokers cannot apply are left out: controllers of other versions may have stored some.
+    Dynamic configs that brokers cannot apply are left out: controllers of other versions may have stored some.
     """
     own = {} if broker_id is None else image.config(ResourceType.BROKER, str(broker_id))
     cluster = image.config(ResourceType.BROKER, "")
@@ -26,7 +26,7 @@ def broker_settings(image: Image, static: StaticSettings, broker_id: int | None 
 
 
 def topic_setting(image: Image, static: StaticSettings, topic: str, name: str) -> Value:
-    """The value of a topic's setting: its own, or the default on the node with these static settings."""
+    """Return a topic config's value: the topic's override, or the default on the node with these static configs."""
     text = image.config(ResourceType.TOPIC, topic).get(name)
     if text is not None:
         return parse(TOPIC[name], text)
@@ -34,12 +34,12 @@ def topic_setting(image: Image, static: StaticSettings, topic: str, name: str) -
 
 
 def topic_setting_default(image: Image, static: StaticSettings, name: str) -> Value:
-    """The value of a setting for topics that do not set it."""
+    """The value of a config for topics that do not set it."""
     return _topic_defaults.get(image, static, name)
 
 
 class _TopicDefaults:
-    """A cache, because the defaults are often needed for thousands of topics in a row."""
+    """A cache of topic config defaults, which are often needed for thousands of topics in a row."""
 
     def __init__(self) -> None:
         self._static: StaticSettings = {}
@@ -61,7 +61,7 @@ _topic_defaults = _TopicDefaults()
 
 
 def group_bounds(broker: BrokerSettings) -> dict[str, int]:
-    """The broker's limits for the settings of groups."""
+    """The broker's limits for the configs of groups."""
     names = (name for name in BROKER if name.startswith("group.") and (".min." in name or ".max." in name))
     values = {name: broker.value(name) for name in names}
     return {name: value for name, value in values.items() if isinstance(value, int)}

@@ -1,7 +1,7 @@
 """The records of an image: the content of a snapshot file, between its header and footer.
 
 Replaying them on an empty image gives an equal image. The order is Kafka's: features, nodes, topics with their
-partitions, settings, quotas, producer ids, ACLs, credentials, tokens.
+partitions, configs, quotas, producer ids, ACLs, credentials, tokens.
 
 Source: KIP-630, KIP-746.
 """

@@ -1,9 +1,9 @@
-"""Metrics of clients: log-ins, and the use of quotas."""
+"""Metrics of clients: authentications, and quota usage."""
 
 from collections.abc import Iterator, Sequence
 
 from kcli_server.broker.broker import Broker
-from kcli_server.broker.request_metrics import LoginOutcome
+from kcli_server.broker.request_metrics import AuthenticationOutcome
 from kcli_server.metrics.metric import Metric, Tags
 from kcli_server.metrics.process import SOCKETS, THREAD
 from kcli_server.model.listener_config import Listener
@@ -11,10 +11,10 @@ from kcli_server.net.connection_registry import ConnectionRegistry
 from kcli_server.quotas.quota_keys import CONSUMER_BYTE_RATE, PRODUCER_BYTE_RATE, REQUEST_PERCENTAGE
 
 OUTCOMES = {
-    LoginOutcome.SUCCEEDED: "Successful authentications; without SASL, successful TLS handshakes.",
-    LoginOutcome.FAILED: "Failed authentications and TLS handshakes.",
-    LoginOutcome.REPEATED: "Successful re-authentications.",
-    LoginOutcome.FAILED_AGAIN: "Failed re-authentications.",
+    AuthenticationOutcome.SUCCEEDED: "Successful authentications; without SASL, successful TLS handshakes.",
+    AuthenticationOutcome.FAILED: "Failed authentications and TLS handshakes.",
+    AuthenticationOutcome.REPEATED: "Successful re-authentications.",
+    AuthenticationOutcome.FAILED_AGAIN: "Failed re-authentications.",
 }
 RESOURCES = {  # the type and the attribute of the metric for each quota
     PRODUCER_BYTE_RATE: ("Produce", "byte-rate"),
@@ -28,25 +28,25 @@ USES = {
 THROTTLE_TIME = "Average throttle time in milliseconds of the clients that share a quota."
 
 
-def of_log_ins(
+def of_authentications(
     broker: Broker, registries: Sequence[ConnectionRegistry], listeners: Sequence[Listener]
 ) -> Iterator[Metric]:
     for outcome, help_ in OUTCOMES.items():
-        rows: list[tuple[Tags, int]] = []
+        samples: list[tuple[Tags, int]] = []
         for listener in listeners:
             name = listener.name
             count = broker.request_metrics.log_ins[listener.name, outcome]
-            if outcome is LoginOutcome.FAILED:
+            if outcome is AuthenticationOutcome.FAILED:
                 count += sum(registry.failed_handshakes[name] for registry in registries)
-            elif outcome is LoginOutcome.SUCCEEDED and listener.protocol == "SSL":
+            elif outcome is AuthenticationOutcome.SUCCEEDED and listener.protocol == "SSL":
                 count += sum(registry.opened[name] for registry in registries)
-            rows.append(((("listener", name), *THREAD), count))
-        yield Metric(SOCKETS, help_, rows, f"{outcome.value}-total")
+            samples.append(((("listener", name), *THREAD), count))
+        yield Metric(SOCKETS, help_, samples, f"{outcome.value}-total")
 
 
 def of_quotas(broker: Broker) -> Iterator[Metric]:
     """The use of quotas, with Apache Kafka's object names, and with the names that dashboards use."""
-    rows_by_name: dict[str, list[tuple[Tags, float]]] = {"byte-rate": [], "request-time": [], "throttle-time": []}
+    samples_by_name: dict[str, list[tuple[Tags, float]]] = {"byte-rate": [], "request-time": [], "throttle-time": []}
     for usage in broker.quotas.used():
         resource, attribute = RESOURCES.get(usage.key, ("", ""))
         if not resource:
@@ -55,8 +55,8 @@ def of_quotas(broker: Broker) -> Iterator[Metric]:
         owner_tags = [(name, value) for name, value in (("user", user), ("client-id", client_id)) if value is not None]
         labels = ("resource", resource), ("user", user or ""), ("clientId", client_id or "")
         for name, value in ((attribute, usage.per_second), ("throttle-time", usage.wait_ms)):
-            rows_by_name[name].append((labels, value))
+            samples_by_name[name].append((labels, value))
             yield Metric(f"kafka.server:type={resource}", "", [(tuple(owner_tags), value)], name, jmx_only=True)
-    for name, rows in rows_by_name.items():
+    for name, samples in samples_by_name.items():
         help_ = USES.get(name, THROTTLE_TIME)
-        yield Metric("kafka.server:type=quota", help_, rows, name, named_for_prometheus=True)
+        yield Metric("kafka.server:type=quota", help_, samples, name, named_for_prometheus=True)

@@ -30,7 +30,7 @@ A_PORTION = 2_000
 
 
 def of_metadata(quorum: MetadataQuorum, image: Image, timestamp_ms: int) -> Iterator[Metric]:
-    """How current the metadata of this node is. An idle controller writes an empty record from time to time."""
+    """Yield metrics of how current this node's metadata is. An idle controller writes a no-op record periodically."""
     for attribute, help_, value in (
         ("last-applied-record-offset", "The offset of the last metadata record that this node has.", image.offset),
         (
@@ -92,7 +92,7 @@ def _of_brokers(members: BrokerHeartbeatManager, image: Image) -> Iterator[Metri
     def registration(broker: Broker) -> int:
         return FENCED if broker.fenced else LEAVING if broker.in_controlled_shutdown else ACTIVE
 
-    states = [((("broker", str(each.broker_id)),), registration(each)) for each in image.brokers.values()]
+    states = [((("broker", str(broker.broker_id)),), registration(broker)) for broker in image.brokers.values()]
     yield Metric(
         f"{CONTROLLER},name=BrokerRegistrationState", "30 active, 20 in controlled shutdown, 10 fenced.", states
     )

@@ -52,8 +52,8 @@ def of_groups(broker: Broker) -> Iterator[Metric | None]:
     for protocol, state_names in STATES.items():
         by_state = [((("state", state),), states[protocol, state]) for state in state_names]
         yield Metric(GROUPS, f"Groups of the protocol {protocol} by state.", by_state, f"{protocol}-group-count")
-    member_rows = [((("protocol", protocol),), members[protocol]) for protocol in PROTOCOLS]
-    yield Metric("kcli:type=Groups,name=Members", "Members of groups by protocol.", member_rows)
+    member_samples = [((("protocol", protocol),), members[protocol]) for protocol in PROTOCOLS]
+    yield Metric("kcli:type=Groups,name=Members", "Members of groups by protocol.", member_samples)
     counts = broker.group_coordinator.counts
     for protocol in PROTOCOLS:
         attribute = f"{REBALANCES.get(protocol, f'{protocol}-group')}-rebalance-count"
@@ -63,7 +63,10 @@ def of_groups(broker: Broker) -> Iterator[Metric | None]:
 
 
 def of_dead_letters(broker: Broker) -> Iterator[Metric]:
-    """By share group, from its first letter on. Those that are lost: in all, too, so that alerts see the first one."""
+    """Yield dead-letter queue metrics for each share group that has had a dead-letter record.
+
+    Lost records are also counted in total, so that alerts see the first loss.
+    """
     by_group = [((("group", group_id),), counts) for group_id, counts in broker.dead_letters.counts.items()]
     for bean, help_, number in (
         (f"{DEAD_LETTERS}RecordCount", "Records written to a dead-letter queue (DLQ).", attrgetter("written")),
@@ -99,8 +102,8 @@ def of_transactions(broker: Broker) -> Iterator[Metric | None]:
             if visited % A_PORTION == 0:
                 yield None
     labels = [state.label for state in TxnState if state not in (TxnState.DEAD, TxnState.PREPARE_EPOCH_FENCE)]
-    rows = [((("state", label),), states[label]) for label in labels]
-    yield Metric(f"{TRANSACTIONS},name=Ids", "Transactional ids by state; Ongoing: the transaction is open.", rows)
+    samples = [((("state", label),), states[label]) for label in labels]
+    yield Metric(f"{TRANSACTIONS},name=Ids", "Transactional ids by state; Ongoing: the transaction is open.", samples)
     age_ms = 0 if oldest_ms is None else max(broker.clock.timestamp_ms() - oldest_ms, 0)
     yield gauge(f"{TRANSACTIONS},name=OldestOpenMs", "Age of the oldest open transaction; 0: none is open.", age_ms)
     counts = broker.txn_coordinator.shards.counts

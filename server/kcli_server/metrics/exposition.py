@@ -1,7 +1,8 @@
 """Formats metrics as text for Prometheus, and as JSON with Apache Kafka's object names.
 
-Both are made in portions, and the node serves clients in between. Rows are written here, as prometheus_client takes ten
-times as long, and each partition has ten rows. It writes the heads of metrics, and the metrics of the process.
+Both are built in portions, and the node serves clients in between. Samples are written here, as prometheus_client takes
+ten times as long, and each partition has ten samples. prometheus_client writes the HELP and TYPE lines, and the process
+metrics.
 
 The JSON is that of Hadoop's JMXJsonServlet: {"beans": [{"name": "kafka.server:type=...", "Value": 3}]}.
 """
@@ -17,8 +18,8 @@ from kcli_server.metrics.metric import Metric, Tags, Value
 from kcli_server.metrics.object_name_pattern import Pattern
 from kcli_server.model.duration_histogram import QUANTILES, DurationSummary
 
-ROWS_A_PORTION = 400  # take half a millisecond
-MAX_ROWS = 50_000  # of one metric; LEFT_OUT counts the rows that are omitted
+SAMPLES_PER_PORTION = 400  # about half a millisecond of work
+MAX_ROWS = 50_000  # samples per metric; LEFT_OUT counts the omitted samples
 LEFT_OUT = "kcli_metrics_rows_left_out"
 QUANTILE_LABELS = ("0.50", "0.75", "0.95", "0.98", "0.99", "0.999")
 PERCENTILES = tuple(f"{label[2:]}thPercentile" for label in QUANTILE_LABELS)
@@ -34,7 +35,7 @@ class _Heads(Collector):
 
 
 def text(metrics: Iterable[Metric | None], process: CollectorRegistry) -> Iterator[bytes]:
-    """The page for Prometheus, in portions. Clients should be served after each one."""
+    """Yield the Prometheus page in portions. The caller should serve clients between portions."""
     writer, lines = _Writer(), list[str]()
     for metric in metrics:
         if metric is None:
@@ -42,7 +43,7 @@ def text(metrics: Iterable[Metric | None], process: CollectorRegistry) -> Iterat
             continue
         for line in writer.lines(metric):
             lines.append(line)
-            if len(lines) >= ROWS_A_PORTION:
+            if len(lines) >= SAMPLES_PER_PORTION:
                 yield "".join(lines).encode()
                 lines = []
     yield "".join(lines).encode()
@@ -54,10 +55,13 @@ def text(metrics: Iterable[Metric | None], process: CollectorRegistry) -> Iterat
 class _Writer:
     def __init__(self) -> None:
         self.left_out = 0
-        self._labels: dict[Tags, str] = {}  # kept, as the tags of each partition occur in many metrics
+        self._labels: dict[Tags, str] = {}  # cached, as the tags of each partition occur in many metrics
 
     def lines(self, metric: Metric) -> Iterator[str]:
-        """The head of a metric, if it has rows, and its rows. An omitted row is an empty line."""
+        """Yield a metric's HELP and TYPE lines, if it has samples, then the samples.
+
+        An omitted sample is an empty string.
+        """
         if metric.jmx_only:
             return
         name, labels = metric.prometheus_name + "_total" * metric.is_counter, self._labels
@@ -93,7 +97,7 @@ def _escaped(value: str) -> str:
 
 
 def beans(metrics: Iterable[Metric | None], patterns: Sequence[Pattern]) -> Iterator[bytes]:
-    """The objects whose names match one of the patterns, as JSON, in portions."""
+    """Yield, in portions, the JSON of the MBeans whose names match any of `patterns`."""
     objects: dict[str, dict[str, object]] = {}
     for metric in metrics:
         if (
@@ -108,7 +112,7 @@ def beans(metrics: Iterable[Metric | None], patterns: Sequence[Pattern]) -> Iter
             if any(pattern.matches(name) for pattern in patterns):
                 bean = objects.setdefault(name, {"name": name})
                 bean.update(_attributes(value) if type(value) is DurationSummary else {metric.attribute: value})
-            if number % ROWS_A_PORTION == 0:
+            if number % SAMPLES_PER_PORTION == 0:
                 yield b""
     yield b'{"beans":['
     comma = b""

@@ -2,7 +2,7 @@
 
     Metric("kafka.server:type=ReplicaManager,name=LeaderCount", "Partitions led here.", [(NO_TAGS, 3)])
 
-Rows are created when they are read, so that there are never thousands of them in memory.
+Samples (`rows`) are created as they are read, so that thousands of them are never in memory at once.
 
 The names for Prometheus are those of its JMX exporter with Strimzi's rules, which most public dashboards use. Metrics
 that these rules do not cover have the names of the exporter's own examples.
@@ -32,7 +32,7 @@ class Metric:
 
     bean       the start of the object names: domain, type and name
     attribute  Value, or Count for a counter; for objects without a name, the attribute's own name
-    jmx_only   not for Prometheus: a text that no dashboard uses, or a value that it has under another name
+    jmx_only   not for Prometheus: a string that no dashboard uses, or a value that it has under another name
     named_for_prometheus  not for JMX, where the value has another name
     """
 
@@ -63,7 +63,7 @@ class Metric:
 
 
 def gauge(bean: str, help_: str, value: Value | None, attribute: str = VALUE) -> Metric:
-    """A metric with one value, or without a row if the value is None, which means unknown."""
+    """Create a metric with one value, or with no sample if the value is None (unknown)."""
     return Metric(bean, help_, () if value is None else [(NO_TAGS, value)], attribute)
 
 

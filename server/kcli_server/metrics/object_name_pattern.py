@@ -17,7 +17,7 @@ def _regex(glob: str) -> Regex[str]:
 
 
 class Pattern:
-    """Properties match in any order. With `,*`, an object may have further properties."""
+    """A JMX object name pattern. Properties match in any order. With `,*`, an object may have further properties."""
 
     def __init__(self, text: str) -> None:
         """Parse a pattern of JMX object names. Raises BadPattern."""
@@ -42,7 +42,7 @@ class Pattern:
         return self._match(name, is_complete=True)
 
     def may_match(self, bean: str) -> bool:
-        """Whether a name that starts with this can match. More properties may follow."""
+        """Return whether an object name that starts with `bean` can match, as more properties may follow."""
         return self._match(bean, is_complete=False)
 
     def _match(self, name: str, *, is_complete: bool) -> bool:

@@ -53,7 +53,7 @@ class Pages:
     _process: CollectorRegistry = field(default_factory=_process)
 
     def __post_init__(self) -> None:
-        """Start to measure rates, so that the first request gets them."""
+        """Start measuring rates, so that the first metrics request already has values."""
         now_ms = self.broker.clock.now_ms()
         for _ in chain(
             process.of_loop([], self._rates, now_ms),
@@ -62,15 +62,15 @@ class Pages:
             pass
 
     def server(self) -> HttpServer:
-        return HttpServer(self._answer, max_connections=MAX_CONNECTIONS, max_body_bytes=MAX_BODY_BYTES)
+        return HttpServer(self._respond, max_connections=MAX_CONNECTIONS, max_body_bytes=MAX_BODY_BYTES)
 
-    async def _answer(self, request: HttpRequest) -> HttpResponse:
+    async def _respond(self, request: HttpRequest) -> HttpResponse:
         if request.method not in ("GET", "HEAD"):
             return _text_page(405, "Only GET is supported.")
         return self.find(request.target)
 
     def find(self, target: str) -> HttpResponse:
-        """The page of a request's target."""
+        """Return the HTTP response for a request target (path and query)."""
         path, _, query = target.partition("?")
         if path == "/metrics":
             return HttpResponse(200, FOR_PROMETHEUS, exposition.text(self.metrics(), self._process))
@@ -90,13 +90,15 @@ class Pages:
         return HttpResponse(200, JSON, exposition.beans(self.metrics(), patterns))
 
     def metrics(self) -> Iterator[Metric | None]:
-        """All metrics. A None among them means that clients should be served before the next one is read."""
+        """Yield all metrics. A None between them means that clients should be served before the next metric is read."""
         broker, now_ms, delays_ms = self.broker, self.broker.clock.now_ms(), self.punctuality.recent_ms
         config = broker.config
         yield from process.of_server(broker, self.state())
         yield from process.of_loop(delays_ms, self._rates, now_ms)
         yield from process.of_connections(broker, self.registries, [listener.name for listener in config.listeners])
-        yield from chain(clients.of_log_ins(broker, self.registries, config.listeners), clients.of_quotas(broker))
+        yield from chain(
+            clients.of_authentications(broker, self.registries, config.listeners), clients.of_quotas(broker)
+        )
         yield from traffic.of_requests(broker, delays_ms)
         yield from controllers.of_quorum(self.quorum, self.controller, self._rates, now_ms)
         yield from controllers.of_metadata(self.quorum, broker.image, broker.clock.timestamp_ms())

@@ -1,4 +1,4 @@
-"""Metrics of the process: state, event loop, connections. Those of memory, files and CPU are prometheus_client's."""
+"""Metrics of the process: state, event loop, connections. prometheus_client supplies memory, file and CPU metrics."""
 
 import time
 from collections import Counter
@@ -66,13 +66,13 @@ def of_connections(
     broker: Broker, registries: Sequence[ConnectionRegistry], listeners: Sequence[str]
 ) -> Iterator[Metric]:
     tags: dict[str, Tags] = {name: (("listener", name), *THREAD) for name in listeners}
-    open_rows = [(tags[name], sum(registry.of_listener(name) for registry in registries)) for name in listeners]
+    open_samples = [(tags[name], sum(registry.of_listener(name) for registry in registries)) for name in listeners]
     opened = [(tags[name], sum(registry.opened[name] for registry in registries)) for name in listeners]
     closed = [
         (labels, opened_count - open_count)
-        for (labels, opened_count), (_, open_count) in zip(opened, open_rows, strict=True)
+        for (labels, opened_count), (_, open_count) in zip(opened, open_samples, strict=True)
     ]
-    yield Metric(SOCKETS, "Connections that are open.", open_rows, "connection-count")
+    yield Metric(SOCKETS, "Connections that are open.", open_samples, "connection-count")
     yield Metric(SOCKETS, "Connections opened since the start.", opened, "connection-creation-total")
     yield Metric(SOCKETS, "Connections closed since the start.", closed, "connection-close-total")
     waiting = [(tags[name], sum(registry.waiting(name) for registry in registries)) for name in listeners]
@@ -84,8 +84,8 @@ def of_connections(
     by_kind = Counter[tuple[str, str, str]]()
     for rank, ((name, version, listener), number) in enumerate(clients.most_common()):
         by_kind[(name, version, listener) if rank < MAX_CLIENT_KINDS else (OTHER, OTHER, listener)] += number
-    rows = [
+    samples = [
         ((("clientSoftwareName", name), ("clientSoftwareVersion", version), *tags[listener]), number)
         for (name, version, listener), number in by_kind.items()
     ]
-    yield Metric(SOCKETS, "Open connections by client software.", rows, "connections")
+    yield Metric(SOCKETS, "Open connections by client software.", samples, "connections")

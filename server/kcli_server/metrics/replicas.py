@@ -114,10 +114,10 @@ def metrics(broker: Broker) -> Iterator[Metric | None]:
         "Time to flush a segment, in milliseconds.",
         logs.sync_times.summary(logs.syncs, broker.clock.now_ms()),
     )
-    yield from _of_each(partitions, tags)
+    yield from _per_partition_metrics(partitions, tags)
 
 
-def _of_each(partitions: list[Partition], tags: list[Tags]) -> Iterator[Metric]:
+def _per_partition_metrics(partitions: list[Partition], tags: list[Tags]) -> Iterator[Metric]:
     def metric(bean: str, help_: str, value: Callable[[Partition], Value]) -> Metric:
         return Metric(bean, help_, zip(tags, map(value, partitions), strict=True))
 

@@ -52,10 +52,12 @@ def of_topics(broker: Broker) -> Iterator[Metric]:
     topics = list(traffic)
     for name, field, help_ in OF_TOPICS:
         value = attrgetter(field)
-        rows: list[tuple[Tags, int]] = [(NO_TAGS, value(total))]
+        samples: list[tuple[Tags, int]] = [(NO_TAGS, value(total))]
         # A topic appears with its first event, as with Apache Kafka.
-        rows += [((("topic", topic),), value(topic_traffic)) for topic, topic_traffic in topics if value(topic_traffic)]
-        yield Metric(f"{TOPICS},name={name}", help_, rows, COUNT)
+        samples += [
+            ((("topic", topic),), value(topic_traffic)) for topic, topic_traffic in topics if value(topic_traffic)
+        ]
+        yield Metric(f"{TOPICS},name={name}", help_, samples, COUNT)
     for name, field, help_ in REPLICATED:
         yield Metric(f"{TOPICS},name={name}", help_, [(NO_TAGS, getattr(total, field))], COUNT)
 
@@ -71,7 +73,7 @@ def of_sessions(broker: Broker) -> Iterator[Metric]:
         (
             "ShareSessionCache,name=SharePartitionsCount",
             "Partitions in share sessions.",
-            sum(len(each.partitions) for each in shares),
+            sum(len(session.partitions) for session in shares),
         ),
     ):
         yield gauge(f"kafka.server:type={bean}", help_, value)
@@ -80,8 +82,8 @@ def of_sessions(broker: Broker) -> Iterator[Metric]:
 def of_requests(broker: Broker, delays_ms: list[float]) -> Iterator[Metric]:
     """The metrics of requests.
 
-    `delays_ms` are those of the event loop. Requests wait in the kernel's buffers meanwhile, which are this broker's
-    queue.
+    `delays_ms` are the event loop's delays. Requests wait in the kernel's buffers meanwhile, which serve as this
+    broker's request queue.
     """
     requests = [(title, version, served) for name, version, served in broker.request_metrics for title in titles(name)]
     versions = Counter[tuple[str, int]]()
@@ -115,7 +117,7 @@ def of_requests(broker: Broker, delays_ms: list[float]) -> Iterator[Metric]:
 
 
 def titles(name: str) -> tuple[str, ...]:
-    """The names of an API in Apache Kafka's metrics. A fetch has two."""
+    """Return an API's names in Apache Kafka's request metrics. Fetch has two: by sender, and overall."""
     return (FETCHES[name], "Fetch") if name in FETCHES else (name.title().replace("_", ""),)
 
 

@@ -1,1 +1,1 @@
-"""The types all other packages share, such as settings, features and listeners. It imports none of them."""
+"""The types all other packages share, such as configs, features and listeners. It imports none of them."""

@@ -9,7 +9,7 @@ _NUMBER = re.compile(r"[+-]?[0-9]+", re.ASCII)
 
 
 def overrides(text: str) -> dict[str, int]:
-    """The limit of each address or host name. Raises ValueError with Kafka's message."""
+    """Parse the connection limit of each address or host name. Raises ValueError with Kafka's message."""
     limits = {}
     for pair in filter(None, re.split(r"\s*,\s*", text.strip())):
         host, colon, limit = pair.rpartition(":")
@@ -22,7 +22,10 @@ def overrides(text: str) -> dict[str, int]:
 
 
 def address(host: str) -> str | None:
-    """An address in the form that connections have; None if it is a host name, which is not resolved here."""
+    """Normalize an IP address to the form that connections report.
+
+    Return None for a host name, which is not resolved.
+    """
     try:
         return str(ip_address("127.0.0.1" if host == "localhost" else host))
     except ValueError:
@@ -30,11 +33,11 @@ def address(host: str) -> str | None:
 
 
 def by_address(limits: Mapping[str, int]) -> dict[str, int]:
-    """The limits of addresses; for those of host names see `names`."""
+    """Return the connection limits by normalized IP address, omitting host names (see `names`)."""
     addresses = ((address(host), limit) for host, limit in limits.items())
     return {host: limit for host, limit in addresses if host is not None}
 
 
 def names(limits: Mapping[str, int]) -> list[str]:
-    """The host names among the keys. They are not resolved, so their limits have no effect."""
+    """Return the host names among the overrides. They are not resolved, so their limits have no effect."""
     return [host for host in limits if not by_address({host: limits[host]})]

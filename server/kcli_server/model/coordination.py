@@ -36,8 +36,8 @@ class Producer(NamedTuple):
 
 
 @value_class
-class Answer:
-    """Answer a waiting request when all records that were appended before are committed."""
+class Respond:
+    """An effect that sends a waiting request's response once all previously appended records are committed."""
 
     token: int
     response: Any
@@ -45,7 +45,10 @@ class Answer:
 
 @value_class
 class Timer:
-    """Call `on_timer(key)` at `at_ms` (monotonic). Replaces an earlier timer of this key, unless that has `stay`."""
+    """An effect that calls `on_timer(key)` at `at_ms` (monotonic).
+
+    It replaces the key's timer, unless that has `stay`.
+    """
 
     key: Hashable
     at_ms: int
@@ -65,9 +68,9 @@ class Decision(Generic[R_co]):
     """What a coordinator has decided about a request.
 
     records   appended as one batch, all or none
-    response  sent when they are committed. None: the request waits, and an Answer follows later
-    effects   Timer and Cancel take effect at once, Answer at the commit. Other kinds are passed to the coordinator at
-              the commit. If the records cannot be appended, each Answer becomes that error, and other kinds are dropped
+    response  sent when they are committed. None: the request waits, and a response follows later
+    effects   Timer and Cancel take effect at once, Respond at the commit. Other kinds are passed to the coordinator at
+              the commit. If the append fails, each Respond sends that error, and other kinds are dropped
     producer  the batch becomes part of this producer's transaction
     """
 
@@ -88,7 +91,7 @@ class Core(Protocol):
         ...
 
     def on_transaction_end(self, producer_id: int, committed: bool) -> None:
-        """Apply or drop what a producer has written here in its transaction, which has ended."""
+        """Apply or discard the records that a producer wrote to this shard in a transaction that has ended."""
         ...
 
     def on_loaded(self, now: Now) -> Decision[None]:
@@ -96,5 +99,5 @@ class Core(Protocol):
         ...
 
     def on_timer(self, key: Hashable, now: Now) -> Decision[None]:
-        """Called when the timer of this key is due. If the records cannot be appended, it is called again soon."""
+        """Handle a timer that is due. If the decision's records cannot be appended, this is called again soon."""
         ...

@@ -15,5 +15,5 @@ def former_partition_for(key: str, partitions: int) -> int:
 
 
 def counterpart(partition: int, partitions: int) -> int:
-    """The other partition in which version 0.1 stored keys of `partition`. Its counterpart is `partition` again."""
+    """Return the other partition in which version 0.1 stored keys of `partition`. The relation is symmetric."""
     return (SIGN - partition) % partitions

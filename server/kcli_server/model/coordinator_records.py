@@ -47,7 +47,7 @@ class RecordTypes:
         self._by_key = {record_type.key: record_type for record_type in types}
 
     def entry(self, key: Any, value: Any | None, version: int | None = None) -> Entry:
-        """Encode a record, or a tombstone if the value is None. `version` is the value's, if not the usual one."""
+        """Encode a record, or a tombstone if the value is None. `version` overrides the value's usual version."""
         record_type = self._by_key[type(key)]
         out = bytearray(_NUMBER.pack(record_type.number))
         _key(record_type)[0](key, out)

@@ -1,8 +1,8 @@
 """Histograms of durations in milliseconds: percentiles of the last minutes, for the cost of an addition per event.
 
-Events shorter than a millisecond, which are the most, are not recorded: their number is the difference to the total
+Events shorter than a millisecond, which are the majority, are not recorded: their number is derived from the total
 count, which the caller knows. Durations above `EXACT_MS` are rounded to seven binary digits, so that there are never
-more than a few hundred different ones.
+more than a few hundred distinct values.
 """
 
 from collections.abc import Iterable
@@ -18,9 +18,9 @@ QUANTILES = (0.5, 0.75, 0.95, 0.98, 0.99, 0.999)  # those of Apache Kafka's hist
 
 @value_class
 class DurationSummary:
-    """A summary of the last one to two periods.
+    """Percentiles, maximum and mean of the durations in the last one to two minutes.
 
-    count      of all events since the start
+    count      the number of all events since the start
     quantiles  the durations for QUANTILES; None if there was no event
     """
 
@@ -40,7 +40,7 @@ class DurationHistogram:
         self._period_start_ms: int | None = None
 
     def add(self, ms: int, times: int = 1) -> None:
-        """Record events that took `ms` each. Those under a millisecond need not be recorded."""
+        """Record `times` events that took `ms` each. Events under a millisecond need not be recorded."""
         if ms >= EXACT_MS:
             shift = ms.bit_length() - EXACT_BITS
             ms = ms >> shift << shift
@@ -64,12 +64,12 @@ class DurationHistogram:
         return {ms: times for ms, times in counts.items() if times}
 
     def summary(self, count: int, now_ms: int) -> DurationSummary:
-        """Summarize durations, each of which comes with its number of events."""
+        """Summarize the recent durations. `count` is the number of all events since the start."""
         return summary(count, self.recent(count, now_ms).items())
 
 
 def summary(count: int, times: Iterable[tuple[float, int]]) -> DurationSummary:
-    """Summarize the recent durations. `count` is as for `recent`."""
+    """Summarize (duration, number of events) pairs. `count` is the number of all events since the start."""
     durations = sorted(times)
     recent = sum(n for _, n in durations)
     if not recent:

@@ -1,7 +1,7 @@
 """The features of a cluster, their levels, and the levels that each release of Kafka starts with.
 
-`metadata.version` has a level for each change of the metadata; other features have a few levels of their own. A cluster
-is formatted with a metadata.version, which determines the default levels of the other features.
+`metadata.version` has a level for each change of the metadata; other features have only a few levels. A cluster is
+formatted with a metadata.version, which determines the default levels of the other features.
 
 Source: KIP-584, KIP-778 (metadata.version), KIP-1022 (defaults by release).
 """
@@ -29,7 +29,7 @@ LEVELS: Mapping[str, int] = {name: level for level, name in enumerate(_NAMES, OL
 NAMES: Mapping[int, str] = {level: name for name, level in LEVELS.items()}
 LATEST_METADATA_VERSION = LEVELS["4.4-IV2"]
 
-# Levels that changed the records of the metadata. A downgrade below one of them would lose data.
+# Levels that changed the format of metadata records. A downgrade below such a level would lose data.
 _CHANGED = (
     *("3.3-IV3", "3.4-IV0", "3.5-IV2", "3.6-IV1", "3.6-IV2", "3.7-IV0", "3.7-IV2", "4.0-IV1", "4.3-IV0", "4.4-IV1"),
     "4.4-IV2",
@@ -46,7 +46,7 @@ VERIFIED_CLAIMS_SINCE = LEVELS["4.4-IV0"]  # listeners must check the audience a
 ACL_RANGES_SINCE = LEVELS["4.4-IV1"]  # ACLs whose host is a range of addresses, such as 10.0.0.0/8
 CONTROLLER_UNREGISTRATION_SINCE = LEVELS["4.4-IV2"]
 
-# The level of share.version from which share groups write dead letters.
+# The level of share.version from which share groups write dead-letter records.
 DEAD_LETTERS_SINCE = 2
 
 
@@ -55,7 +55,7 @@ class Feature:
     """One feature besides metadata.version.
 
     since  for each level from 0: the first metadata.version that has it by default
-    needs  for some levels: the levels that other features must have before
+    needs  for some levels: the levels that other features must already have
     """
 
     name: str
@@ -67,7 +67,7 @@ class Feature:
         return len(self.since) - 1
 
     def default(self, metadata_version: int) -> int:
-        """The level of a new cluster."""
+        """Return this feature's level in a new cluster with this metadata.version."""
         return max(level for level, since in enumerate(self.since) if since <= metadata_version)
 
 
@@ -88,7 +88,7 @@ FEATURES: Mapping[str, Feature] = {
     )
 }
 
-# The lowest and highest level of each feature that this node supports. A controller refuses brokers that do not support
+# The lowest and highest level of each feature that this node supports. A controller rejects brokers that do not support
 # an enabled feature. Clients find out by the versions of APIs what share.version and streams.version enable.
 SUPPORTED: Mapping[str, tuple[int, int]] = {
     METADATA_VERSION: (OLDEST_METADATA_VERSION, LATEST_METADATA_VERSION),
@@ -97,7 +97,7 @@ SUPPORTED: Mapping[str, tuple[int, int]] = {
 
 
 def metadata_version(text: str) -> int:
-    """The level of a release (`4.2`: its last one) or of a version (`4.2-IV0`).
+    """Return the metadata.version level of a version (`4.2-IV0`), or the last level of a release (`4.2`).
 
     Raises ValueError, with Kafka's message, if there is no such version.
     """
@@ -112,14 +112,14 @@ def metadata_version(text: str) -> int:
 def defaults(metadata_version: int) -> dict[str, int]:
     """The level of each enabled feature in a new cluster, without kraft.version.
 
-    The quorum has records of its own for kraft.version, so it is not part of the metadata.
+    The quorum stores kraft.version in separate control records, so it is not part of the metadata.
     """
     levels = {name: feature.default(metadata_version) for name, feature in FEATURES.items() if name != KRAFT_VERSION}
     return {METADATA_VERSION: metadata_version} | {name: level for name, level in sorted(levels.items()) if level}
 
 
 def unsupported_level(levels: Mapping[str, int]) -> str | None:
-    """If a node is too old for these levels of features, a sentence that says which version it needs."""
+    """Return a message with the required release if this node is too old for these feature levels, or else None."""
     for name in sorted(levels, key=lambda name: name != METADATA_VERSION):
         level, highest = levels[name], SUPPORTED.get(name, (0, 0))[1]
         if level <= highest:

@@ -1,4 +1,4 @@
-"""The settings of listeners: names, addresses, security protocols, and which listeners are for controllers and brokers.
+"""The configs of listeners: names, addresses, security protocols, and which listeners are for controllers and brokers.
 
 In `PLAINTEXT://localhost:9092`, PLAINTEXT is a listener name. `listener.security.protocol.map` gives the protocol of a
 name. By default the names of the four protocols stand for themselves, and the listeners of controllers use PLAINTEXT,
@@ -19,7 +19,7 @@ PROTOCOLS = {"PLAINTEXT": 0, "SSL": 1, "SASL_PLAINTEXT": 2, "SASL_SSL": 3}
 
 
 class BadSetting(ValueError):
-    """A setting that contradicts others; the message is for the user."""
+    """A config that contradicts others; the message is for the user."""
 
     def __init__(self, name: str, message: str) -> None:
         super().__init__(message)
@@ -28,7 +28,10 @@ class BadSetting(ValueError):
 
 @value_class
 class Listener:
-    """An empty host stands for all interfaces, port 0 for any free port."""
+    """A listener's name, address and security protocol.
+
+    An empty host means all interfaces, and port 0 any free port.
+    """
 
     name: str
     host: str
@@ -42,7 +45,7 @@ class Listener:
 
     @property
     def of_this_machine(self) -> bool:
-        """Whether it can only be reached from this machine."""
+        """Whether the listener is bound to a loopback address, so that only this machine can reach it."""
         try:
             return ip_address(self.host).is_loopback
         except ValueError:
@@ -74,22 +77,22 @@ class Listeners:
     protocols: Mapping[str, str]
 
 
-def resolve(values: Mapping[str, Value], given: Collection[str], *, broker: bool, controller: bool) -> Listeners:
-    """Read and check the settings of listeners. Raises BadSetting.
+def resolve(values: Mapping[str, Value], explicit: Collection[str], *, broker: bool, controller: bool) -> Listeners:
+    """Read and check the configs of listeners. Raises BadSetting.
 
-    values  all settings of a node, by name
-    given   the names of those that the user has set
+    values  all configs of a node, by name
+    explicit  the names of the configs that the user has set
     """
     names = tuple(name.upper() for name in _words(values, "controller.listener.names"))
-    protocols = _protocols(values, given, names)
+    protocols = _protocols(values, explicit, names)
     own = _parse(values, "listeners", protocols)
     if controller:
         _check_controller(own, names, broker=broker)
     else:
         _check_broker_only(own, names, protocols)
-    listeners = _parse(values, "advertised.listeners", protocols) if "advertised.listeners" in given else own
+    listeners = _parse(values, "advertised.listeners", protocols) if "advertised.listeners" in explicit else own
     advertised = tuple(listener for listener in listeners if listener.name not in names)
-    inter_broker = _inter_broker(values, given, protocols)
+    inter_broker = _inter_broker(values, explicit, protocols)
     if broker:
         _check_advertised(advertised, own, inter_broker)
     return Listeners(own, advertised, names, inter_broker, protocols)
@@ -98,7 +101,7 @@ def resolve(values: Mapping[str, Value], given: Collection[str], *, broker: bool
 def of_controllers(urls: Collection[str], own: Collection[Listener], names: Collection[str]) -> list[Listener]:
     """The controllers' listeners among `own`, with their advertised addresses.
 
-    urls    the values of advertised.listeners, which need not contain them
+    urls    the values of advertised.listeners, which need not include the controllers' listeners
     names   the names of the controllers' listeners
     """
     matches = [match for match in map(_URL.fullmatch, urls) if match]
@@ -116,8 +119,8 @@ def _words(values: Mapping[str, Value], name: str) -> tuple[str, ...]:
     return value if isinstance(value, tuple) else ()
 
 
-def _protocols(values: Mapping[str, Value], given: Collection[str], controllers: tuple[str, ...]) -> dict[str, str]:
-    """The protocol of each listener name. Without a map of the user, this includes the controllers' listeners."""
+def _protocols(values: Mapping[str, Value], explicit: Collection[str], controllers: tuple[str, ...]) -> dict[str, str]:
+    """Return the security protocol of each listener name. The default map also covers the controllers' listeners."""
     setting = "listener.security.protocol.map"
     protocols = {}
     for pair in filter(None, (part.strip() for part in str(values[setting]).split(","))):
@@ -128,13 +131,13 @@ def _protocols(values: Mapping[str, Value], given: Collection[str], controllers:
             raise BadSetting(setting, f"Invalid security protocol `{protocol}` defined in {setting}")
         protocols[name.upper()] = protocol.upper()
     used = {*controllers, *(url.partition("://")[0].upper() for url in _words(values, "listeners"))}
-    if setting not in given and not used & {"SSL", "SASL_PLAINTEXT", "SASL_SSL"}:
+    if setting not in explicit and not used & {"SSL", "SASL_PLAINTEXT", "SASL_SSL"}:
         protocols |= dict.fromkeys(controllers, "PLAINTEXT")
     return protocols
 
 
 def _parse(values: Mapping[str, Value], setting: str, protocols: Mapping[str, str]) -> tuple[Listener, ...]:
-    """Read a list of URLs. Their names must differ, and so must their ports, except for a pair of IPv4 and IPv6."""
+    """Parse a list of listener URLs. Names must differ, and so must ports, except for an IPv4 and IPv6 pair."""
     urls = _words(values, setting)
     listeners = tuple(_listener(setting, url, protocols) for url in urls)
     description = f"listeners: [{', '.join(urls)}]"
@@ -204,12 +207,12 @@ def _check_broker_only(own: tuple[Listener, ...], names: tuple[str, ...], protoc
         )
 
 
-def _inter_broker(values: Mapping[str, Value], given: Collection[str], protocols: Mapping[str, str]) -> str:
+def _inter_broker(values: Mapping[str, Value], explicit: Collection[str], protocols: Mapping[str, str]) -> str:
     setting, by_protocol = "inter.broker.listener.name", "security.inter.broker.protocol"
     name = values[setting]
     if not isinstance(name, str):
         return str(values[by_protocol])
-    if by_protocol in given:
+    if by_protocol in explicit:
         raise BadSetting(setting, f"Only one of {setting} and {by_protocol} should be set.")
     if name.upper() not in protocols:
         raise BadSetting(

@@ -1,4 +1,4 @@
-"""The settings of a topic that its logs use, with defaults applied."""
+"""The configs of a topic that its logs use, with defaults applied."""
 
 from kcli_protocol.values import value_class
 
@@ -8,7 +8,7 @@ ARRAY_MAX = (1 << 31) - 9  # the length of Java's longest array
 
 @value_class
 class LogSettings:
-    """Kafka's topic settings in snake case. A limit of -1 means that there is none."""
+    """Kafka's topic configs in snake case. A limit of -1 means that there is none."""
 
     cleanup_policy: frozenset[str] = frozenset({"delete"})
     compression_type: str = "producer"
@@ -36,5 +36,5 @@ class LogSettings:
     segment_jitter_ms: int = 0
     segment_ms: int = 604_800_000
     unclean_leader_election_enable: bool = False
-    # A broker setting, the same for all logs of a node:
+    # A broker config, the same for all logs of a node:
     producer_id_expiration_ms: int = 86_400_000

@@ -6,7 +6,7 @@ MAX_NAMES = 3
 
 
 def summarize_names(names: Collection[str], kind: str = "partitions") -> str:
-    """The first names, and the number of the others: `a-0, a-1, a-2 and 7 more partitions`."""
+    """Join the first names, and count the rest: `a-0, a-1, a-2 and 7 more partitions`."""
     ordered = sorted(names)
     rest = len(ordered) - MAX_NAMES
     return ", ".join(ordered[:MAX_NAMES]) + (f" and {rest:,} more {kind}" if rest > 0 else "")

@@ -1,4 +1,4 @@
-"""Matches names against a client's regular expression, as a job for a process.
+"""Matches names against a client's regular expression, as a job for a worker process.
 
 Compiling an expression may take a second, during which the interpreter lock is held, and matching a name 0.1 s.
 """
@@ -19,7 +19,7 @@ class RegexMatch:
 
         Raises Rejected(INVALID_REGULAR_EXPRESSION), with the reason as its message.
         """
-        from kcli_protocol.re2_patterns import Regex  # here, as only the process needs the library
+        from kcli_protocol.re2_patterns import Regex  # imported late, as only the worker process needs the library
 
         try:
             yield Regex(self.regex).matching(self.names)

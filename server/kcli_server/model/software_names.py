@@ -1,4 +1,4 @@
-"""The names by which programs introduce themselves in ApiVersions (KIP-511)."""
+"""The client software names that programs send in ApiVersions (KIP-511)."""
 
-# Our nodes, our commands, and a client that has not named itself.
+# kcli's nodes, kcli's commands, and a client that sent no name.
 NODES, COMMANDS, UNKNOWN = "kcli-kafka", "kcli", "unknown"

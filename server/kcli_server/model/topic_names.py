@@ -1,7 +1,7 @@
 """Which topic names are valid, and which names collide.
 
 Metrics replace `.` by `_`, so two names that differ only in that would have the same metrics. On file systems that
-ignore case, as on macOS, two names that differ only in case would share a folder.
+ignore case, as on macOS, two names that differ only in case would share a directory.
 """
 
 import re

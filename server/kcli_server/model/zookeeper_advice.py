@@ -55,7 +55,7 @@ def kraft_advice(configs: Mapping[str, str]) -> str:
 
 
 def _network_configs(values: Mapping[str, str], node_id: str) -> dict[str, str]:
-    """Keep the broker's listeners, and add a controller listener with the host and protocol of the inter-broker one."""
+    """Keep the broker's listeners, and add a controller listener with the inter-broker listener's host and protocol."""
     listeners, advertised = _listener_urls(values)
     endpoints = _endpoints(listeners)
     broker_listener = values.get("inter.broker.listener.name") or values.get("security.inter.broker.protocol")
@@ -66,7 +66,7 @@ def _network_configs(values: Mapping[str, str], node_id: str) -> dict[str, str]:
     port = endpoint.port + CONTROLLER_PORT_OFFSET
     if port > MAX_PORT:
         port = endpoint.port - CONTROLLER_PORT_OFFSET
-    while any(port == other.port for other in endpoints.values()):
+    while any(port == existing.port for existing in endpoints.values()):
         port -= COLLISION_STEP
     # ZooKeeper-mode brokers may have a control plane listener with the usual name.
     name = "QUORUM" if "CONTROLLER" in endpoints else "CONTROLLER"
@@ -75,7 +75,9 @@ def _network_configs(values: Mapping[str, str], node_id: str) -> dict[str, str]:
     if advertised:
         configs["advertised.listeners"] = f"{advertised},{name}://{host}:{port}"
     configs["controller.listener.names"] = name
-    pairs = values.get(PROTOCOL_MAP) or ",".join(f"{other}:{other}" for other in endpoints if other in PROTOCOLS)
+    pairs = values.get(PROTOCOL_MAP) or ",".join(
+        f"{listener}:{listener}" for listener in endpoints if listener in PROTOCOLS
+    )
     protocols = dict(re.findall(r"([^,:\s]+)\s*:\s*([^,\s]+)", pairs.upper()))
     protocol = protocols.get(broker_listener, "PLAINTEXT")
     configs[PROTOCOL_MAP] = ",".join(filter(None, (pairs, f"{name}:{protocol}")))

@@ -16,23 +16,23 @@ from kcli_security.scram import Conversation
 from kcli_security.security_error import SecurityError
 from kcli_server.net.node_client import NodeConnection, Unreachable
 from kcli_server.ports import Listening, Network, Tls
-from kcli_server.security.listener_access import NodeLogin
+from kcli_server.security.listener_access import NodeCredentials
 
 # Supported since Kafka 2.2.
 HANDSHAKE_VERSION = 1
 AUTHENTICATE_VERSION = 1
 
-USED_LIFETIME = 0.85  # of a log-in; then the connection is closed, and the next request opens another one
+USED_LIFETIME = 0.85  # of a SASL session; then the connection is closed, and the next request opens a new one
 
 P = TypeVar("P", bound=asyncio.BaseProtocol)
 
 
 class AuthenticatedNetwork:
-    """The Network port, around another one. Each connection that it makes is a `NodeConnection`."""
+    """Wraps a `Network` to add TLS and SASL to outgoing connections, each of which is a `NodeConnection`."""
 
-    def __init__(self, network: Network, way: NodeLogin) -> None:
+    def __init__(self, network: Network, credentials: NodeCredentials) -> None:
         self._network = network
-        self._way = way
+        self._way = credentials
 
     async def listen(
         self, make: Callable[[], asyncio.BaseProtocol], host: str, port: int, tls: Tls | None = None
@@ -43,12 +43,15 @@ class AuthenticatedNetwork:
         return self._network.machine()
 
     async def dial(self, make: Callable[[], P], host: str, port: int, tls: object = None) -> P:
-        """Connect to another node, and log in there. Raises OSError, or Unreachable if it refuses the log-in."""
+        """Connect to another node and authenticate.
+
+        Raises OSError, or Unreachable if the node rejects the credentials.
+        """
         protocol = await self._network.dial(make, host, port, self._way.tls)
         if self._way.mechanism is not None:
             connection = cast(NodeConnection, protocol)
             try:
-                await self._log_in(connection, self._way.mechanism, host)
+                await self._authenticate(connection, self._way.mechanism, host)
             except BaseException as e:
                 connection.close("it is not authenticated")
                 if isinstance(e, SecurityError):
@@ -56,7 +59,7 @@ class AuthenticatedNetwork:
                 raise
         return protocol
 
-    async def _log_in(self, connection: NodeConnection, mechanism: str, host: str) -> None:
+    async def _authenticate(self, connection: NodeConnection, mechanism: str, host: str) -> None:
         handshake = await connection.send_request(
             ApiKey.SASL_HANDSHAKE, HANDSHAKE_VERSION, SaslHandshakeRequest(mechanism)
         )
@@ -66,24 +69,24 @@ class AuthenticatedNetwork:
         conversation = login.conversation(mechanism, self._way.options, self._way.settings, host)
         challenge = b""
         while True:
-            # In a thread, as salting a password takes long on purpose.
-            message = await connection.loop.run_in_executor(None, _next, conversation, challenge)
+            # In a thread, as salting a password is deliberately slow.
+            message = await connection.loop.run_in_executor(None, _next_message, conversation, challenge)
             if message is None:
                 return
-            answer = await connection.send_request(
+            response = await connection.send_request(
                 ApiKey.SASL_AUTHENTICATE, AUTHENTICATE_VERSION, SaslAuthenticateRequest(message)
             )
-            assert isinstance(answer, SaslAuthenticateResponse)
-            if answer.error_code != ErrorCode.NONE:
-                raise SecurityError(answer.error_message or f"error {answer.error_code}")
-            challenge = answer.auth_bytes
-            if answer.session_lifetime_ms:
-                end_s = answer.session_lifetime_ms / 1000 * USED_LIFETIME
+            assert isinstance(response, SaslAuthenticateResponse)
+            if response.error_code != ErrorCode.NONE:
+                raise SecurityError(response.error_message or f"error {response.error_code}")
+            challenge = response.auth_bytes
+            if response.session_lifetime_ms:
+                end_s = response.session_lifetime_ms / 1000 * USED_LIFETIME
                 connection.loop.call_later(end_s, connection.close, "its SASL session was about to expire")
 
 
-def _next(conversation: Conversation, challenge: bytes) -> bytes | None:
-    """The next message to send; None if the log-in is complete."""
+def _next_message(conversation: Conversation, challenge: bytes) -> bytes | None:
+    """Return the next SASL message to send, or None if authentication is complete."""
     try:
         return conversation.send(challenge) if challenge else next(conversation)
     except StopIteration:

@@ -1,14 +1,14 @@
-"""One connection of a client: it receives frames and sends answers, in order, without decoding them.
+"""One client connection: it receives frames and sends responses, in order, without decoding them.
 
 A frame is a big-endian int32, its size, and that many bytes. The socket is read into a buffer that belongs to the
 connection. Every complete frame of a read is served from that buffer, then the records that they appended are written
-at once (`flush`), then all answers are sent by one vectored write. A service gets a view of the buffer, which is valid
-until buffer_updated returns.
+at once (`flush`), then all responses are sent by one vectored write. A service gets a view of the buffer, which is
+valid until buffer_updated returns.
 
 Everything is bounded. The buffer grows only as bytes of a large frame arrive, never because a length field says so. No
-further frame is served while an answer is awaited, while too many answers wait for replication, or while the client
+further frame is served while a response is awaited, while too many responses wait for replication, or while the client
 does not read what it was sent (`SendQueue`); and reading stops when the buffer is full. A client that sends many
-requests at once is served for TURN_SECONDS, then the others are.
+requests at once is served for TURN_SECONDS, then other clients are served.
 """
 
 import asyncio
@@ -21,15 +21,15 @@ from typing import Any, cast
 from kcli_protocol.errors import Rejected
 from kcli_protocol.values import value_class
 from kcli_server.net.connection_limits import (
-    ANSWERED_AT_ONCE_BYTES,
-    PIPELINED_ANSWERS,
+    PIPELINED_RESPONSES,
     READ_MAX_BYTES,
     READ_MIN_BYTES,
+    RESPONSE_BUFFER_BYTES,
     TURN_SECONDS,
 )
 from kcli_server.net.connection_registry import ConnectionRegistry
 from kcli_server.net.send_queue import SendQueue
-from kcli_server.net.service import AfterWrite, Answer, Bytes, ConnectionPeer, Disconnect, ServedFrames, Service
+from kcli_server.net.service import AfterWrite, Bytes, ConnectionPeer, Disconnect, ServedFrames, Service, ServiceResult
 
 SIZE_BYTES = 4
 _size = Struct(">i").unpack_from
@@ -39,11 +39,11 @@ _size = Struct(">i").unpack_from
 class ConnectionOptions:
     """How connections of one listener are served.
 
-    registry   counts them, and has the limits that they share with those of other listeners
+    registry   counts the connections, and has the limits that all listeners share
     serve      makes the service for a client
     flush      writes the records that the frames of a read have appended
-    listener   its name; limits may be set for it alone
-    protected  `max.connections` does not apply to them
+    listener   the listener's name, for per-listener limits
+    protected  whether the connections are exempt from `max.connections`
     tls        returns the TLS context for the next connection; None: connections are not encrypted
     """
 
@@ -59,7 +59,7 @@ class Connection(asyncio.BufferedProtocol):
     def __init__(self, options: ConnectionOptions) -> None:
         self.host, self.listener, self._protected = "", options.listener, options.protected
         self._registry, self._make_service, self._flush = options.registry, options.serve, options.flush
-        self._loop = asyncio.get_running_loop()  # kept, as each such call looks up the process id
+        self._loop = asyncio.get_running_loop()  # cached, as each such call looks up the process id
         self._max_frame_size = options.registry.limits.socket_request_max_bytes
         self._service: Service
         self._serve_repeated: Callable[[memoryview, int, int], ServedFrames | None] | None = None
@@ -77,8 +77,8 @@ class Connection(asyncio.BufferedProtocol):
         self._task: asyncio.Task[None] | None = None
         # No frame is served before this: a later turn of the loop, the end of a delay, or admission by the registry.
         self._waiting_for: asyncio.Handle | asyncio.Future[Any] | None = None
-        self._waiting_answers: deque[Bytes | asyncio.Future[Bytes]] = deque()  # in order; the first is a Future
-        self._waiting_bytes = 0  # of the answers that only wait for earlier ones
+        self._pending_responses: deque[Bytes | asyncio.Future[Bytes]] = deque()  # in order; the first is a Future
+        self._waiting_bytes = 0  # of the responses that only wait for earlier ones
         self._too_many_waiting = False
 
     # called by asyncio
@@ -96,7 +96,7 @@ class Connection(asyncio.BufferedProtocol):
             self._start_serving(admitted=admitted)
 
     def _on_admitted(self, turn: asyncio.Future[bool]) -> None:
-        """The registry has admitted or refused this connection, which had to wait for that."""
+        """Start serving, or close, a waiting connection once the registry has admitted or rejected it."""
         if not turn.cancelled() and self._transport is not None:
             self._waiting_for = None
             self._start_serving(admitted=turn.result())
@@ -143,7 +143,7 @@ class Connection(asyncio.BufferedProtocol):
             self._loop.call_soon(self._task.cancel)
         if self._waiting_for is not None:
             self._waiting_for.cancel()
-        self._waiting_answers.clear()
+        self._pending_responses.clear()
         self._send_queue.clear()
         self._view = memoryview(b"")
         self._start = self._end = 0
@@ -176,7 +176,7 @@ class Connection(asyncio.BufferedProtocol):
                 if end > self._largest_frame:
                     self._largest_frame = end
                 self._flush()
-                self._answer_frames([served[0]])
+                self._send_responses([served[0]])
         elif end == len(self._view):
             self._pause()
 
@@ -190,7 +190,7 @@ class Connection(asyncio.BufferedProtocol):
     # called by the registry
 
     def sweep(self) -> bool:
-        silent = self._closing or not (self._active or self._task or self._waiting_answers or self._waiting_for)
+        silent = self._closing or not (self._active or self._task or self._pending_responses or self._waiting_for)
         self._active = False
         if self._start == self._end and len(self._view) > 2 * max(self._largest_frame, READ_MIN_BYTES):
             self._shrink(max(self._largest_frame, READ_MIN_BYTES))
@@ -208,7 +208,7 @@ class Connection(asyncio.BufferedProtocol):
             self._serve_received()
 
     def close(self, reason: str | None) -> None:
-        """Close the connection. With a reason, earlier answers are still sent, as long as the client reads them."""
+        """Close the connection. With a reason, earlier responses are still sent, as long as the client reads them."""
         if self._transport is None:
             return
         if reason is not None and not self._closing:
@@ -233,7 +233,10 @@ class Connection(asyncio.BufferedProtocol):
     # serving
 
     def _serve_received(self, served: ServedFrames | None = None) -> None:
-        """Serve what was received, except its first frames if those are `served` already."""
+        """Serve the received frames.
+
+        `served` is the result for the first frames, if a fast path has already served them.
+        """
         deadline = self._loop.time() + TURN_SECONDS
         while self._serve_frames(deadline, served):
             served = None
@@ -248,31 +251,34 @@ class Connection(asyncio.BufferedProtocol):
         self.resume()
 
     def _serve_frames(self, deadline: float, served: ServedFrames | None) -> bool:
-        """Serve complete frames, write the records they appended, and send the answers. Whether more may be served."""
+        """Serve complete frames, write their records, and send the responses.
+
+        Returns whether more frames may be served.
+        """
         start, end = self._start, self._end
-        answers: list[Answer] = []
-        room = PIPELINED_ANSWERS - len(self._waiting_answers)
+        responses: list[ServiceResult] = []
+        room = PIPELINED_RESPONSES - len(self._pending_responses)
         unsent, more, reason = self._waiting_bytes, False, None
         try:
             while end - start >= SIZE_BYTES and not self._closing:
                 if (
-                    len(answers) >= room
-                    or unsent > ANSWERED_AT_ONCE_BYTES
-                    or (answers and self._loop.time() >= deadline)
+                    len(responses) >= room
+                    or unsent > RESPONSE_BUFFER_BYTES
+                    or (responses and self._loop.time() >= deadline)
                 ):
                     more = True
                     break
                 served = served or self._serve_next(start, end)
                 if served is None:
                     break
-                (answer, stop), served = served, None
+                (response, stop), served = served, None
                 if stop - start > self._largest_frame:
                     self._largest_frame = stop - start
                 start = stop
-                answers.append(answer)
-                if type(answer) is list:
-                    unsent += sum(map(len, answer))
-                elif answer is not None and not isinstance(answer, AfterWrite):
+                responses.append(response)
+                if type(response) is list:
+                    unsent += sum(map(len, response))
+                elif response is not None and not isinstance(response, AfterWrite):
                     break
         except Disconnect as e:
             reason = str(e)
@@ -281,7 +287,7 @@ class Connection(asyncio.BufferedProtocol):
             self._start = start
             self._flush()
         try:
-            self._answer_frames(answers)
+            self._send_responses(responses)
         except Disconnect as e:
             reason = str(e)
         if reason is not None:
@@ -323,47 +329,47 @@ class Connection(asyncio.BufferedProtocol):
             self._has_turn = True
             self._continue()
 
-    def _answer_frames(self, answers: list[Answer]) -> None:
+    def _send_responses(self, responses: list[ServiceResult]) -> None:
         out: Bytes = []
         try:
-            for answer in answers:
-                if isinstance(answer, AfterWrite):
-                    answer = answer.settle()
-                    if isinstance(answer, asyncio.Future):
-                        self._queue_answer(answer)
-                        if len(self._waiting_answers) == 1:  # all later answers wait for it
-                            answer.add_done_callback(self._on_replicated)
+            for response in responses:
+                if isinstance(response, AfterWrite):
+                    response = response.settle()
+                    if isinstance(response, asyncio.Future):
+                        self._queue_response(response)
+                        if len(self._pending_responses) == 1:  # all later responses wait for it
+                            response.add_done_callback(self._on_replicated)
                         continue
-                elif type(answer) is not list:
-                    if answer is not None:
-                        waiting = cast("Awaitable[Bytes | None]", answer)
-                        self._task = self._loop.create_task(self._await_answer(waiting))
+                elif type(response) is not list:
+                    if response is not None:
+                        waiting = cast("Awaitable[Bytes | None]", response)
+                        self._task = self._loop.create_task(self._await_response(waiting))
                     continue
-                if self._waiting_answers:
-                    self._queue_answer(answer)
+                if self._pending_responses:
+                    self._queue_response(response)
                 else:
-                    out += answer
+                    out += response
         finally:
             self._send(out)
 
-    def _queue_answer(self, answer: Bytes | asyncio.Future[Bytes]) -> None:
-        """Queue an answer after those that wait."""
-        self._waiting_answers.append(answer)
-        if type(answer) is list:
-            self._waiting_bytes += sum(map(len, answer))
-        self._count_answers()
+    def _queue_response(self, response: Bytes | asyncio.Future[Bytes]) -> None:
+        """Queue a response behind the pending responses."""
+        self._pending_responses.append(response)
+        if type(response) is list:
+            self._waiting_bytes += sum(map(len, response))
+        self._update_backpressure()
 
-    def _count_answers(self) -> None:
+    def _update_backpressure(self) -> None:
         self._too_many_waiting = (
-            len(self._waiting_answers) >= PIPELINED_ANSWERS or self._waiting_bytes > ANSWERED_AT_ONCE_BYTES
+            len(self._pending_responses) >= PIPELINED_RESPONSES or self._waiting_bytes > RESPONSE_BUFFER_BYTES
         )
 
     def _on_replicated(self, _: asyncio.Future[Bytes]) -> None:
-        """Send the answers before the first one that still waits."""
+        """Send the queued responses up to the first response that is still waiting for replication."""
         out: Bytes = []
         was_blocked = self._too_many_waiting
-        while self._waiting_answers:
-            first = self._waiting_answers[0]
+        while self._pending_responses:
+            first = self._pending_responses[0]
             if isinstance(first, asyncio.Future):
                 if not first.done():
                     first.add_done_callback(self._on_replicated)
@@ -372,26 +378,26 @@ class Connection(asyncio.BufferedProtocol):
             else:
                 out += first
                 self._waiting_bytes -= sum(map(len, first))
-            self._waiting_answers.popleft()
-        self._count_answers()
+            self._pending_responses.popleft()
+        self._update_backpressure()
         self._send(out)
         if was_blocked:
             self.resume()
 
-    async def _await_answer(self, answer: Awaitable[Bytes | None]) -> None:
+    async def _await_response(self, pending: Awaitable[Bytes | None]) -> None:
         reason = None
         try:
-            answered = await answer
+            response = await pending
         except Disconnect as e:
-            answered, reason = e.last, str(e)
+            response, reason = e.last, str(e)
         self._task = None
-        if self._waiting_answers:
-            self._queue_answer(answered or [])
+        if self._pending_responses:
+            self._queue_response(response or [])
         else:
-            self._send(answered or [])
+            self._send(response or [])
         if reason is not None:
             self.close(reason or None)
-        # Most clients send their next request only after this answer.
+        # Most clients send their next request only after this response.
         if self._end or self._paused or self._reserved:
             self.resume()
 
@@ -400,7 +406,7 @@ class Connection(asyncio.BufferedProtocol):
             self._send_queue.send(out)
 
     def _on_sent(self) -> None:
-        """The client has read everything that was sent."""
+        """Continue serving, or finish closing, once the client has read everything that was sent."""
         if self._closing and self._transport is not None:
             self._transport.close()
         else:
@@ -418,7 +424,7 @@ class Connection(asyncio.BufferedProtocol):
         elif rest == 0:
             self._start = self._end = 0
             if capacity > READ_MAX_BYTES and self._registry.limits.queued_max_request_bytes >= 0 and not self._task:
-                self._shrink(READ_MAX_BYTES)  # after the answer: until then the request is in memory
+                self._shrink(READ_MAX_BYTES)  # after the response: until then the request is in memory
         else:
             if start >= rest:
                 self._view[:rest] = self._view[start:end]

@@ -1,4 +1,4 @@
-"""Limits of connections: constants, and those that settings change."""
+"""Limits of connections: constants, and those that configs change."""
 
 from collections.abc import Mapping
 from dataclasses import field
@@ -7,19 +7,20 @@ from kcli_protocol.values import value_class
 
 KIB = 1024
 READ_MIN_BYTES = 16 * KIB  # receive buffer of a quiet connection
-READ_MAX_BYTES = 256 * KIB  # receive buffer of a busy one; larger frames make it larger as long as they arrive
-# The same where settings do not limit the memory. Requests that are read together share their writes to the logs.
+READ_MAX_BYTES = 256 * KIB  # receive buffer of a busy connection; it grows further while larger frames arrive
+# The busy receive buffer if no config limits the memory. Requests that are read together share their log writes.
 READ_TOGETHER_BYTES = 1024 * KIB
-ANSWERED_AT_ONCE_BYTES = 1024 * KIB  # of answers are collected; then they are sent before further frames are served
-PORTION_BYTES = 64 * KIB  # of stored records are read at a time, so a client that reads slowly costs no more memory
-SMALL_PORTION_BYTES = 16 * KIB  # the same where sendfile(2) has filled the socket; less is not sent from files
-SENT_AT_ONCE_BYTES = 1024 * KIB  # by one sendfile(2), or by one write of answers that are in memory
-WRITES_A_TURN = 24  # of one connection in one turn of the loop; then other connections are served
-PIPELINED_ANSWERS = 64  # answers that may wait for replication on one connection
+RESPONSE_BUFFER_BYTES = 1024 * KIB  # responses collected before they are sent and further frames are served
+PORTION_BYTES = 64 * KIB  # stored records read at a time, so that a slow reader costs no more memory
+# The portion after sendfile(2) has filled the socket; smaller pieces do not use sendfile.
+SMALL_PORTION_BYTES = 16 * KIB
+SENT_AT_ONCE_BYTES = 1024 * KIB  # per sendfile(2) call, or per write of responses that are in memory
+WRITES_PER_TURN = 24  # per connection and loop turn; then other connections are served
+PIPELINED_RESPONSES = 64  # responses that may wait for replication on one connection
 TURN_SECONDS = 0.01  # for the frames of one connection; then the others are served
 SWEEPS_PER_IDLE_TIME = 8  # how precisely connections.max.idle.ms is kept
 COMPLAINTS_PER_SECOND = 5  # log lines about misbehaving clients; the rest is only counted
-WAITING_CONNECTIONS = 1000  # may wait at max.connections; more are refused
+WAITING_CONNECTIONS = 1000  # may wait at max.connections; more are rejected
 HANDSHAKES = 500  # TLS handshakes in progress on one port
 HANDSHAKE_SECONDS = 10  # for one TLS handshake
 INT_MAX = 2**31 - 1
@@ -27,7 +28,10 @@ INT_MAX = 2**31 - 1
 
 @value_class
 class ConnectionLimits:
-    """The limits that settings change, under Kafka's names. `..._of_listener`: for single listeners, by their names."""
+    """The configurable connection limits, under Kafka's names.
+
+    The `..._of_listener` fields are keyed by listener name.
+    """
 
     socket_request_max_bytes: int = 104_857_600
     max_connections: int = INT_MAX

@@ -32,7 +32,10 @@ class RegisteredConnection(Protocol):
     listener: str
 
     def sweep(self) -> bool:
-        """Release unused memory. Whether the connection was idle since the last sweep, with no answer outstanding."""
+        """Release unused memory.
+
+        Returns whether the connection was idle since the last sweep, with no response pending.
+        """
         ...
 
     def resume(self) -> None: ...
@@ -71,7 +74,7 @@ class ConnectionRegistry:
 
     @limits.setter
     def limits(self, limits: ConnectionLimits) -> None:
-        """Apply new limits. Connections beyond `max.connections` are closed, those first that are idle longest."""
+        """Apply new limits. Connections beyond `max.connections` are closed, the longest idle first."""
         self._limits = limits
         self._close_excess()
         self._admit_waiting()
@@ -90,7 +93,7 @@ class ConnectionRegistry:
         return self._reserved_bytes
 
     def admit(self, connection: RegisteredConnection, *, protected: bool = False) -> bool | asyncio.Future[bool]:
-        """Whether a new connection is admitted. A Future: it has to wait until another connection ends.
+        """Return whether a new connection is admitted, or a Future of that if it must wait for another to close.
 
         protected  `max.connections` does not apply to its listener; another connection is closed instead
         """
@@ -149,7 +152,7 @@ class ConnectionRegistry:
                 turn.set_result(self._register(connection, protected=protected))
 
     def _close_excess(self) -> None:
-        """Close connections beyond `max.connections`, those first that are idle longest, but none of other brokers."""
+        """Close connections beyond `max.connections`, the longest idle first, but never inter-broker connections."""
         excess = len(self._idle_sweeps) - self._limits.max_connections
         limit = self._limits.max_connections
         if excess > 0:
@@ -161,14 +164,16 @@ class ConnectionRegistry:
                 connection.close(None)
 
     def seconds_to_hold(self, connection: RegisteredConnection) -> float:
-        """How long to keep a new connection, without serving it, before it is closed, or 0 if it is served."""
+        """Return how long to hold a connection that exceeds its IP's creation rate quota before closing it; 0 to serve
+        it.
+        """
         seconds = self._seconds_to_hold(connection.host)
         if seconds:
             self.complain(f"rejected a connection from {connection.host}: its connection_creation_rate is reached")
         return seconds
 
     def seconds_to_wait(self, connection: RegisteredConnection) -> float:
-        """How long a new connection has to wait for its first answer, by `max.connection.creation.rate`."""
+        """How long a new connection has to wait for its first response, by `max.connection.creation.rate`."""
         limits = self.limits
         now_s = asyncio.get_running_loop().time()
         listener_rate = limits.max_connection_creation_rate_of_listener.get(connection.listener, INT_MAX)
@@ -197,9 +202,10 @@ class ConnectionRegistry:
             self._admit_waiting()
 
     def reserve_memory(self, connection: RegisteredConnection, size: int) -> bool:
-        """Reserve memory for a large frame. If there is none, the connection is resumed when others have released some.
+        """Reserve memory for a large frame. If none is free, return False, and resume the connection once some is
+        released.
 
-        The last reservation may exceed the limit: otherwise two incomplete frames could block each other for ever.
+        The last reservation may exceed the limit: otherwise two incomplete frames could block each other forever.
         """
         limit = self.limits.queued_max_request_bytes
         if 0 <= limit <= self._reserved_bytes:
@@ -222,7 +228,7 @@ class ConnectionRegistry:
             connection.close(None)
 
     def complain(self, line: str) -> None:
-        """Log a line about a client, up to COMPLAINTS_PER_SECOND."""
+        """Log a warning about a client, limited to COMPLAINTS_PER_SECOND lines."""
         second = int(asyncio.get_running_loop().time())
         if second != self._complaint_second:
             if self._complaints > COMPLAINTS_PER_SECOND:

@@ -20,7 +20,7 @@ log = logging.getLogger(__name__)
 
 MAX_HEADER_BYTES = 16 * 1024
 IDLE_SECONDS = 75  # longer than the usual interval between two scrapes of the metrics
-LINGER_SECONDS = 2  # after a refusal: a client that is still sending would get a reset instead of the reason
+LINGER_SECONDS = 2  # after a rejection: a client that is still sending would get a reset instead of the reason
 
 
 class HttpRequest(NamedTuple):
@@ -50,12 +50,12 @@ HttpHandler = Callable[[HttpRequest], Awaitable[HttpResponse]]
 
 
 class HttpServer:
-    """Serves each request with `answer`, which is cancelled if the client disconnects, and may raise Disconnect."""
+    """An HTTP server. Its handler is cancelled if the client disconnects, and may raise Disconnect."""
 
-    def __init__(self, answer: HttpHandler, *, max_connections: int, max_body_bytes: int) -> None:
-        self.answer, self.max_connections, self.max_body_bytes = answer, max_connections, max_body_bytes
+    def __init__(self, handler: HttpHandler, *, max_connections: int, max_body_bytes: int) -> None:
+        self.answer, self.max_connections, self.max_body_bytes = handler, max_connections, max_body_bytes
         self._listening: Listening | None = None
-        self.connections: dict[HttpConnection, None] = {}  # those that are idle longest are first
+        self.connections: dict[HttpConnection, None] = {}  # the longest idle first
 
     async def open(self, network: Network, host: str, port: int, tls: Tls | None = None) -> None:
         """Start to listen at this address. Raises OSError."""
@@ -74,7 +74,7 @@ class HttpServer:
 
 
 class HttpConnection(asyncio.Protocol):
-    """The connection of a client. Its requests are answered one after another."""
+    """An HTTP client's connection. Its requests are served one after another."""
 
     def __init__(self, server: HttpServer) -> None:
         self._server = server
@@ -84,7 +84,7 @@ class HttpConnection(asyncio.Protocol):
         self._response_task: asyncio.Task[None] | None = None
         self._body = bytearray()
         self._is_refused = False
-        self._early_bytes = 0  # received while a request is answered
+        self._early_bytes = 0  # received while a request is being served
         self._writable = asyncio.Event()
         self._idle_timer: asyncio.TimerHandle | None = None
 
@@ -131,14 +131,14 @@ class HttpConnection(asyncio.Protocol):
             self._refuse(e)
 
     def eof_received(self) -> None:
-        """Close the connection, without answers to earlier requests: HTTP clients do not close only one direction."""
+        """Close the connection without responding to earlier requests: HTTP clients do not half-close connections."""
 
     def close(self) -> None:
         if self._transport is not None:
             self._transport.abort()
 
     def _restart_timer(self, seconds: float = IDLE_SECONDS) -> None:
-        """Close the connection after so many seconds from now."""
+        """Restart the idle timer, so that the connection is closed `seconds` from now."""
         self._server.connections.pop(self, None)
         self._server.connections[self] = None
         if self._idle_timer is not None:
@@ -146,7 +146,7 @@ class HttpConnection(asyncio.Protocol):
         self._idle_timer = self._loop.call_later(seconds, self.close)
 
     def _read_requests(self) -> None:
-        """Read requests until one must be answered first. Raises RemoteProtocolError."""
+        """Read from the connection until a complete request awaits its response. Raises RemoteProtocolError."""
         while self._response_task is None:
             event = self._http.next_event()
             if isinstance(event, h11.Request):
@@ -158,8 +158,8 @@ class HttpConnection(asyncio.Protocol):
                 self._body += event.data
                 self._check_size(len(self._body))
             elif isinstance(event, h11.EndOfMessage):
-                self._response_task = self._loop.create_task(self._answer(self._complete_request()))
-                self._response_task.add_done_callback(self._on_answered)
+                self._response_task = self._loop.create_task(self._respond(self._complete_request()))
+                self._response_task.add_done_callback(self._on_response_done)
             elif event is h11.NEED_DATA or event is h11.PAUSED:
                 return
             elif isinstance(event, h11.ConnectionClosed):
@@ -184,7 +184,7 @@ class HttpConnection(asyncio.Protocol):
             None if encryption is None else encryption.getpeercert(binary_form=True),
         )
 
-    async def _answer(self, request: HttpRequest) -> None:
+    async def _respond(self, request: HttpRequest) -> None:
         response = await self._server.answer(request)
         headers = [("Content-Type", response.kind), *response.headers]
         self._send(
@@ -197,8 +197,8 @@ class HttpConnection(asyncio.Protocol):
             await self._writable.wait()
         self._send(h11.EndOfMessage())
 
-    def _on_answered(self, task: asyncio.Task[None]) -> None:
-        """Continue with the next request."""
+    def _on_response_done(self, task: asyncio.Task[None]) -> None:
+        """Continue with the next request after a response was sent, or close the connection."""
         self._response_task = None
         if task.cancelled() or self._transport is None:
             return
@@ -213,7 +213,7 @@ class HttpConnection(asyncio.Protocol):
             self.data_received(b"")
 
     def _refuse(self, error: h11.RemoteProtocolError) -> None:
-        """Answer an invalid request with the reason, if no response was started yet."""
+        """Respond to an invalid HTTP request with the reason, unless a response has already started."""
         log.info("a client has sent an invalid HTTP request: %s", error)
         if self._transport is not None and self._http.our_state in (h11.IDLE, h11.SEND_RESPONSE):
             headers = [("Content-Type", "text/plain"), ("Connection", "close")]

@@ -7,7 +7,7 @@ from kcli_server.ports import Listening, Network, Tls
 
 
 async def listen(network: Network, options: ConnectionOptions, host: str, port: int) -> Listening:
-    """Accept connections on an address. Raises OSError: it is in use, or belongs to another machine."""
+    """Accept connections on an address. Raises OSError if it is in use, or belongs to another machine."""
 
     def make_connection() -> asyncio.BaseProtocol:
         return Connection(options)

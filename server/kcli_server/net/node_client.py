@@ -5,11 +5,11 @@
 
 It connects for the first request, and again after a connection broke; after a failed attempt it waits for a back-off.
 Each connection starts with ApiVersions, and every request has the newest version that both nodes know. Requests are
-pipelined. A Kafka node answers the requests of a connection in their order, so requests that may wait long (a Fetch)
-and those that may not (a heartbeat) need two clients.
+pipelined. A Kafka node responds to a connection's requests in order, so requests that may wait long (a Fetch) and
+requests that must not (a heartbeat) need two clients.
 
-A request that is not answered in time closes its connection, as in Apache Kafka: later requests would have to wait as
-well. All requests that wait fail then, with Unreachable.
+A request that gets no response in time closes its connection, as in Apache Kafka: later requests would have to wait as
+well. All pending requests then fail with Unreachable.
 
 Record data in a response is a view of the receive buffer, which is not reused while such a view exists.
 """
@@ -38,10 +38,10 @@ SOFTWARE = (software_names.NODES, "1")
 
 
 class Unreachable(Exception):
-    """The other node did not answer; the text says why.
+    """Another node did not respond; the message says why.
 
-    refused  its host refused the connection, so the node is not running
-    sent     the request was sent, so the node may have carried it out
+    refused  its host rejected the connection, so the node is not running
+    sent     the request was sent, so the node may have processed it
     """
 
     def __init__(self, message: str, *, refused: bool = False, sent: bool = False) -> None:
@@ -54,7 +54,7 @@ class Unreachable(Exception):
 class NodeClientLimits:
     max_response_bytes: int = 128 << 20
     requests_in_flight: int = 64
-    receive_bytes: int = 64 << 10  # of the receive buffer; a larger frame gets a buffer of its own size
+    receive_bytes: int = 64 << 10  # size of the receive buffer; a larger frame gets a dedicated buffer
     kept_bytes: int = 2 << 20  # such a buffer is reused up to this size
     reconnect_backoff_ms: int = 20
     reconnect_backoff_max_ms: int = 250
@@ -63,7 +63,7 @@ class NodeClientLimits:
 
 @dataclass(slots=True)
 class NodeTraffic:
-    """What some clients have sent and received since the node started."""
+    """The requests, responses and bytes of a group of NodeClients since the node started."""
 
     requests: int = 0
     responses: int = 0
@@ -85,7 +85,7 @@ class RepeatedRequest(Protocol):
     def next_request(self, response: memoryview, correlation_id: int) -> bytes | None:
         """Process a response, header included, and return the next request. The response is not valid after that.
 
-        None: nothing was done, and `request` returns this response. It also raises what this method raises.
+        Returns None if it did nothing; `request` then returns this response. `request` also raises what this raises.
         """
         ...
 
@@ -132,7 +132,7 @@ class NodeClient:
         """Send a request, and return the response as the newest version's message.
 
         timeout_ms   for connecting and the response
-        again        repeats the request, each time with this time-out, until it returns None for a response
+        again        repeats the request, each time with this timeout, until it returns None for a response
         raises       Unreachable; Rejected(UNSUPPORTED_VERSION): there is no version that both nodes know
         """
         connection = self._connection
@@ -208,7 +208,7 @@ class NodeClient:
                 connection = await self._network.dial(
                     lambda: NodeConnection(limits, self._client_id, self._traffic), self.host, self.port
                 )
-                await self._introduce(connection)
+                await self._negotiate_versions(connection)
         except Unreachable as e:
             raise Unreachable(str(e)) from e  # without `sent`: only ApiVersions was sent
         except ConnectionRefusedError as e:
@@ -219,7 +219,7 @@ class NodeClient:
         self._failures = 0
         return connection
 
-    async def _introduce(self, connection: "NodeConnection") -> None:
+    async def _negotiate_versions(self, connection: "NodeConnection") -> None:
         try:
             response = await connection.send_request(
                 ApiKey.API_VERSIONS, INTRODUCTION_VERSION, ApiVersionsRequest(*SOFTWARE)
@@ -231,11 +231,11 @@ class NodeClient:
         if response.error_code != ErrorCode.NONE:
             connection.close("it rejects ApiVersions")
             raise Unreachable(f"{self} responded to ApiVersions with error {response.error_code}")
-        self._versions = {row.api_key: (row.min_version, row.max_version) for row in response.api_keys}
+        self._versions = {api.api_key: (api.min_version, api.max_version) for api in response.api_keys}
 
 
 class _ResponseTimer:
-    """Closes a connection if a response is late. For repeated requests, the time starts again with each one."""
+    """Closes a connection if a response is late. For repeated requests, the timeout restarts with each request."""
 
     __slots__ = ("_client", "_connection", "_loop", "_timeout_ms", "_timer")
 
@@ -263,7 +263,7 @@ class NodeConnection(asyncio.BufferedProtocol):
     def __init__(self, limits: NodeClientLimits, client_id: str, traffic: NodeTraffic) -> None:
         self.lost = False
         self._traffic = traffic
-        self.loop = asyncio.get_running_loop()  # kept, as each such call looks up the process id
+        self.loop = asyncio.get_running_loop()  # cached, as each such call looks up the process id
         self.last_request_at = 0.0  # by the loop's time
         self._limits = limits
         self._client_id = client_id
@@ -346,7 +346,7 @@ class NodeConnection(asyncio.BufferedProtocol):
         return True
 
     def _reuse_buffer(self) -> None:
-        """Start at the buffer's beginning again, unless there are views of it. That is cheaper than a new buffer."""
+        """Rewind to the start of the receive buffer, unless views of it exist. That is cheaper than a new buffer."""
         if len(self._buffer) > self._limits.kept_bytes:
             return
         self._view.release()
@@ -359,7 +359,7 @@ class NodeConnection(asyncio.BufferedProtocol):
         self._view = memoryview(self._buffer)
 
     def _make_room(self, need: int) -> None:
-        """Continue in a new buffer if this one is full; there may be views of it."""
+        """Switch to a new receive buffer if `need` bytes do not fit, as views of the old buffer may still exist."""
         if self._start + need <= len(self._view) and self._end < len(self._view):
             return
         usual = self._limits.receive_bytes
@@ -395,7 +395,7 @@ class NodeConnection(asyncio.BufferedProtocol):
     def _request_again(
         self, frame: memoryview, api_key: int, version: int, future: asyncio.Future[Any], again: RepeatedRequest
     ) -> bool:
-        """Send the request again if `again` has processed this response. Whether it has. Raises Malformed."""
+        """Let `again` process a response and send its next request. Returns whether it did. Raises Malformed."""
         if future.done() or self._transport is None:
             return False
         next_id = (self._next_id + 1) & 0x7FFFFFFF

@@ -3,7 +3,7 @@
 Each node on one side of a partition has the addresses of all nodes on the other side. That needs no privileges, and
 does not affect clients.
 
-An unreachable address refuses nothing, it is only silent: a new connection waits as long as its caller does, and an
+An unreachable address rejects nothing, it is only silent: a new connection waits as long as its caller does, and an
 open connection neither sends nor receives. When the partition ends, everything continues, as TCP does when the cable is
 plugged in again.
 """
@@ -25,7 +25,7 @@ log = logging.getLogger(__name__)
 
 
 class PartitionedNetwork:
-    """The Network port, around another one."""
+    """Wraps a `Network`, and makes chosen addresses unreachable to simulate a network partition."""
 
     def __init__(self, network: Network) -> None:
         self._network = network
@@ -73,7 +73,7 @@ class PartitionedNetwork:
 
 
 class _HeldTransport(asyncio.Transport):
-    """The transport that the protocol of a connection gets."""
+    """A transport wrapper that, during a network partition, stops reading and holds back writes."""
 
     def __init__(self, transport: asyncio.Transport, address: Address) -> None:
         super().__init__()
@@ -117,7 +117,7 @@ class _HeldTransport(asyncio.Transport):
 
 
 class _HeldProtocol(asyncio.BaseProtocol):
-    """Connects a protocol with a transport that can be silent."""
+    """Wraps a protocol to give it a `_HeldTransport`, which a network partition can silence."""
 
     transport: _HeldTransport
 
@@ -149,7 +149,7 @@ class _HeldStreamProtocol(_HeldProtocol, asyncio.Protocol):
 
 
 class _HeldBufferedProtocol(_HeldProtocol, asyncio.BufferedProtocol):
-    """Not an asyncio.Protocol as well, as asyncio would copy the data for it."""
+    """A `_HeldProtocol` for buffered protocols. It is not also an asyncio.Protocol, as asyncio would copy the data."""
 
     def get_buffer(self, sizehint: int) -> memoryview:
         return cast(memoryview, self.inner.get_buffer(sizehint))

@@ -1,8 +1,8 @@
-"""The answers that one connection has to send, in order.
+"""The responses that one connection has to send, in order.
 
 Records in files stay there until the socket can take them. On an unencrypted connection the system sends them from the
 file, past the transport. When the socket is full, the transport gets a small portion, so that it reports when there is
-room again. So a client that does not read costs the memory of one portion, however large its answers are.
+room again. So a client that does not read costs the memory of one portion, however large its responses are.
 """
 
 import asyncio
@@ -13,7 +13,7 @@ from typing import cast
 
 from kcli_protocol.buffers import Buffer, Piece, Socket, Stored
 from kcli_protocol.errors import Rejected
-from kcli_server.net.connection_limits import PORTION_BYTES, SENT_AT_ONCE_BYTES, SMALL_PORTION_BYTES, WRITES_A_TURN
+from kcli_server.net.connection_limits import PORTION_BYTES, SENT_AT_ONCE_BYTES, SMALL_PORTION_BYTES, WRITES_PER_TURN
 
 IN_MEMORY = (bytes, bytearray, memoryview)
 _IN_MEMORY_TYPES = frozenset(IN_MEMORY)
@@ -22,7 +22,10 @@ _FORGETS_LIMIT = (3, 12) <= sys.version_info < (3, 12, 9) or (3, 13) <= sys.vers
 
 
 class SendQueue:
-    """The responses that wait to be sent to a client. It `is_full` while the client has not read all that was sent."""
+    """The responses that wait to be sent to a client.
+
+    `is_full` is True while the client has not read all that was sent.
+    """
 
     __slots__ = (
         "_cached_bytes",
@@ -44,13 +47,14 @@ class SendQueue:
         """Create the empty queue of one connection.
 
         on_sent        is called when the queue is no longer full
-        on_read_error  is called when stored records cannot be read: the answer is incomplete, so nothing may follow it
+        on_read_error  is called when stored records cannot be read: the response is incomplete, so nothing may follow
+                       it
         """
         self._transport, self._on_sent, self._on_read_error = transport, on_sent, on_read_error
         self._pieces: deque[Piece] = deque()
         self._sent_bytes = 0  # of the first piece, if it is in a file
         self._paused = self._loading = self.is_full = False
-        self._has_waited = False  # for the client: pages that were cached when it asked may be gone
+        self._has_waited = False  # for the client: pages that were cached at its request may be gone
         self._cached_bytes = 0  # the first piece is in the page cache up to here, as found out after the last wait
         is_encrypted = transport.get_extra_info("ssl_object") is not None
         self._socket: Socket | None = None if is_encrypted else transport.get_extra_info("socket")
@@ -63,7 +67,7 @@ class SendQueue:
         self._transport.set_write_buffer_limits(high=1, low=0)
 
     def send(self, pieces: list[Piece]) -> None:
-        """Send the pieces of one or more answers. The first piece of each answer is in memory."""
+        """Send the pieces of one or more responses. The first piece of each response is in memory."""
         if self._transport.is_closing():
             return  # uvloop raises an error if it is written to before it has called connection_lost
         if self.is_full:
@@ -78,11 +82,11 @@ class SendQueue:
             self._write()
 
     def pause(self) -> None:
-        """The transport's buffer is full."""
+        """Stop writing, because the transport's buffer is full."""
         self._paused = self.is_full = True
 
     def resume(self) -> None:
-        """The transport's buffer is empty again."""
+        """Resume writing, because the transport's buffer is empty again."""
         self._paused, self._has_waited, self._cached_bytes = False, True, 0
         # Not at once: asyncio calls connection_lost twice for a transport that is closed within resume_writing.
         asyncio.get_running_loop().call_soon(self._continue)
@@ -100,7 +104,7 @@ class SendQueue:
 
     def _write(self) -> None:
         """Write until the socket is full, the disk has to be waited for, or other connections must be served."""
-        for _ in range(WRITES_A_TURN):
+        for _ in range(WRITES_PER_TURN):
             if self._transport.is_closing():  # the number of its socket may belong to another file by now
                 self.clear()
             if self._paused or self._loading or not self._pieces:
@@ -141,7 +145,10 @@ class SendQueue:
             self.limit()
 
     def _is_worth_sending_from_file(self, piece: Stored) -> bool:
-        """Small pieces are cheaper to read, and to write together with others."""
+        """Return whether to use sendfile(2) for a piece.
+
+        Small pieces are cheaper to read, and write together with others.
+        """
         return self._socket is not None and len(piece) - self._sent_bytes > SMALL_PORTION_BYTES
 
     def _fill(self, portion: list[Buffer], room: int) -> None:
@@ -162,7 +169,10 @@ class SendQueue:
             self._count_sent(size)
 
     def _is_cached(self, piece: Stored, size: int) -> bool:
-        """Whether the next bytes of the first piece can be read at once. If not, sending goes on when they can."""
+        """Return whether the first piece's next bytes are in the page cache.
+
+        If not, load them, and resume sending after.
+        """
         if not self._has_waited or self._sent_bytes + size <= self._cached_bytes:
             return True
         self._cached_bytes = min(len(piece), self._sent_bytes + SENT_AT_ONCE_BYTES)
@@ -185,5 +195,5 @@ class SendQueue:
 
 
 def _fits_one_write(pieces: list[Piece]) -> bool:
-    """Portions of what is in memory anyway save nothing, and each costs a system call and wakes the receiver."""
+    """Return whether the pieces are all in memory and small enough for one write, which saves system calls."""
     return _IN_MEMORY_TYPES.issuperset(map(type, pieces)) and sum(map(len, pieces)) <= SENT_AT_ONCE_BYTES

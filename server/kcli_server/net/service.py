@@ -1,11 +1,11 @@
-"""The interface between a connection and the service that answers its frames.
+"""The interface between a connection and the service that handles its frames.
 
-A service is called with one frame, without the size before it. What it returns says when the answer is sent:
+A service is called with one frame, without the size before it. What it returns says when the response is sent:
 
-    list of pieces    now, after all earlier answers; pieces that are stored in files are read when they are sent
-    None              never: there is no answer
+    list of pieces    now, after all earlier responses; pieces that are stored in files are read when they are sent
+    None              never: there is no response
     AfterWrite        when the records that this read has appended are written. Then `settle` returns the pieces, or a
-                      Future of them; meanwhile further frames are served, and answers keep their order
+                      Future of them; meanwhile further frames are served, and responses keep their order
     an awaitable      of pieces or None: when it is done. No further frame of this connection is served before that
 
 A service may have two more methods, which the connection calls first. For `serve_repeated` see RepeatingService.
@@ -26,9 +26,9 @@ Bytes = list[Piece]
 
 
 class Disconnect(Exception):
-    """The connection is to be closed. The text is the reason for the log; without one, nothing is logged.
+    """Raised to close a connection. The message is the reason for the log; without a message, nothing is logged.
 
-    last  an answer to send before that; only if an awaitable raises this
+    last  a response to send before that; only if an awaitable raises this
     """
 
     def __init__(self, why: str = "", last: "Bytes | None" = None) -> None:
@@ -37,7 +37,10 @@ class Disconnect(Exception):
 
 
 class AfterWrite(Generic[T]):
-    """An answer that holds only after the write. Not an abstract base class, as those make `isinstance` slow."""
+    """A response that is valid only once the staged records are written.
+
+    Not an ABC, as those make `isinstance` slow.
+    """
 
     __slots__ = ()
 
@@ -46,20 +49,21 @@ class AfterWrite(Generic[T]):
 
 
 Settled = Bytes | Future[Bytes]
-Answer = Bytes | None | AfterWrite[Settled] | Awaitable[Bytes | None]
-Service = Callable[[memoryview], Answer]
-ServedFrames = tuple[Answer, int]  # the answer to one or more frames, and where the last of them ends
+ServiceResult = Bytes | None | AfterWrite[Settled] | Awaitable[Bytes | None]
+Service = Callable[[memoryview], ServiceResult]
+ServedFrames = tuple[ServiceResult, int]  # the response to one or more frames, and where the last of them ends
 
 
 class RepeatingService(Protocol):
     """A service that recognizes requests like earlier ones, and serves several of them in one call."""
 
-    def __call__(self, frame: memoryview) -> Answer: ...
+    def __call__(self, frame: memoryview) -> ServiceResult: ...
 
     def serve_repeated(self, received: memoryview, start: int, end: int) -> ServedFrames | None:
         """Serve the first frames, with their sizes, in received[start:end].
 
-        None: nothing was done, and the connection calls the service for the frame at `start`, if it is complete.
+        Returns None if it did nothing; the connection then calls the service for the frame at `start`, if it is
+        complete.
         """
         ...
 

@@ -1,4 +1,4 @@
-"""The real Network port: TCP sockets of the running loop."""
+"""The production `Network`: TCP sockets on the running event loop."""
 
 import asyncio
 import errno
@@ -39,8 +39,10 @@ class TcpNetwork:
         return _Server(await loop.create_server(make, sock=_any_address(port), backlog=BACKLOG))
 
     async def dial(self, make: Callable[[], P], host: str, port: int, tls: ssl.SSLContext | None = None) -> P:
-        """Connect. Raises ConnectionRefusedError if all addresses of the host refuse, which asyncio reports only as
-        text; OSError.
+        """Connect to a host. Raises OSError.
+
+        Raises ConnectionRefusedError if all of the host's addresses refuse the connection, which asyncio reports only
+        in its message.
         """
         try:
             _, protocol = await asyncio.get_running_loop().create_connection(make, host, port, ssl=tls)
@@ -100,7 +102,9 @@ def _can_bind(family: socket.AddressFamily, address: str) -> bool:
 
 
 def _any_address(port: int) -> socket.socket:
-    """One socket for IPv4 and IPv6: with two, a port that is free in one family may be in use in the other."""
+    """Create one listening socket for IPv4 and IPv6, as a port that is free in one family may be in use in the
+    other.
+    """
     if socket.has_dualstack_ipv6():
         try:
             return socket.create_server(("", port), family=socket.AF_INET6, dualstack_ipv6=True)

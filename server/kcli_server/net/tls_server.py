@@ -1,8 +1,8 @@
 """A server socket with TLS: it accepts connections, does the handshake, and passes the encrypted connections on.
 
-The rest of the broker sees a connection after its handshake. Until then, its time is limited here, and so is the number
-of handshakes in progress: if there are too many, the oldest is given up, so that slow clients cannot keep others out.
-Each failure is logged, except for clients that connect and send nothing, as port checks do.
+The rest of the broker sees a connection only after its handshake. Until then, its time is limited here, and so is the
+number of handshakes in progress: if there are too many, the oldest is aborted, so that slow clients cannot lock out
+other clients. Each failure is logged, except for clients that connect and send nothing, as port checks do.
 """
 
 import asyncio
@@ -70,11 +70,11 @@ class TlsServer:
             accepted.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             if len(self._handshakes) >= HANDSHAKES:
                 next(iter(self._handshakes)).cancel()
-            task = self._loop.create_task(self._shake_hands(accepted, str(address[0]).removeprefix("::ffff:")))
+            task = self._loop.create_task(self._handshake(accepted, str(address[0]).removeprefix("::ffff:")))
             self._handshakes[task] = None
             task.add_done_callback(lambda done: self._handshakes.pop(done, None))
 
-    async def _shake_hands(self, accepted: socket.socket, host: str) -> None:
+    async def _handshake(self, accepted: socket.socket, host: str) -> None:
         alerts: list[bytes] = []
         tls.alerts.set(alerts)
         # The transport closes its own socket at the first error, and the alerts must be sent after that.
@@ -85,20 +85,22 @@ class TlsServer:
                 await self._loop.connect_accepted_socket(self._make, accepted, ssl=self._tls.context())
         except asyncio.CancelledError:
             if not self._closed:
-                self._complain(host, f"{HANDSHAKES} TLS handshakes are in progress, and this one was the oldest")
+                self._report_failure(host, f"{HANDSHAKES} TLS handshakes are in progress, and this one was the oldest")
         except ssl.SSLError as e:
-            # Log first: the reason must be in the log when the client learns that it was refused.
-            self._complain(host, f"TLS handshake failed: {handshake_errors.reason(e)}")
+            # Log first: the reason must be in the log when the client learns that it was rejected.
+            self._report_failure(host, f"TLS handshake failed: {handshake_errors.reason(e)}")
             _send_alerts(duplicate, alerts)
         except TimeoutError:
-            self._complain(host, f"no TLS handshake within {HANDSHAKE_SECONDS} s")
+            self._report_failure(host, f"no TLS handshake within {HANDSHAKE_SECONDS} s")
         except OSError:
             pass  # the client has closed the connection
         finally:
             duplicate.close()
 
     async def _wait_for_hello(self, accepted: socket.socket) -> None:
-        """Wait until the client has sent its first message, and then for a turn: the answer needs a slow signature."""
+        """Wait for the ClientHello, and then for a turn of the event loop, because the response needs a slow
+        signature.
+        """
         readable: asyncio.Future[None] = self._loop.create_future()
         self._loop.add_reader(accepted, lambda: None if readable.done() else readable.set_result(None))
         try:
@@ -111,14 +113,14 @@ class TlsServer:
             accepted.close()
             raise
 
-    def _complain(self, host: str, why: str) -> None:
+    def _report_failure(self, host: str, why: str) -> None:
         self._tls.failed()
         self._tls.complain(f"closed the connection of {host}: {why}")
 
 
 def _send_alerts(peer: socket.socket, alerts: Sequence[bytes]) -> None:
-    """Send the alerts that say what was wrong with the handshake."""
+    """Send the TLS alerts that report why the handshake failed."""
     with suppress(OSError):  # the client may have closed the connection
         peer.send(b"".join(alerts))
         peer.shutdown(socket.SHUT_WR)
-        peer.recv(UNREAD_BYTES)  # if received data stays unread, the system drops what is to be sent
+        peer.recv(UNREAD_BYTES)  # if received data stays unread, the kernel drops the pending output

@@ -1,6 +1,6 @@
 """Opening the metadata log: the files on disk become the raft core, the image, and the quorum around them.
 
-`quorum-state`, `promised-end` and the snapshots are in the log's folder.
+`quorum-state`, `promised-end` and the snapshots are in the log's directory.
 
 Source: KIP-595, KIP-630, KIP-778, KIP-853.
 """
@@ -52,7 +52,7 @@ class OpenedQuorum:
     min_insync_replicas: str
 
     def bootstrap(self, image: Image) -> tuple[Record, ...]:
-        """The first records of the controller; none if the log has metadata already."""
+        """Return the records that the first controller must write, or none if the log already has metadata."""
         return () if image.features else bootstrap.first_records(self.bootstrap_records, self.min_insync_replicas)
 
 
@@ -126,7 +126,7 @@ def open_quorum(
 def _read_metadata(
     config: NodeConfig, log: PartitionLog, snapshots: Snapshots, ids: list[SnapshotId]
 ) -> tuple[Image, VoterHistory]:
-    """The image of the latest snapshot, and the voters of the whole log. Raises Rejected: no voter is known."""
+    """Return the latest snapshot's image, and the log's voter history. Raises Rejected if no voter is known."""
     image = Image()
     history = VoterHistory(_configured(config))
     if ids:
@@ -141,18 +141,20 @@ def _read_metadata(
 
 
 def _check_levels(folder: str, image: Image, bootstrap_records: Sequence[Record]) -> None:
-    """Check that no later version has written the latest snapshot, or has formatted the folder.
+    """Check that this node supports the feature levels of the latest snapshot, or of the formatted directory.
 
     Raises UnusableDirectory.
     """
-    formatted = {row.name: row.feature_level for row in bootstrap_records if isinstance(row, FeatureLevelRecord)}
+    formatted = {
+        record.name: record.feature_level for record in bootstrap_records if isinstance(record, FeatureLevelRecord)
+    }
     reason = unsupported_level({METADATA_VERSION: image.metadata_version} if image.features else formatted)
     if reason is not None:
         raise UnusableDirectory(f"This node is too old for {folder}: its {reason}")
 
 
 def _check_no_orphaned_topics(log: PartitionLog, logs: LogManager) -> None:
-    """Check that no new cluster would start on a node that has the topics of another one. Raises UnusableDirectory."""
+    """Raise UnusableDirectory if a new cluster would start on a node that has partitions of another cluster."""
     folder = logs.any_partition()
     if folder is not None:
         raise UnusableDirectory(
@@ -162,7 +164,7 @@ def _check_no_orphaned_topics(log: PartitionLog, logs: LogManager) -> None:
 
 
 def _view(log: PartitionLog, ids: list[SnapshotId], promised: OffsetAndEpoch) -> LogView:
-    """What the core has to know about the log."""
+    """Build the summary of the metadata log that the Raft core needs."""
     return LogView(
         start_offset=log.log_start_offset,
         end_offset=log.leo,
@@ -173,7 +175,7 @@ def _view(log: PartitionLog, ids: list[SnapshotId], promised: OffsetAndEpoch) ->
 
 
 def _open_log(config: NodeConfig, logs: LogManager, disk: Disk) -> tuple[PartitionLog, int]:
-    """The log, and how many unreadable bytes were removed at its end. Raises Rejected, OSError."""
+    """Open the metadata log. Return it with the number of unreadable bytes truncated. Raises Rejected, OSError."""
     folder = f"{logs.metadata_dir.path}/{METADATA_FOLDER}"
     before = _log_bytes(disk, folder)
     log = logs.open_metadata_log(_settings(config))
@@ -188,7 +190,7 @@ def _log_bytes(disk: Disk, folder: str) -> int:
 
 
 def _warn_of_removed_bytes(log: PartitionLog, removed_bytes: int) -> None:
-    """Warn that unreadable records were removed. After a crash, nobody relies on them; else the log was damaged."""
+    """Warn that unreadable records were truncated. That is harmless after a crash; otherwise the log was corrupt."""
     logger.warning(
         "the metadata log in %s cannot be read beyond offset %d: its last %d bytes are truncated. Keep the other "
         "controllers running until this node has fetched them again. If this is the only controller, and more is "
@@ -198,7 +200,9 @@ def _warn_of_removed_bytes(log: PartitionLog, removed_bytes: int) -> None:
 
 
 def _repair_start(log: PartitionLog, ids: list[SnapshotId], clock: Clock) -> list[SnapshotId]:
-    """Finish what a crash interrupted: the log starts where a snapshot ends, and reaches at least to the latest one.
+    """Align the log with the snapshots after a crash, and return the usable snapshots.
+
+    The log must start where a snapshot ends, and reach at least to the latest snapshot.
 
     Raises Rejected(KAFKA_STORAGE_ERROR): the start of the log is missing, and no snapshot replaces it.
     """
@@ -256,7 +260,7 @@ def _end_points(config: NodeConfig, network: Network) -> tuple[Endpoint, ...]:
 
 
 def _bootstrap_peers(config: NodeConfig) -> tuple[RaftPeer, ...]:
-    """The peers of controller.quorum.bootstrap.servers. Their node ids are unknown until they answer."""
+    """Return the peers of controller.quorum.bootstrap.servers, with placeholder node ids until they respond."""
     return tuple(RaftPeer(NodeId(-2 - n), host, port) for n, (host, port) in enumerate(config.bootstrap_servers))
 
 
@@ -291,7 +295,7 @@ def _read_controls(log: PartitionLog, history: VoterHistory) -> None:
 
 
 def _bootstrap(disk: Disk, folder: str, snapshots: Snapshots, ids: Sequence[SnapshotId]) -> tuple[Record, ...]:
-    """The records that `format` wrote for a new cluster; if there are none, those of the newest version."""
+    """Return the bootstrap records that `format` wrote, or else the defaults of the newest metadata.version."""
     if FIRST in ids and (records := snapshots.read(FIRST).records):
         return records
     try:

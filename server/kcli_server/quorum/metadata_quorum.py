@@ -3,9 +3,9 @@
 The core decides (kcli_server/raft); this class executes its effects, each completely and in order, before the next
 step. Committed records are read back from the log, replayed into an image, and published, in steps if there are many.
 
-An append counts only once it is on disk, in a leader as in a follower. The sync runs in a thread, and what is appended
-meanwhile shares the next one. Snapshots are written and loaded in the background, and the core is notified at the end.
-`answer_replica` answers requests of other nodes, and `raft_peers` sends the requests of this one.
+An append counts only once it is on disk, in a leader as in a follower. The sync runs in a thread, and records appended
+meanwhile share the next sync. Snapshots are written and loaded in the background, and the core is notified at the end.
+`handle_replica_request` handles requests of other nodes, and `raft_peers` sends this node's requests.
 
 Source: KIP-595, KIP-630.
 """
@@ -50,31 +50,31 @@ READ_BYTES = 1 << 20
 # A follower truncates its log only in response to a fetch, and a fetch waits until everything before it is on disk. So
 # no flush reports records that were truncated meanwhile, and replaced by others.
 NOT_FLUSHING = "the log is not truncated while it is being flushed"
-RESIGN_TIMEOUT_MS = 500  # how long a node that stops waits until the others know that it has resigned
+RESIGN_TIMEOUT_MS = 500  # how long a stopping node waits until the other nodes know that it has resigned
 
 
 class QuorumListener(Protocol):
     """The node, which is notified of what happens in the quorum."""
 
     def publish(self, delta: Delta, image: Image) -> None:
-        """A change is committed: the delta, and the resulting image."""
+        """Handle a committed metadata change, given as a delta and the resulting image."""
         ...
 
     def lead(self) -> None:
-        """This node leads the quorum, and has published everything that earlier leaders committed."""
+        """Called when this node leads the quorum, and has published everything that earlier leaders committed."""
         ...
 
     def follow(self) -> None:
-        """This node does not lead the quorum, or no longer: another node does, or an unknown one."""
+        """Called when this node does not lead the quorum: another node does, or the leader is unknown."""
         ...
 
     def broken(self, error: BaseException) -> None:
-        """The metadata log cannot be written or read: the node cannot continue."""
+        """Called when the metadata log cannot be written or read, so that the node cannot continue."""
         ...
 
 
 class PendingRequest:
-    """A request of another node, and its future response. It serves the core as a Token: no two are equal."""
+    """Another node's request and the future for its response. The Raft core uses it as a Token, by identity."""
 
     __slots__ = ("answer", "message")
 
@@ -97,8 +97,8 @@ class MetadataQuorum:
     ) -> None:
         """Join the core of the quorum with this node's log, image and connections.
 
-        loader   has the image of the latest snapshot; what was committed after it is read from the log
-        connect  creates the connections to other nodes; its argument processes the events from there
+        loader   has the image of the latest snapshot; later committed records are read from the log
+        connect  creates the connections to other nodes; its argument processes the events from those connections
         """
         self.core = core
         self.log = log
@@ -116,7 +116,7 @@ class MetadataQuorum:
         self._events: deque[events.Event] = deque()
         self._effects: deque[effects.Effect] = deque()  # of the last event, not executed yet
         self._stepping = self._closed = self._flushing = False
-        self._durable_segments = 0  # with durable names
+        self._durable_segments = 0  # the number of segments whose file names are durable
         self._timer: asyncio.TimerHandle | None = None
         self._timer_due_ms: int | None = None  # when the timer is due
         self._writing: asyncio.Task[None] | None = None  # writes a snapshot
@@ -134,13 +134,13 @@ class MetadataQuorum:
         return self._loader.image
 
     def start(self) -> None:
-        """Start; a quorum of one leads when this returns, and its first record waits for the disk."""
+        """Start the Raft core. A single voter leads when this returns, though its first record is not yet on disk."""
         self.log.flush()  # the core assumes that the log is on disk, which a killed process may not have done
         self._warnings.elected(self.core.history.electorate, self.core.voters.ids)
         self._step(events.Started())
 
     async def leave(self) -> None:
-        """Stop leading, and notify the others, so that they need not wait for a time-out."""
+        """Resign as leader, and notify the other nodes, so that they need not wait for a timeout."""
         self._step(events.Stopping())
         await self._peers.wait_for_resignation(RESIGN_TIMEOUT_MS)
 
@@ -157,8 +157,8 @@ class MetadataQuorum:
             self._timer.cancel()
         self._refuse_pending_appends()
 
-    async def answer_replica(self, message: Any) -> Any:
-        """Answer a request of another node's core with the response message.
+    async def handle_replica_request(self, message: Any) -> Any:
+        """Pass another node's Raft request to the core, and return the response message.
 
         Raises Rejected: INCONSISTENT_CLUSTER_ID, INVALID_REQUEST; BROKER_NOT_AVAILABLE while this node stops.
         """
@@ -194,7 +194,7 @@ class MetadataQuorum:
         return last, committed
 
     def upgrade(self, version: int) -> asyncio.Future[None]:
-        """Raise kraft.version, after the core has agreed: a future that is done at commit."""
+        """Upgrade kraft.version, which the core has already approved. Return a future that is done at commit."""
         self._step(events.Upgrade(version))
         committed: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self._pending_appends.append((self.log.leo - 1, committed))
@@ -212,7 +212,7 @@ class MetadataQuorum:
             asyncio.get_running_loop().call_soon(self._flush)
 
     def _flush(self) -> None:
-        """Sync what is written: in a thread, unless a new segment's name must be made durable with it."""
+        """Sync the log: in a thread, unless a new segment's file name must be made durable too."""
         if self._closed:
             return
         end = self.log.leo
@@ -237,7 +237,7 @@ class MetadataQuorum:
             self._on_flushed(end)
 
     def _on_flushed(self, end: int) -> None:
-        """Everything below `end` is on disk; what was appended during the sync shares the next one."""
+        """Report to the core that the log is on disk below `end`, and start another flush if more was appended."""
         self._flushing = False
         if self.log.leo > end:
             self._flush_soon()
@@ -252,8 +252,8 @@ class MetadataQuorum:
     def _process_events(self, first: Callable[[], None] | None = None) -> None:
         """Call `first`, if given, then process all events, one after another.
 
-        While the log is being truncated, events wait, and so do the remaining effects: the core relies on the log's new
-        end, and so may others once they know it.
+        While the log is being truncated, events and remaining effects wait: the core relies on the log's new end, and
+        so may other nodes once they know it.
         """
         if self._stepping or self._closed:
             return
@@ -275,7 +275,10 @@ class MetadataQuorum:
             self._set_timer()
 
     def _set_timer(self) -> None:
-        """Wake up at the next deadline. If a deadline moves away, as with each fetch, the old timer checks it."""
+        """Set a timer for the core's next deadline.
+
+        If the deadline moves later, as with each fetch, the old timer stays.
+        """
         deadline, due = self.core.next_deadline_ms, self._timer_due_ms
         if deadline is not None and (due is None or deadline < due) and not self._closed:
             if self._timer is not None:
@@ -322,7 +325,7 @@ class MetadataQuorum:
             case effects.Send(peer, request):
                 self._peers.send(peer, request)
             case effects.Respond(PendingRequest() as pending, response):
-                self._answer(pending, response)
+                self._respond(pending, response)
             case effects.AppendFetched(records):
                 self.log.append_as_follower(records, self._clock.timestamp_ms())
                 self._flush_soon()
@@ -343,8 +346,8 @@ class MetadataQuorum:
 
     # Requests of other nodes
 
-    def _answer(self, pending: PendingRequest, response: rpc.Response) -> None:
-        """Read the records that the core left out of the response, and send it."""
+    def _respond(self, pending: PendingRequest, response: rpc.Response) -> None:
+        """Read the records or snapshot bytes that the core left out of a response, and send the response."""
         data: Buffer = b""
         size = 0
         match response:
@@ -374,12 +377,12 @@ class MetadataQuorum:
         self._loaded = None
 
     def _wait_until_applied(self) -> Generator[None, None, None]:
-        """Wait until all committed records are applied. Once a snapshot is loaded to be installed, no more are."""
+        """Yield until all committed records are applied. No more records are applied once a snapshot is loaded."""
         while self._applying is not None:
             yield
 
     def _install(self, id_: SnapshotId) -> None:
-        """Install the loaded snapshot for everything that is committed up to its end."""
+        """Replace the log and the image with the snapshot that was loaded from the leader."""
         assert not self._flushing, NOT_FLUSHING
         assert self._loaded is not None, "the core installs only what was loaded just now"
         controls, published = self._loaded
@@ -413,7 +416,7 @@ class MetadataQuorum:
     # Applying committed records
 
     def _apply_next(self) -> None:
-        """Apply the next records; the step after it is scheduled here."""
+        """Apply the next batch of committed records, and schedule the following step."""
         if self._applying is None:
             return  # a snapshot was installed instead
         try:
@@ -436,7 +439,7 @@ class MetadataQuorum:
                     turn_end = head.next_offset + TURN_RECORDS
 
     def _on_published(self, offset: int) -> None:
-        """Everything below `offset` is published."""
+        """Complete the appends below `offset`, which is now published, and start leading if that was waiting for it."""
         self.log.hw = offset
         while self._pending_appends and self._pending_appends[0][0] < offset:
             _, committed = self._pending_appends.popleft()

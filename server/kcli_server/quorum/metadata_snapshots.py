@@ -1,8 +1,8 @@
-"""Metadata snapshots: the `.checkpoint` files in the folder of the metadata log.
+"""Metadata snapshots: the `.checkpoint` files in the directory of the metadata log.
 
 A snapshot contains an image as records, between a header and a footer, which are control records. Its name says where
-the log continues: `<end offset>-<epoch>.checkpoint`, the offset exclusive. It is written under another name first, so a
-file with the right name is complete.
+the log continues: `<end offset>-<epoch>.checkpoint`, the offset exclusive. It is written under a temporary name first,
+so a file with the final name is complete.
 
 The first snapshot, at offset 0, is written by `format`: it has the features and users of a new cluster, which the first
 controller writes to the log, and the first voters of a dynamic quorum. Before Kafka 4.4, `format` wrote features and
@@ -33,7 +33,7 @@ _NAME = re.compile(r"(\d{20})-(\d{10})\.checkpoint")
 
 
 class SnapshotId(NamedTuple):
-    """The log continues at `end_offset`; the last record that the snapshot covers was written in `epoch`."""
+    """Identifies a snapshot: the log continues at `end_offset`, and the last covered record has `epoch`."""
 
     end_offset: int
     epoch: int
@@ -47,9 +47,9 @@ FIRST = SnapshotId(0, 0)
 
 
 class Snapshot(NamedTuple):
-    """The content of a file.
+    """The content of a snapshot file.
 
-    `controls` are the records between header and footer with the voters and the kraft.version.
+    `controls` are the control records between header and footer, with the voters and the kraft.version.
     """
 
     last_timestamp_ms: int
@@ -58,17 +58,17 @@ class Snapshot(NamedTuple):
 
 
 class DamagedSnapshot(Exception):
-    """A snapshot that cannot be used; the text names the file and why."""
+    """A snapshot cannot be used. The message has the file name and the reason."""
 
 
 class Snapshots:
-    """The snapshots in one metadata log's folder."""
+    """The snapshots in one metadata log's directory."""
 
     def __init__(self, disk: Disk, folder: str) -> None:
         self._disk, self._folder = disk, folder
 
     def ids(self) -> list[SnapshotId]:
-        """All whole snapshots, oldest first."""
+        """Return the ids of all complete snapshots, oldest first."""
         names = (_NAME.fullmatch(name) for name in self._disk.list(self._folder))
         return sorted(SnapshotId(int(name[1]), int(name[2])) for name in names if name)
 
@@ -87,7 +87,7 @@ class Snapshots:
         self._disk.replace(self._path(id_), data)
 
     def read_piece(self, id_: SnapshotId, position: int, max_bytes: int) -> tuple[int, bytes]:
-        """The file's size, and up to `max_bytes` from `position` on; none if that is behind its end."""
+        """Return a snapshot file's size, and up to `max_bytes` from `position` (no bytes if that is past the end)."""
         file = self._disk.open(self._path(id_))
         try:
             size = file.size()
@@ -96,7 +96,7 @@ class Snapshots:
             file.close()
 
     def write_piece(self, id_: SnapshotId, position: int, data: Buffer) -> None:
-        """Write a part of a file that is not complete yet, without a sync; position 0 begins it anew."""
+        """Write a chunk of a snapshot that is being fetched, without a sync. Position 0 restarts the file."""
         path = self._path(id_) + PART
         file = self._disk.open(path, create=True)
         try:
@@ -132,7 +132,7 @@ class Snapshots:
 
 
 def file_bytes(records: Iterable[Record], *arguments: Any, **options: Any) -> bytes:
-    """The content of a snapshot file: the arguments are those of `pieces`."""
+    """Return the content of a snapshot file. The arguments are the same as for `pieces`."""
     return b"".join(pieces(records, *arguments, **options))
 
 
@@ -159,7 +159,7 @@ def pieces(
 
 
 def read(disk: Disk, path: str) -> Snapshot:
-    """Read one file. Raises DamagedSnapshot: it is not a complete snapshot; FileNotFoundError."""
+    """Read a snapshot file. Raises DamagedSnapshot if it is not a complete snapshot, or FileNotFoundError."""
     return run_to_end(reading(disk.read(path), path))
 
 

@@ -1,8 +1,8 @@
-"""promised-end: the file that says how far others rely on this node's copy of the metadata log.
+"""promised-end: the file that stores how far this node has acknowledged the metadata log to other nodes.
 
-It is in the log's folder, and is written before each fetch that acknowledges more, so that damage to the log is
-detected at the next start. It is one line of fixed length, written in place and not synced: after the end of a process
-it has the latest value, after a power cut perhaps an older one, which says less, and nothing wrong. A damaged line is
+It is in the log's directory, and is written before each fetch that acknowledges more, so that damage to the log is
+detected at the next start. It is one line of fixed length, written in place and not synced: after a process crash it
+has the latest value; after a power cut it may have an older value, which is lower but still true. A corrupt line is
 ignored.
 """
 
@@ -32,7 +32,10 @@ class PromisedEnd:
             return NOTHING
 
     def write(self, end: OffsetAndEpoch, *, durably: bool) -> None:
-        """Store the end, durably by replacing the file, or else in place without a sync. Raises OSError."""
+        """Store the acknowledged end of the log: durably by replacing the file, or in place without a sync.
+
+        Raises OSError.
+        """
         if durably:
             self.close()
             self._disk.replace(self._path, format_end(end))
@@ -47,7 +50,7 @@ class PromisedEnd:
             self._file = None
 
     def log_damage(self, node: NodeId, log: LogView) -> None:
-        """Report a log that lacks records on which others rely."""
+        """Log an error because the metadata log lacks records that this node has acknowledged."""
         logger.error(
             "The metadata log of node %d is corrupt: it ends at offset %d, but was acknowledged up to %d. This node "
             "will not stand for election until it has fetched the rest, so keep the other controllers running. If "

@@ -1,7 +1,7 @@
-"""QuorumWarnings: reports what the quorum says that contradicts this node's configuration, in one line each.
+"""QuorumWarnings: logs where the state of the quorum contradicts this node's configuration, in one line each.
 
-None of these contradictions stops the other nodes or this one, which follows the quorum where it can. So each is logged
-once, with advice, and again only if it was different in between.
+No such contradiction stops a node, which follows the quorum where it can. So each is logged once, with advice, and
+again only if it changed in between.
 
 Source: KIP-595 (LeaderChangeMessage), KIP-853 (directory ids).
 """
@@ -19,17 +19,19 @@ logger = logging.getLogger(__name__)
 class QuorumWarnings:
     def __init__(self, me: ReplicaKey) -> None:
         self._me = me
-        self._said: dict[str, str] = {}  # subject -> the last message about it
+        self._last_messages: dict[str, str] = {}  # subject -> the last message about it
         # The last two replicas that fetched with this id, the latest last.
         self._seen: dict[NodeId, tuple[ReplicaKey, ...]] = {}
 
     def led(self, change: control.LeaderChange, configured: Collection[NodeId]) -> None:
-        """A leader reports who elected it; `configured` are the voters of controller.quorum.voters."""
+        """Warn if the voters in a LeaderChange record differ from `configured`, the voters of
+        controller.quorum.voters.
+        """
         actual = sorted(NodeId(voter.voter_id) for voter in change.voters)
         if actual == sorted(configured):
-            self._said.pop("voters", None)
+            self._last_messages.pop("voters", None)
             return
-        self._say(
+        self._log_once(
             "voters",
             f"controller.quorum.voters of node {self._me.id} lists {_listed(configured)}, but the quorum leader, node "
             f"{change.leader_id}, has {_listed(actual)}: make it the same on all nodes, and restart those that were "
@@ -37,7 +39,9 @@ class QuorumWarnings:
         )
 
     def elected(self, electorate: Collection[NodeId], configured: Collection[NodeId]) -> None:
-        """`electorate` elected the last leader in this node's log; empty if the log does not say."""
+        """Warn if the voters that elected the log's last leader (empty if unknown) differ from the configured
+        voters.
+        """
         if electorate and sorted(electorate) != sorted(configured):
             logger.warning(
                 "controller.quorum.voters of node %d lists %s, but %s elected the last leader of its metadata log: a "
@@ -48,9 +52,9 @@ class QuorumWarnings:
             )
 
     def began(self, leader: NodeId, configured: Collection[NodeId]) -> None:
-        """A node reports that it leads, and regards this one as a voter; `configured` as above."""
-        if leader not in configured and "voters" not in self._said:
-            self._say(
+        """Warn if a BeginQuorumEpoch request comes from a leader that is not among the configured voters."""
+        if leader not in configured and "voters" not in self._last_messages:
+            self._log_once(
                 "voters",
                 f"controller.quorum.voters of node {self._me.id} lists {_listed(configured)}, but not the quorum "
                 f"leader, node {leader}: make it the same on all nodes, and restart those that were wrong.",
@@ -59,11 +63,11 @@ class QuorumWarnings:
     def voters(self, registered: Voter | None) -> None:
         """Warn if `registered`, the log's voter with this node's id, has another directory."""
         if registered is None or registered.key == self._me:
-            self._said.pop("directory", None)
+            self._last_messages.pop("directory", None)
             return
         voter = uuid_text(registered.key.directory_id)
         own = uuid_text(self._me.directory_id)
-        self._say(
+        self._log_once(
             "directory",
             f"The voter {self._me.id} of this quorum has the directory {voter}, but this node has {own}: it was "
             "reformatted, and is only an observer. Make it a voter with `kcli metadata-quorum remove-controller "
@@ -71,22 +75,22 @@ class QuorumWarnings:
         )
 
     def fetched(self, replica: ReplicaKey) -> None:
-        """A node fetches the metadata log from this one. If two replicas with one id alternate, they are two nodes."""
+        """Note a replica's fetch, and warn if two directory ids alternate for one node id, which means two nodes."""
         latest = self._seen.get(replica.id, ())
         if latest and latest[-1] == replica:
             return
         if len(latest) > 1 and latest[0] == replica:
             two = " and ".join(sorted(uuid_text(replica.directory_id) for replica in latest))
-            self._say(
+            self._log_once(
                 f"twins {replica.id}",
                 f"Two nodes claim to be node {replica.id}, with the directories {two}; the first one is the voter. "
                 "Stop one of them; if you need both, reformat it with a unique node.id.",
             )
         self._seen[replica.id] = (*latest[-1:], replica)
 
-    def _say(self, subject: str, text: str) -> None:
-        if self._said.get(subject) != text:
-            self._said[subject] = text
+    def _log_once(self, subject: str, text: str) -> None:
+        if self._last_messages.get(subject) != text:
+            self._last_messages[subject] = text
             logger.error("%s", text)
 
 

@@ -1,4 +1,4 @@
-"""RaftPeers: sends the raft core's requests to other nodes, over connections of their own.
+"""RaftPeers: sends the Raft core's requests to other nodes, over dedicated connections.
 
 There are two connections to each node: one for fetches, which its leader may delay, and one for everything else. The
 result of a request is reported with `on_event`: ResponseReceived, or RequestFailed if anything went wrong.
@@ -43,7 +43,7 @@ class RaftPeers:
             task.add_done_callback(self._resignations.discard)
 
     async def wait_for_resignation(self, timeout_ms: int) -> None:
-        """Wait until the others have processed this node's resignation, or until the time-out."""
+        """Wait until the other nodes have processed this node's resignation, or until the timeout."""
         if self._resignations:
             await asyncio.wait(set(self._resignations), timeout=timeout_ms / 1000)
 
@@ -72,7 +72,10 @@ class RaftPeers:
             self._on_event(events.ResponseReceived(peer, request, response))
 
     def _report_foreign(self, peer: RaftPeer) -> None:
-        """Report the wrong cluster once. That node refuses this one, and its cluster is not affected."""
+        """Log once that a peer belongs to another cluster.
+
+        The peer rejects this node, so its cluster is not affected.
+        """
         address = (peer.host, peer.port)
         if address not in self._reported_foreign:
             self._reported_foreign.add(address)

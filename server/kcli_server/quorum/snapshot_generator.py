@@ -1,7 +1,8 @@
-"""SnapshotGenerator: decides when to write a snapshot of the metadata, and when to delete old ones and old records.
+"""SnapshotGenerator: decides when to write a metadata snapshot, and when to delete old snapshots and records.
 
-A snapshot is due when enough bytes of records were applied since the last one, or when the last one is old enough and
-something was applied since. At least two snapshots are kept, so that a node that reads the older one can finish.
+A snapshot is due when enough bytes of records were applied since the last snapshot, or when that snapshot is old enough
+and something was applied since. At least two snapshots are kept, so that a node that is reading the older snapshot can
+finish.
 
 Source: KIP-630.
 """
@@ -39,7 +40,7 @@ class SnapshotGenerator:
     def __init__(self, snapshots: Snapshots, limits: SnapshotLimits) -> None:
         self._snapshots, self._limits = snapshots, limits
         self._bytes = 0  # applied since the last snapshot
-        self._since_ms: int | None = None  # when the first of them was noticed
+        self._since_ms: int | None = None  # when the first of those bytes was noticed
 
     def applied(self, size: int) -> None:
         self._bytes += size
@@ -47,7 +48,7 @@ class SnapshotGenerator:
     def take(
         self, image: Image, history: VoterHistory, now_ms: int, timestamp_ms: int
     ) -> tuple[SnapshotId, Iterator[bytes]] | None:
-        """Start a snapshot of the committed image if one is due: its content in pieces, for `write`."""
+        """If a snapshot is due, return its id and the pieces of its content, for `write`. Otherwise return None."""
         if self._since_ms is None and self._bytes:
             self._since_ms = now_ms
         if not self._due(now_ms) or image.offset < 0:
@@ -84,7 +85,7 @@ class SnapshotGenerator:
         return self._snapshots.read_unfinished(id_)
 
     def finish(self, id_: SnapshotId) -> None:
-        """Make a fetched snapshot, which was read, this node's latest, durably. Raises OSError."""
+        """Durably make a fetched and loaded snapshot this node's latest snapshot. Raises OSError."""
         self._snapshots.finish(id_)
         self._bytes, self._since_ms = 0, None
 
@@ -96,7 +97,10 @@ class SnapshotGenerator:
         return aged and limits.interval_ms > 0
 
     def expire(self, log_bytes: int, timestamp_ms: int) -> int | None:
-        """Delete snapshots if there are too many or they are too old; return the new start of the log, if any were."""
+        """Delete snapshots beyond the size or age retention.
+
+        Return the new log start offset, or None if none was deleted.
+        """
         ids = [id_ for id_ in self._snapshots.ids() if id_.end_offset > 0]
         total = log_bytes + sum(map(self._snapshots.size, ids))
         start = None
@@ -116,7 +120,7 @@ class SnapshotGenerator:
 
 
 def _controls(history: VoterHistory, end_offset: int) -> list[Control]:
-    """The control records about the voters in a snapshot: none while the voters are configured."""
+    """Return a snapshot's control records for kraft.version and the voters, or none for a static quorum."""
     version, voters = history.at(end_offset)
     if version == 0 or voters is None:
         return []

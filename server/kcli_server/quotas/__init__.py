@@ -1,1 +1,1 @@
-"""The quotas of clients on this node, and how long a client that exceeds one has to wait. Without I/O."""
+"""Client quotas on this node, and how long a client that exceeds a quota is throttled. Does no I/O."""

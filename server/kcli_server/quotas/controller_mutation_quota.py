@@ -1,6 +1,6 @@
 """ControllerMutationQuota: how many partitions a request may create or delete.
 
-Clients that know the error THROTTLING_QUOTA_EXCEEDED are refused once their quota is used up, and retry later. For
+Clients that know the error THROTTLING_QUOTA_EXCEEDED are rejected once their quota is used up, and retry later. For
 older clients the partitions are created or deleted, and the client waits afterwards.
 
 Source: KIP-599.
@@ -21,7 +21,7 @@ class ControllerMutationQuota:
         self._available_at_ms = 0
 
     def __call__(self, partitions: int) -> None:
-        """Use the quota for this many partitions. Raises Rejected(THROTTLING_QUOTA_EXCEEDED)."""
+        """Charge this many partitions to the quota. Raises Rejected(THROTTLING_QUOTA_EXCEEDED)."""
         if self._meter is None:
             return
         now_ms = self._now_ms()

@@ -31,7 +31,7 @@ class ProcessingTime:
 
     @property
     def seconds(self) -> float:
-        """The time so far."""
+        """The processing time measured so far."""
         return self._elapsed if self._started is None else self._elapsed + self._time() - self._started
 
     @coroutine

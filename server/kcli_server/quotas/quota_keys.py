@@ -12,7 +12,7 @@ REQUEST_PERCENTAGE = "request_percentage"
 CONTROLLER_MUTATION_RATE = "controller_mutation_rate"
 CONNECTION_CREATION_RATE = "connection_creation_rate"
 
-# The type and the highest value of quotas that are whole numbers; None: a quota may be a fraction.
+# The Java type and maximum of each integer quota; None for a quota that may be fractional.
 OF_CLIENTS = {
     PRODUCER_BYTE_RATE: ("LONG", 2**63 - 1),
     CONSUMER_BYTE_RATE: ("LONG", 2**63 - 1),

@@ -18,13 +18,13 @@ class QuotaLimit(NamedTuple):
 
 
 class QuotaLimits:
-    """`key` is the name of a quota (quota_keys.py)."""
+    """Looks up the quota that applies to a client or address. In its methods, `key` is a quota name (quota_keys.py)."""
 
     def __init__(self, quotas: Iterable[tuple[Iterable[EntityPart], Mapping[str, float]]] = ()) -> None:
         self._quotas = {frozenset(entity): values for entity, values in quotas}
 
     def client_limit(self, key: str, user: str, client_id: str) -> QuotaLimit | None:
-        """None: the client has no quota of this kind."""
+        """Return the most specific limit of the quota `key` for a user and client id, or None if there is none."""
         for entity, owner in _candidate_entities(user, client_id):
             per_second = self._find_limit(key, *entity)
             if per_second is not None:
@@ -40,7 +40,7 @@ class QuotaLimits:
 
 
 def _candidate_entities(user: str, client_id: str) -> Iterator[tuple[tuple[EntityPart, ...], Owner]]:
-    """The entities whose quotas may apply, the most specific first. Without a client id, those of client ids do not."""
+    """Yield the quota entities that may apply, most specific first. Client-id entities need a nonempty client id."""
     client_ids = (client_id, None) if client_id else ()
     for user_part in (user, None):
         for client_part in client_ids:

@@ -1,7 +1,7 @@
-"""QuotaMeters: what clients with quotas have used of them on this node.
+"""QuotaMeters: how much of their quotas clients have used on this node.
 
-Clients that share a quota share its meter, over all their connections. A meter is removed as soon as it does not differ
-from a new one, so that clients with ever new names do not fill the memory.
+Clients that share a quota share its meter, across all their connections. An idle meter is removed, so that clients with
+ever new names do not fill the memory.
 
 Source: ClientQuotaManager, ClientRequestQuotaManager and ControllerMutationQuotaManager of Apache Kafka.
 """
@@ -26,10 +26,10 @@ MIN_CLEANUP_SIZE = 1_000  # with fewer meters, idle ones are not removed
 
 
 class QuotaUsage(NamedTuple):
-    """What the clients that share a quota have used lately.
+    """The recent usage of the clients that share a quota.
 
     key      the name of the quota
-    wait_ms  how long they were throttled on average, when they were; 0: never
+    wait_ms  their mean throttle time when throttled; 0 if they never were
     """
 
     key: str
@@ -45,22 +45,23 @@ class QuotaMeters:
         self._mutation_windows = mutation_windows
         self._limits = QuotaLimits()
         self._rates: dict[tuple[str, Owner], Rate] = {}
-        self._throttle_times: dict[tuple[str, Owner], tuple[DurationHistogram, int]] = {}  # with their number
+        # With the number of throttles.
+        self._throttle_times: dict[tuple[str, Owner], tuple[DurationHistogram, int]] = {}
         self._buckets: dict[Owner, TokenBucket] = {}
         self._cleanup_size = MIN_CLEANUP_SIZE
 
     def set_limits(self, limits: QuotaLimits) -> None:
-        """Apply other quotas from now on; the usage is kept. Meters from `client_meter` must not be used any more."""
+        """Apply new quotas, keeping the usage. Meters obtained from `client_meter` must no longer be used."""
         self._limits = limits
 
     def forget_usage(self) -> None:
-        """Begin anew, as if no client had used anything. Meters from `client_meter` must not be used any more."""
+        """Reset all recorded usage. Meters obtained from `client_meter` must no longer be used."""
         self._rates.clear()
         self._throttle_times.clear()
         self._buckets.clear()
 
     def client_meter(self, user: str, client_id: str) -> "ClientQuotaMeter | None":
-        """None: the client has no quota."""
+        """Return the meter for a user and client id, or None if no quota applies."""
         limits = {key: self._limits.client_limit(key, user, client_id) for key in OF_CLIENTS}
         existing_limits = {key: limit for key, limit in limits.items() if limit is not None}
         return ClientQuotaMeter(self, existing_limits) if existing_limits else None
@@ -127,7 +128,10 @@ class ClientQuotaMeter:
         return self._record(PRODUCER_BYTE_RATE, size, now_ms)
 
     def record_fetched(self, size: int, now_ms: int) -> int:
-        """If the client has to wait, it gets no records now, so they are not counted."""
+        """Record fetched bytes, and return the throttle time.
+
+        A throttled fetch gets no records, so it is not counted.
+        """
         wait_ms = self._record(CONSUMER_BYTE_RATE, size, now_ms)
         if wait_ms:
             self._record(CONSUMER_BYTE_RATE, -size, now_ms)
@@ -135,7 +139,7 @@ class ClientQuotaMeter:
 
     @property
     def max_fetch_bytes(self) -> int:
-        """The size of a response up to which it can ever be within the quota."""
+        """The largest Fetch response that can ever be within the consumer byte rate quota."""
         limit = self._limits.get(CONSUMER_BYTE_RATE)
         if limit is None:
             return INT_MAX
@@ -143,13 +147,13 @@ class ClientQuotaMeter:
         return int(min(limit.per_second * (number - 1) * size_ms / 1000, INT_MAX))
 
     def record_processing_time(self, seconds: float, now_ms: int) -> int:
-        """The client never waits longer than a window."""
+        """Record request processing time, and return the throttle time, which is at most one quota window."""
         return min(self._record(REQUEST_PERCENTAGE, seconds * 100, now_ms), self._meters.windows.size_ms)
 
     def record_mutations(self, partitions: int, now_ms: int, *, strict: bool) -> int:
         """Count partitions that are to be created or deleted.
 
-        If `strict`, they are refused when the client has to wait.
+        Returns the throttle time. With `strict`, throttled mutations are rejected, and so are not counted.
         """
         limit = self._limits.get(CONTROLLER_MUTATION_RATE)
         if limit is None:

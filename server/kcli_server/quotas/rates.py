@@ -1,8 +1,8 @@
 """Two ways to measure a rate, and how long to wait until it is within its limit.
 
-Both measure first, and answer then: what exceeds the limit has happened, and the client waits for it. A `Rate` averages
-over several time windows, so that a client that was idle may use the quota of all windows but one at once. A
-`TokenBucket` fills at the allowed rate, and may go below zero once.
+Both measure first, and throttle afterward: what exceeds the limit has already happened, and the client waits for it. A
+`Rate` averages over several time windows, so that a client that was idle may use the quota of all windows but one at
+once. A `TokenBucket` fills at the allowed rate, and may go below zero once.
 
 Source: SampledStat, Rate and TokenBucket of Apache Kafka; the results are the same to the millisecond.
 """
@@ -44,14 +44,14 @@ class Rate:
         return sum(sample.value for sample in self._samples) / (duration_ms / 1000)
 
     def wait_ms(self, limit_per_second: float, now_ms: int) -> int:
-        """How long nothing may be recorded until the rate is down to the limit, or 0 if it is not exceeded."""
+        """Return how long to record nothing until the rate falls to the limit, or 0 if the limit is not exceeded."""
         duration_ms, per_second = self._duration_ms(now_ms), self.per_second(now_ms)
         if not per_second > limit_per_second:
             return 0
         return floor((per_second - limit_per_second) / limit_per_second * duration_ms + 0.5)
 
     def is_idle(self, now_ms: int) -> bool:
-        """Whether it does not differ from a new one."""
+        """Return whether all samples have expired, so that this rate is equivalent to a new one."""
         return not self._samples or now_ms - self._samples[-1].last_ms >= self._windows.number * self._windows.size_ms
 
     def _duration_ms(self, now_ms: int) -> int:
@@ -68,7 +68,7 @@ class TokenBucket:
     __slots__ = ("_capacity_seconds", "_full_at_ms", "_tokens", "_updated_ms")
 
     def __init__(self, windows: Windows) -> None:
-        """A new bucket is full: it has the tokens of all windows."""
+        """Create a full bucket, with the tokens of all windows."""
         self._capacity_seconds = windows.number * windows.size_ms / 1000
         self._tokens: float | None = None  # before the first are taken
         self._updated_ms = 0
@@ -85,7 +85,7 @@ class TokenBucket:
         return floor(missing / per_second * 1000 + 0.5) if missing > 0 else 0
 
     def is_idle(self, now_ms: int) -> bool:
-        """Whether it does not differ from a new one."""
+        """Return whether the bucket has refilled completely, so that it is equivalent to a new one."""
         return now_ms >= self._full_at_ms
 
     def _refill(self, per_second: float, now_ms: int) -> float:

@@ -1,8 +1,8 @@
 """The effects that a step of RaftNode returns.
 
-The shell executes the effects of a step in order, each completely, before the next step, or the node dies: the core
-takes them for done. So a Persist or a Truncate is on disk before a later Send leaves. Only appends may be flushed
-later: the core neither counts nor acknowledges what is not flushed, and waits for Flushed.
+The shell (the code that does the I/O) executes the effects of a step in order, each completely, before the next step,
+or the node dies: the core assumes that they are done. So a Persist or a Truncate is on disk before a later Send leaves.
+Only appends may be flushed later: the core neither counts nor acknowledges what is not flushed, and waits for Flushed.
 """
 
 from kcli_protocol.buffers import Buffer
@@ -24,10 +24,11 @@ class Persist:
 
 @value_class
 class Promise:
-    """Record that others are about to rely on this log up to `end`; after a restart it is LogView.promised.
+    """Record that other nodes are about to rely on this log up to `end`. After a restart, this is LogView.promised.
 
-    lowered  a leader lacks some of it, or a snapshot replaced it: durably, before the log is truncated. Otherwise it
-             need not survive a power cut: an older promise says less, and nothing wrong
+    lowered  the promise shrinks, because a leader lacks some records or a snapshot replaced them. It must then be
+             durable before the log is truncated. Otherwise it need not survive a power loss: an older promise is
+             weaker, but still true
     """
 
     end: OffsetAndEpoch
@@ -36,7 +37,7 @@ class Promise:
 
 @value_class
 class Send:
-    """Send once; then step with ResponseReceived or RequestFailed. The core resends by itself after a time-out."""
+    """Send once; then step with ResponseReceived or RequestFailed. The core resends by itself after a timeout."""
 
     peer: RaftPeer
     request: Request
@@ -44,7 +45,7 @@ class Send:
 
 @value_class
 class Respond:
-    """Answer the request that was received with this token.
+    """Send the response to the request that was received with this token.
 
     See FetchResponse and FetchSnapshotResponse for what to fill in.
     """
@@ -55,7 +56,7 @@ class Respond:
 
 @value_class
 class AppendControl:
-    """Append these as one control batch of `epoch` at `base_offset`, the end of the log; flush; step with Flushed.
+    """Append `controls` as one control batch of `epoch` at `base_offset`, the log end; flush; step with Flushed.
 
     The core already counts them as appended, so there is no Appended for them.
     """
@@ -69,7 +70,7 @@ class AppendControl:
 class AppendFetched:
     """Append a leader's batches as they are; flush; step with Flushed.
 
-    The next Fetch says that they are on disk, so it is not sent before.
+    The next Fetch acknowledges that the batches are on disk, so it is not sent before the flush.
     """
 
     records: Buffer
@@ -79,14 +80,14 @@ class AppendFetched:
 
 @value_class
 class Truncate:
-    """Cut the log, durably, so that it ends at `end_offset`, exclusive. Never below the high watermark."""
+    """Durably truncate the log so that it ends at `end_offset`, exclusive. Never below the high watermark."""
 
     end_offset: int
 
 
 @value_class
 class StoreSnapshot:
-    """Write `data` at `position` of the unfinished snapshot `id`; position 0 begins it anew."""
+    """Write `data` at `position` of the unfinished snapshot `id`; position 0 restarts the snapshot."""
 
     id: OffsetAndEpoch
     position: int
@@ -122,8 +123,11 @@ class HwAdvanced:
 
 @value_class
 class Lead:
-    """This node leads `epoch`. It may decide once it has applied everything below `start_offset` and the first record
-    of the epoch is committed: HwAdvanced beyond `start_offset`."""
+    """This node has become the leader of `epoch`.
+
+    It may act as the controller once it has applied everything below `start_offset`, and the epoch's first record is
+    committed (HwAdvanced beyond `start_offset`).
+    """
 
     epoch: RaftEpoch
     start_offset: int
@@ -131,7 +135,7 @@ class Lead:
 
 @value_class
 class Follow:
-    """This node does not lead, or no longer: `leader_id` does, or an unknown node.
+    """This node is not, or no longer, the leader of `epoch`. `leader_id` is the leader, or None if it is unknown.
 
     Drop the uncommitted records.
     """

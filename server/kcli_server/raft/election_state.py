@@ -24,7 +24,7 @@ class ElectionState:
 
 
 def format_state(state: ElectionState, voter_ids: frozenset[NodeId], kraft_version: int) -> bytes:
-    """Write the file's bytes; only the older version has `voter_ids`."""
+    """Serialize the quorum-state file. Only data_version 0 includes `voter_ids`."""
     leader = NO_LEADER if state.leader_id is None else state.leader_id
     voted = ReplicaKey(NodeId(-1)) if state.voted is None else state.voted
     fields: dict[str, Any]
@@ -50,7 +50,7 @@ def format_state(state: ElectionState, voter_ids: frozenset[NodeId], kraft_versi
 
 
 def parse_state(text: bytes) -> ElectionState:
-    """Read the file. Raises ValueError: not such a file, or of a version from the future."""
+    """Parse the quorum-state file. Raises ValueError if it is malformed or has an unknown data_version."""
     try:
         fields = json.loads(text)
         version = int(fields["data_version"])

@@ -11,7 +11,7 @@ Token = Hashable  # the shell's key of a request that waits for its response
 
 @value_class
 class Started:
-    """The first event: begin. A quorum of one leads at once."""
+    """The first event of a RaftNode. The only voter of a quorum becomes leader at once."""
 
 
 @value_class
@@ -29,7 +29,7 @@ class RequestReceived:
 
 @value_class
 class ResponseReceived:
-    """A peer answered a Send. The request is included, so that late responses can be recognized."""
+    """A peer responded to a Send. The request is included, so that late responses can be recognized."""
 
     peer: RaftPeer
     request: Request
@@ -38,9 +38,9 @@ class ResponseReceived:
 
 @value_class
 class RequestFailed:
-    """A Send failed: no connection, a time-out, or a response that could not be read.
+    """A Send failed: no connection, a timeout, or a response that could not be read.
 
-    refused  nothing listens there: the process has ended, and is not only slow
+    refused  the connection was refused: the peer's process has ended, and is not just slow
     """
 
     peer: RaftPeer
@@ -57,14 +57,14 @@ class Appended:
 
 @value_class
 class Flushed:
-    """What was appended below `end_offset` is on disk. Only then it counts towards the majority."""
+    """The log is on disk below `end_offset`. Only flushed records count toward the majority."""
 
     end_offset: int
 
 
 @value_class
 class SnapshotTaken:
-    """This node finished a snapshot of its own. `id.offset` is at most the high watermark."""
+    """This node finished writing a local snapshot. `id.offset` is at most the high watermark."""
 
     id: OffsetAndEpoch
 
@@ -80,7 +80,7 @@ class SnapshotLoaded:
 class SnapshotInstalled:
     """InstallSnapshot is done.
 
-    What the snapshot's control records say: the kraft.version, and the voters if it is 1.
+    `kraft_version` and `voters` come from the snapshot's control records; there are voters only at kraft.version 1.
     """
 
     id: OffsetAndEpoch
@@ -90,7 +90,10 @@ class SnapshotInstalled:
 
 @value_class
 class LogStartMoved:
-    """Records below `offset` were deleted, with the snapshots that ended there; one snapshot ends at or behind it."""
+    """Records below `offset` were deleted, with the snapshots that ended there.
+
+    A snapshot ends at or after `offset`.
+    """
 
     offset: int
 
@@ -112,7 +115,7 @@ class Resign:
 
 @value_class
 class Stopping:
-    """The node shuts down: a leader resigns and names its successors. From here on every request is refused."""
+    """The node is shutting down: a leader resigns and lists its successors. All further requests are rejected."""
 
 
 Event = (

@@ -1,7 +1,7 @@
 """Following: fetching the leader's log and snapshots, and looking for a leader if none is known.
 
-One fetch is in flight at a time. A response is current if it answers the request that this node would send now, so that
-late and repeated responses do no harm.
+One fetch is in flight at a time. A response is current if it belongs to the request that this node would send now, so
+that late and repeated responses do no harm.
 
 Reading a fetched snapshot takes a while. Until then the log remains as it was, for votes too, and fetches continue, so
 that this node and its leader know that the other is alive.
@@ -34,8 +34,8 @@ from kcli_server.raft.rpc import (
 )
 from kcli_server.raft.voters import RaftPeer, Voter
 
-LOADING_FETCHES = 4  # in a fetch time-out, while a snapshot is loaded
-UPDATE_VOTER_ROUNDS = 3  # fetch time-outs between two attempts to correct this node's entry in the voter set
+LOADING_FETCHES = 4  # fetches per fetch timeout while a snapshot is loading
+UPDATE_VOTER_ROUNDS = 3  # fetch timeouts between two attempts to correct this node's entry in the voter set
 
 
 class Following:
@@ -50,17 +50,17 @@ class Following:
         self.installing: OffsetAndEpoch | None = None
 
     def on_role_change(self) -> None:
-        """The role changed: fetch at once."""
+        """Reset the fetch state after a role change, so that the next fetch is sent at once."""
         self._due_ms = self._replica.now_ms
         replica = self._replica
         self._is_reported = False
         # The voters in the log are known to be the leader's only after a fetch. Configured voters report themselves at
-        # once: until the leader knows the directories of all of them, it refuses an upgrade of kraft.version.
+        # once: until the leader knows the directories of all of them, it rejects an upgrade of kraft.version.
         in_log = replica.history.kraft_version > 0
         self._update_due_ms = replica.now_ms + (replica.settings.fetch_timeout_ms if in_log else 0)
         self._snapshot = None
         if isinstance(replica.role, Leader):
-            self._loading = None  # the log goes on here
+            self._loading = None  # a leader continues its own log
 
     @property
     def _update_period_ms(self) -> int:
@@ -104,13 +104,18 @@ class Following:
         return self._due_ms if self._should_fetch() else None
 
     def _should_fetch(self) -> bool:
-        """Whether to fetch now; not before the log is on disk, because a fetch acknowledges it."""
+        """Return whether this node may fetch.
+
+        It waits until the log is on disk, because a fetch acknowledges the log.
+        """
         log = self._replica.log
         on = self.installing is None and not self._replica.stopping and log.flushed >= log.end_offset
         return on and isinstance(self._replica.role, Follower | Unattached)
 
     def _peer(self) -> RaftPeer | None:
-        """The leader; any node that may know it if there is none, or if it has been silent for an observer."""
+        """Return the node to fetch from: the leader, or a random node if it is unknown or an observer has lost
+        contact.
+        """
         replica = self._replica
         match replica.role:
             case Follower(leader=RaftPeer() as leader, deadline_ms=deadline):
@@ -134,7 +139,7 @@ class Following:
             return self.on_fetch_failed(request)
         role = replica.role
         if role is not before or not self._is_current(request) or self.installing is not None:
-            return None  # a new leader is asked at once
+            return None  # a new leader is fetched from at once
         if response.error is not ErrorCode.NONE or not isinstance(role, Follower):
             return self._back_off()
         if response.diverging is not None:
@@ -150,7 +155,7 @@ class Following:
         role.deadline_ms = self._replica.now_ms + self._replica.settings.fetch_timeout_ms
 
     def _diverged(self, role: Follower, leader_end: OffsetAndEpoch) -> None:
-        """Truncate what the leader does not have; the next fetch may have to truncate more."""
+        """Truncate the records that the leader does not have. The next fetch may truncate more."""
         replica = self._replica
         self._loading = None  # not needed: this leader has the log from here on
         point = replica.log.truncation_point(leader_end)
@@ -202,7 +207,7 @@ class Following:
             log.high_watermark = hw
             replica.emit(HwAdvanced(hw))
         elif not response.batches and replica.now_ms - self._sent_ms < replica.settings.retry_backoff_ms:
-            self._back_off()  # do not ask a leader in a loop that has no news and does not wait for some
+            self._back_off()  # avoid a busy loop with a leader that returns empty responses without waiting
         return None
 
     def on_snapshot_response(self, request: FetchSnapshotRequest, response: FetchSnapshotResponse) -> None:
@@ -214,7 +219,7 @@ class Following:
             return None
         snapshot, position = self._snapshot
         if response.error is not ErrorCode.NONE or response.snapshot != snapshot or response.position != position:
-            self._snapshot = None  # it may be deleted: the next fetch names another one
+            self._snapshot = None  # it may have been deleted; the next fetch response identifies another
             return self._back_off()
         self._note_leader_contact(role)
         self._due_ms = replica.now_ms
@@ -230,7 +235,7 @@ class Following:
         return None
 
     def on_snapshot_loaded(self, snapshot: OffsetAndEpoch) -> None:
-        """Install the snapshot, unless the log advanced meanwhile, or this node stands for election with it."""
+        """Install a loaded snapshot, unless the log has advanced meanwhile, or this node is standing for election."""
         replica = self._replica
         if snapshot != self._loading:
             return
@@ -247,7 +252,8 @@ class Following:
         self._due_ms = self._replica.now_ms
 
     def _report_this_voter(self) -> None:
-        """Report this voter to the leader if its voter set lacks it, or has other addresses for it.
+        """Send UpdateVoter (or AddVoter, for auto-join) if the leader's voter set lacks this node or its current
+        addresses.
 
         Configured voters report themselves to every new leader: it needs the directories of all of them for an upgrade.
         """
@@ -272,7 +278,7 @@ class Following:
                 replica.send(role.leader, AddVoterRequest(me, timeout_ms, ack_when_committed=False))
 
     def on_update_voter_response(self, request: UpdateVoterRequest, response: ChangeVotersResponse) -> None:
-        """The leader of `request.epoch` knows this voter now, or has another node for its id."""
+        """Note whether the leader has accepted this voter, or knows another node with the same id."""
         replica = self._replica
         if request.epoch == replica.epoch and response.error in (ErrorCode.NONE, ErrorCode.VOTER_NOT_FOUND):
             self._is_reported = response.error is ErrorCode.NONE

@@ -12,13 +12,13 @@ from kcli_server.raft.raft_settings import RaftSettings
 from kcli_server.raft.rpc import ReplicaProgress
 from kcli_server.raft.voters import ReplicaKey, Voter, VoterSet, may_be_same_replica
 
-OBSERVER_SESSION_MS = 300_000  # an observer that has not fetched for so long is forgotten
+OBSERVER_SESSION_MS = 300_000  # an observer that has not fetched for this long is forgotten
 MAX_OBSERVERS = 10_000
 
 
 @dataclass(slots=True)
 class _Progress:
-    """How far one replica is.
+    """The replication progress of one replica, as the leader sees it.
 
     `offset` is -1 until it has fetched in this epoch. `key` is as the replica itself reports it.
     """
@@ -56,7 +56,7 @@ class LeaderState:
         return progress
 
     def voters_changed(self, voters: VoterSet) -> None:
-        """Turn former voters into observers."""
+        """Turn replicas that are no longer in `voters` into observers."""
         for progress in [progress for progress in self._voters.values() if progress.key not in voters]:
             del self._voters[progress.key.id]
             self._observers[progress.key] = progress
@@ -75,18 +75,18 @@ class LeaderState:
         return self._observers[replica]
 
     def _is_twin(self, progress: _Progress, replica: ReplicaKey, now_ms: int) -> bool:
-        """Whether this is a second node with the id of an active voter, on another disk.
+        """Return whether `replica` is a second node that has an active voter's id, but another directory id.
 
         Configured voters have no directory ids. The first node with the id is the voter, until it has been silent for
-        so long that the quorum does not need it. The other one may read, as an observer: the voter may lack what it
-        has.
+        so long that the quorum does not need it. The second node may only fetch as an observer, as the voter may lack
+        records that it has.
         """
         if may_be_same_replica(progress.key, replica) or progress.fetched_ms is None:
             return False
         return now_ms - progress.active_ms <= self._settings.check_quorum_timeout_ms
 
     def has_twin(self, replica: ReplicaKey, voters: VoterSet, now_ms: int) -> bool:
-        """Whether the voter with this id is active, and is another node."""
+        """Return whether an active voter has the id of `replica`, but is a different node."""
         voter = voters.get(replica.id)
         return voter is not None and replica.id != self.me.id and self._is_twin(self._voter(voter), replica, now_ms)
 
@@ -96,7 +96,7 @@ class LeaderState:
             del self._observers[key]
 
     def on_contact(self, replica: ReplicaKey, voters: VoterSet, now_ms: int) -> None:
-        """A replica sent a request in this epoch: it is alive and knows its leader."""
+        """Note that a replica sent a request in this epoch, so it is alive and knows its leader."""
         if replica.id < 0 or replica.id == self.me.id:
             return
         progress = self._of(replica, voters, now_ms)
@@ -105,7 +105,9 @@ class LeaderState:
             progress.begin_due_ms = now_ms + self._settings.begin_epoch_timeout_ms
 
     def on_fetch(self, replica: ReplicaKey, voters: VoterSet, offset: int, end_offset: int, now_ms: int) -> None:
-        """A replica has everything below `offset`, durably; the leader's log ends at `end_offset`."""
+        """Record that a replica has durably stored everything below `offset`, while the leader's log ends at
+        `end_offset`.
+        """
         if replica.id < 0 or replica.id == self.me.id:
             return
         progress = self._of(replica, voters, now_ms)
@@ -121,7 +123,7 @@ class LeaderState:
         """The offset below which a majority has everything; -1 while that includes no record of this epoch.
 
         Records of older epochs are not committed by counting replicas: another leader may still replace them. They are
-        committed once a record of this epoch behind them is (Raft, section 5.4.2).
+        committed once a later record of this epoch is (Raft, section 5.4.2).
         """
         offsets = [progress.offset for _, progress in self.other_voters(voters)]
         if self.me in voters:
@@ -143,7 +145,7 @@ class LeaderState:
         return tuple(voter.key for voter, _ in ranked)
 
     def is_caught_up(self, replica: ReplicaKey, end_offset: int, now_ms: int) -> bool:
-        """Whether an observer has everything, or had at its last fetch: as a voter it would not delay the majority."""
+        """Return whether an observer is caught up, or recently was, so that as a voter it would not delay commits."""
         progress = self._observers.get(replica)
         if progress is None or progress.caught_up_ms is None:
             return False
@@ -157,15 +159,15 @@ class LeaderState:
     ) -> tuple[tuple[ReplicaProgress, ...], tuple[ReplicaProgress, ...]]:
         """Voters and observers, by id, for DescribeQuorum."""
         me = ReplicaProgress(self.me.id, self.me.directory_id, end_offset, now_ms, now_ms)
-        rows = [_row(progress) for _, progress in self.other_voters(voters)]
+        voter_progress = [_replica_progress(progress) for _, progress in self.other_voters(voters)]
         if self.me in voters:
-            rows.append(me)
+            voter_progress.append(me)
         self._forget_observers(now_ms)
-        observers = [_row(progress) for key, progress in self._observers.items() if key not in voters]
+        observers = [_replica_progress(progress) for key, progress in self._observers.items() if key not in voters]
         if self.me not in voters:
             observers.append(me)
-        return tuple(sorted(rows)), tuple(sorted(observers))
+        return tuple(sorted(voter_progress)), tuple(sorted(observers))
 
 
-def _row(progress: _Progress) -> ReplicaProgress:
+def _replica_progress(progress: _Progress) -> ReplicaProgress:
     return ReplicaProgress(*progress.key, progress.offset, progress.fetched_ms, progress.caught_up_ms)

@@ -1,6 +1,6 @@
-"""Leading: answering fetches, moving the high watermark, announcing the leader, resigning without a majority.
+"""Leading: serving fetches, advancing the high watermark, announcing the leader, resigning without a majority.
 
-Source: KIP-595, KIP-630 (snapshots), KIP-1166 (a fetch is answered when the follower's high watermark is behind).
+Source: KIP-595, KIP-630 (snapshots), KIP-1166 (a fetch returns at once if the follower's high watermark is behind).
 """
 
 from kcli_protocol.errors import ErrorCode
@@ -38,7 +38,7 @@ class Leading:
         self._delayed: dict[Token, DelayedFetch] = {}
 
     def refusal(self, epoch: RaftEpoch) -> ErrorCode:
-        """Why a request to the leader of `epoch` cannot be served; NONE if it can."""
+        """Return the error for a request to the leader of `epoch`, or NONE if this node can serve it."""
         replica = self._replica
         if replica.stopping:
             return ErrorCode.BROKER_NOT_AVAILABLE
@@ -54,7 +54,7 @@ class Leading:
         return role.leader_state
 
     def fetch(self, token: Token, request: FetchRequest) -> None:
-        """Answer a fetch now, or delay it until there is something to return."""
+        """Respond to a fetch now, or delay it until there is something to return."""
         replica, log = self._replica, self._replica.log
         error = self.refusal(request.epoch)
         if error is ErrorCode.NONE and not (request.offset >= 0 and 0 <= request.last_epoch <= request.epoch):
@@ -81,7 +81,7 @@ class Leading:
         )
 
     def _reply(self, request: FetchRequest) -> FetchResponse:
-        """Return what follows the position that the replica has reached."""
+        """Build the response to a fetch: the next records, a diverging epoch, or a snapshot id."""
         log = self._replica.log
         position = OffsetAndEpoch(request.offset, request.last_epoch)
         if log.is_cut_before(position):
@@ -116,7 +116,7 @@ class Leading:
         )
 
     def fetch_snapshot(self, token: Token, request: FetchSnapshotRequest) -> None:
-        """Let the shell read a part of a snapshot."""
+        """Validate a FetchSnapshot request, and emit a response whose data the shell reads from the snapshot."""
         replica = self._replica
         error = self.refusal(request.epoch)
         if error is ErrorCode.NONE:
@@ -132,17 +132,17 @@ class Leading:
         replica = self._replica
         if isinstance(replica.role, Leader):
             replica.log.append_as_leader(end_offset, replica.epoch)
-            self._answer_fetches_with_news()
+            self._complete_fetches_with_news()
 
     def on_flush(self, end_offset: int) -> None:
-        """Count what is on this node's disk; a leader may commit it."""
+        """Note that the log is on disk below `end_offset`. On a leader, this may advance the high watermark."""
         log = self._replica.log
         log.flushed = max(log.flushed, min(end_offset, log.end_offset))
         if isinstance(self._replica.role, Leader):
             self.advance_high_watermark()
 
     def advance_high_watermark(self) -> None:
-        """Raise the high watermark to what a majority has."""
+        """Advance the high watermark to the offset that a majority of the voters has stored."""
         replica, log = self._replica, self._replica.log
         state = self._leader_state()
         offset = state.committed_offset(replica.voters, log.flushed)
@@ -152,30 +152,30 @@ class Leading:
         if offset > log.high_watermark:
             log.high_watermark = offset
             replica.emit(HwAdvanced(offset))
-            self._answer_fetches_with_news()
+            self._complete_fetches_with_news()
 
-    def _answer_fetches_with_news(self) -> None:
+    def _complete_fetches_with_news(self) -> None:
         for token, delayed in list(self._delayed.items()):
             if self._has_news(delayed.request):
-                self._answer_delayed(token)
+                self._complete_delayed(token)
 
-    def _answer_delayed(self, token: Token) -> None:
+    def _complete_delayed(self, token: Token) -> None:
         self._replica.emit(Respond(token, self._reply(self._delayed.pop(token).request)))
 
     def on_resign(self) -> None:
-        """This node leads no more: answer the delayed fetches."""
+        """Fail all delayed fetches with NOT_LEADER_OR_FOLLOWER, as this node is no longer the leader."""
         for token in self._delayed:
             self._replica.emit(Respond(token, self._response(ErrorCode.NOT_LEADER_OR_FOLLOWER)))
         self._delayed.clear()
 
     def run_due_work(self) -> None:
-        """Answer fetches that waited long enough, announce the leader to silent voters, resign without a majority."""
+        """Complete expired fetches, send BeginQuorumEpoch to silent voters, and resign if no majority is fetching."""
         replica = self._replica
         if not isinstance(replica.role, Leader):
             return
         state = self._leader_state()
         for token in [token for token, delayed in self._delayed.items() if replica.now_ms >= delayed.deadline_ms]:
-            self._answer_delayed(token)
+            self._complete_delayed(token)
         for voter, progress in state.other_voters(replica.voters):
             if replica.now_ms >= progress.begin_due_ms:
                 progress.begin_due_ms = replica.now_ms + replica.settings.begin_epoch_timeout_ms
@@ -187,10 +187,10 @@ class Leading:
             replica.to_resigned()
 
     def on_begin_epoch_response(self, peer: NodeId, response: BeginEpochResponse) -> None:
-        """Ignore a node that answers that it leads a later epoch itself.
+        """Process a BeginQuorumEpoch response, ignoring a peer's claim that it leads a later epoch itself.
 
-        If other voters elected it, they report it, and so does the node in a request of its own. A node that was
-        configured as the only voter elects itself, and must not depose this leader.
+        If other voters elected that peer, they report it, and so do the peer's own requests. A node that was configured
+        as the only voter elects itself, and must not depose this leader.
         """
         if response.leader_id != peer or response.epoch <= self._replica.epoch:
             self._replica.learn(response.epoch, response.leader_id, response.leader)

@@ -13,12 +13,12 @@ NOTHING = OffsetAndEpoch(0, RaftEpoch(0))
 
 
 def is_more_up_to_date(end: OffsetAndEpoch, other: OffsetAndEpoch) -> bool:
-    """Whether a log that ends at `end` may have committed records that one that ends at `other` lacks."""
+    """Return whether a log that ends at `end` is more up to date (by epoch, then offset) than one ending at `other`."""
     return (end.epoch, end.offset) > (other.epoch, other.offset)
 
 
 class LogView:
-    """The extent of one log.
+    """The offsets, epochs and snapshots of the metadata log, as the Raft core sees them.
 
     start_offset   first offset kept: 0, or the end of a snapshot
     end_offset     offset of the next record
@@ -26,8 +26,8 @@ class LogView:
     epochs         (epoch, its first offset in this log), ascending
     snapshots      by their ends, ascending; where start_offset > 0, one of them ends there
     high_watermark below it everything is committed, as far as this node knows
-    promised       the furthest end up to which this node reported to have everything: others rely on it. A log that
-                   ends before it was damaged since, and may lack committed records
+    promised       the furthest end that this node has acknowledged, which other nodes rely on. A log that ends earlier
+                   has since been corrupted, and may lack committed records
     """
 
     def __init__(
@@ -49,17 +49,17 @@ class LogView:
 
     @property
     def last(self) -> OffsetAndEpoch:
-        """The end, and the epoch of the last record: what votes compare."""
+        """The log end offset and the epoch of the last record, which votes compare."""
         return OffsetAndEpoch(self.end_offset, self.epochs[-1][0] if self.epochs else self._epoch_before_start)
 
     @property
     def is_whole(self) -> bool:
-        """Whether the log has everything that others rely on."""
+        """Whether the log still has every record that this node has acknowledged to other nodes."""
         return not is_more_up_to_date(self.promised, self.last)
 
     @property
     def end_for_votes(self) -> OffsetAndEpoch:
-        """The end of this log, or where it ended before it was damaged: no candidate's log may end before it."""
+        """The log end, or the acknowledged end if the log has lost records. A candidate's log must reach it."""
         return self.last if self.is_whole else self.promised
 
     @property
@@ -89,7 +89,7 @@ class LogView:
         return end.epoch == position.epoch and self.start_offset <= position.offset <= end.offset
 
     def is_cut_before(self, position: OffsetAndEpoch) -> bool:
-        """Whether this log starts too late to tell whether it holds `place`: a snapshot must fill the gap."""
+        """Return whether this log starts too late to check a follower's `position`, so that a snapshot is needed."""
         if self.start_offset == 0:
             return False
         before = self._epoch_before_start
@@ -97,19 +97,19 @@ class LogView:
         return position.offset < self.start_offset or position.epoch < before or at_start
 
     def truncation_point(self, leader_end: OffsetAndEpoch) -> int:
-        """Where a follower must cut, when the leader's last epoch in common ends at `leader_end`."""
+        """Return the offset to which a follower must truncate, given the leader's end of their last common epoch."""
         own = self.end_of(leader_end.epoch)
         return min(own.offset, leader_end.offset) if own.epoch == leader_end.epoch else own.offset
 
     def append_as_leader(self, end_offset: int, epoch: RaftEpoch) -> None:
-        """The leader of `epoch` appended up to `end_offset`."""
+        """Record that the leader of `epoch` has appended up to `end_offset`."""
         assert end_offset >= self.end_offset
         if end_offset > self.end_offset:
             self._extend(epoch, self.end_offset)
             self.end_offset = end_offset
 
     def append_fetched(self, batches: Sequence[FetchedBatch]) -> None:
-        """Batches of a leader were appended."""
+        """Record that batches fetched from a leader were appended."""
         for batch in batches:
             assert batch.base_offset == self.end_offset
             self._extend(batch.epoch, batch.base_offset)
@@ -119,11 +119,11 @@ class LogView:
         assert self.high_watermark <= end_offset <= self.end_offset, "committed records are never truncated"
         self.end_offset, self.flushed = end_offset, min(self.flushed, end_offset)
         self.epochs = [(epoch, first) for epoch, first in self.epochs if first < end_offset]
-        if not self.is_whole:  # what a leader lacks was never committed, nor was anything behind it
+        if not self.is_whole:  # records that a leader lacks were never committed, nor were any later ones
             self.promised = self.last
 
     def start_at(self, snapshot: OffsetAndEpoch) -> None:
-        """Everything was replaced by a snapshot."""
+        """Record that the whole log was replaced by `snapshot`."""
         self.start_offset = self.end_offset = self.flushed = snapshot.offset
         self.epochs = []
         self.snapshots = [snapshot]
@@ -136,7 +136,7 @@ class LogView:
         self.snapshots = sorted({*self.snapshots, snapshot})
 
     def start_moved(self, offset: int) -> None:
-        """Records and snapshots before `offset`, the end of a snapshot, were deleted."""
+        """Record that the records and snapshots before `offset`, the end of a snapshot, were deleted."""
         assert self.start_offset <= offset <= self.high_watermark
         self.snapshots = [snapshot for snapshot in self.snapshots if snapshot.offset >= offset]
         assert self.snapshots[0].offset == offset, "a log starts where a snapshot ends"

@@ -175,7 +175,7 @@ class RaftNode:
         return QuorumDescription(replica.me.id, replica.epoch, replica.log.high_watermark, voters, observers)
 
     def upgrade_refusal(self, version: int) -> str | None:
-        """Why kraft.version cannot be raised to `version` now, in Kafka's words; None if a step with Upgrade can."""
+        """Return Kafka's error message if kraft.version cannot be raised to `version` now, or None if it can."""
         return self._changes.upgrade_refusal(version)
 
     def step(self, event: Event, now_ms: int) -> tuple[Effect, ...]:
@@ -280,7 +280,7 @@ class RaftNode:
 
 
 def _without_stale_persists(effects: list[Effect]) -> tuple[Effect, ...]:
-    """Drop each Persist that another one follows, if nobody could see the state in between."""
+    """Drop each Persist that a later Persist overwrites before any effect could expose its state."""
     needed: list[Effect] = []
     overwritten = False
     for effect in reversed(effects):

@@ -1,11 +1,11 @@
-"""The time-outs of a quorum, under Kafka's names and with Kafka's defaults."""
+"""The timeouts of a quorum, under Kafka's names and with Kafka's defaults."""
 
 from kcli_protocol.values import value_class
 
 
 @value_class
 class RaftSettings:
-    """The settings controller.quorum.* of the configuration; `listener` is the first of controller.listener.names."""
+    """The controller.quorum.* configs. `listener` is the first of controller.listener.names."""
 
     election_timeout_ms: int = 1000
     election_backoff_max_ms: int = 1000
@@ -18,7 +18,10 @@ class RaftSettings:
 
     @property
     def check_quorum_timeout_ms(self) -> int:
-        """Longer than a follower's fetch time-out: followers that lost the leader elect another before it resigns."""
+        """The time after which a leader without a majority resigns.
+
+        It exceeds the fetch timeout, so followers elect first.
+        """
         return self.fetch_timeout_ms * 3 // 2
 
     @property

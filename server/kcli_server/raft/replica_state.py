@@ -41,7 +41,7 @@ class ReplicaState:
         self.role: Role = Unattached(None)
         self.now_ms = 0
         self.stopping = False
-        self.has_twin = False  # a leader has another node for the voter with this id
+        self.has_twin = False  # a leader knows another node as the voter with this id
         self.effects: list[Effect] = []
         self.on_leadership_lost: Callable[[], None] = lambda: None
         self.on_role_change: Callable[[], None] = lambda: None
@@ -60,17 +60,20 @@ class ReplicaState:
 
     @property
     def is_electable(self) -> bool:
-        """Whether this node may stand for election: it is a voter, or may still be needed by voters that do not know of
-        its removal. A leader that removed itself can have the only log that can win. (Ongaro's dissertation, 4.2.2.)
+        """Whether this node may stand for election.
 
-        Not with a log that lacks what others rely on, unless there is no other voter to get it from; and not while the
-        voter with this id is another node."""
+        It must be a voter, or still be needed by voters that do not know of its removal: a leader that removed itself
+        can have the only log that can win (Ongaro's dissertation, 4.2.2).
+
+        It may not if its log has lost acknowledged records, unless it is the only voter, nor while another node is the
+        voter with this id.
+        """
         is_fit = (self.log.is_whole or len(self.voters) == 1) and not self.has_twin
         return is_fit and self.history.may_be_voter(self.me, self.log.high_watermark)
 
     @property
     def leader_id(self) -> NodeId | None:
-        """The leader of the epoch, as reported to other nodes. A leader that resigned is none."""
+        """The leader of the current epoch, as reported to other nodes. None after this node has resigned."""
         return None if isinstance(self.role, Resigned) else self.state.leader_id
 
     @property
@@ -88,7 +91,7 @@ class ReplicaState:
         return None if voter is None else voter.peer(self.settings.listener)
 
     def is_addressed(self, key: ReplicaKey | None) -> bool:
-        """Whether a request may be for this node: not for another one, or for another disk of this one."""
+        """Return whether a request's target `key` may be this replica, rather than another node or directory."""
         return key is None or may_be_same_replica(key, self.me)
 
     def emit(self, effect: Effect) -> None:
@@ -98,7 +101,7 @@ class ReplicaState:
         self.effects.append(Send(peer, request))
 
     def election_timeout_ms(self) -> int:
-        """When an election that begins now times out: after one to two times the setting, different for each node."""
+        """Return the deadline of an election that begins now: a random one to two election timeouts from now."""
         return self.now_ms + self.settings.election_timeout_ms + self.jitter(self.settings.election_timeout_ms)
 
     # Transitions between roles.
@@ -113,7 +116,7 @@ class ReplicaState:
             self.role = Resigned(self.election_timeout_ms(), self._others(), dict.fromkeys(self._peers(), self.now_ms))
         elif leader is not None:
             self.role = Follower(leader, self.voter_peer(leader), self.now_ms + self.settings.fetch_timeout_ms)
-        else:  # look for a leader soon: a pre-vote disturbs nobody who has one
+        else:  # look for a leader soon: a pre-vote does not disturb voters that have a leader
             soon = self.now_ms + self.settings.retry_backoff_ms + self.jitter(self.settings.election_timeout_ms // 8)
             self.role = Unattached(soon if self.is_electable else None)
         if self.is_voter and len(self.voters) == 1 and self.has_won(self._ballot()):
@@ -125,7 +128,7 @@ class ReplicaState:
     def to_unattached(self, epoch: RaftEpoch, voted: ReplicaKey | None = None, *, patient: bool = False) -> None:
         """Enter `epoch` without a known leader; in the current epoch, keep the vote, or give it to `voted`.
 
-        patient   wait for a whole election time-out; else for the rest of the running one, so that a voter that cannot
+        patient   wait for a whole election timeout; else for the rest of the running one, so that a voter that cannot
                   win, but raises the epoch, does not keep the others from standing for election
         """
         assert epoch >= self.epoch
@@ -162,10 +165,11 @@ class ReplicaState:
             self.to_leader()
 
     def has_won(self, ballot: Ballot) -> bool:
-        """Whether a majority of the voters voted for this node; if the last leader was elected by others, of both sets.
+        """Return whether this node has a majority of the voters and, if different, of those that elected the last
+        leader.
 
-        So a node whose configuration names other voters than the rest leads nobody, and a change that was made on all
-        nodes takes effect.
+        So a node whose configuration lists other voters than the rest cannot become leader, while a change that was
+        made on all nodes takes effect.
         """
         sets = (self.voters.ids, self.history.electorate or self.voters.ids)
         return all(2 * len(ballot.granted & ids) > len(ids) for ids in sets)
@@ -183,7 +187,7 @@ class ReplicaState:
         self.on_role_change()
 
     def to_resigned(self) -> None:
-        """Stop leading, and name successors."""
+        """Resign as leader, and announce the preferred successors."""
         assert isinstance(self.role, Leader)
         successors = self.role.leader_state.successors(self.voters)
         self._enter(
@@ -191,7 +195,10 @@ class ReplicaState:
         )
 
     def learn(self, epoch: RaftEpoch, leader_id: NodeId | None, leader: RaftPeer | None) -> bool:
-        """Process what another node reports about the quorum. Returns True if it speaks of this node's epoch."""
+        """Update the role from the epoch and leader that a peer reports.
+
+        Returns whether `epoch` is now the current epoch.
+        """
         if leader_id == self.me.id and epoch > self.epoch:
             self.has_twin = self.history.kraft_version == 0  # this node never led it: another one has its id
         if epoch > self.epoch:
@@ -207,13 +214,13 @@ class ReplicaState:
         return epoch == self.epoch
 
     def promise(self, end: OffsetAndEpoch) -> None:
-        """Record, before others rely on it, that this log has everything below `end`."""
-        if self.endpoints and is_more_up_to_date(end, self.log.promised):  # nobody relies on a broker's log
+        """Record that this log has everything below `end`, before other nodes rely on that."""
+        if self.endpoints and is_more_up_to_date(end, self.log.promised):  # no node relies on a broker's log
             self.log.promised = end
             self.emit(Promise(end))
 
     def lower_promise(self, promised: OffsetAndEpoch) -> None:
-        """The log is about to be truncated; `promised` is what was promised before."""
+        """Before a truncation, persist the lowered acknowledged end, if it differs from the previous `promised`."""
         if self.log.promised != promised:
             self.emit(Promise(self.log.promised, lowered=True))
 
@@ -243,7 +250,7 @@ class ReplicaState:
             self.emit(Persist(state))
 
     def _ballot(self) -> Ballot:
-        """Begin with this node's own vote; all other voters are to be asked now."""
+        """Create a ballot with this node's own vote, and with vote requests to all other voters due now."""
         return Ballot({self.me.id}, set(), dict.fromkeys(self._peers(), self.now_ms))
 
     def _peers(self) -> tuple[NodeId, ...]:

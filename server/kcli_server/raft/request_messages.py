@@ -1,8 +1,8 @@
-"""Raft's requests as protocol messages, and back.
+"""Converts Raft requests to protocol messages, and back.
 
-`to_message` makes the message to send, `of_message` reads one that was received, `api_key_of` names the API. Messages
-are of the newest version; an older version loses fields, and every field that it may lack has a default that the core
-understands. There is one partition: partition 0 of __cluster_metadata.
+`to_message` builds the message to send, `of_message` reads a received message, and `api_key_of` returns the API key.
+Messages are of the newest version; an older version loses fields, and every field that it may lack has a default that
+the core understands. There is one partition: partition 0 of __cluster_metadata.
 Source: KIP-595, KIP-630, KIP-853, KIP-996, KIP-1166; the message schemas of Kafka 4.3.
 """
 
@@ -38,7 +38,7 @@ API_KEYS: dict[type[Any], int] = {
     rpc.RemoveVoterRequest: 81,
     rpc.UpdateVoterRequest: 82,
 }
-MAX_FETCH_BYTES = 8 << 20  # Kafka's own, for one answer of the metadata log
+MAX_FETCH_BYTES = 8 << 20  # Kafka's limit for one Fetch response of the metadata log
 
 
 def api_key_of(request: rpc.Request) -> int:
@@ -46,13 +46,13 @@ def api_key_of(request: rpc.Request) -> int:
 
 
 def to_message(request: rpc.Request, cluster_id: str | None, max_bytes: int = MAX_FETCH_BYTES) -> Any:
-    """The message to send. `max_bytes` limits the response to a fetch."""
+    """Convert a Raft request to the protocol message to send. `max_bytes` limits the response to a fetch."""
     match request:
         case rpc.VoteRequest(epoch, candidate, voter, last, pre_vote):
-            row = vote.RequestPartitionData(
+            partition = vote.RequestPartitionData(
                 0, epoch, candidate.id, candidate.directory_id, voter.directory_id, last.epoch, last.offset, pre_vote
             )
-            return vote.VoteRequest(cluster_id, voter.id, [vote.RequestTopicData(METADATA_TOPIC, [row])])
+            return vote.VoteRequest(cluster_id, voter.id, [vote.RequestTopicData(METADATA_TOPIC, [partition])])
         case rpc.BeginEpochRequest():
             return _begin(request, cluster_id)
         case rpc.EndEpochRequest():
@@ -73,27 +73,27 @@ def to_message(request: rpc.Request, cluster_id: str | None, max_bytes: int = MA
 
 def _begin(request: rpc.BeginEpochRequest, cluster_id: str | None) -> Any:
     voter = request.voter or ReplicaKey(NO_LEADER)
-    row = begin_quorum_epoch.RequestPartitionData(0, voter.directory_id, request.leader_id, request.epoch)
-    topic = begin_quorum_epoch.RequestTopicData(METADATA_TOPIC, [row])
+    partition = begin_quorum_epoch.RequestPartitionData(0, voter.directory_id, request.leader_id, request.epoch)
+    topic = begin_quorum_epoch.RequestTopicData(METADATA_TOPIC, [partition])
     endpoints = [begin_quorum_epoch.LeaderEndpoint(*endpoint) for endpoint in request.endpoints]
     return begin_quorum_epoch.BeginQuorumEpochRequest(cluster_id, voter.id, [topic], endpoints)
 
 
 def _end(request: rpc.EndEpochRequest, cluster_id: str | None) -> Any:
-    row = end_quorum_epoch.RequestPartitionData(
+    partition = end_quorum_epoch.RequestPartitionData(
         0,
         request.leader_id,
         request.epoch,
         [successor.id for successor in request.successors],
         [end_quorum_epoch.ReplicaInfo(*successor) for successor in request.successors],
     )
-    topic = end_quorum_epoch.RequestTopicData(METADATA_TOPIC, [row])
+    topic = end_quorum_epoch.RequestTopicData(METADATA_TOPIC, [partition])
     endpoints = [end_quorum_epoch.LeaderEndpoint(*endpoint) for endpoint in request.endpoints]
     return end_quorum_epoch.EndQuorumEpochRequest(cluster_id, [topic], endpoints)
 
 
 def _fetch(request: rpc.FetchRequest, cluster_id: str | None, max_bytes: int) -> Any:
-    row = fetch.FetchPartition(
+    partition = fetch.FetchPartition(
         0,
         current_leader_epoch=request.epoch,
         fetch_offset=request.offset,
@@ -108,7 +108,7 @@ def _fetch(request: rpc.FetchRequest, cluster_id: str | None, max_bytes: int) ->
         replica_state=fetch.ReplicaState(request.replica.id),
         max_wait_ms=request.max_wait_ms,
         max_bytes=max_bytes,
-        topics=[fetch.FetchTopic(METADATA_TOPIC, METADATA_TOPIC_ID, [row])],
+        topics=[fetch.FetchTopic(METADATA_TOPIC, METADATA_TOPIC_ID, [partition])],
     )
 
 
@@ -135,7 +135,7 @@ def _change(
 
 
 def of_message(message: Any, cluster_id: str | None) -> rpc.Request:
-    """The request in a message that was received.
+    """Convert a received protocol message to a Raft request.
 
     Raises Rejected: INCONSISTENT_CLUSTER_ID, INVALID_REQUEST (not the one metadata partition).
     """
@@ -144,42 +144,46 @@ def of_message(message: Any, cluster_id: str | None) -> rpc.Request:
         raise Rejected(ErrorCode.INCONSISTENT_CLUSTER_ID, text)
     match message:
         case vote.VoteRequest():
-            row = only(message.topics)
+            partition = metadata_partition(message.topics)
             return rpc.VoteRequest(
-                row.replica_epoch,
-                _key(row.replica_id, row.replica_directory_id),
-                _key(message.voter_id, row.voter_directory_id),
-                OffsetAndEpoch(row.last_offset, row.last_offset_epoch),
-                row.pre_vote,
+                partition.replica_epoch,
+                _key(partition.replica_id, partition.replica_directory_id),
+                _key(message.voter_id, partition.voter_directory_id),
+                OffsetAndEpoch(partition.last_offset, partition.last_offset_epoch),
+                partition.pre_vote,
             )
         case begin_quorum_epoch.BeginQuorumEpochRequest():
-            row = only(message.topics)
-            voter = None if message.voter_id < 0 else _key(message.voter_id, row.voter_directory_id)
-            return rpc.BeginEpochRequest(row.leader_epoch, row.leader_id, voter, _endpoints(message.leader_endpoints))
+            partition = metadata_partition(message.topics)
+            voter = None if message.voter_id < 0 else _key(message.voter_id, partition.voter_directory_id)
+            return rpc.BeginEpochRequest(
+                partition.leader_epoch, partition.leader_id, voter, _endpoints(message.leader_endpoints)
+            )
         case end_quorum_epoch.EndQuorumEpochRequest():
-            row = only(message.topics)
+            partition = metadata_partition(message.topics)
             named = [
-                _key(candidate.candidate_id, candidate.candidate_directory_id) for candidate in row.preferred_candidates
+                _key(candidate.candidate_id, candidate.candidate_directory_id)
+                for candidate in partition.preferred_candidates
             ]
-            successors = tuple(named or [ReplicaKey(NodeId(node)) for node in row.preferred_successors])
+            successors = tuple(named or [ReplicaKey(NodeId(node)) for node in partition.preferred_successors])
             endpoints = _endpoints(message.leader_endpoints)
-            return rpc.EndEpochRequest(row.leader_epoch, row.leader_id, successors, endpoints)
+            return rpc.EndEpochRequest(partition.leader_epoch, partition.leader_id, successors, endpoints)
         case fetch.FetchRequest():
-            row = only(message.topics)
-            replica_id = max(message.replica_id, message.replica_state.replica_id)  # by version, the other is -1
+            partition = metadata_partition(message.topics)
+            # Depending on the version, one of the two is -1.
+            replica_id = max(message.replica_id, message.replica_state.replica_id)
             return rpc.FetchRequest(
-                row.current_leader_epoch,
-                _key(replica_id, row.replica_directory_id),
-                row.fetch_offset,
-                row.last_fetched_epoch,
-                row.high_watermark,
+                partition.current_leader_epoch,
+                _key(replica_id, partition.replica_directory_id),
+                partition.fetch_offset,
+                partition.last_fetched_epoch,
+                partition.high_watermark,
                 message.max_wait_ms,
             )
         case fetch_snapshot.FetchSnapshotRequest():
-            row = only(message.topics)
-            snapshot = OffsetAndEpoch(row.snapshot_id.end_offset, row.snapshot_id.epoch)
-            replica = _key(message.replica_id, row.replica_directory_id)
-            return rpc.FetchSnapshotRequest(row.current_leader_epoch, replica, snapshot, row.position)
+            partition = metadata_partition(message.topics)
+            snapshot = OffsetAndEpoch(partition.snapshot_id.end_offset, partition.snapshot_id.epoch)
+            replica = _key(message.replica_id, partition.replica_directory_id)
+            return rpc.FetchSnapshotRequest(partition.current_leader_epoch, replica, snapshot, partition.position)
         case _:
             return _change_of(message)
 
@@ -201,17 +205,23 @@ def _change_of(message: Any) -> rpc.Request:
     raise AssertionError(f"{type(message).__name__} is no message of raft's")
 
 
-def only(topics: Sequence[Any]) -> Any:
-    """The row of the one metadata partition. Raises Rejected(INVALID_REQUEST): there is another one, or none."""
+def metadata_partition(topics: Sequence[Any]) -> Any:
+    """Return a message's entry for the metadata partition.
+
+    Raises Rejected(INVALID_REQUEST) unless it is the only one.
+    """
     if len(topics) == 1 and _is_metadata(topics[0]) and len(topics[0].partitions) == 1:
-        row = topics[0].partitions[0]
-        if getattr(row, "partition_index", getattr(row, "partition", getattr(row, "index", None))) == 0:
-            return row
+        partition = topics[0].partitions[0]
+        if (
+            getattr(partition, "partition_index", getattr(partition, "partition", getattr(partition, "index", None)))
+            == 0
+        ):
+            return partition
     raise Rejected(ErrorCode.INVALID_REQUEST, f"only partition 0 of {METADATA_TOPIC} is served")
 
 
 def _is_metadata(topic: Any) -> bool:
-    """By name, under the three names that the schemas have for it, or by id."""
+    """Return whether a topic entry is __cluster_metadata, by id or by any of the schemas' three name fields."""
     by_id = getattr(topic, "topic_id", None) == METADATA_TOPIC_ID
     return by_id or METADATA_TOPIC in (getattr(topic, name, None) for name in ("topic", "topic_name", "name"))
 
@@ -220,5 +230,5 @@ def _key(node: int, directory: Any) -> ReplicaKey:
     return ReplicaKey(NodeId(node), DirectoryId(directory))
 
 
-def _endpoints(rows: Sequence[Any]) -> tuple[Endpoint, ...]:
-    return tuple(Endpoint(row.name, row.host, row.port) for row in rows)
+def _endpoints(listeners: Sequence[Any]) -> tuple[Endpoint, ...]:
+    return tuple(Endpoint(listener.name, listener.host, listener.port) for listener in listeners)

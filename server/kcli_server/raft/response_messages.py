@@ -1,6 +1,6 @@
-"""Raft's responses as protocol messages, and back; and the positions of the batches in fetched records.
+"""Converts Raft responses to protocol messages and back, and locates the batches in fetched records.
 
-`to_message` makes the response, with what the shell read from the log or from a snapshot; `of_message` reads a peer's.
+`to_message` builds a response, with the data read from the log or a snapshot; `of_message` reads a peer's response.
 Source: as for request_messages.
 """
 
@@ -22,7 +22,7 @@ from kcli_protocol.messages import (
 )
 from kcli_protocol.records import batch, body, control
 from kcli_server.raft import rpc
-from kcli_server.raft.request_messages import only
+from kcli_server.raft.request_messages import metadata_partition
 from kcli_server.raft.rpc import FetchedBatch, OffsetAndEpoch
 from kcli_server.raft.voters import RaftPeer
 
@@ -31,15 +31,15 @@ T = TypeVar("T")
 
 
 def to_message(request: Any, response: rpc.Response, records: Buffer = b"", size: int = 0) -> Any:
-    """The message that answers `request`, itself a message.
+    """Convert a Raft response to the protocol message that responds to the message `request`.
 
     records   what was read for a FetchResponse with `read_from`, or for a FetchSnapshotResponse
-    size      of the snapshot, for a FetchSnapshotResponse
+    size      the snapshot's size, for a FetchSnapshotResponse
     """
     match response:
         case rpc.VoteResponse(error, epoch, leader_id, granted, leader):
-            row = vote.ResponsePartitionData(0, error, _id(leader_id), epoch, granted)
-            topics = [vote.ResponseTopicData(METADATA_TOPIC, [row])]
+            partition = vote.ResponsePartitionData(0, error, _id(leader_id), epoch, granted)
+            topics = [vote.ResponseTopicData(METADATA_TOPIC, [partition])]
             return vote.VoteResponse(0, topics, _nodes(vote.NodeEndpoint, leader))
         case rpc.BeginEpochResponse(error, epoch, leader_id, leader):
             begin = begin_quorum_epoch.ResponsePartitionData(0, error, _id(leader_id), epoch)
@@ -65,7 +65,7 @@ def to_message(request: Any, response: rpc.Response, records: Buffer = b"", size
 
 
 def _fetched(response: rpc.FetchResponse, records: Buffer) -> Any:
-    row = fetch.PartitionData(
+    partition = fetch.PartitionData(
         0,
         response.error,
         high_watermark=response.high_watermark,
@@ -76,15 +76,15 @@ def _fetched(response: rpc.FetchResponse, records: Buffer) -> Any:
         records=records,
     )
     if response.diverging is not None:
-        row.diverging_epoch = fetch.EpochEndOffset(response.diverging.epoch, response.diverging.offset)
+        partition.diverging_epoch = fetch.EpochEndOffset(response.diverging.epoch, response.diverging.offset)
     if response.snapshot is not None:
-        row.snapshot_id = fetch.SnapshotId(*response.snapshot)
-    topic = fetch.FetchableTopicResponse(METADATA_TOPIC, METADATA_TOPIC_ID, [row])
+        partition.snapshot_id = fetch.SnapshotId(*response.snapshot)
+    topic = fetch.FetchableTopicResponse(METADATA_TOPIC, METADATA_TOPIC_ID, [partition])
     return fetch.FetchResponse(responses=[topic], node_endpoints=_nodes(fetch.NodeEndpoint, response.leader))
 
 
 def _snapshot_piece(response: rpc.FetchSnapshotResponse, data: Buffer, size: int) -> Any:
-    row = fetch_snapshot.ResponsePartitionSnapshot(
+    partition = fetch_snapshot.ResponsePartitionSnapshot(
         0,
         response.error,
         fetch_snapshot.SnapshotId(*response.snapshot),
@@ -93,7 +93,7 @@ def _snapshot_piece(response: rpc.FetchSnapshotResponse, data: Buffer, size: int
         response.position,
         data,
     )
-    topics = [fetch_snapshot.ResponseTopicSnapshot(METADATA_TOPIC, [row])]
+    topics = [fetch_snapshot.ResponseTopicSnapshot(METADATA_TOPIC, [partition])]
     return fetch_snapshot.FetchSnapshotResponse(
         topics=topics, node_endpoints=_nodes(fetch_snapshot.NodeEndpoint, response.leader)
     )
@@ -111,7 +111,7 @@ def _changed(request: Any, response: rpc.ChangeVotersResponse) -> Any:
 
 
 def of_message(request: rpc.Request, message: Any) -> rpc.Response:
-    """The response in a peer's message. Raises Rejected: its top-level error, or unreadable data.
+    """Convert a peer's protocol message to a Raft response. Raises Rejected on a top-level error or unreadable data.
 
     The shell then reports the request as RequestFailed.
     """
@@ -119,18 +119,20 @@ def of_message(request: rpc.Request, message: Any) -> rpc.Response:
         raise Rejected(_error(message.error_code))
     match request:
         case rpc.VoteRequest():
-            row = only(message.topics)
-            status = _quorum_status(message, row.leader_id, row.leader_epoch)
-            return rpc.VoteResponse(_error(row.error_code), status[0], status[1], row.vote_granted, status[2])
+            partition = metadata_partition(message.topics)
+            status = _quorum_status(message, partition.leader_id, partition.leader_epoch)
+            return rpc.VoteResponse(
+                _error(partition.error_code), status[0], status[1], partition.vote_granted, status[2]
+            )
         case rpc.BeginEpochRequest():
-            row = only(message.topics)
+            partition = metadata_partition(message.topics)
             return rpc.BeginEpochResponse(
-                _error(row.error_code), *_quorum_status(message, row.leader_id, row.leader_epoch)
+                _error(partition.error_code), *_quorum_status(message, partition.leader_id, partition.leader_epoch)
             )
         case rpc.EndEpochRequest():
-            row = only(message.topics)
+            partition = metadata_partition(message.topics)
             return rpc.EndEpochResponse(
-                _error(row.error_code), *_quorum_status(message, row.leader_id, row.leader_epoch)
+                _error(partition.error_code), *_quorum_status(message, partition.leader_id, partition.leader_epoch)
             )
         case rpc.FetchRequest():
             return _fetch_response_of(message)
@@ -146,35 +148,41 @@ def of_message(request: rpc.Request, message: Any) -> rpc.Response:
 def _fetch_response_of(message: Any) -> rpc.FetchResponse:
     if message.error_code != ErrorCode.NONE:
         raise Rejected(_error(message.error_code))
-    row = only(message.responses)
-    epoch, leader_id, leader = _quorum_status(message, row.current_leader.leader_id, row.current_leader.leader_epoch)
+    partition = metadata_partition(message.responses)
+    epoch, leader_id, leader = _quorum_status(
+        message, partition.current_leader.leader_id, partition.current_leader.leader_epoch
+    )
     diverging = snapshot = None
-    if row.diverging_epoch.epoch >= 0:
-        diverging = OffsetAndEpoch(row.diverging_epoch.end_offset, row.diverging_epoch.epoch)
-    if row.snapshot_id.epoch >= 0:
-        snapshot = OffsetAndEpoch(row.snapshot_id.end_offset, row.snapshot_id.epoch)
-    data: Buffer = memoryview(row.records or b"")
+    if partition.diverging_epoch.epoch >= 0:
+        diverging = OffsetAndEpoch(partition.diverging_epoch.end_offset, partition.diverging_epoch.epoch)
+    if partition.snapshot_id.epoch >= 0:
+        snapshot = OffsetAndEpoch(partition.snapshot_id.end_offset, partition.snapshot_id.epoch)
+    data: Buffer = memoryview(partition.records or b"")
     batches = batches_in(data) if diverging is None and snapshot is None else ()
     return rpc.FetchResponse(
-        _error(row.error_code),
+        _error(partition.error_code),
         epoch,
         leader_id,
-        high_watermark=row.high_watermark,
+        high_watermark=partition.high_watermark,
         diverging=diverging,
         snapshot=snapshot,
         batches=batches,
         records=data,
-        log_start_offset=row.log_start_offset,
+        log_start_offset=partition.log_start_offset,
         leader=leader,
     )
 
 
 def _snapshot_piece_of(message: Any) -> rpc.FetchSnapshotResponse:
-    row = only(message.topics)
-    epoch, leader_id, leader = _quorum_status(message, row.current_leader.leader_id, row.current_leader.leader_epoch)
-    snapshot = OffsetAndEpoch(row.snapshot_id.end_offset, row.snapshot_id.epoch)
-    error, data = _error(row.error_code), row.unaligned_records
-    return rpc.FetchSnapshotResponse(error, epoch, leader_id, snapshot, row.position, row.size, data, leader)
+    partition = metadata_partition(message.topics)
+    epoch, leader_id, leader = _quorum_status(
+        message, partition.current_leader.leader_id, partition.current_leader.leader_epoch
+    )
+    snapshot = OffsetAndEpoch(partition.snapshot_id.end_offset, partition.snapshot_id.epoch)
+    error, data = _error(partition.error_code), partition.unaligned_records
+    return rpc.FetchSnapshotResponse(
+        error, epoch, leader_id, snapshot, partition.position, partition.size, data, leader
+    )
 
 
 def batches_in(data: Buffer) -> tuple[FetchedBatch, ...]:

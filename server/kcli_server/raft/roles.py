@@ -9,7 +9,7 @@ from kcli_server.raft.voters import RaftPeer, ReplicaKey
 
 @dataclass(slots=True)
 class Ballot:
-    """An election: the votes for and against, and when to ask the other voters (again)."""
+    """The state of an election: the votes for and against, and when to send the next Vote request to each voter."""
 
     granted: set[NodeId] = field(default_factory=set)
     refused: set[NodeId] = field(default_factory=set)
@@ -18,14 +18,17 @@ class Ballot:
 
 @dataclass(slots=True)
 class Unattached:
-    """No leader is known. A voter stands for election at `deadline_ms`, which is None for other nodes."""
+    """The role in which no leader is known.
+
+    A voter stands for election at `deadline_ms`; for observers that is None.
+    """
 
     deadline_ms: int | None
 
 
 @dataclass(slots=True)
 class Prospective:
-    """Asks whether it would win an election, before it disturbs the others with a higher epoch."""
+    """The role that runs a pre-vote, to check that it would win before it disrupts the quorum with a higher epoch."""
 
     deadline_ms: int
     ballot: Ballot = field(default_factory=Ballot)
@@ -33,7 +36,10 @@ class Prospective:
 
 @dataclass(slots=True)
 class Candidate:
-    """Stands for election. If it has `lost`, because a majority refused, it waits until the deadline."""
+    """The role that stands for election.
+
+    If it has `lost`, because a majority rejected it, it waits until the deadline.
+    """
 
     deadline_ms: int
     ballot: Ballot = field(default_factory=Ballot)
@@ -42,7 +48,7 @@ class Candidate:
 
 @dataclass(slots=True)
 class Follower:
-    """Fetches from a leader. Once it has `fetched` in this role, the leader is known to be alive."""
+    """The role that fetches from a leader. Once it has `fetched` in this role, the leader is known to be alive."""
 
     leader_id: NodeId
     leader: RaftPeer | None
@@ -57,7 +63,10 @@ class Leader:
 
 @dataclass(slots=True)
 class Resigned:
-    """Led this epoch, perhaps before a restart; announces its end, then enters the next epoch."""
+    """The role of this epoch's ex-leader, possibly after a restart.
+
+    It sends EndQuorumEpoch, then enters the next epoch.
+    """
 
     deadline_ms: int | None
     successors: tuple[ReplicaKey, ...] = ()

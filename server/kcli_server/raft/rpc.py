@@ -1,7 +1,7 @@
 """The requests and responses between the replicas of the metadata log, independent of protocol versions.
 
 `request_messages` and `response_messages` in this package turn them into protocol messages and back. A request's
-`epoch` is the sender's; a response's `epoch` and `leader_id` are what the answering node knows, also when it refuses.
+`epoch` is the sender's; a response's `epoch` and `leader_id` are what the responder knows, even if it rejects.
 Source: KIP-595 (Vote, BeginQuorumEpoch, EndQuorumEpoch, Fetch), KIP-630 (FetchSnapshot), KIP-853 (voter changes,
 endpoints), KIP-996 (pre-vote), KIP-1166 (the fetcher's high watermark).
 """
@@ -20,7 +20,10 @@ NO_EPOCH = RaftEpoch(-1)
 
 
 class OffsetAndEpoch(NamedTuple):
-    """A place in the log: an exclusive end offset and the epoch of the record before it. Also a snapshot's name."""
+    """A position in the log: an exclusive end offset and the epoch of the record before it.
+
+    Also identifies a snapshot.
+    """
 
     offset: int
     epoch: RaftEpoch
@@ -28,7 +31,10 @@ class OffsetAndEpoch(NamedTuple):
 
 @value_class
 class VoteRequest:
-    """Request the vote of `voter` in `epoch`; a pre-vote asks whether it would vote so in the next epoch."""
+    """Requests the vote of `voter` in `epoch`.
+
+    A pre-vote only checks whether it would grant its vote in the next epoch.
+    """
 
     epoch: RaftEpoch
     candidate: ReplicaKey
@@ -48,7 +54,7 @@ class VoteResponse:
 
 @value_class
 class BeginEpochRequest:
-    """The leader of `epoch` announces itself. `voter` None: an older sender, which does not say whom it addresses."""
+    """The leader of `epoch` announces itself. `voter` is None if an older sender did not specify the recipient."""
 
     epoch: RaftEpoch
     leader_id: NodeId
@@ -66,7 +72,7 @@ class BeginEpochResponse:
 
 @value_class
 class EndEpochRequest:
-    """The leader of `epoch` resigns, and names its successors, the most advanced log first."""
+    """The leader of `epoch` resigns, and lists its preferred successors, the most advanced log first."""
 
     epoch: RaftEpoch
     leader_id: NodeId
@@ -84,9 +90,9 @@ class EndEpochResponse:
 
 @value_class
 class FetchRequest:
-    """Request what follows `offset`, after a record of `last_epoch`.
+    """Requests the records from `offset` on. The fetcher's record before `offset` has `last_epoch`.
 
-    high_watermark  what the fetcher knows; UNKNOWN_HW: it does not say
+    high_watermark  the high watermark that the fetcher knows; UNKNOWN_HW if it is not reported
     max_wait_ms     how long the leader may wait if there is nothing to return
     """
 
@@ -99,7 +105,7 @@ class FetchRequest:
 
 
 class FetchedBatch(NamedTuple):
-    """The place of one batch: base offset inclusive, end offset exclusive; the control records in it, by offset."""
+    """A fetched batch's offset range (end exclusive) and epoch, and its control records with their offsets."""
 
     base_offset: int
     end_offset: int
@@ -109,12 +115,12 @@ class FetchedBatch(NamedTuple):
 
 @value_class
 class FetchResponse:
-    """At most one of `diverging`, `snapshot`, `batches` is set.
+    """The response to a Raft fetch. At most one of `diverging`, `snapshot` and `batches` is set.
 
     diverging   the follower's log differs from the leader's: the leader's last common epoch ends here
-    snapshot    the leader's log starts behind the offset: fetch this snapshot first
-    batches     the positions in `records`. The answering core leaves both empty, and the shell reads the records from
-                `read_from` on, inclusive, up to `read_to`, exclusive; both -1: nothing is to be read
+    snapshot    the leader's log starts after the fetch offset: fetch this snapshot first
+    batches     the positions in `records`. The responding core leaves both empty, and the shell reads the records from
+                `read_from`, inclusive, to `read_to`, exclusive; both -1: there is nothing to read
     """
 
     error: ErrorCode
@@ -141,10 +147,10 @@ class FetchSnapshotRequest:
 
 @value_class
 class FetchSnapshotResponse:
-    """`data` is the part at `position` of a snapshot of `size` bytes.
+    """A chunk of a snapshot: `data` is the part at `position` of a snapshot of `size` bytes.
 
-    The answering core leaves size and data to the shell, which reads the file, and answers POSITION_OUT_OF_RANGE if the
-    position is behind its end.
+    The responding core leaves size and data to the shell, which reads the file, and returns POSITION_OUT_OF_RANGE if
+    the position is past its end.
     """
 
     error: ErrorCode
@@ -177,7 +183,7 @@ class UpdateVoterRequest:
 
 @value_class
 class ChangeVotersResponse:
-    """The response to the three requests above."""
+    """The response to AddVoterRequest, RemoveVoterRequest or UpdateVoterRequest."""
 
     error: ErrorCode
     message: str | None = None
@@ -188,7 +194,7 @@ class ChangeVotersResponse:
 
 @value_class
 class SupportRequest:
-    """Ask which kraft.versions a node supports (ApiVersions on the wire), before it becomes a voter."""
+    """Queries which kraft.version levels a node supports (ApiVersions on the wire), before it becomes a voter."""
 
     voter: ReplicaKey
 
@@ -201,7 +207,7 @@ class SupportResponse:
 
 
 class ReplicaProgress(NamedTuple):
-    """How far a replica is, for DescribeQuorum. Times are monotonic, as `now_ms`, or None for never."""
+    """A replica's replication progress, for DescribeQuorum. Times are monotonic, as `now_ms`, or None for never."""
 
     id: NodeId
     directory_id: DirectoryId

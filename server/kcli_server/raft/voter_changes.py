@@ -1,8 +1,8 @@
 """Changes of the voter set: adding, removing and updating one voter at a time, by a record in the log.
 
-The leader makes one change after another: the next one waits until the record of the last is committed, and so is a
-record of the leader's own epoch. A set is valid from its append on, for elections and for the high watermark.
-Source: KIP-853; Ongaro's dissertation, chapter 4, with the fix of 2015 (an entry of the own epoch first).
+The leader makes one change at a time: a change waits until the previous change's record is committed, as well as a
+record of the leader's own epoch. A voter set is valid from its append on, for elections and for the high watermark.
+Source: KIP-853; Ongaro's dissertation, chapter 4, with the fix of 2015 (commit an entry of the current epoch first).
 """
 
 from dataclasses import dataclass, replace
@@ -28,10 +28,10 @@ from kcli_server.raft.voters import ReplicaKey, Voter, VoterSet
 
 @dataclass(slots=True)
 class _PendingChange:
-    """The change in progress.
+    """The voter change in progress.
 
-    offset     that of its record, once it is written
-    supported  whether the new voter's answer says so
+    offset     the offset of its VotersRecord, once that is written
+    supported  whether the new voter has confirmed that it supports the cluster's kraft.version
     """
 
     token: Token
@@ -49,7 +49,7 @@ class VoterChanges:
         self._reported: dict[NodeId, Voter] = {}  # what configured voters reported about themselves to this leader
 
     def add(self, token: Token, request: AddVoterRequest) -> None:
-        """Add a voter once it is known to support the kraft.version and to have the log."""
+        """Add a voter once it is known to support the kraft.version and has caught up with the log."""
         replica = self._replica
         voter, listener = request.voter, replica.settings.listener
         peer = voter.peer(listener)
@@ -62,7 +62,7 @@ class VoterChanges:
             error = ErrorCode.DUPLICATE_VOTER
             message = f"The voter id for {_key(voter.key)} is already part of the set of voters {_keys(replica)}."
         if error is not ErrorCode.NONE or peer is None:
-            self._answer(token, error, message)
+            self._respond(token, error, message)
             return
         self._pending = _PendingChange(token, replica.now_ms + request.timeout_ms, voter, request.ack_when_committed)
         replica.send(peer, SupportRequest(voter.key))
@@ -109,13 +109,13 @@ class VoterChanges:
             elif len(replica.voters) == 1:
                 error, message = ErrorCode.INVALID_REQUEST, "Cannot remove the last voter."
         if error is not ErrorCode.NONE:
-            self._answer(token, error, message)
+            self._respond(token, error, message)
             return
         self._pending = _PendingChange(token, replica.now_ms + replica.settings.request_timeout_ms)
         self._append(self._pending, replica.voters.without(request.voter.id))
 
     def update(self, token: Token, request: UpdateVoterRequest) -> None:
-        """Change the addresses or versions of a voter; answered once the record is in the leader's log."""
+        """Change a voter's endpoints or supported versions. Responds once the record is in the leader's log."""
         replica = self._replica
         voter, version = request.voter, replica.history.kraft_version
         error, message = self._leading.refusal(request.epoch), None
@@ -136,24 +136,24 @@ class VoterChanges:
                 assert configured is not None
                 self._reported[voter.key.id] = voter
                 replica.history.replace_static(replica.voters.with_voter(replace(voter, key=configured.key)))
-        self._answer(token, error, message)
+        self._respond(token, error, message)
 
     def _has_twin(self, key: ReplicaKey) -> bool:
-        """Whether another node is the configured voter with this id."""
+        """Return whether a different node with the same id is the configured voter."""
         replica = self._replica
         if not isinstance(replica.role, Leader) or replica.history.kraft_version > 0:
             return False
         return key.id == replica.me.id or replica.role.leader_state.has_twin(key, replica.voters, replica.now_ms)
 
     def upgrade_refusal(self, version: int) -> str | None:
-        """Why this leader cannot raise kraft.version to `version`; None if it can."""
+        """Return why this leader cannot upgrade kraft.version to `version`, or None if it can."""
         replica = self._replica
         current_version = replica.history.kraft_version
         if self._leading.refusal(replica.epoch) is not ErrorCode.NONE:
             return "Upgrade kraft version failed because the replica is not the current leader"
         if not self._is_free(True):
             return f"Invalid concurrent upgrade of kraft.version from version {current_version} to {version}"
-        # A voter that has not reported its directory since this leader began may be an older version, which does not.
+        # A voter that has not reported its directory to this leader may run an older release that never does.
         supports = [
             voter.key.directory_id != UNASSIGNED_DIR and voter.min_kraft_version <= version <= voter.max_kraft_version
             for voter in self._reported_voters().voters
@@ -163,7 +163,7 @@ class VoterChanges:
         return None
 
     def upgrade(self, version: int) -> None:
-        """Write the voters into the log, where they can be changed. `upgrade_refusal` was checked before."""
+        """Upgrade kraft.version by writing the voters to the log. The caller has checked `upgrade_refusal`."""
         assert self.upgrade_refusal(version) is None
         replica = self._replica
         assert isinstance(replica.role, Leader)
@@ -172,13 +172,13 @@ class VoterChanges:
         self._leading.advance_high_watermark()
 
     def _reported_voters(self) -> VoterSet:
-        """The voters, with what they reported about themselves; until that is in the log, only their ids count."""
+        """Return the voters with the details that they reported. Until those are in the log, only voter ids count."""
         replica = self._replica
         reported = {**self._reported, replica.me.id: Voter(replica.me, replica.endpoints)}
         return VoterSet(reported.get(voter.key.id, voter) for voter in replica.voters.voters)
 
     def _refusal(self, doing: str, voter: ReplicaKey) -> tuple[ErrorCode, str | None]:
-        """Why no change can begin now."""
+        """Return the error code and message for why a voter cannot be added or removed now, or NONE if it can."""
         replica = self._replica
         error = self._leading.refusal(replica.epoch)
         if error is not ErrorCode.NONE:
@@ -200,7 +200,9 @@ class VoterChanges:
         return ErrorCode.NONE, None
 
     def _is_free(self, in_log: bool) -> bool:
-        """Whether nothing is pending, the latest set is committed, and so is a record of this epoch."""
+        """Return whether no change is pending, and both the latest voter set and a record of this epoch are
+        committed.
+        """
         role, hw = self._replica.role, self._replica.log.high_watermark
         if not isinstance(role, Leader) or not in_log:
             return True
@@ -208,7 +210,7 @@ class VoterChanges:
         return self._pending is None and committed
 
     def run_due_work(self) -> None:
-        """Append what is ready, answer what is committed, give up what takes too long."""
+        """Advance the pending voter change: append it when ready, respond when committed, or abort it on timeout."""
         replica, pending = self._replica, self._pending
         if pending is None or not isinstance(replica.role, Leader):
             return
@@ -241,14 +243,14 @@ class VoterChanges:
         return offset
 
     def resign_if_removed(self) -> None:
-        """Resign once a set without this node is committed."""
+        """Resign once a voter set without this node is committed."""
         replica = self._replica
         committed = replica.history.latest_offset < replica.log.high_watermark
         if isinstance(replica.role, Leader) and not replica.is_voter and committed:
             replica.to_resigned()
 
     def on_resign(self) -> None:
-        """This node leads no more: only the next leader knows what became of the change."""
+        """Fail the pending voter change after losing the leadership. Only the next leader knows its outcome."""
         self._reported.clear()
         self._finish(ErrorCode.NOT_LEADER_OR_FOLLOWER)
 
@@ -258,16 +260,16 @@ class VoterChanges:
     def _finish(self, error: ErrorCode, message: str | None = None) -> None:
         pending, self._pending = self._pending, None
         if pending is not None:
-            self._answer(pending.token, error, message)
+            self._respond(pending.token, error, message)
 
-    def _answer(self, token: Token, error: ErrorCode, message: str | None) -> None:
+    def _respond(self, token: Token, error: ErrorCode, message: str | None) -> None:
         replica = self._replica
         status = (replica.epoch, replica.leader_id, replica.leader_peer)
         replica.emit(Respond(token, ChangeVotersResponse(error, message, *status)))
 
 
 def _is_ready(replica: ReplicaState, voter: Voter | None) -> bool:
-    """Whether the new voter has the log, so that the majority does not have to wait for it."""
+    """Return whether the new voter has caught up with the log, so that the majority does not have to wait for it."""
     role = replica.role
     if voter is None or not isinstance(role, Leader):
         return False

@@ -22,7 +22,7 @@ class ReplicaKey(NamedTuple):
 
 
 def may_be_same_replica(key: ReplicaKey, other: ReplicaKey) -> bool:
-    """Whether the ids agree and the directories do not contradict: an unknown directory contradicts nothing."""
+    """Return whether two replica keys have the same id and directory. An unknown directory matches any directory."""
     return key.id == other.id and (
         key.directory_id == other.directory_id or UNASSIGNED_DIR in (key.directory_id, other.directory_id)
     )
@@ -52,7 +52,7 @@ class Voter:
     max_kraft_version: int = 1
 
     def peer(self, listener: str) -> RaftPeer | None:
-        """The address under this listener; with one endpoint only, that one; None without any."""
+        """Return the voter's address for this listener, or its only endpoint if it has just one, or else None."""
         for endpoint in self.endpoints:
             if endpoint.name == listener or len(self.endpoints) == 1:
                 return RaftPeer(self.key.id, endpoint.host, endpoint.port)
@@ -132,25 +132,25 @@ class VoterSet:
 
 
 class VoterHistory:
-    """The voter sets and kraft.versions of the log, by the offset of their record; what is configured before any.
+    """The voter sets and kraft.versions in the log, by record offset, and the configured voters that precede them.
 
-    kraft_version   1 where the voters come from a bootstrap snapshot, which the first leader brings into the log
+    kraft_version   1 if the voters come from a bootstrap snapshot, which the first leader writes to the log
     """
 
     def __init__(self, static: VoterSet, kraft_version: int = 0) -> None:
         self._static, self._static_version = static, kraft_version
         self._sets: list[tuple[int, VoterSet]] = []
         self._versions: list[tuple[int, int]] = []
-        self._elections: list[tuple[int, frozenset[NodeId]]] = []  # who could vote in them
+        self._elections: list[tuple[int, frozenset[NodeId]]] = []  # the voters of each election, by offset
 
     @property
     def latest(self) -> VoterSet:
-        """The set that holds now, committed or not."""
+        """The latest voter set, whether or not it is committed."""
         return self._sets[-1][1] if self._sets else self._static
 
     @property
     def latest_offset(self) -> int:
-        """The offset of the record that made the set; -1 for the configured one."""
+        """The offset of the latest voter set's record, or -1 for the configured voters."""
         return self._sets[-1][0] if self._sets else -1
 
     @property
@@ -159,11 +159,14 @@ class VoterHistory:
 
     @property
     def electorate(self) -> frozenset[NodeId]:
-        """The voters that could elect the last leader of the log, by its own record; empty if voters are in the log."""
+        """The voters listed in the log's last LeaderChange record.
+
+        Empty if kraft.version is 1 or there is no record.
+        """
         return self._elections[-1][1] if self._elections and not self.kraft_version else frozenset()
 
     def add(self, offset: int, record: control.Control) -> None:
-        """Process a control record of the log; irrelevant ones are ignored."""
+        """Process a control record of the log. Records that are not about voters or kraft.version are ignored."""
         match record:
             case control.Voters():
                 assert offset > self.latest_offset
@@ -174,7 +177,7 @@ class VoterHistory:
                 self._elections.append((offset, frozenset(NodeId(voter.voter_id) for voter in record.voters)))
 
     def may_be_voter(self, key: ReplicaKey, high_watermark: int) -> bool:
-        """Whether `key` votes in the latest set, or in one that may turn out to be the last committed one."""
+        """Return whether a replica is in the latest voter set, or in any set that may be the last committed set."""
         if key in self.latest:
             return True
         sets = [self._static, *(voters for _, voters in self._sets)]
@@ -185,7 +188,7 @@ class VoterHistory:
         )
 
     def replace_static(self, voters: VoterSet) -> None:
-        """Take other addresses for the configured voters: kraft.version 0 keeps them in memory only."""
+        """Update the addresses of the configured voters, which kraft.version 0 keeps only in memory."""
         self._static = voters
 
     def truncate_to(self, end_offset: int) -> None:
@@ -201,6 +204,6 @@ class VoterHistory:
         return (versions[-1] if versions else self._static_version), (sets[-1] if sets else None)
 
     def reset(self, end_offset: int, kraft_version: int, voters: VoterSet | None) -> None:
-        """Replace everything by what a snapshot that ends at `end_offset` says."""
+        """Replace the history with the kraft.version and voters of a snapshot that ends at `end_offset`."""
         self._versions, self._elections = [(end_offset - 1, kraft_version)], []
         self._sets = [] if voters is None else [(end_offset - 1, voters)]

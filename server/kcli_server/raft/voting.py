@@ -26,7 +26,7 @@ class Voting:
         self._replica = replica
 
     def on_vote_request(self, request: VoteRequest) -> VoteResponse:
-        """Answer a candidate. A granted vote is persisted by an effect that comes before the answer."""
+        """Handle a Vote request. A granted vote is persisted by an effect that comes before the response."""
         replica = self._replica
         # A candidate's epoch is higher than that of its log; in a pre-vote it is at least as high.
         if min(request.epoch, request.last.epoch, request.last.offset) < 0 or request.last.epoch > request.epoch - (
@@ -52,7 +52,7 @@ class Voting:
         return self._replica.history.kraft_version > 0 or request.candidate.id in self._replica.voters.ids
 
     def _would_elect(self) -> bool:
-        """Whether this node sees no leader alive, so that an election would disturb nobody."""
+        """Return whether to grant a pre-vote: this node knows no live leader, so an election would disrupt nothing."""
         match self._replica.role:
             case Leader():
                 return False
@@ -106,10 +106,10 @@ class Voting:
                 wait_ms = 1 + replica.jitter(replica.settings.election_backoff_max_ms)
                 candidate.deadline_ms = replica.now_ms + wait_ms
             case Prospective():
-                self._stand_back()
+                self._abandon_election()
 
-    def _stand_back(self) -> None:
-        """This node would not be elected: return to the leader, or wait for one."""
+    def _abandon_election(self) -> None:
+        """Give up an election that this node would not win: follow the known leader again, or wait for a leader."""
         replica = self._replica
         if replica.state.leader_id is None:
             replica.to_unattached(replica.epoch, patient=True)
@@ -133,7 +133,7 @@ class Voting:
         return None
 
     def on_begin_epoch(self, request: BeginEpochRequest) -> BeginEpochResponse:
-        """A leader announces itself."""
+        """Handle a BeginQuorumEpoch request, with which a leader announces itself."""
         replica = self._replica
         error = ErrorCode.NONE
         if request.epoch < 0 or request.leader_id < 0 or request.leader_id == replica.me.id:
@@ -149,14 +149,14 @@ class Voting:
         return BeginEpochResponse(error, replica.epoch, replica.leader_id, replica.leader_peer)
 
     def _peer(self, request: BeginEpochRequest | EndEpochRequest) -> RaftPeer | None:
-        """The leader's address, as it announces it; older senders have no endpoints."""
+        """Return the leader's address from its request, or None, as older senders include no endpoints."""
         for endpoint in request.endpoints:
             if endpoint.name == self._replica.settings.listener or len(request.endpoints) == 1:
                 return RaftPeer(request.leader_id, endpoint.host, endpoint.port)
         return None
 
     def on_end_epoch(self, request: EndEpochRequest) -> EndEpochResponse:
-        """The leader resigns: the first successor stands for election at once, the others one after another."""
+        """Handle a leader's resignation: the first successor stands for election at once, the other voters in turn."""
         replica = self._replica
         error = ErrorCode.NONE
         if request.epoch < 0 or request.leader_id < 0 or request.leader_id == replica.me.id:
@@ -168,15 +168,15 @@ class Voting:
         else:
             replica.learn(request.epoch, request.leader_id, self._peer(request))
             if isinstance(replica.role, Follower):
-                replica.role.fetched = False  # that leader is no longer a reason to refuse a pre-vote
+                replica.role.fetched = False  # that leader is no longer a reason to reject a pre-vote
                 replica.role.deadline_ms = min(replica.role.deadline_ms, replica.now_ms + self._rank_ms(request))
         return EndEpochResponse(error, replica.epoch, replica.leader_id, replica.leader_peer)
 
     def on_connection_refused(self, peer: RaftPeer) -> None:
-        """Nothing listens at `peer`: if that was the leader, do not wait for a time-out.
+        """Shorten the fetch timeout if the leader refuses connections.
 
-        If it comes back, it has resigned, and a leader that is only slow does not refuse connections. A wrong guess
-        costs a pre-vote, or, for an observer, which looks for the next leader at once, a request.
+        A leader that restarts has resigned, and a leader that is only slow does not refuse connections. A wrong guess
+        costs a pre-vote, or one request for an observer, which looks for the next leader at once.
         """
         replica = self._replica
         role = replica.role
@@ -186,7 +186,7 @@ class Voting:
             role.deadline_ms = min(role.deadline_ms, replica.now_ms + wait_ms)
 
     def _rank_ms(self, request: EndEpochRequest) -> int:
-        """How long to leave the election to better successors: nothing for the first, then twice as long for each."""
+        """Return this node's election delay by its rank among the successors: 0 for the first, then doubling."""
         settings = self._replica.settings
         names = [successor.id for successor in request.successors]
         rank = names.index(self._replica.me.id) if self._replica.me.id in names else len(names)
@@ -196,7 +196,9 @@ class Voting:
         return min(longest, settings.retry_backoff_ms << rank) + self._replica.jitter(settings.retry_backoff_ms)
 
     def run_due_work(self) -> None:
-        """Do what is due: stand for election, ask voters that have not answered, enter the next epoch."""
+        """Do what is due: stand for election, resend requests to voters that have not responded, enter the next
+        epoch.
+        """
         replica = self._replica
         deadline = replica.role.deadline_ms if not isinstance(replica.role, Leader) else None
         if deadline is not None and replica.now_ms >= deadline:
@@ -214,18 +216,18 @@ class Voting:
             return
         match replica.role:
             case Resigned():
-                # The epoch after: in its own, a former leader must not vote.
+                # Enter the next epoch, because a previous leader must not vote in its own epoch.
                 replica.to_unattached(RaftEpoch(replica.epoch + 1))
             case Unattached() as unattached if not replica.is_electable:
                 unattached.deadline_ms = None
             case Follower() if not replica.is_electable:
                 pass  # an observer looks for the leader elsewhere, see Following
             case Prospective() if replica.is_electable:
-                self._stand_back()
+                self._abandon_election()
             case _ if replica.is_electable:
                 replica.to_prospective()
             case _:
-                self._stand_back()
+                self._abandon_election()
 
     def _request_votes(self, ballot: Ballot) -> None:
         replica = self._replica
@@ -255,7 +257,7 @@ class Voting:
             replica.role.due_ms.pop(peer, None)
 
     def deadline_ms(self) -> int | None:
-        """When `run_due_work` has something to do."""
+        """Return when `run_due_work` next has something to do, or None."""
         role = self._replica.role
         match role:
             case Leader():

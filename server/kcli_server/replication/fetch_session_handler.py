@@ -1,13 +1,13 @@
-"""The fetcher's side of a fetch session: each request tells the leader only what changed since the last one.
+"""The fetcher's side of a fetch session: each request sends the leader only what changed since the last request.
 
-Pure. The fetcher says which partitions it wants and from which offsets; `request` returns the session's part of the
-next request, and `on_response` processes the response. A session begins with a full request (epoch 0); a leader that
-has no room for a session answers with session id 0, and then every request is a full one. If it is uncertain what the
+Pure. The fetcher specifies which partitions it wants and from which offsets; `request` returns the session's part of
+the next request, and `on_response` processes the response. A session begins with a full request (epoch 0); a leader
+that has no room for a session responds with session id 0, and then every request is full. If it is uncertain what the
 leader knows, `reset` begins a new session.
 
-A leader looks closely at each partition that a request names for the first time, and answers no other requests
-meanwhile. So out of thousands, each request names a part. Without a session, the request names all: no later one could
-name the rest.
+A leader spends time on each partition that is new to a session, and handles no other requests meanwhile. So thousands
+of partitions are added over several requests. Without a session, a request lists all partitions, because no later
+request could add the rest.
 
 Source: KIP-227, KIP-516 (topic ids).
 """
@@ -22,7 +22,7 @@ from kcli_protocol.ids import TopicIdPartition
 from kcli_protocol.messages.fetch import FetchPartition, FetchResponse, FetchTopic, ForgottenTopic
 from kcli_server.replication.fetch_sessions import FIRST_EPOCH, INT_MAX, NO_SESSION
 
-NEW_A_REQUEST = 200  # a leader takes some 8 ms for them
+NEW_A_REQUEST = 200  # a leader takes about 8 ms for this many new partitions
 
 
 class SessionRequest(NamedTuple):
@@ -35,50 +35,53 @@ class SessionRequest(NamedTuple):
 
 
 class FetchSessionHandler:
-    """Topics are named by id: version 13 of Fetch and later."""
+    """Tracks the fetcher's side of one fetch session. Topics are identified by id, as in Fetch version 13 and later."""
 
     def __init__(self) -> None:
         self.partitions: dict[TopicIdPartition, FetchPartition] = {}
         self._id = NO_SESSION
         self._epoch = FIRST_EPOCH
-        self._new: dict[TopicIdPartition, None] = {}  # the leader does not know them yet
+        self._new: dict[TopicIdPartition, None] = {}  # partitions that the leader does not know yet
         self._changed: dict[TopicIdPartition, None] = {}
         self._forgotten: dict[TopicIdPartition, None] = {}
         self._has_session = True  # whether the leader keeps the session, as far as is known
 
     def add_partition(self, topic_id: UUID, partition: FetchPartition) -> None:
-        """Fetch this partition from the next request on, from its offset there."""
-        key = topic_id, partition.partition
-        former = self.partitions.get(key)
+        """Add or update a partition, which is fetched from its `fetch_offset` starting with the next request."""
+        tp = topic_id, partition.partition
+        former = self.partitions.get(tp)
         # Under load the offset differs, and comparing whole messages is slow.
         if former is not None and former.fetch_offset == partition.fetch_offset and former == partition:
             return
-        self.partitions[key] = partition
-        if former is None and key not in self._forgotten:
-            self._new[key] = None
-        elif key not in self._new:
-            self._forgotten.pop(key, None)
-            self._changed[key] = None
+        self.partitions[tp] = partition
+        if former is None and tp not in self._forgotten:
+            self._new[tp] = None
+        elif tp not in self._new:
+            self._forgotten.pop(tp, None)
+            self._changed[tp] = None
 
-    def forget(self, key: TopicIdPartition) -> None:
-        if self.partitions.pop(key, None) is None:
+    def forget(self, partition: TopicIdPartition) -> None:
+        if self.partitions.pop(partition, None) is None:
             return
-        self._changed.pop(key, None)
-        if key in self._new:
-            del self._new[key]
+        self._changed.pop(partition, None)
+        if partition in self._new:
+            del self._new[partition]
         else:
-            self._forgotten[key] = None
+            self._forgotten[partition] = None
 
     def request(self) -> SessionRequest:
-        """The next request. It has all changes up to now; a partition that does not change is not named again."""
+        """Build the session's part of the next Fetch request, with the changes so far.
+
+        Unchanged partitions are omitted.
+        """
         if self._epoch == FIRST_EPOCH:
             self._new = dict.fromkeys(self.partitions)
             self._changed = {}
             self._forgotten = {}
-        named = list(islice(self._new, NEW_A_REQUEST if self._has_session else None))
-        for key in named:
-            del self._new[key]
-        changed = [*self._changed, *named]
+        added = list(islice(self._new, NEW_A_REQUEST if self._has_session else None))
+        for partition in added:
+            del self._new[partition]
+        changed = [*self._changed, *added]
         self._changed = {}
         forgotten = self._forgotten
         self._forgotten = {}
@@ -105,27 +108,29 @@ class FetchSessionHandler:
 
     @property
     def has_changes(self) -> bool:
-        """Whether the next request has to name partitions."""
+        """Whether the next request must list added, changed or forgotten partitions."""
         return bool(self._new or self._changed or self._forgotten)
 
-    def requested(self, key: TopicIdPartition) -> FetchPartition | None:
-        """The last request for a partition; None if that has changed since, and its response is stale."""
-        return None if key in self._changed or key in self._new else self.partitions.get(key)
+    def requested(self, partition: TopicIdPartition) -> FetchPartition | None:
+        """Return what was last requested for a partition, or None if that has changed since, so the response is
+        stale.
+        """
+        return None if partition in self._changed or partition in self._new else self.partitions.get(partition)
 
     def reset(self) -> None:
-        """Begin a new session; the leader drops the one that it may still have, if the request names it."""
+        """Begin a new session with the next request. The leader drops the old session if that request has its id."""
         self._epoch = FIRST_EPOCH
 
 
 def _topics(partitions: dict[TopicIdPartition, FetchPartition], keys: Iterable[TopicIdPartition]) -> list[FetchTopic]:
     topics: dict[UUID, list[FetchPartition]] = {}
-    for key in keys:
-        topics.setdefault(key[0], []).append(partitions[key])
-    return [FetchTopic("", topic_id, rows) for topic_id, rows in topics.items()]
+    for tp in keys:
+        topics.setdefault(tp[0], []).append(partitions[tp])
+    return [FetchTopic("", topic_id, topic_partitions) for topic_id, topic_partitions in topics.items()]
 
 
-def _forgotten_topics(keys: Iterable[TopicIdPartition]) -> list[ForgottenTopic]:
+def _forgotten_topics(partitions: Iterable[TopicIdPartition]) -> list[ForgottenTopic]:
     topics: dict[UUID, list[int]] = {}
-    for topic_id, index in keys:
+    for topic_id, index in partitions:
         topics.setdefault(topic_id, []).append(index)
-    return [ForgottenTopic("", topic_id, rows) for topic_id, rows in topics.items()]
+    return [ForgottenTopic("", topic_id, indexes) for topic_id, indexes in topics.items()]

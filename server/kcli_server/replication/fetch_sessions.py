@@ -1,15 +1,15 @@
-"""Fetch sessions: a client names its partitions once, and then only changes; so does the broker in its responses.
+"""Fetch sessions: a client lists its partitions once; after that, requests and responses contain only changes.
 
 Pure. `plan` returns the partitions to read for a request, and `FetchPlan.changed_partitions` selects the results that
 the client does not know yet. A session has an id drawn by the broker, and an epoch that both sides count up with each
-request; a request with a wrong epoch is refused, and the client begins a new session with a full request.
+request; a request with a wrong epoch is rejected, and the client begins a new session with a full request.
 
 A session outlives its connection, so their number is limited (max.incremental.fetch.session.cache.slots). A follower's
-session may replace any consumer's; a consumer's may replace one that was not used for two minutes, or one that is older
-than that and smaller. A client without a slot gets full responses and session id 0.
+session may evict any consumer's. A consumer's session may evict a session that was not used for two minutes, or that is
+older than two minutes and smaller. A client without a slot gets full responses and session id 0.
 
-A session may have thousands of partitions, most of them idle. Partitions whose records and offsets the client already
-has are not read until something happens there: they rest, and a request costs only the others.
+A session may have thousands of partitions, most of them idle. A partition whose records and offsets the client already
+has is marked idle (it "rests"), and is not read until it changes, so a request costs only the active partitions.
 
 Source: KIP-227, KIP-516 (topic ids).
 """
@@ -26,7 +26,7 @@ NO_SESSION = 0
 FIRST_EPOCH = 0
 FINAL_EPOCH = -1
 EVICTABLE_AFTER_MS = 120_000
-MAX_PARTITIONS = 100_000  # in one session; a request for more gets full answers
+MAX_PARTITIONS = 100_000  # in one session; a request for more gets full responses
 INT_MAX = 2**31 - 1
 NEVER_SENT = -1
 
@@ -34,10 +34,10 @@ Key = tuple[str | UUID, int]  # topic name or id, partition
 
 
 class IdleState(Protocol):
-    """The rest of one partition in one session."""
+    """Marks one partition as idle in one fetch session, so that fetches skip it."""
 
     def end(self) -> None:
-        """Read the partition again: calls `FetchSession.wake`."""
+        """End the idle state, so that the partition is read again. Calls `FetchSession.wake`."""
         ...
 
 
@@ -45,9 +45,9 @@ class IdleState(Protocol):
 class SessionPartition:
     """One partition that a client wants, and what was last sent to the client about it.
 
-    is_client_current  whether the client certainly knows that. A follower that names a partition again may have
+    is_client_current  whether the client certainly has that state. A follower that lists a partition again may have
                        changed its offset while the last response was on its way, and may have ignored it
-    idle_state         None unless the partition rests
+    idle_state         None unless the partition is idle
     """
 
     topic: str
@@ -62,35 +62,35 @@ class SessionPartition:
         """Whether a follower that has all records should soon get this high watermark and log start."""
         return self.hw != NEVER_SENT and (self.hw < hw or self.log_start_offset < log_start_offset)
 
-    def is_new(self, row: PartitionData) -> bool:
-        """Whether `row` reports anything that the client does not know."""
+    def is_new(self, result: PartitionData) -> bool:
+        """Return whether a partition's fetch result has anything that the client does not know."""
         return bool(
-            row.records
+            result.records
             or not self.is_client_current
-            or row.error_code
-            or row.high_watermark != self.hw
-            or row.log_start_offset != self.log_start_offset
-            or row.preferred_read_replica != -1
-            or row.diverging_epoch.epoch != -1
+            or result.error_code
+            or result.high_watermark != self.hw
+            or result.log_start_offset != self.log_start_offset
+            or result.preferred_read_replica != -1
+            or result.diverging_epoch.epoch != -1
         )
 
-    def record_response(self, row: PartitionData) -> None:
-        """Remember what `row` reports, because it is sent."""
+    def record_response(self, result: PartitionData) -> None:
+        """Remember the offsets in a partition's fetch result, which is being sent to the client."""
         # A result after an error is new even if it is the same as before the error; a follower whose log diverges
         # truncates it, and ignores everything else in that response.
-        is_ignored = row.error_code or row.diverging_epoch.end_offset >= 0
-        self.hw = NEVER_SENT if is_ignored else row.high_watermark
-        self.log_start_offset = row.log_start_offset
+        is_ignored = result.error_code or result.diverging_epoch.end_offset >= 0
+        self.hw = NEVER_SENT if is_ignored else result.high_watermark
+        self.log_start_offset = result.log_start_offset
         self.is_client_current = True
 
 
 @dataclass(slots=True, eq=False)
 class FetchSession:
-    """The partitions that a client fetches again and again, so that its requests need name only changes.
+    """The partitions that a client fetches repeatedly, so that its requests need to list only changes.
 
-    awake          the partitions that a request reads, in turn; the others rest
+    awake          the partitions that a request reads, in rotation; all other partitions are idle
     wake_count     how often a partition has woken
-    polls          the shell's waiting requests of this session: they are notified of what wakes
+    polls          the waiting requests of this session, which are notified of partitions that wake
     conditions     what the last request's results depended on, besides its partitions
     is_authorized  whether the client may read all partitions under these conditions; False: the shell has to check
     """
@@ -160,7 +160,7 @@ class FetchSession:
             del self.awake[partition]
 
     def close(self) -> None:
-        """End the session. A request that still waits is answered, but lets no partition rest."""
+        """End the session. A request that still waits gets its response, but marks no partition as idle."""
         self.epoch = FINAL_EPOCH
         self.wake_all()
 
@@ -169,8 +169,8 @@ class FetchSession:
 class FetchPlan:
     """The partitions to read for one request, in order, and its session.
 
-    session     None: answer with session id 0
-    next_epoch  the session's epoch as long as this request is its latest one
+    session     None: respond with session id 0
+    next_epoch  the session's epoch for as long as this request is its latest
     refused     partitions that the client may not read; each response says so
     """
 
@@ -191,10 +191,10 @@ class FetchPlan:
 
     @property
     def resting_session(self) -> FetchSession | None:
-        """The session, if this request may let partitions rest there, and has to read those that wake.
+        """The session, if this request may mark its partitions as idle and must read partitions that wake; else None.
 
-        A full request reports all partitions. A request that was overtaken must not read those of the later one, for
-        which it is not authorized.
+        A full request reports all partitions. A superseded request must not read the partitions of the later request,
+        for which it is not authorized.
         """
         session = self.session
         return session if session is not None and not self.full and session.epoch == self.next_epoch else None
@@ -205,17 +205,17 @@ class FetchPlan:
 
     @property
     def is_empty(self) -> bool:
-        """Whether there is nothing to wait for: no partition to read, and none that rests."""
+        """Whether there is nothing to wait for: no partition to read, and no idle partition."""
         session = self.session
         return not self.partitions and (session is None or len(session.awake) == len(session.partitions))
 
     def without(self, topics: Container[str | UUID], *, by_id: bool) -> "FetchPlan":
-        """The same, with the partitions of these topics refused."""
-        rows = list[SessionPartition]()
+        """Return a copy of the plan in which the partitions of these topics are rejected as unauthorized."""
+        allowed = list[SessionPartition]()
         refused = list[SessionPartition]()
-        for row in self.partitions:
-            (refused if (row.topic_id if by_id else row.topic) in topics else rows).append(row)
-        return FetchPlan(rows, self.session, self.full, self.next_epoch, refused)
+        for partition in self.partitions:
+            (refused if (partition.topic_id if by_id else partition.topic) in topics else allowed).append(partition)
+        return FetchPlan(allowed, self.session, self.full, self.next_epoch, refused)
 
     def after_wait(self) -> "FetchPlan":
         """The plan for reading again after a wait: with the partitions that woke meanwhile."""
@@ -227,23 +227,24 @@ class FetchPlan:
         return FetchPlan(partitions, session, self.full, self.next_epoch, self.refused)
 
     def changed_partitions(
-        self, rows: Sequence[PartitionData | None]
+        self, fetched: Sequence[PartitionData | None]
     ) -> Sequence[tuple[SessionPartition, PartitionData]]:
-        """Of the results, parallel to `partitions`, those that the client must get; None stands for unchanged.
+        """Select the fetch results that the client must get. `fetched` is parallel to `partitions`; None means
+        unchanged.
 
         Partitions that returned records move behind the others, so that each gets its turn when responses are full.
         """
         results = [
-            (partition, row)
-            for partition, row in zip(self.partitions, rows, strict=True)
-            if row is not None and (self.full or partition.is_new(row))
+            (partition, result)
+            for partition, result in zip(self.partitions, fetched, strict=True)
+            if result is not None and (self.full or partition.is_new(result))
         ]
         results += [(partition, _refusal(partition)) for partition in self.refused]
         if self.session is not None:
             awake = self.session.awake
-            for partition, row in results:
-                partition.record_response(row)
-                if row.records and partition in awake:
+            for partition, result in results:
+                partition.record_response(result)
+                if result.records and partition in awake:
                     awake[partition] = awake.pop(partition)
         return results
 
@@ -252,7 +253,7 @@ class FetchSessions:
     def __init__(self, slots: int) -> None:
         self._slots = slots
         self._sessions: dict[int, FetchSession] = {}  # least recently used first
-        self.evicted = 0  # to make room for others
+        self.evicted = 0  # the number of sessions evicted to make room
 
     def __len__(self) -> int:
         return len(self._sessions)
@@ -267,16 +268,16 @@ class FetchSessions:
         draw: Callable[[int], int],
         conditions: object = None,
     ) -> FetchPlan:
-        """Return the partitions that `request` wants.
+        """Create or update the request's fetch session, and return the plan of partitions to read.
 
-        by_id       whether it names topics by id (version 13 and later)
-        draw        a uniform draw from [0, n)
-        conditions  whatever else the results depend on; if they have changed, partitions that rest are read again
+        by_id       whether the request identifies topics by id (version 13 and later)
+        draw        returns a uniformly random integer in [0, n)
+        conditions  whatever else the results depend on; if that has changed, idle partitions are read again
         raises      Rejected: FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH, FETCH_SESSION_TOPIC_ID_ERROR
         """
         if request.session_epoch in (FIRST_EPOCH, FINAL_EPOCH):
             self._drop(request.session_id)
-            partitions = dict(_wanted(request, by_id))
+            partitions = dict(_requested_partitions(request, by_id))
             session = None
             if (
                 request.session_epoch == FIRST_EPOCH
@@ -304,7 +305,10 @@ class FetchSessions:
         return FetchPlan(tuple(session.awake), session, full=False, next_epoch=session.epoch)
 
     def withhold(self, plan: FetchPlan) -> int:
-        """Answer without partitions: a new session is not created, an existing one continues. Returns its id."""
+        """Return the session id for a response without partitions.
+
+        An existing session continues; a new one is dropped.
+        """
         if plan.full:
             self._drop(plan.session_id)
             return NO_SESSION
@@ -314,9 +318,9 @@ class FetchSessions:
         return self._sessions.get(id_)
 
     def continue_session(self, session: FetchSession, epoch: int, broker_epoch: int, now_ms: int) -> bool:
-        """Count a follower's request that changes no partitions.
+        """Advance the session epoch for a follower's request that changes no partitions.
 
-        Returns False if nothing was done; then `plan` must process it.
+        Return False, having changed nothing, if `plan` must process the request instead.
         """
         is_known = self._sessions.get(session.id) is session
         if not is_known or session.epoch != epoch or session.broker_epoch != broker_epoch:
@@ -364,7 +368,7 @@ class FetchSessions:
                 return id_
 
 
-def _wanted(request: FetchRequest, by_id: bool) -> Iterator[tuple[Key, SessionPartition]]:
+def _requested_partitions(request: FetchRequest, by_id: bool) -> Iterator[tuple[Key, SessionPartition]]:
     for topic in request.topics:
         name = topic.topic_id if by_id else topic.topic
         for want in topic.partitions:

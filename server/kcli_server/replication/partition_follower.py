@@ -9,7 +9,7 @@ may still agree, and the next fetch checks again, as often as needed. The high w
 records above it may be committed already, and records below it were never in doubt except after an unclean election.
 The high watermark in a response is ignored until the logs agree.
 
-A follower whose offset is out of the leader's range asks for the start and the end of the leader's log, and continues
+A follower whose offset is out of the leader's range queries the start and the end of the leader's log, and continues
 there. All other errors are temporary: it backs off until the metadata changes.
 
 Source: KIP-101, KIP-279 (epochs), KIP-595 (diverging epochs in Fetch), KIP-320 (fencing), KIP-107 (log start).
@@ -28,7 +28,7 @@ NO_EPOCH = -1
 
 
 class Epochs(Protocol):
-    """What a follower reads of kcli_server/log/leader_epoch_cache.py."""
+    """The part of kcli_server/log/leader_epoch_cache.py that a follower reads."""
 
     @property
     def latest(self) -> int | None: ...
@@ -40,7 +40,7 @@ class Epochs(Protocol):
 
 
 class ReplicaLog(Protocol):
-    """What the core reads of the log; the shell writes it."""
+    """The read-only view of a replica's log that `PartitionFollower` needs."""
 
     @property
     def leo(self) -> int: ...
@@ -53,7 +53,7 @@ class ReplicaLog(Protocol):
 
 
 class Position(NamedTuple):
-    """What a fetch requests. A response for any other position than the current one is stale, and changes nothing."""
+    """The leader epoch and log end that a follower's fetch sends. A response for an outdated position is ignored."""
 
     leader_epoch: int
     offset: int
@@ -62,47 +62,47 @@ class Position(NamedTuple):
 
 @value_class
 class Append:
-    """Append these batches as they are."""
+    """An effect that appends these fetched batches to the log unchanged."""
 
     records: Buffer
 
 
 @value_class
 class Truncate:
-    """Drop every batch that holds `offset` or follows it."""
+    """An effect that truncates the log, dropping the batch that holds `offset` and all later batches."""
 
     offset: int
 
 
 @value_class
 class StartAt:
-    """Drop everything; the log continues at `offset`."""
+    """An effect that empties the log, and restarts it at `offset`."""
 
     offset: int
 
 
 @value_class
 class LogStartAdvanced:
-    """The leader deleted everything before `offset`."""
+    """An effect that advances the log start offset, because the leader deleted everything before `offset`."""
 
     offset: int
 
 
 @value_class
 class Locate:
-    """Ask the leader for the start and the end of its log; the answer is processed by `located`."""
+    """An effect that queries the leader's log start and end offsets. `located` processes the response."""
 
 
 @value_class
 class BackOff:
-    """Send nothing for a while."""
+    """An effect that pauses fetching this partition for a while."""
 
 
 Effect = Append | Truncate | StartAt | HwAdvanced | LogStartAdvanced | Locate | BackOff
 
 
 class PartitionFollower:
-    """One partition, followed in `epoch`. The log's last epoch must be that of its last record."""
+    """A follower's state machine for one partition and leader epoch. The log's last epoch must be its last record's."""
 
     def __init__(self, epoch: LeaderEpoch, log: ReplicaLog, hw: int) -> None:
         assert hw <= log.leo
@@ -118,49 +118,51 @@ class PartitionFollower:
         latest = self._log.epochs.latest
         return Position(self.epoch, self._log.leo, NO_EPOCH if latest is None else latest)
 
-    def answered(self, position: Position, row: PartitionData) -> tuple[Effect, ...]:
-        """The leader answered the fetch from `position`."""
+    def answered(self, position: Position, response: PartitionData) -> tuple[Effect, ...]:
+        """Process the leader's response to the fetch from `position`, and return the effects on the log."""
         if position != self.position:
             return ()
-        if row.error_code:
-            return (Locate(),) if row.error_code == ErrorCode.OFFSET_OUT_OF_RANGE else (BackOff(),)
-        diverging = row.diverging_epoch
+        if response.error_code:
+            return (Locate(),) if response.error_code == ErrorCode.OFFSET_OUT_OF_RANGE else (BackOff(),)
+        diverging = response.diverging_epoch
         if diverging.end_offset >= 0:
             return self._diverged(diverging.epoch, diverging.end_offset)
-        if row.records:
-            assert not isinstance(row.records, list)
-            self._reported = (row.high_watermark, row.log_start_offset)
-            return (Append(row.records),)
-        return self.follow(row.high_watermark, row.log_start_offset)
+        if response.records:
+            assert not isinstance(response.records, list)
+            self._reported = (response.high_watermark, response.log_start_offset)
+            return (Append(response.records),)
+        return self.follow(response.high_watermark, response.log_start_offset)
 
     def appended(self) -> tuple[Effect, ...]:
-        """The records of the last response are in the log."""
+        """Apply the last response's high watermark and log start offset, now that its records are in the log."""
         return self.follow(*self._reported)
 
     def truncated(self) -> None:
         self.hw = min(self.hw, self._log.leo)
 
     def located(self, position: Position, log_start_offset: int, end_offset: int) -> tuple[Effect, ...]:
-        """The leader's log is [log_start_offset, end_offset): requested because `position` was out of its range."""
+        """Recover from OFFSET_OUT_OF_RANGE at `position`, given the leader's log range [log_start_offset,
+        end_offset).
+        """
         if position != self.position:
             return ()
         if end_offset < position.offset:
             return (Truncate(end_offset),)
         if log_start_offset > position.offset:
             return (StartAt(log_start_offset),)
-        # Within range, and refused: the leader does not know the epoch that our log ends with.
+        # Within range, and rejected: the leader does not know the epoch that our log ends with.
         entries = self._log.epochs.entries
         return (Truncate(entries[-1][1]),) if entries else (BackOff(),)
 
     def _diverged(self, epoch: int, end: int) -> tuple[Effect, ...]:
-        """The leader's records up to `epoch` end at `end`; it has none of our last epoch, or fewer."""
+        """Return the truncation for a diverging epoch: the leader's records up to `epoch` end at offset `end`."""
         ours, our_end = self._log.epochs.end_offset_for(epoch, self._log.leo)
         target = end if ours < 0 else min(end, our_end)
         # A response that truncates nothing would be repeated forever.
         return (Truncate(target),) if target < self._log.leo else (BackOff(),)
 
     def follow(self, hw: int, log_start_offset: int) -> tuple[Effect, ...]:
-        """The leader reports its high watermark and log start, and our log agrees with its own as far as it reaches."""
+        """Adopt the leader's high watermark and log start offset, up to the local log end. The logs must agree."""
         effects: tuple[Effect, ...] = ()
         self.leader_hw = hw
         if self.hw < hw and self.hw < self._log.leo:

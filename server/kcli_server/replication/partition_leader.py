@@ -8,9 +8,10 @@ committed ISR plus a replica whose expansion is in flight: the HW waits for it, 
 it. The HW does not move while the ISR is smaller than min.insync.replicas, or than the number of replicas if that is
 less.
 
-A replica may join the ISR once it has all committed records and all that earlier leaders wrote, if its broker may: it
-is neither fenced nor stopping, and fetches with the broker epoch that the metadata has. The proposal names that epoch,
-so that the controller does not accept a broker that has restarted since, perhaps with fewer records.
+A replica may join the ISR once it has all committed records and all records of earlier leaders, if its broker is
+eligible: it is neither fenced nor stopping, and fetches with the broker epoch that the metadata has. The proposal
+includes that epoch, so that the controller does not accept a broker that has restarted since, perhaps with fewer
+records.
 
 Source: KIP-101 (epochs), KIP-497 (AlterPartition), KIP-841 (which brokers may join), KIP-903 (broker epochs), KIP-107
 (log starts), KIP-966 (the HW waits for min.insync.replicas), KIP-392 (fetching from followers).
@@ -27,14 +28,14 @@ from kcli_server.replication.replica_selector import Readable
 
 @value_class
 class HwAdvanced:
-    """Records below `hw` are committed: answer produce requests, wake waiting fetches."""
+    """Records below `hw` are committed: complete produce requests, and wake waiting fetches."""
 
     hw: int
 
 
 @value_class
 class ProposeIsr:
-    """Send AlterPartition: the controller decides, and its answer arrives by registered() or proposal_refused()."""
+    """Send AlterPartition: the controller decides, and its response arrives by registered() or proposal_refused()."""
 
     isr: frozenset[NodeId]
     partition_epoch: int
@@ -43,7 +44,7 @@ class ProposeIsr:
 Effect = HwAdvanced | ProposeIsr
 
 
-class Pulse(Protocol):
+class SessionActivity(Protocol):
     """The fetch session of a follower, and when it was last used."""
 
     used_ms: int
@@ -53,7 +54,8 @@ class Pulse(Protocol):
 class _Follower:
     """What the leader knows of a follower.
 
-    `rests_in` is a session in which it is idle: it has all records, so its fetches do not name the partition.
+    `rests_in` is the fetch session in which the follower is idle: it has all records, so its fetches omit the
+    partition.
     """
 
     leo: int = 0
@@ -62,7 +64,7 @@ class _Follower:
     caught_up_ms: int = 0
     broker_epoch: int = -1
     log_start_offset: int = -1
-    rests_in: Pulse | None = None
+    rests_in: SessionActivity | None = None
 
     def end_rest(self) -> None:
         if self.rests_in is not None:
@@ -121,11 +123,13 @@ class PartitionLeader:
 
     @property
     def caught_up(self) -> bool:
-        """Whether all that earlier leaders committed is known to be committed (KIP-207)."""
+        """Whether the high watermark has reached this leader epoch's start, and so covers earlier leaders' commits
+        (KIP-207).
+        """
         return self.hw >= self.epoch_start
 
     def appended(self, leo: int) -> tuple[HwAdvanced, ...]:
-        """The local log now ends at `leo`."""
+        """Record that the local log now ends at `leo`, and advance the high watermark if possible."""
         assert leo >= self.leo
         self.leo = leo
         return self._advance_hw()
@@ -139,7 +143,7 @@ class PartitionLeader:
         broker_epoch: int = -1,
         eligible: bool = True,
     ) -> tuple[Effect, ...]:
-        """A follower fetches from `offset`: it has every record below it. A node without a replica changes nothing.
+        """Record a follower's fetch from `offset`, which confirms all earlier records. Non-replicas are ignored.
 
         broker_epoch  the broker epoch in the request; -1 if it has none
         eligible      whether the metadata allows its broker to be in an ISR
@@ -164,11 +168,12 @@ class PartitionLeader:
             return self._propose_with(replica) + self._advance_hw()
         return self._advance_hw()
 
-    def start_rest(self, replica: NodeId, session: Pulse) -> bool:
-        """After `fetched`: whether this follower needs no response until the log grows or the metadata changes.
+    def start_rest(self, replica: NodeId, session: SessionActivity) -> bool:
+        """Mark a follower as idle in `session` if it needs no response until the log or metadata changes; return
+        whether so.
 
-        A follower that could join the ISR waits for the end of a proposal in flight, even if that is for another one.
-        Until `end_rest`, each fetch of its session counts as a fetch of this partition.
+        Call this after `fetched`. A follower that could join the ISR waits for the end of a proposal in flight, even
+        one for another replica. Until `end_rest`, each fetch of its session counts as a fetch of this partition.
         """
         follower = self._followers[replica]
         if not follower.leo == self.hw == self.leo or not (self._sent or replica in self.maximal_isr):
@@ -177,7 +182,7 @@ class PartitionLeader:
         return True
 
     def end_rest(self, replica: NodeId) -> None:
-        """Something is about to happen that an idle follower does not know of."""
+        """End a follower's idle state, before a change that the follower must learn of."""
         follower = self._followers.get(replica)
         if follower is not None:
             follower.end_rest()
@@ -199,7 +204,7 @@ class PartitionLeader:
     def registered(
         self, replicas: Collection[NodeId], isr: frozenset[NodeId], partition_epoch: int, now_ms: int
     ) -> tuple[Effect, ...]:
-        """The controller committed these replicas and this ISR. An older state than the known one is ignored."""
+        """Apply the replicas and ISR that the controller committed. A partition epoch that is not newer is ignored."""
         if partition_epoch <= self.partition_epoch:
             return ()
         former = self._followers
@@ -212,15 +217,20 @@ class PartitionLeader:
         return self._advance_hw()
 
     def recovering(self) -> tuple[Effect, ...]:
-        """This leader was elected uncleanly: tell the controller that the recovery is finished (KIP-704)."""
+        """After an unclean election, propose the current ISR to report to the controller that recovery is done
+        (KIP-704).
+        """
         return self._propose(self.isr)
 
     def proposal_sent(self) -> None:
-        """The controller may execute the proposal from now on; other replicas can only join with the next one."""
+        """Mark the ISR proposal as sent. Further replicas can join only with the next proposal."""
         self._sent = self._proposed is not None
 
     def proposal_refused(self) -> tuple[Effect, ...]:
-        """The controller certainly did not commit the proposal; a lost response is no refusal."""
+        """Discard the ISR proposal, which the controller definitely did not commit.
+
+        A lost response is not a rejection.
+        """
         self._proposed = None
         self._sent = False
         self._update_isr_state()
@@ -245,7 +255,7 @@ class PartitionLeader:
         ]
 
     def is_current_replica(self, replica: NodeId, broker_epoch: int = -1) -> bool:
-        """Whether the node has a replica, and this is not an older broker epoch than its last one."""
+        """Return whether the node is a follower, and `broker_epoch` is not older than that of its last fetch."""
         follower = self._followers.get(replica)
         return follower is not None and (broker_epoch == -1 or broker_epoch >= follower.broker_epoch)
 
@@ -260,7 +270,9 @@ class PartitionLeader:
         return {replica: follower.log_start_offset for replica, follower in self._followers.items()}
 
     def _propose_with(self, replica: NodeId) -> tuple[Effect, ...]:
-        """Propose that it joins, together with the other candidates: each change of an ISR is sent to every node."""
+        """Propose adding `replica` to the ISR, together with other unsent candidates, as each change goes to every
+        node.
+        """
         if self._sent:
             return ()
         self._proposed = (self._proposed or self.isr) | {replica}

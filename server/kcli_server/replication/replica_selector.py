@@ -1,7 +1,7 @@
 """The choice of the replica that a consumer should read from: the leader, or one that is closer.
 
-Pure. `replica.selector.class` names the rule by its Java class in Apache Kafka. A replica can be chosen if it is in
-sync and its log has the requested offset; the leader always can. Of several replicas in the consumer's rack, the one
+Pure. `replica.selector.class` selects the rule by its Java class name in Apache Kafka. A replica can be chosen if it is
+in sync and its log has the requested offset; the leader always can. Of several replicas in the consumer's rack, the one
 with the most records is chosen, then the one that caught up last, then the one with the highest id.
 
 Source: KIP-392.
@@ -31,7 +31,7 @@ def leader_only(rack: str, leader: NodeId, followers: Iterable[Readable], rack_o
 
 
 def rack_aware(rack: str, leader: NodeId, followers: Iterable[Readable], rack_of: RackOf) -> NodeId:
-    """The leader if it is in the consumer's rack, if no follower is, or if the consumer names no rack."""
+    """Select the most caught-up follower in the consumer's rack, or the leader if it is there or no follower is."""
     if not rack or rack_of(leader) == rack:
         return leader
     near = [replica for replica in followers if rack_of(replica.node) == rack]

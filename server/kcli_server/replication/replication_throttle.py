@@ -1,15 +1,16 @@
 """A replication throttle: how many bytes may be transferred now, and how long to wait for the next ones.
 
-Pure; the time is passed in milliseconds. The allowance grows with time at `rate`, up to the value of `credit_ms`: so
+Pure; the time is passed in milliseconds. The allowance grows with time at `rate`, up to the worth of `credit_ms`: that
 much can be made up for after an idle time, or after a late call. A batch that is larger than the allowance is
-transferred whole, and the excess is waited for afterwards. Nothing may be transferred until the allowance is worth
-`LEAST_MS`, so that a transfer takes some twenty calls a second, not one for each batch.
+transferred whole, and the excess is waited for afterward. Nothing may be transferred until the allowance is worth
+`MIN_IDLE_MS`, so that a transfer takes about twenty calls a second, not one for each batch.
 
 Kafka takes an average over a number of windows, and lets everything through while that is low: a whole response of 10
 MB, or what eleven idle windows left over. An account that is updated with each response keeps any rate to within one
 call.
 
-Also which replicas are throttled: the topic settings leader. and follower.replication.throttled.replicas.
+This module also tracks which replicas are throttled: the topic configs leader. and
+follower.replication.throttled.replicas.
 Source: KIP-73, KIP-113 (moves between directories).
 """
 
@@ -22,7 +23,7 @@ MAX_WAIT_MS = 1_000  # then check again: the rate may have changed
 
 
 class ReplicationThrottle:
-    """It begins without a limit, and without credit whenever the rate is set."""
+    """A byte rate limit for replication. It starts unlimited, and loses its credit whenever the rate changes."""
 
     def __init__(self, credit_ms: int) -> None:
         self.rate = UNLIMITED
@@ -40,7 +41,7 @@ class ReplicationThrottle:
         return max(int(self._worth(LEAST_MS)), 1)
 
     def set_rate(self, rate: int, now_ms: int) -> None:
-        """Set the bytes a second, or UNLIMITED. An excess from the old rate is still waited for."""
+        """Set the rate in bytes per second, or UNLIMITED. An excess under the old rate still has to be waited for."""
         if rate != self.rate:
             self._allowance = min(self._update_allowance(now_ms), 0.0)
             self.rate = rate
@@ -88,15 +89,15 @@ class Throttled:
     def __bool__(self) -> bool:
         return bool(self._topics)
 
-    def __contains__(self, key: tuple[str, int]) -> bool:
-        topic, index = key
+    def __contains__(self, tp: tuple[str, int]) -> bool:
+        topic, index = tp
         if topic not in self._topics:
             return False
         indexes = self._topics[topic]
         return indexes is None or index in indexes
 
     def set(self, topic: str, replicas: Sequence[str]) -> None:
-        """Set the throttled replicas of a topic: none, `*`, or pairs PARTITION:BROKER, of which this node's count."""
+        """Set a topic's throttled replicas: empty, `*`, or PARTITION:BROKER pairs, of which only this node's apply."""
         self._topics.pop(topic, None)
         if EVERYWHERE in replicas:
             self._topics[topic] = None

@@ -1,8 +1,8 @@
 """RegistryAccess: who may use the registry. It is protected like one of the broker's listeners.
 
-It has that listener's certificate. Users of SCRAM and PLAIN send their password by HTTP's Basic scheme, those of
-OAUTHBEARER their token; without SASL, a client's certificate names it. An authorizer decides by the ACLs of the topic
-`_schemas`: the registry allows what the client could do there itself.
+It has that listener's certificate. Users of SCRAM and PLAIN send their password by HTTP's Basic scheme, and users of
+OAUTHBEARER their token; without SASL, a client's certificate identifies it. An authorizer decides by the ACLs of the
+topic `_schemas`: the registry allows what the client could do there itself.
 """
 
 import asyncio
@@ -35,9 +35,9 @@ logger = logging.getLogger(__name__)
 
 SETTING = "schema.registry.security.listener.name"
 ANONYMOUS = "ANONYMOUS"
-LOGINS = "logins"  # the queue of the thread that hashes passwords
-MAX_REMEMBERED_LOGINS = 1_000
-# Nobody can register a name in these domains. Container engines call the machine host.docker.internal, for example.
+PASSWORD_QUEUE = "logins"  # the queue of the thread that hashes passwords
+MAX_CACHED_PASSWORDS = 1_000
+# Names in these domains cannot be registered. Container engines call the machine host.docker.internal, for example.
 _LOCAL_DOMAINS = (".localhost", ".internal")
 _MECHANISMS = (*scram.MECHANISMS, "PLAIN", "OAUTHBEARER")
 
@@ -45,7 +45,7 @@ _MECHANISMS = (*scram.MECHANISMS, "PLAIN", "OAUTHBEARER")
 class RegistryAccess:
     """Decides who a client of the registry is, and what it may do.
 
-    Raises SecurityError if the protecting listener does not exist, or nobody could log in.
+    Raises SecurityError if the protecting listener does not exist, or has no mechanism that works over HTTP.
     """
 
     def __init__(self, broker: Broker) -> None:
@@ -53,12 +53,14 @@ class RegistryAccess:
         self._listener = _protecting_listener(broker)
         context = None if self._listener is None else broker.listener_security.context(self._listener.listener)
         self.tls = None if context is None else Tls(context, partial(logger.info, "schema registry: %s"))
-        # Hashing a password takes milliseconds. These matched: each credential with a quick hash of its password.
+        # Hashing a password takes milliseconds, so each credential that matched is cached with a quick hash of its
+        # password.
         self._logins: dict[scram.Credential, bytes] = {}
 
     def check_host(self, request: HttpRequest) -> None:
-        """A web page can let its own host name point to this machine (DNS rebinding), and so reach a registry that only
-        its loopback address protects. Raises RegistryError.
+        """Reject a foreign Host header if only the loopback address protects the registry. Raises RegistryError.
+
+        A web page could otherwise reach the registry by pointing its own host name to this machine (DNS rebinding).
         """
         config = self._broker.config
         own_host, _ = host_and_port(config.word("schema.registry.listener")) or ("", 0)
@@ -71,14 +73,14 @@ class RegistryAccess:
             raise RegistryError(Code.FORBIDDEN, message)
 
     async def principal(self, request: HttpRequest) -> str:
-        """The principal that has sent a request. Raises RegistryError if the client has not proved who it is."""
+        """Authenticate a request, and return its principal. Raises RegistryError if authentication fails."""
         listener = self._listener
         if listener is None:
             return f"User:{ANONYMOUS}"
         try:
             return f"User:{await self._user(listener, request)}"
         except LoginRefused as refusal:
-            if "authorization" in request.headers:  # some clients send it only after a first refusal
+            if "authorization" in request.headers:  # some clients send credentials only after a first rejection
                 logger.info("schema registry: authentication of %s failed: %s", request.host, refusal)
                 await asyncio.sleep(listener.failure_delay_ms / 1000)
             raise RegistryError(Code.UNAUTHORIZED, "Unauthorized") from refusal
@@ -119,7 +121,10 @@ class RegistryAccess:
         return user
 
     async def _matches(self, mechanism: str, user: str, password: bytes) -> bool:
-        """An unknown user takes as long as a wrong password. Raises LoginRefused if the password is empty."""
+        """Return whether a password matches a user's SCRAM credential. Raises LoginRefused if the password is empty.
+
+        An unknown user takes as long as a wrong password.
+        """
         credentials = ScramCredentials(self._broker)
         credential = credentials.credential(mechanism, user, token=False)
         quick_hash = hmac.digest(credential.salt, password, "sha256")
@@ -127,12 +132,12 @@ class RegistryAccess:
         if hmac.compare_digest(self._logins.get(credential, b""), quick_hash):
             return True
         salting = partial(hashlib.pbkdf2_hmac, algorithm, password, credential.salt, credential.iterations)
-        salted = await run_in_thread(self._broker.logs.workers, LOGINS, salting)
+        salted = await run_in_thread(self._broker.logs.workers, PASSWORD_QUEUE, salting)
         computed = scram.credential(algorithm, credential.salt, salted, credential.iterations)
         if not hmac.compare_digest(computed.stored_key, credential.stored_key):
             return False
         await credentials.refuse_empty_password(mechanism, credential)
-        if len(self._logins) >= MAX_REMEMBERED_LOGINS:
+        if len(self._logins) >= MAX_CACHED_PASSWORDS:
             self._logins.clear()
         self._logins[credential] = quick_hash
         return True
@@ -164,7 +169,7 @@ def _certified_user(listener: ListenerAccess, certificate: bytes) -> str:
 
 
 def _protecting_listener(broker: Broker) -> ListenerAccess | None:
-    """None: it is a PLAINTEXT listener."""
+    """Return the listener whose security protects the registry, or None if it is a PLAINTEXT listener."""
     config = broker.config
     security = broker.listener_security
     names = [listener.name for listener in config.listeners if listener.name not in config.controller_listener_names]

@@ -1,4 +1,4 @@
-"""Examiner: has schemas parsed and compared in a worker process, and remembers the findings."""
+"""Examiner: parses and compares schemas in a worker process, and caches the findings."""
 
 import asyncio
 from collections import OrderedDict
@@ -20,8 +20,8 @@ CHARACTERS_PER_ENTRY = 500  # for the objects around the texts
 class Examiner:
     def __init__(self, workers: Workers) -> None:
         self._queue = ProcessQueue(workers, "examine a schema")
-        self._turn = asyncio.Lock()  # the time of a job begins when it is its turn
-        self._cache: OrderedDict[Examination, Finding] = OrderedDict()  # those that were used last are last
+        self._turn = asyncio.Lock()  # a job's timeout starts when it gets the lock
+        self._cache: OrderedDict[Examination, Finding] = OrderedDict()  # least recently used first
         self._cached_characters = 0
 
     def cached(self, examination: Examination) -> Finding | None:
@@ -31,15 +31,17 @@ class Examiner:
         return finding
 
     async def examine(self, examinations: Sequence[Examination]) -> dict[Examination, Finding]:
-        """Make the examinations whose results are not cached, in the worker process.
+        """Return the finding of each examination, running uncached examinations in the worker process.
 
-        Raises RegistryError if that takes too long, or kills the process.
+        Raises RegistryError if a job times out, or the process dies.
         """
         findings: dict[Examination, Finding] = {}
         for start in range(0, len(examinations), EXAMINATIONS_PER_JOB):
             portion = examinations[start : start + EXAMINATIONS_PER_JOB]
             async with self._turn:
-                findings |= {key: finding for key in portion if (finding := self.cached(key)) is not None}
+                findings |= {
+                    examination: finding for examination in portion if (finding := self.cached(examination)) is not None
+                }
                 if missing := [examination for examination in portion if examination not in findings]:
                     for examination, finding in zip(missing, await self._run(missing), strict=True):
                         findings[examination] = finding
@@ -64,7 +66,7 @@ class Examiner:
 
 
 def _characters(examination: Examination, finding: Finding) -> int:
-    """Imports are not counted: they are texts of the registry's state."""
+    """Estimate the size of a cache entry. Imports are not counted, as the registry's state holds those texts anyway."""
     texts = [part.text for part in examination if isinstance(part, Source)]
     texts += [finding.text, finding.error or "", *(description for _, description in finding.incompatibilities)]
     return CHARACTERS_PER_ENTRY + sum(map(len, texts))

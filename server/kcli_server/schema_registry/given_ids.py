@@ -1,7 +1,7 @@
-"""GivenIds: the highest schema ids that this node has seen, in a file of its own.
+"""GivenIds: the highest schema ids that this node has seen, stored in a separate file.
 
-Records keep their schema ids when `_schemas` is deleted. If the next topic began at 1 again, they would be decoded with
-other schemas, and nobody would notice.
+Records keep their schema ids when `_schemas` is deleted. If the next topic began at 1 again, those records would
+silently be decoded with the wrong schemas.
 """
 
 import logging
@@ -21,9 +21,9 @@ QUEUE = "schema-ids"
 
 
 class GivenIds:
-    """The registry also works without the file, so its failures are only logged.
+    """Persists the highest schema ids. The registry also works without the file, so I/O failures are only logged.
 
-    highest  by context
+    highest  by context: the highest id seen
     lost     by context: the highest ids of topics that were deleted
     """
 
@@ -49,7 +49,7 @@ class GivenIds:
             self.highest[context] = max(self.highest.get(context, 0), schema_id)
 
     def note_deletion(self) -> None:
-        """There is no topic, so all ids that were given are lost."""
+        """Mark all assigned schema ids as lost, because the `_schemas` topic no longer exists."""
         self.lost = dict(self.highest)
 
     def note_topic(self, topic_id: str) -> None:
@@ -65,7 +65,7 @@ class GivenIds:
         self._topic_id = topic_id
 
     def forget(self) -> None:
-        """Let the ids of the next topic begin at 1."""
+        """Forget all ids, so that the ids of the next `_schemas` topic begin at 1."""
         self._topic_id = None
         self.highest = {}
         self.lost = {}

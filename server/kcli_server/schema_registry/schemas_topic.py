@@ -1,11 +1,11 @@
 """SchemasTopic: reads the topic `_schemas` into a RegistryState, and appends to it, as a client of its leader.
 
 Every node with a registry does this, and none is elected. Of all decisions that were made on the same state, only one
-may be written: otherwise two schemas could get one id. So a decision's batch has a producer id that follows from the
-offset at which the previous decision ends, and the sequence number 0. The partition's leader accepts one such batch,
-and takes any other for a repetition or refuses it (KIP-98); so does Apache Kafka's. The writer then reads what was
+may be written: otherwise two schemas could get the same id. So a decision's batch has a producer id that is derived
+from the offset at which the previous decision ends, and the sequence number 0. The partition's leader accepts one such
+batch, and treats any other as a duplicate or rejects it (KIP-98), as Apache Kafka does. The writer then reads what was
 accepted. If that is not its own batch, it decides again. The records of other clients do not change the producer id:
-two nodes must compete with each other also if only one of them has seen such a record.
+two nodes must compete with each other even if only one of them has seen such a record.
 """
 
 import asyncio
@@ -35,7 +35,7 @@ from kcli_server.schema_registry.given_ids import GivenIds
 logger = logging.getLogger(__name__)
 
 TOPIC = "_schemas"
-FIRST_PRODUCER_ID = 1 << 62  # no cluster gives so many ids to clients
+FIRST_PRODUCER_ID = 1 << 62  # no cluster assigns this many ids to clients
 FETCH_BYTES = 128 * 1024  # replayed in one turn of the event loop
 # How long the leader waits for its replicas, or for new records.
 LEADER_WAIT_MS = ATTEMPT_MS - 1_000
@@ -43,13 +43,13 @@ FOLLOW_PAUSE_S = 0.25
 
 
 class UnusableTopic(Exception):
-    """Trying again does not help; the text says what does."""
+    """The `_schemas` topic is unusable, and retrying does not help. The message says how to fix it."""
 
 
 class _Append(NamedTuple):
-    """Records on their way to the topic.
+    """Records that are being appended to `_schemas`.
 
-    `replayed` has those that were read with this producer id; they may be those of another node.
+    `replayed` has the records that were read back with this producer id, which may be another node's.
     """
 
     producer_id: int
@@ -58,9 +58,9 @@ class _Append(NamedTuple):
 
 
 class SchemasTopic:
-    """Methods raise Rejected and Unreachable if they may work later, and else UnusableTopic.
+    """Reads and appends to `_schemas`. Methods raise Rejected or Unreachable if a retry may work, else UnusableTopic.
 
-    state: of committed records only. It is another object whenever the topic is read from its start again
+    state: built from committed records only. It is replaced whenever the topic is reread from its start
     """
 
     def __init__(self, broker: Broker) -> None:
@@ -75,9 +75,9 @@ class SchemasTopic:
         self._reading = asyncio.Lock()
         self._topic_id: TopicId | None = None
         self._awaited: _Append | None = None
-        self._start_anew()
+        self._reset_state()
 
-    def _start_anew(self) -> None:
+    def _reset_state(self) -> None:
         self.state = RegistryState(self._given_ids.highest, self._given_ids.lost)
         self._end_offset = self._end_of_last_decision = 0
         # None: the state has reached the end of the topic once.
@@ -87,11 +87,13 @@ class SchemasTopic:
             self._awaited.replayed.clear()
 
     async def forget(self) -> None:
-        """Become like the registry of a new cluster, after the topic was deleted with all records that name its ids."""
+        """Reset the registry to that of a new cluster, after `_schemas` and all records that use its ids were
+        deleted.
+        """
         async with self._reading:
             self._topic_id = self._awaited = None
             self._given_ids.forget()
-            self._start_anew()
+            self._reset_state()
             await self._given_ids.save()
 
     @property
@@ -99,7 +101,7 @@ class SchemasTopic:
         return self._broker.log_settings(TOPIC).max_message_bytes
 
     async def follow(self, is_ready: Callable[[], bool]) -> None:
-        """Read new records as they come, so that a node without requests knows the given ids, too. It never returns."""
+        """Read new records as they arrive, so that even an idle node knows the assigned ids. Never returns."""
         while True:
             topic = self._broker.image.topics.get(TOPIC) if is_ready() else None
             try:
@@ -112,14 +114,14 @@ class SchemasTopic:
             await asyncio.sleep(FOLLOW_PAUSE_S)
 
     async def _wait_for_records(self, topic: Topic) -> None:
-        """The response does not matter: the next read meets its records or its error again."""
+        """Long-poll for new records. The response is ignored, as the next read gets the same records or error."""
         position = FetchPartition(0, fetch_offset=self._end_offset, partition_max_bytes=1)
         topics = [FetchTopic(TOPIC, topic.topic_id, [position])]
         request = FetchRequest(max_wait_ms=LEADER_WAIT_MS, min_bytes=1, max_bytes=1, topics=topics)
         await self._waits.request(_leader(topic), ApiKey.FETCH, request, ATTEMPT_MS)
 
     async def catch_up(self, *, create: bool = False) -> None:
-        """Replay all that was committed before this call. Without the topic, the state is empty.
+        """Replay everything that was committed before this call. If the topic does not exist, the state is empty.
 
         create  whether to create the topic if it does not exist
         """
@@ -130,16 +132,16 @@ class SchemasTopic:
             await self._catch_up_with(topic or await self._create())
 
     async def _confirm_absence(self) -> None:
-        """Only the controller knows: another node may have created the topic and confirmed a schema just now."""
-        row = await self._broker.topic_creation.validate(CreatableTopic(TOPIC, 1, 1))
-        if row.error_code:
-            raise Rejected(ErrorCode(row.error_code), f"It is not known to this broker: {row.error_message}")
+        """Confirm with the controller that `_schemas` does not exist, as another node may have just created it."""
+        result = await self._broker.topic_creation.validate(CreatableTopic(TOPIC, 1, 1))
+        if result.error_code:
+            raise Rejected(ErrorCode(result.error_code), f"It is not known to this broker: {result.error_message}")
         async with self._reading:
             if TOPIC in self._broker.image.topics:
                 raise Rejected(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, "It is being created")
             self._topic_id = self._awaited = None
             self._given_ids.note_deletion()
-            self._start_anew()
+            self._reset_state()
 
     async def _catch_up_with(self, topic: Topic) -> None:
         reader = LeaderReader(self._reads, _leader(topic), topic, 0)
@@ -149,18 +151,20 @@ class SchemasTopic:
                 self._given_ids.note_topic(uuid_text(topic.topic_id))
                 self._topic_id = topic.topic_id
                 self._awaited = None
-                self._start_anew()
+                self._reset_state()
             elif end_offset < self._end_offset or self._has_loaded_too_long():
-                self._start_anew()
+                self._reset_state()
             await self._read(reader, end_offset)
             if self._may_have_missed_tombstones:
                 logger.info("%s was compacted before this node had read it, and is read from its start", TOPIC)
-                self._start_anew()
+                self._reset_state()
                 await self._read(reader, end_offset)
             self._loading_since_ms = None
 
     def _has_loaded_too_long(self) -> bool:
-        """Compaction keeps tombstones for a reader that gets from the start to the end within delete.retention.ms."""
+        """Return whether loading has taken longer than delete.retention.ms, so that tombstones may have been
+        compacted.
+        """
         retention_ms = self._broker.log_settings(TOPIC).delete_retention_ms
         since_ms = self._loading_since_ms
         return since_ms is not None and self._broker.clock.now_ms() - since_ms > retention_ms
@@ -177,7 +181,7 @@ class SchemasTopic:
         self._advance(end_offset, record_count=0)
 
     def _advance(self, offset: int, record_count: int) -> None:
-        """Offsets without a record were compacted, and may have had the tombstone of something in the state."""
+        """Advance the read offset, and note gaps: compacted offsets may have held tombstones that the state needs."""
         if self._loading_since_ms is None and offset - self._end_offset > record_count:
             self._may_have_missed_tombstones = True
         self._end_offset = max(self._end_offset, offset)
@@ -203,9 +207,9 @@ class SchemasTopic:
         self._advance(header.next_offset, header.count)
 
     async def append(self, entries: Sequence[Entry]) -> None:
-        """Append the records of a decision on the present state, unless another decision came first.
+        """Append the records of a decision on the current state, unless another decision came first.
 
-        Whether this returns or raises, `was_appended` tells the result after the next `catch_up`. One call at a time.
+        Whether this returns or raises, `was_appended` reports the result after the next `catch_up`. One call at a time.
         """
         self._awaited = None
         topic = self._broker.image.topics.get(TOPIC)
@@ -218,12 +222,12 @@ class SchemasTopic:
         records = [batch.Record(0, timestamp_ms, key, value) for key, value in entries]
         data = build.build(records, producer_id=producer_id, producer_epoch=0, base_sequence=0)
         self._awaited = _Append(producer_id, entries, [])
-        rows = [TopicProduceData(TOPIC, topic.topic_id, [PartitionProduceData(0, data)])]
-        request = ProduceRequest(acks=-1, timeout_ms=LEADER_WAIT_MS, topic_data=rows)
+        topic_data = [TopicProduceData(TOPIC, topic.topic_id, [PartitionProduceData(0, data)])]
+        request = ProduceRequest(acks=-1, timeout_ms=LEADER_WAIT_MS, topic_data=topic_data)
         response = await self._writes.request(_leader(topic), ApiKey.PRODUCE, request, ATTEMPT_MS)
-        row = response.responses[0].partition_responses[0]
-        if row.error_code:  # OUT_OF_ORDER_SEQUENCE_NUMBER: the batch that came first has another number of records
-            raise Rejected(ErrorCode(row.error_code), row.error_message)
+        result = response.responses[0].partition_responses[0]
+        if result.error_code:  # OUT_OF_ORDER_SEQUENCE_NUMBER: the batch that came first has another number of records
+            raise Rejected(ErrorCode(result.error_code), result.error_message)
 
     def was_appended(self) -> bool:
         """Whether the records of the last `append` have been replayed."""
@@ -237,19 +241,19 @@ class SchemasTopic:
             )
 
     async def _create(self) -> Topic:
-        """With as many replicas as `__consumer_offsets`."""
+        """Create `_schemas`, with as many replicas as `__consumer_offsets`."""
         replicas = self._broker.config.number("offsets.topic.replication.factor")
         settings = {"cleanup.policy": "compact", "unclean.leader.election.enable": "false"}
         definition = CreatableTopic(
-            TOPIC, 1, replicas, configs=[CreatableTopicConfig(*row) for row in settings.items()]
+            TOPIC, 1, replicas, configs=[CreatableTopicConfig(*config) for config in settings.items()]
         )
-        row = (await self._broker.topic_creation.create([definition])).get(TOPIC)
-        if row is not None and row.error_code not in CREATED:
-            is_short = row.error_code == ErrorCode.INVALID_REPLICATION_FACTOR
+        result = (await self._broker.topic_creation.create([definition])).get(TOPIC)
+        if result is not None and result.error_code not in CREATED:
+            is_short = result.error_code == ErrorCode.INVALID_REPLICATION_FACTOR
             reason = (
                 f"offsets.topic.replication.factor is {replicas}, and fewer brokers are alive" if is_short else None
             )
-            raise Rejected(ErrorCode(row.error_code), f"It cannot be created: {reason or row.error_message}")
+            raise Rejected(ErrorCode(result.error_code), f"It cannot be created: {reason or result.error_message}")
         if TOPIC not in self._broker.image.topics:
             raise Rejected(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, "It is being created")
         return self._broker.image.topics[TOPIC]

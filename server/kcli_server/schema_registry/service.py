@@ -1,4 +1,4 @@
-"""SchemaRegistry: answers the HTTP requests of a registry's clients.
+"""SchemaRegistry: serves the HTTP requests of a registry's clients.
 
 A request first catches up with the topic, so it sees every change that any node has confirmed. Its handler then decides
 on the state. If the decision has records, the response waits until they are committed.
@@ -37,7 +37,7 @@ IMMUTABLE_READ_TIMEOUT_S = 1
 FIRST_PAUSE_S = 0.01
 LONGEST_PAUSE_S = 0.25
 REGISTRY_JSON = "application/vnd.schemaregistry.v1+json"
-# A browser asks before it sends one of these to another site, so a web page cannot post schemas to localhost.
+# A browser sends a CORS preflight for these types, so a web page cannot post schemas to localhost.
 CONTENT_TYPES = (REGISTRY_JSON, "application/vnd.schemaregistry+json", "application/json", "application/octet-stream")
 TOO_LARGE = (ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE)
 
@@ -49,7 +49,7 @@ class SchemaRegistry:
         self._cluster_id = broker.cluster_id
         self._is_ready = is_ready
         self.access = RegistryAccess(broker)
-        self.server = HttpServer(self._answer, max_connections=MAX_CONNECTIONS, max_body_bytes=MAX_BODY_BYTES)
+        self.server = HttpServer(self._respond, max_connections=MAX_CONNECTIONS, max_body_bytes=MAX_BODY_BYTES)
         self._topic = SchemasTopic(broker)
         self._examiner = Examiner(broker.logs.workers)
         self._writing = asyncio.Lock()  # the writes of one node do not compete
@@ -64,7 +64,7 @@ class SchemaRegistry:
         self.server.close()
         self._topic.close()
 
-    async def _answer(self, request: HttpRequest) -> HttpResponse:
+    async def _respond(self, request: HttpRequest) -> HttpResponse:
         try:
             value = await self._serve(request)
             return HttpResponse(204, REGISTRY_JSON, [], []) if value is None else json_response(request, 200, value)
@@ -75,9 +75,9 @@ class SchemaRegistry:
             return json_response(request, 500, {"error_code": 500, "message": "Internal Server Error"})
 
     async def _serve(self, request: HttpRequest) -> object:
-        """Check the sender and the form of a request, and carry it out. Raises RegistryError."""
+        """Authenticate, authorize and validate a request, and run its handler. Raises RegistryError."""
         self.access.check_host(request)
-        await _patiently(self._require_ready)
+        await _with_retries(self._require_ready)
         principal = await self.access.principal(request)
         route = find_route(request.method, request.target)
         self.access.require(Operation.READ, principal, request.host)
@@ -125,13 +125,15 @@ class SchemaRegistry:
             raise Rejected(ErrorCode.BROKER_NOT_AVAILABLE, "This broker is starting or stopping")
 
     async def _read(self, decide: Callable[[], Decision]) -> Decision:
-        await _patiently(self._topic.catch_up)
+        await _with_retries(self._topic.catch_up)
         return decide()
 
     async def _read_immutable(self, decide: Callable[[], Decision]) -> Decision:
-        """Consumers get the schemas that this node knows, also while the topic has no leader."""
+        """Run a read of an immutable schema, using this node's state if `_schemas` cannot be read, as without a
+        leader.
+        """
         try:
-            await _patiently(self._topic.catch_up, IMMUTABLE_READ_TIMEOUT_S)
+            await _with_retries(self._topic.catch_up, IMMUTABLE_READ_TIMEOUT_S)
         except RegistryError:
             try:
                 return decide()
@@ -140,7 +142,7 @@ class SchemaRegistry:
         return decide()
 
     async def _write(self, decide: Callable[[], Decision]) -> Decision:
-        """Decide and append, until the decision is written, or needs no records any more."""
+        """Run the handler and append its records, retrying until they are written or none are needed."""
         unconfirmed: Decision | None = None
 
         async def attempt() -> Decision:
@@ -154,13 +156,16 @@ class SchemaRegistry:
                     return unconfirmed
                 await self._topic.append(unconfirmed.records)
 
-        return await _patiently(attempt, lock=self._writing)
+        return await _with_retries(attempt, lock=self._writing)
 
 
-async def _patiently(
+async def _with_retries(
     step: Callable[[], Awaitable[T]], timeout_s: float = TOPIC_TIMEOUT_S, lock: asyncio.Lock | None = None
 ) -> T:
-    """Repeat a step with the topic until it works; the lock is held all that time. Raises RegistryError."""
+    """Retry an operation on `_schemas` until it succeeds or times out, holding `lock` throughout.
+
+    Raises RegistryError.
+    """
     reason = "Its leader does not answer"
     pause_s = FIRST_PAUSE_S
     try:
@@ -181,7 +186,7 @@ async def _patiently(
 
 
 def _is_from_other_page(request: HttpRequest) -> bool:
-    """A body without a type is JSON, unless a web page sends it."""
+    """Return whether a web page sent a request without a Content-Type. Otherwise such a body is taken as JSON."""
     return "content-type" not in request.headers and "origin" in request.headers
 
 

@@ -1,1 +1,1 @@
-"""How clients log in to listeners, and the names that they get."""
+"""How clients authenticate to listeners, and the principal names that they get."""

@@ -1,4 +1,4 @@
-"""The result of checking a token that a client sends by OAUTHBEARER: its owner, or the reason why it is refused.
+"""The result of checking a token that a client sends by OAUTHBEARER: its owner, or the reason why it is rejected.
 
 The checks are in `token_validators`. That module is only imported if a listener accepts tokens, as it needs
 cryptography and HTTP.
@@ -8,7 +8,7 @@ from typing import NamedTuple, Protocol
 
 
 class TokenRefused(Exception):
-    """A token is refused. The text of the exception is for the log, `answer` for the client."""
+    """An OAUTHBEARER token is rejected. The exception's message is for the log, and `answer` is for the client."""
 
     def __init__(self, why: str, status: str = "invalid_token", scope: str = "") -> None:
         super().__init__(why)
@@ -16,7 +16,7 @@ class TokenRefused(Exception):
 
 
 class TokenOwner(NamedTuple):
-    """Whose token it is, and when it expires by the wall clock."""
+    """The principal name of a token, and the token's expiry time by the wall clock."""
 
     name: str
     expires_s: float
@@ -24,5 +24,5 @@ class TokenOwner(NamedTuple):
 
 class TokenValidator(Protocol):
     async def owner(self, token: str, now_s: float) -> TokenOwner:
-        """The owner of a valid token. Raises TokenRefused; SecurityError: there are no keys to check it with."""
+        """Return the owner of a valid token. Raises TokenRefused, or SecurityError if there are no keys to check it."""
         ...

@@ -27,7 +27,7 @@ def name(certificate: bytes) -> str:
 
     subject = x509.load_der_x509_certificate(certificate).subject.public_bytes()
     sets = [_content(subject, *span) for span in _parts(subject, *_content(subject, 0, len(subject)))]
-    return ",".join("+".join(_attribute(subject, *part) for part in _parts(subject, *each)) for each in reversed(sets))
+    return ",".join("+".join(_attribute(subject, *part) for part in _parts(subject, *rdn)) for rdn in reversed(sets))
 
 
 def _attribute(der: bytes, start: int, end: int) -> str:
@@ -36,7 +36,9 @@ def _attribute(der: bytes, start: int, end: int) -> str:
     if oid not in KEYWORDS or der[value_at] not in TEXTS:
         return f"{KEYWORDS.get(oid, oid)}=#{der[value_at:value_end].hex()}"
     text = der[slice(*_content(der, value_at, value_end))].decode("utf-8", "replace")
-    quoted = _SPECIAL.sub(lambda special: "".join(f"\\{each}" for each in special[1]), text).replace("\0", r"\00")
+    quoted = _SPECIAL.sub(lambda special: "".join(f"\\{character}" for character in special[1]), text).replace(
+        "\0", r"\00"
+    )
     return f"{KEYWORDS[oid]}={quoted}"
 
 

@@ -1,7 +1,7 @@
 """Checks a new certificate for a running listener: it must have the same names as the old one.
 
 Clients compare the names with the host name, so a certificate for another host would lock all of them out.
-Source: KIP-226, KIP-978 (settings that permit other names); CertificateEntries of Apache Kafka's SslFactory.
+Source: KIP-226, KIP-978 (configs that permit other names); CertificateEntries of Apache Kafka's SslFactory.
 """
 
 from collections.abc import Mapping
@@ -13,7 +13,7 @@ SUBJECT, ALTERNATIVES = "ssl.allow.dn.changes", "ssl.allow.san.changes"
 
 
 def check(old: str, new: str, settings: Mapping[str, str]) -> None:
-    """Check that a new certificate has the names of the old one, unless the settings permit others.
+    """Check that a new certificate has the old one's subject and SANs, unless the configs permit changes.
 
     Raises SecurityError, with Kafka's messages.
 

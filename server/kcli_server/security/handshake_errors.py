@@ -1,4 +1,4 @@
-"""The reason for a failed TLS handshake, as text for the log. It names the client's certificate if there was one."""
+"""The reason for a failed TLS handshake, as text for the log. It identifies the client's certificate, if any."""
 
 import ssl
 
@@ -8,7 +8,7 @@ from kcli_server.security import certificate_names
 def reason(error: ssl.SSLError) -> str:
     """Why a TLS handshake has failed.
 
-    An example is `the certificate of CN=ann is refused: certificate has expired (it ends on 2026-12-01)`.
+    An example is `the certificate of CN=ann is rejected: certificate has expired (valid until 2026-12-01)`.
     """
     why = getattr(error, "verify_message", "") or (error.reason or str(error)).replace("_", " ").lower()
     certificate: bytes | None = getattr(error, "certificate", None)

@@ -45,7 +45,9 @@ class KerberosNames:
         self._rules = [_rule(text.strip()) for text in rules]
 
     def user_name(self, principal: str) -> str | None:
-        """None: no rule matches, or the name by the first that does still has a `/` or `@`."""
+        """Return the short name of a Kerberos principal; None if no rule matches or the result still has a `/` or
+        `@`.
+        """
         matched = _PRINCIPAL.fullmatch(principal)
         if matched is None:
             return None
@@ -58,7 +60,7 @@ class KerberosNames:
         return None
 
     def _apply(self, rule: Rule, parts: Sequence[str]) -> str | None:
-        """The name by this rule; None if it does not match."""
+        """Return the user name that `rule` yields for a principal's parts, or None if the rule does not match."""
         if not rule.parts:
             name = parts[1] if parts[0] == self._realm else None
         elif rule.parts != len(parts) - 1:

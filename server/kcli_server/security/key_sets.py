@@ -34,7 +34,7 @@ class Key(NamedTuple):
 
 class KeySet:
     def __init__(self, text: bytes) -> None:
-        """Read a key set in JSON. Keys that cannot be used are ignored. Raises ValueError: it is not a key set."""
+        """Parse a JSON Web Key Set, ignoring unusable keys. Raises ValueError if `text` is not a key set."""
         key_list = web_token.json_object(text).get("keys")
         if not isinstance(key_list, list):
             raise ValueError('it has no list of "keys"')
@@ -42,7 +42,7 @@ class KeySet:
         self._keys = [Key(members, key) for members, key in keys if key is not None]
 
     def has_signed(self, token: WebToken) -> bool | None:
-        """Whether the key for this token has signed it; None if there is no such key."""
+        """Return whether a token's signature is valid, or None if the set has no key for the token."""
         algorithm = token.header.get("alg")
         if not isinstance(algorithm, str) or algorithm not in ALGORITHMS:
             return False
@@ -78,7 +78,7 @@ def _verifies(operations: object) -> bool:
 
 
 def _parse_key(members: Mapping[str, Any]) -> Any:
-    """None: the key is damaged, or its type is not supported."""
+    """Parse a JSON Web Key, or return None if it is corrupt or has an unsupported type."""
     reader = next((reader for reader, key_type in KINDS.values() if key_type == members.get("kty")), None)
     try:
         return None if reader is None else reader.from_jwk(dict(members))

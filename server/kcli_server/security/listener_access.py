@@ -1,6 +1,6 @@
-"""How clients log in to a listener, and how this node logs in to other nodes, as the ssl.* and sasl.* settings say.
+"""How clients authenticate to a listener, and this node to other nodes, from the ssl.* and sasl.* configs.
 
-`listener.name.external.ssl.client.auth` applies to one listener, and takes precedence over `ssl.client.auth`. Settings
+`listener.name.external.ssl.client.auth` applies to one listener, and takes precedence over `ssl.client.auth`. Configs
 of a mechanism have its name as well: `listener.name.external.plain.sasl.jaas.config`.
 Source: KIP-103, KIP-285, KIP-368, KIP-684 (client certificates together with SASL).
 """
@@ -29,8 +29,8 @@ SECTION = "KafkaServer"
 MECHANISMS = "sasl.enabled.mechanisms"
 FILE_REFRESH_S = 1.0
 USER = "user_"  # before the names of accounts in PLAIN's JAAS entry
-# Java classes that decide who may log in. They cannot be loaded here, so a listener that has one must not start: it
-# could accept clients that the class would refuse.
+# Java classes that decide which clients may authenticate. They cannot be loaded here, so a listener that has one must
+# not start: it could accept clients that the class would reject.
 VALIDATOR = "sasl.server.callback.handler.class"
 # Kafka's own classes, which are implemented here. Their package differs by version; other classes with these names may
 # do more.
@@ -52,10 +52,10 @@ PLUGINS = ("principal.builder.class", "sasl.server.callback.handler.class", "sas
 
 @value_class
 class ListenerAccess:
-    """How clients log in to one listener.
+    """The TLS and SASL configuration with which clients authenticate to one listener.
 
     tls          None: connections are not encrypted
-    mechanisms   the SASL mechanisms, each with the lifetime of a log-in in ms (0: unlimited). Empty: no log-in
+    mechanisms   the SASL mechanisms, each with its session lifetime in ms (0: unlimited). Empty: no SASL
     accounts     for PLAIN: passwords by user name
     tokens       for OAUTHBEARER: checks tokens; None: this mechanism is off
     tickets      for GSSAPI: how tickets are checked; None: this mechanism is off
@@ -73,12 +73,12 @@ class ListenerAccess:
 
 
 @value_class
-class NodeLogin:
+class NodeCredentials:
     """How this node connects to a listener of other nodes.
 
-    mechanism  the SASL mechanism; None: the listener needs no log-in
+    mechanism  the SASL mechanism; None if the listener does not use SASL
     options    the options of the JAAS entry
-    settings   the settings of the listener, such as those for bearer tokens
+    settings   the configs of the listener, such as those for bearer tokens
     """
 
     tls: ssl.SSLContext | None
@@ -88,10 +88,10 @@ class NodeLogin:
 
 
 def listener_access(texts: Texts, listener: Listener) -> ListenerAccess:
-    """How clients log in to a listener. Raises SecurityError: a setting or a key store cannot be used."""
+    """Build a listener's TLS and SASL configuration. Raises SecurityError if a config or a keystore is unusable."""
     settings = settings_of(texts, listener)
     _refuse_plugins(settings, listener)
-    for name in settings.keys() & BROKER.keys():  # those with the listener's prefix have not been validated yet
+    for name in settings.keys() & BROKER.keys():  # configs with the listener's prefix have not been validated yet
         _value(settings, name)
     has_sasl = listener.protocol.startswith("SASL")
     context = tls.server_context(settings) if listener.protocol.endswith("SSL") else None
@@ -166,7 +166,9 @@ def _tokens(settings: Texts, listener: Listener) -> bearer_tokens.TokenValidator
 
 
 def unverified_claims(texts: Texts, listener: Listener) -> list[str]:
-    """A message, in Kafka's words, for each claim of signed tokens that the settings neither check nor waive."""
+    """Return Kafka's error message for each claim of signed tokens (aud, iss) that the configs neither check nor
+    waive.
+    """
     settings: Texts = settings_of(texts, listener)
     if not listener.protocol.startswith("SASL") or oauthbearer.MECHANISM not in _words(settings, MECHANISMS):
         return []
@@ -200,19 +202,19 @@ def _tickets(settings: Texts, listener: Listener) -> KerberosAccess:
             f"Set {PREFIX}{listener.name.lower()}.gssapi.sasl.jaas.config to com.sun.security.auth.module."
             'Krb5LoginModule required useKeyTab=true storeKey=true keyTab="..." principal="kafka/HOST@REALM";',
         )
-    kerberos.Server(key_file, principal)  # raises now if the key is missing, not at the first log-in
+    kerberos.Server(key_file, principal)  # raises now if the key is missing, not at the first authentication
     rules = _words(settings, "sasl.kerberos.principal.to.local.rules")
     return KerberosAccess(
         key_file, principal, KerberosNames(rules, kerberos.default_realm() or principal.rpartition("@")[2])
     )
 
 
-def node_login(texts: Texts, listener: Listener, mechanism_setting: str) -> NodeLogin:
-    """How to connect to the listener of this name on other nodes. Raises SecurityError."""
+def node_credentials(texts: Texts, listener: Listener, mechanism_setting: str) -> NodeCredentials:
+    """Build the TLS and SASL configuration for connecting to this listener on other nodes. Raises SecurityError."""
     settings = settings_of(texts, listener)
     context = tls.client_context(settings) if listener.protocol.endswith("SSL") else None
     if not listener.protocol.startswith("SASL"):
-        return NodeLogin(context, None, {}, {})
+        return NodeCredentials(context, None, {}, {})
     mechanism = settings.get(mechanism_setting, str(BROKER[mechanism_setting].default))
     _check_mechanism(mechanism, mechanism_setting)
     entry = _entry(settings, listener, mechanism)
@@ -231,15 +233,15 @@ def node_login(texts: Texts, listener: Listener, mechanism_setting: str) -> Node
         from kcli_security import token_sources
 
         token_sources.token_source(mechanism_settings, options)  # raises now if no token can be obtained
-    return NodeLogin(context, mechanism, options, mechanism_settings)
+    return NodeCredentials(context, mechanism, options, mechanism_settings)
 
 
 def settings_of(texts: Texts, listener: Listener) -> dict[str, str]:
-    """The settings for one listener, without its prefix."""
+    """The configs for one listener, without its prefix."""
     prefix = f"{PREFIX}{listener.name.lower()}."
     common = {name: text for name, text in texts.items() if not name.startswith(PREFIX)}
-    common.pop("sasl.jaas.config", None)  # a node only uses those with a mechanism's name
-    # With SASL, certificates are only requested if the listener's own setting says so.
+    common.pop("sasl.jaas.config", None)  # a node uses only the mechanism-prefixed variants
+    # With SASL, certificates are only requested if the listener's own config says so.
     if listener.protocol.startswith("SASL"):
         common.pop("ssl.client.auth", None)
     return common | {name.removeprefix(prefix): text for name, text in texts.items() if name.startswith(prefix)}
@@ -274,7 +276,7 @@ def _check_mechanism(mechanism: str, setting: str) -> None:
 
 
 def _entry(settings: Texts, listener: Listener, mechanism: str) -> str | None:
-    """The JAAS entry of a mechanism, from the settings or from the file that Java would read."""
+    """The JAAS entry of a mechanism, from the configs or from the file that Java would read."""
     entry = _of_mechanism(settings, mechanism, "sasl.jaas.config")
     if not entry:
         return jaas.entry_in_file(os.environ, mechanism, f"{listener.name.lower()}.{SECTION}", SECTION)
@@ -293,7 +295,7 @@ def _of_mechanism(settings: Texts, mechanism: str, name: str) -> str | None:
 
 
 def _for_mechanism(settings: Texts, mechanism: str) -> Texts:
-    """A listener's settings for a mechanism. Those with the mechanism's name as a prefix take precedence."""
+    """A listener's configs for a mechanism. Those with the mechanism's name as a prefix take precedence."""
     prefix = f"{mechanism.lower()}."
     return {
         **settings,

@@ -1,7 +1,7 @@
 """The key set of an authorization server, from its address or a file. It is refreshed when necessary.
 
-That is when it is too old, and when a token names a key that it does not have. All tokens that wait share one request.
-If the request fails, the old keys stay in use.
+It is refreshed when it is too old, and when a token refers to a key that it does not have. All tokens that wait share
+one request. If the request fails, the old keys stay in use.
 Source: KIP-768; RefreshingHttpsJwks of Apache Kafka.
 """
 
@@ -31,7 +31,7 @@ class KeySetAddress:
     """The address of the keys: a URL of the authorization server, or a file."""
 
     def __init__(self, url: str, trust: Mapping[str, str]) -> None:
-        """`trust` has TLS settings with Kafka's names; without any, the system's certificates are trusted.
+        """`trust` has TLS configs with Kafka's names; without any, the system's certificates are trusted.
 
         Raises SecurityError.
         """
@@ -84,9 +84,9 @@ class PublishedKeys:
         self._refreshing: asyncio.Future[None] | None = None
 
     async def have_signed(self, token: WebToken) -> bool | None:
-        """Whether one of the keys has signed a token; None if it names an unknown key.
+        """Return whether a published key has signed a token, or None if the token refers to an unknown key.
 
-        Raises SecurityError: the keys could never be read.
+        Raises SecurityError if the keys have never been read successfully.
         """
         signed, now_s = self._signed(token), time.monotonic()
         is_old, may_read = (

@@ -1,6 +1,6 @@
-"""The server's side of the SASL mechanisms: each responds to the messages of a client until that has logged in.
+"""The server side of the SASL mechanisms: each responds to a client's messages until it has authenticated.
 
-There is one object for each log-in. `kcli_server.authentication` receives the messages and sends the responses.
+There is one object for each authentication. `kcli_server.authentication` receives the messages and sends the responses.
 """
 
 import asyncio
@@ -21,7 +21,7 @@ INVALID_PASSWORD = "Authentication failed: Invalid username or password"
 
 
 class AuthenticatedUser(NamedTuple):
-    """The result of a successful log-in.
+    """The result of a successful authentication.
 
     last_answer  the mechanism's last message
     expires_ms   when the credentials expire, by the wall clock; 0: never
@@ -34,11 +34,11 @@ class AuthenticatedUser(NamedTuple):
     by_token: bool = False
 
 
-Reply = bytes | AuthenticatedUser  # the next message to the client, or the end of the log-in
+Reply = bytes | AuthenticatedUser  # the next message to the client, or the end of the authentication
 
 
 class Mechanism(Protocol):
-    """The server's side of a SASL exchange. `refusal` is the message for a client whose log-in fails."""
+    """The server side of a SASL exchange. `refusal` is the error message for a client that fails to authenticate."""
 
     refusal: str
 
@@ -48,7 +48,7 @@ class Mechanism(Protocol):
 
 
 class Plain:
-    """SASL/PLAIN (RFC 4616), for `accounts` that have passwords by name."""
+    """The server side of SASL/PLAIN (RFC 4616). `accounts` maps user names to passwords."""
 
     refusal = INVALID_PASSWORD
 
@@ -78,7 +78,7 @@ class Passwords(Protocol):
     """The salted passwords of a cluster."""
 
     def credential(self, mechanism: str, name: str, token: bool) -> scram.Credential:
-        """The credential of a name. Unknown names have one, too: see `scram.challenge`."""
+        """Return the SCRAM credential of a user or token. Unknown names get a fake one: see `scram.challenge`."""
         ...
 
     async def refuse_empty_password(self, mechanism: str, credential: scram.Credential) -> None:
@@ -86,7 +86,7 @@ class Passwords(Protocol):
         ...
 
     def logged_in_user(self, name: str, token: bool) -> AuthenticatedUser:
-        """The user who has logged in with this name. Raises LoginRefused: the password is no longer valid."""
+        """Return the user for an authenticated name. Raises LoginRefused if the password is no longer valid."""
         ...
 
 
@@ -105,10 +105,10 @@ class Scram:
             return self._challenge.answer
         return self._finish(self._challenge, self._challenge.verify(message))
 
-    async def _finish(self, challenge: scram.Challenge, answer: bytes) -> AuthenticatedUser:
+    async def _finish(self, challenge: scram.Challenge, server_final: bytes) -> AuthenticatedUser:
         if not challenge.token:
             await self._passwords.refuse_empty_password(self._mechanism, challenge.credential)
-        return self._passwords.logged_in_user(challenge.user, challenge.token)._replace(last_answer=answer)
+        return self._passwords.logged_in_user(challenge.user, challenge.token)._replace(last_answer=server_final)
 
 
 class KerberosAccess(NamedTuple):
@@ -129,17 +129,20 @@ class Gssapi:
     async def respond(self, message: bytes) -> Reply:
         # In a thread, as the library writes each ticket to a file, to detect tickets that are used twice.
         loop = asyncio.get_running_loop()
-        answer, principal = await loop.run_in_executor(None, self._server.respond, message)
+        response, principal = await loop.run_in_executor(None, self._server.respond, message)
         if principal is None:
-            return answer
+            return response
         name = self._tickets.names.user_name(principal)
         if name is None:
             raise LoginRefused(f"sasl.kerberos.principal.to.local.rules has no name for {principal}")
-        return AuthenticatedUser(name, answer)
+        return AuthenticatedUser(name, response)
 
 
 class Bearer:
-    """A refusal has two steps: the client gets the reason, sends an empty message, and then gets the error."""
+    """The server side of SASL/OAUTHBEARER.
+
+    A rejection has two steps: the client gets the reason, sends an empty message, and then gets the error.
+    """
 
     refusal = INVALID_CREDENTIALS.format(oauthbearer.MECHANISM)
 

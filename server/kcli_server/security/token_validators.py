@@ -61,13 +61,13 @@ class UnsecuredTokenValidator:
         scope = claims.get(self._scope)
         if scope is not None and not isinstance(scope, str | list):
             raise TokenRefused(f"its claim {self._scope} is neither a string nor a list")
-        return [str(each).strip() for each in (scope if isinstance(scope, list) else [scope or ""])]
+        return [str(entry).strip() for entry in (scope if isinstance(scope, list) else [scope or ""])]
 
 
 class SignedTokenValidator:
     """Accepts tokens that a key of the authorization server has signed.
 
-    audience  a token must name one of these. Empty: it must name no audience. None: it may name any
+    audience  a token must list one of these. Empty: it must list no audience. None: it may list any
     issuer    the required issuer; None: any
     subject   the claim with the client's name
     scope     the claim with the scopes
@@ -113,7 +113,7 @@ class SignedTokenValidator:
         return TokenOwner(name.strip(), expires_s)
 
     def _check_audience(self, audience: object) -> None:
-        """Refuse tokens for other audiences. Source: RFC 7519, 4.1.3."""
+        """Reject tokens for other audiences. Source: RFC 7519, 4.1.3."""
         if self._audience is None:
             return
         names = audience if isinstance(audience, list) else [audience]
@@ -125,7 +125,10 @@ class SignedTokenValidator:
             raise TokenRefused(f"it is for {audience!r}{advice}")
 
     def _expiry_s(self, claims: Claims, now_s: int) -> int:
-        """When a token that is valid now expires, in whole seconds, as in Apache Kafka."""
+        """Check that a token is valid now, and return its expiry in whole seconds, as Kafka does.
+
+        Raises TokenRefused.
+        """
         issued_s, not_before_s, expires_s = (_date(claims, name) for name in ("iat", "nbf", "exp"))
         if issued_s is None or expires_s is None:
             raise TokenRefused("it lacks iat or exp")
@@ -138,9 +141,9 @@ class SignedTokenValidator:
         return int(expires_s)
 
     def _check_scope(self, scope: object) -> None:
-        """Refuse a malformed scope, although no scope is required."""
+        """Reject a malformed scope, although no scope is required."""
         scopes = scope if isinstance(scope, list) else [scope] if isinstance(scope, str) else []
-        texts = {each.strip() for each in scopes if isinstance(each, str)}
+        texts = {entry.strip() for entry in scopes if isinstance(entry, str)}
         if "" in texts or len(texts) < len(scopes):
             raise TokenRefused(f"its claim {self._scope} is malformed")
 
@@ -153,7 +156,7 @@ def _read(token: str) -> WebToken:
 
 
 def _date(claims: Claims, name: str) -> float | None:
-    """A time claim in seconds. Raises TokenRefused: it is not a number."""
+    """Return a time claim in seconds, or None if it is missing. Raises TokenRefused if it is not a number."""
     value = claims.get(name)
     if value is None:
         return None

@@ -1,7 +1,7 @@
-"""Dead letters: the records that a broker writes to a share group's dead-letter topic. Without I/O.
+"""Dead-letter records, which a broker writes to a share group's dead-letter topic. Without I/O.
 
-A letter says in its headers which record was rejected or given up, and why. If the group wants it, it has the key and
-the value of that record, too. Source: KIP-1191.
+The headers of a dead-letter record say which record was rejected or delivered too often, and why. If the group's
+configs request it, it also has that record's key and value. Source: KIP-1191.
 """
 
 from collections.abc import Mapping, Sequence
@@ -16,7 +16,7 @@ DELIVERED_TOO_OFTEN = b"Offset delivery count exceeded the threshold."
 
 
 class DeadLetterTopic(NamedTuple):
-    """The topic of a group, and what the settings say about it.
+    """A share group's dead-letter topic, and the configs that apply to it.
 
     name         empty: the group has no dead-letter topic any more
     enabled      the topic's errors.deadletterqueue.group.enable
@@ -31,7 +31,7 @@ class DeadLetterTopic(NamedTuple):
     can_create: bool
 
     def refusal(self, group_id: str) -> str | None:
-        """Why no letters can be written, in Apache Kafka's words; None if they can."""
+        """Return Kafka's error message if dead-letter records cannot be written to this topic, else None."""
         if not self.name:
             return f"Configured DLQ topic name in share group: {group_id} is empty."
         if self.name.startswith("__"):
@@ -52,17 +52,17 @@ class DeadLetterTopic(NamedTuple):
 
 
 class Source(NamedTuple):
-    """Where the records of the letters are."""
+    """The share group and partition that dead-letter records originate from."""
 
     group_id: str
     topic: str
     partition: int
 
 
-def letters_of(
+def dead_letters_of(
     source: Source, dead: DeadRecords, offsets: range, originals: Mapping[int, Record], now_ms: int
 ) -> list[Record]:
-    """A letter for each of these offsets. `originals` has the records to copy, by offset."""
+    """Build a dead-letter record for each of `offsets`. `originals` has the records to copy, by offset."""
     before = (
         ("__dlq.errors.topic", source.topic.encode()),
         ("__dlq.errors.partition", b"%d" % source.partition),
@@ -72,21 +72,21 @@ def letters_of(
         ("__dlq.errors.delivery.count", b"%d" % dead.delivery_count),
         ("__dlq.errors.message", REJECTED if dead.rejected else DELIVERED_TOO_OFTEN),
     )
-    letters = []
+    dead_letters = []
     for offset in offsets:
         original = originals.get(offset)
         key, value = (None, None) if original is None else (original.key, original.value)
         headers = (*before, ("__dlq.errors.offset", b"%d" % offset), *after)
-        letters.append(Record(offset, now_ms, key, value, headers))
-    return letters
+        dead_letters.append(Record(offset, now_ms, key, value, headers))
+    return dead_letters
 
 
-def batches_of(letters: Sequence[Record], max_bytes: int) -> list[bytes]:
-    """Record batches that the topic accepts. A copy that is too large for it is left out of its letter."""
-    data = build(letters)
+def batches_of(dead_letters: Sequence[Record], max_bytes: int) -> list[bytes]:
+    """Split dead-letter records into batches of at most `max_bytes`. An oversized record loses its key and value."""
+    data = build(dead_letters)
     if len(data) <= max_bytes:
         return [data]
-    if len(letters) == 1:
-        return [build([letters[0]._replace(key=None, value=None)])]
-    middle = len(letters) // 2
-    return batches_of(letters[:middle], max_bytes) + batches_of(letters[middle:], max_bytes)
+    if len(dead_letters) == 1:
+        return [build([dead_letters[0]._replace(key=None, value=None)])]
+    middle = len(dead_letters) // 2
+    return batches_of(dead_letters[:middle], max_bytes) + batches_of(dead_letters[middle:], max_bytes)

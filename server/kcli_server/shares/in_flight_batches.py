@@ -15,7 +15,7 @@ Range = tuple[int, int]
 
 
 class DeadRecords(NamedTuple):
-    """Records that get dead letters, because a member has `rejected` them, or they were delivered too often."""
+    """A range of records to dead-letter, because a member has `rejected` them, or they were delivered too often."""
 
     first_offset: int
     last_offset: int
@@ -25,11 +25,11 @@ class DeadRecords(NamedTuple):
 
 @dataclass(slots=True, eq=False)
 class InFlightBatch:
-    """Records with the same state.
+    """A range of a share partition's in-flight records that have the same state.
 
     acquired_range  the range that was first acquired together: its parts are merged again when their states are equal
-    lock_expiry_ms  when the time of the member ends
-    pending_change  is being written, and sets `next_state`
+    lock_expiry_ms  when the member's acquisition lock expires
+    pending_change  the state change that is being written, and will set `next_state`
     """
 
     first_offset: int
@@ -59,10 +59,10 @@ class InFlightBatch:
     def is_final(self) -> bool:
         return self.pending_change is None and self.state in FINAL_STATES
 
-    def can_merge_with(self, neighbour: "InFlightBatch") -> bool:
-        if self.pending_change is not None or neighbour.pending_change is not None:
+    def can_merge_with(self, neighbor: "InFlightBatch") -> bool:
+        if self.pending_change is not None or neighbor.pending_change is not None:
             return False
-        return self._mergeable_state() == neighbour._mergeable_state()
+        return self._mergeable_state() == neighbor._mergeable_state()
 
     def _mergeable_state(self) -> tuple[object, ...]:
         if self.state in FINAL_STATES:
@@ -70,7 +70,7 @@ class InFlightBatch:
         return self.state, self.delivery_count, self.acquired_range, self.member_id, self.lock_expiry_ms
 
     def set_state(self, state: RecordState) -> None:
-        """The records are no longer acquired."""
+        """Set the records' state, releasing the acquisition lock and clearing the pending change."""
         self.state = state
         self.member_id = NO_MEMBER
         self.lock_expiry_ms = 0
@@ -79,10 +79,10 @@ class InFlightBatch:
 
 @dataclass(slots=True, eq=False)
 class StateChange:
-    """What is to be written, as in WriteShareGroupState.
+    """A change of a share partition's state that is to be persisted with WriteShareGroupState.
 
-    complete_count  the records from the start offset on that are not delivered again
-    dead_records    get their dead letters when the change is complete or rolled back
+    complete_count  how many records from the start offset on will not be delivered again
+    dead_records    the records to dead-letter when the change is complete or rolled back
     """
 
     in_flight_batches: list[InFlightBatch] = field(default_factory=list)

@@ -10,10 +10,10 @@ time runs out. Released records are delivered again, up to a limit; then they ar
 An acknowledgement is valid once it is written: until then no other member gets the records, and their state does not
 change. Acquisitions are not written: for a new leader the records are available.
 
-In a group with a dead-letter topic, records that are rejected or given up are "archiving" until their dead letters are
-written: `dead_records` of a change says for which. The share coordinator stores this state, too, so a new leader writes
-the letters that the former one may not have written. The start offset waits for such records, but the members do not:
-they get further records until MAX_BATCHES_BEHIND_LETTERS batches wait.
+In a group with a dead-letter topic, records that are rejected or delivered too often are "archiving" until their
+dead-letter records are written: `dead_records` of a change lists them. The share coordinator stores this state, too, so
+a new leader writes the dead-letter records that the previous leader may not have written. The start offset waits for
+such records, but the members do not: they get further records until MAX_ARCHIVING_BATCHES batches wait.
 
 The records between the start offset and the end offset are grouped in batches of the same state.
 Source: KIP-932; KIP-1222 (renew); KIP-1206 (strict limits); KIP-1191 (dead letters).
@@ -34,18 +34,18 @@ STATE_AFTER = {
     RELEASE: RecordState.AVAILABLE,
     REJECT: RecordState.ARCHIVED,
 }
-MAX_BATCHES_BEHIND_LETTERS = 1_000
+MAX_ARCHIVING_BATCHES = 1_000
 INVALID_STATE_MESSAGE = "The record state is invalid. The acknowledgement of delivery could not be completed."
 
 
 class ShareGroupLimits(NamedTuple):
-    """The current settings of a group.
+    """The current delivery configs of a share group.
 
-    max_deliveries    of one record
-    max_in_flight     records from the first one that members have not finished with to the end offset
+    max_deliveries    the delivery count limit of a record
+    max_in_flight     the most records between the first unfinished record and the end offset
     lock_duration_ms  how long a member may keep a record
     renewal_enabled   whether a member may extend that time
-    dead_letters      whether records that are rejected or given up get dead letters
+    dead_letters      whether records that are rejected or delivered too often go to a dead-letter topic
     """
 
     max_deliveries: int = 5
@@ -59,7 +59,7 @@ class AcquireLimits(NamedTuple):
     """How many records one fetch may acquire.
 
     max_records  the last record batch is returned as a whole even if it exceeds this, unless `strict`
-    batch_size   ranges in the response have at least so many records
+    batch_size   the minimum number of records in a range of the response
     """
 
     max_records: int
@@ -82,14 +82,14 @@ class Acknowledgement(NamedTuple):
 
 
 class RecordDeliveries:
-    """The states of the records in flight.
+    """The delivery states of a share partition's in-flight records.
 
     start_offset  the first record that is not in a final state
     end_offset    the first record that was never acquired
     """
 
     def __init__(self, start_offset: int, state_batches: Iterable[StateBatch] = ()) -> None:
-        """`state_batches` are in order, as the share coordinator stores them."""
+        """Restore the state from `state_batches`, which are in offset order, as the share coordinator stores them."""
         self.start_offset = self.end_offset = start_offset
         self._log_start_offset = 0
         self._batches: list[InFlightBatch] = []
@@ -97,7 +97,7 @@ class RecordDeliveries:
             if last < self.end_offset:
                 continue
             first = max(first, self.end_offset)
-            if first > self.end_offset:  # these were acquired under the last leader, and never acknowledged
+            if first > self.end_offset:  # these records were acquired under the last leader, and never acknowledged
                 self._append(self.end_offset, first - 1, RecordState.AVAILABLE, 0)
             self._append(first, last, RecordState(state), delivery_count)
         self._may_have_available = bool(self._batches)
@@ -113,14 +113,17 @@ class RecordDeliveries:
 
     @property
     def in_flight_count(self) -> int:
-        """The records that count for the limit: those at the start that only wait for dead letters do not."""
+        """The number of records that count toward `max_in_flight`.
+
+        Leading records that only await dead-lettering do not.
+        """
         for index, batch in enumerate(self._batches):
-            if index == MAX_BATCHES_BEHIND_LETTERS or not (batch.is_final or batch.state is RecordState.ARCHIVING):
+            if index == MAX_ARCHIVING_BATCHES or not (batch.is_final or batch.state is RecordState.ARCHIVING):
                 return self.end_offset - batch.first_offset
         return 0
 
     def next_offset(self) -> int:
-        """Where to fetch the records for the next member from."""
+        """Return the offset to fetch from next: the first available record, or else the end offset."""
         if self._may_have_available:
             for batch in self._batches:
                 if batch.is_available:
@@ -141,11 +144,11 @@ class RecordDeliveries:
         now_ms: int,
         aborted: Collection[Range] = (),
     ) -> list[AcquiredRecords]:
-        """Give fetched records to a member, as many as the limits allow.
+        """Acquire fetched records for a member, as many as the limits allow.
 
         offset   where the fetch started
         fetched  the offset ranges of the fetched record batches; records before and between them do not exist
-        aborted  those of them that belong to aborted transactions
+        aborted  the fetched ranges that belong to aborted transactions
         """
         if not fetched or fetched[-1][1] < self.start_offset or request.max_records <= 0:
             return []
@@ -171,13 +174,14 @@ class RecordDeliveries:
     def _acquire_available(
         self, acquisition: "_Acquisition", first: int, max_records: int, limits: ShareGroupLimits
     ) -> tuple[list[InFlightBatch], int]:
-        """Acquire records that were released, or acquired under a former leader; returns how many more are allowed.
+        """Acquire records that were released, or acquired under a previous leader. Returns them, and how many more may
+        follow.
 
         Records that were released often may be what makes members fail. They are delivered in smaller and smaller
         batches, and in the end one by one, so that the others are delivered without them.
         """
         acquired: list[InFlightBatch] = []
-        suspect_count = max(2, -(-limits.max_deliveries // 2))  # deliveries from which on a batch is suspect
+        suspect_count = max(2, -(-limits.max_deliveries // 2))  # the delivery count at which a batch becomes suspect
         index = self._batch_index(first) if first < self.end_offset else len(self._batches)
         while max_records > 0 and index < len(self._batches) and self._batches[index].first_offset <= acquisition.last:
             batch = self._batches[index]
@@ -253,7 +257,7 @@ class RecordDeliveries:
             for first, last, types in acknowledgements:
                 if last < self._log_start_offset:
                     continue
-                if max(first, self._log_start_offset) < self.start_offset:  # others have acknowledged it since
+                if max(first, self._log_start_offset) < self.start_offset:  # another member has acknowledged it since
                     raise Rejected(ErrorCode.INVALID_RECORD_STATE, INVALID_STATE_MESSAGE)
                 if first >= self.end_offset or last >= self.end_offset:
                     which = "first" if first >= self.end_offset else "last"
@@ -305,7 +309,7 @@ class RecordDeliveries:
             index = self._batch_index(batch.first_offset) + 1
 
     def release_member(self, member_id: str, limits: ShareGroupLimits) -> StateChange | None:
-        """Release the records of a member that has left. Returns None if it had none."""
+        """Release the records of a member that has left. Returns the change to write, or None if it held no records."""
         change = StateChange()
         for batch in self._batches:
             if batch.is_acquired and batch.member_id == member_id:
@@ -325,7 +329,9 @@ class RecordDeliveries:
 
     @property
     def complete_count(self) -> int:
-        """The records from the start offset on that are not delivered again, including those of pending changes."""
+        """The number of records from the start offset on that will not be delivered again, including pending
+        changes.
+        """
         return sum(
             batch.record_count
             for batch in self._batches
@@ -333,14 +339,14 @@ class RecordDeliveries:
         )
 
     def complete_change(self, change: StateChange) -> None:
-        """The change is written."""
+        """Apply a pending state change, once the share coordinator has written it."""
         for batch in change.in_flight_batches:
             batch.set_state(batch.next_state)
             self._may_have_available |= batch.state is RecordState.AVAILABLE
         self._merge_batches()
 
     def roll_back_change(self, change: StateChange, limits: ShareGroupLimits, now_ms: int) -> None:
-        """The change could not be written: the members keep their records until their time ends."""
+        """Undo a state change that could not be written. Members keep their records until their locks expire."""
         if not change.in_flight_batches:  # it took effect before it was written
             return
         self._undo(change)
@@ -358,7 +364,7 @@ class RecordDeliveries:
     # time and deletion
 
     def expire_locks(self, limits: ShareGroupLimits, now_ms: int) -> StateChange | None:
-        """Release the records of members whose time has ended; they are released even if that cannot be written."""
+        """Release the records whose acquisition locks have expired, even if the change cannot be written."""
         expired = [batch for batch in self._batches if batch.is_acquired and batch.lock_expiry_ms <= now_ms]
         if not expired:
             return None
@@ -371,7 +377,7 @@ class RecordDeliveries:
         return self._finish_immediate_change(change, batches)
 
     def _finish_immediate_change(self, change: StateChange, batches: Iterable[StateBatch]) -> StateChange:
-        """The change has taken effect, and is written later."""
+        """Fill in a state change that has already taken effect, so that it can be written later."""
         change.start_offset = self.start_offset
         change.complete_count = self.complete_count
         change.state_batches = merge_adjacent(batches)
@@ -379,7 +385,7 @@ class RecordDeliveries:
         return change
 
     def next_lock_expiry(self) -> int | None:
-        """When the time of the first member ends; None if no records are acquired."""
+        """Return the earliest expiry time of an acquisition lock, or None if no records are acquired."""
         return min((batch.lock_expiry_ms for batch in self._batches if batch.is_acquired), default=None)
 
     def _release_batch(self, batch: InFlightBatch, change: StateChange, limits: ShareGroupLimits) -> None:
@@ -391,7 +397,7 @@ class RecordDeliveries:
     # dead letters
 
     def unfinished_dead_records(self, limits: ShareGroupLimits) -> list[DeadRecords]:
-        """The records for which the former leader may not have written dead letters."""
+        """Return the archiving records, whose dead-letter records the previous leader may not have written."""
         return [
             _dead_records(batch, rejected=batch.delivery_count < limits.max_deliveries)
             for batch in self._batches
@@ -399,7 +405,7 @@ class RecordDeliveries:
         ]
 
     def archive(self, dead_records: Iterable[DeadRecords]) -> StateChange | None:
-        """Note that the dead letters of these records are written, or cannot be written.
+        """Archive records whose dead-letter records have been written, or cannot be written.
 
         Returns None if the records were deleted.
         """
@@ -411,7 +417,7 @@ class RecordDeliveries:
         return self._finish_immediate_change(StateChange(), batches) if batches else None
 
     def on_log_start_moved(self, log_start_offset: int) -> None:
-        """The records below this offset have been deleted."""
+        """Drop the in-flight records below `log_start_offset`, which have been deleted from the log."""
         self._log_start_offset = log_start_offset
         if log_start_offset <= self.start_offset:
             return
@@ -430,7 +436,7 @@ class RecordDeliveries:
         return bisect_right(self._batches, offset, key=lambda batch: batch.first_offset) - 1
 
     def _split_batch(self, index: int, first: int, last: int) -> InFlightBatch:
-        """Make a range of a batch a batch of its own; returns that."""
+        """Split the offsets `first` to `last` of the batch at `index` into a separate batch, and return that batch."""
         batch = self._batches[index]
         parts = [batch]
         if batch.first_offset < first:
@@ -445,7 +451,7 @@ class RecordDeliveries:
     def _archive(self, first: int, last: int, state: RecordState, batches: list[InFlightBatch] | None = None) -> None:
         """Archive the records of a range that have this state: they do not exist, or members must not see them.
 
-        batches: archive only records in these; the list is updated if they are split
+        batches: archive only records in these batches; the list is updated if they are split
         """
         if first > last or first >= self.end_offset:
             return
@@ -466,7 +472,7 @@ class RecordDeliveries:
             index += 1
 
     def _merge_batches(self) -> None:
-        """Merge neighbouring batches with equal states."""
+        """Merge adjacent batches with equal states."""
         if len(self._batches) > 1:
             merged = [self._batches[0]]
             for batch in self._batches[1:]:
@@ -485,7 +491,7 @@ class RecordDeliveries:
             self.start_offset = self._batches[0].first_offset if self._batches else self.end_offset
 
     def state_batches(self) -> Iterator[StateBatch]:
-        """All from the start offset to the end offset, in order."""
+        """Return the state batches from the start offset to the end offset, in order."""
         return (
             StateBatch(batch.first_offset, batch.last_offset, batch.state, batch.delivery_count)
             for batch in self._batches
@@ -493,7 +499,7 @@ class RecordDeliveries:
 
 
 class _Acquisition(NamedTuple):
-    """What is the same for all batches that a request acquires. `last` is the last offset that it may get."""
+    """The parameters that all batches of one acquisition share. `last` is the last offset that it may acquire."""
 
     member_id: str
     fetched: Sequence[Range]
@@ -506,7 +512,7 @@ class _Acquisition(NamedTuple):
         batch.lock_expiry_ms = self.lock_expiry_ms
 
     def record_batch_end(self, offset: int) -> int:
-        """The last offset of the record batch that contains this one."""
+        """Return the last offset of the fetched record batch that contains `offset`."""
         return next((last for first, last in self.fetched if first <= offset <= last), offset)
 
 

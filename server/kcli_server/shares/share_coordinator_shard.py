@@ -1,10 +1,10 @@
 """ShareCoordinatorShard: the states of the share partitions of one partition of __share_group_state.
 
 The leader of a partition reads its state when it starts to share it, and writes the changes. A leader with an older
-leader epoch or state epoch is refused: so a leader that was replaced cannot acknowledge records any more.
+leader epoch or state epoch is rejected: so a leader that was replaced cannot acknowledge records any more.
 
-Most records of a state only contain changes; from time to time a snapshot of the whole state is written. The log before
-the oldest latest snapshot is redundant, and deleted. Each request is about several share partitions, which succeed or
+Most records of a state contain only changes; from time to time a snapshot of the whole state is written. The log before
+the oldest current snapshot is redundant, and deleted. Each request is about several share partitions, which succeed or
 fail independently.
 
 Source: KIP-932; KIP-1226 (delivery complete count).
@@ -51,7 +51,7 @@ class SharePartitionKey(NamedTuple):
 
 
 class StateWrite(NamedTuple):
-    """A leader's request to change a state. -1 keeps the start offset, or an epoch."""
+    """A leader's request to change a share partition's state. -1 leaves the start offset, or an epoch, unchanged."""
 
     key: SharePartitionKey
     state_epoch: int
@@ -64,7 +64,7 @@ class StateWrite(NamedTuple):
 @dataclass(slots=True)
 class StoredShareState:
     """
-    leader_epoch, state_epoch  the highest in any request: lower ones are refused
+    leader_epoch, state_epoch  the highest in any request: lower ones are rejected
     updates                    since the last snapshot, which is at `snapshot_offset` of the log
     """
 
@@ -91,27 +91,27 @@ class ShareCoordinatorShard:
         if record is None:
             return
         record_key, value = record
-        key = SharePartitionKey(record_key.group_id, record_key.topic_id, record_key.partition)
-        stored = self.states.get(key)
+        share_partition = SharePartitionKey(record_key.group_id, record_key.topic_id, record_key.partition)
+        stored = self.states.get(share_partition)
         if value is None:
-            self.states.pop(key, None)
+            self.states.pop(share_partition, None)
         elif isinstance(value, SnapshotValue):
             leader_epoch = max(value.leader_epoch, 0 if stored is None else stored.leader_epoch)
             state_epoch = max(value.state_epoch, 0 if stored is None else stored.state_epoch)
-            self.states[key] = StoredShareState(value, leader_epoch, state_epoch, snapshot_offset=offset)
+            self.states[share_partition] = StoredShareState(value, leader_epoch, state_epoch, snapshot_offset=offset)
         elif stored is not None:  # without a snapshot, the state was deleted
             stored.state = _apply_update(stored.state, value)
             stored.leader_epoch = max(stored.leader_epoch, value.leader_epoch)
             stored.updates += 1
 
     def on_transaction_end(self, producer_id: int, committed: bool) -> None:
-        """Records of __share_group_state are not part of a transaction."""
+        """Do nothing: records of __share_group_state are never part of a transaction."""
 
     def on_loaded(self, now: Now) -> Decision[None]:
         return Decision((), None, (Timer(UPKEEP, now.ms + self._settings.upkeep_ms),))
 
     def on_timer(self, key: Hashable, now: Now) -> Decision[None]:
-        """Delete redundant records. Write new snapshots in place of old ones, so that fewer records must stay."""
+        """Delete redundant records, and rewrite old snapshots so that more of the log becomes redundant."""
         oldest_offset = min((stored.snapshot_offset for stored in self.states.values()), default=self._last_offset)
         records = []
         if any(stored.updates for stored in self.states.values()):
@@ -137,9 +137,9 @@ class ShareCoordinatorShard:
         """
 
         def initialize(request: tuple[SharePartitionKey, int, int]) -> tuple[Entry | None, None]:
-            key, state_epoch, start_offset = request
-            self._check_exists(key)
-            stored = self.states.get(key)
+            share_partition, state_epoch, start_offset = request
+            self._check_exists(share_partition)
+            stored = self.states.get(share_partition)
             if stored is not None and NONE_YET != state_epoch < stored.state_epoch:
                 raise Rejected(ErrorCode.FENCED_STATE_EPOCH)
             if stored is not None and start_offset == NONE_YET:
@@ -154,13 +154,16 @@ class ShareCoordinatorShard:
                 state_batches=(),
                 delivery_complete_count=NONE_YET if start_offset == NONE_YET else 0,
             )
-            return TYPES.entry(SnapshotKey(*key), state), None
+            return TYPES.entry(SnapshotKey(*share_partition), state), None
 
         return _decide_each(requests, initialize)
 
     def write_states(self, writes: Iterable[StateWrite], now: Now) -> Decision[list[Rejected | None]]:
-        """Errors: FENCED_LEADER_EPOCH, FENCED_STATE_EPOCH, INVALID_REQUEST (it was never initialized),
-        UNKNOWN_TOPIC_OR_PARTITION."""
+        """Write state changes of share partitions.
+
+        Errors: FENCED_LEADER_EPOCH, FENCED_STATE_EPOCH, INVALID_REQUEST (never initialized),
+        UNKNOWN_TOPIC_OR_PARTITION.
+        """
 
         def write_state(write: StateWrite) -> tuple[Entry, None]:
             stored = self._require_state(write.key, write.leader_epoch, "Write")
@@ -176,59 +179,66 @@ class ShareCoordinatorShard:
     ) -> Decision[list["SnapshotValue | Rejected | None"]]:
         """Read the states of share partitions.
 
-        The leader epoch in a request fences older leaders; it is -1 if the reader is no leader.
+        The leader epoch in a request fences older leaders; it is -1 if the reader is not a leader.
 
         Errors: FENCED_LEADER_EPOCH, INVALID_REQUEST (it was never initialized), UNKNOWN_TOPIC_OR_PARTITION.
         """
 
         def read_state(request: tuple[SharePartitionKey, int]) -> tuple[Entry | None, SnapshotValue]:
-            key, leader_epoch = request
-            stored = self._require_state(key, leader_epoch, "Read")
-            self._check_exists(key)
+            share_partition, leader_epoch = request
+            stored = self._require_state(share_partition, leader_epoch, "Read")
+            self._check_exists(share_partition)
             state = stored.state
             if leader_epoch in (NONE_YET, stored.leader_epoch):
                 return None, state
             only_epoch = StateWrite(
-                key, state.state_epoch, leader_epoch, state.start_offset, state.delivery_complete_count, ()
+                share_partition, state.state_epoch, leader_epoch, state.start_offset, state.delivery_complete_count, ()
             )
             return self._record(stored, only_epoch, leader_epoch, now), state
 
         return _decide_each(requests, read_state)
 
-    def read_summaries(self, keys: Iterable[SharePartitionKey]) -> Decision[list["SnapshotValue | Rejected | None"]]:
-        """None: it was never initialized. Errors: UNKNOWN_TOPIC_OR_PARTITION."""
+    def read_summaries(
+        self, share_partitions: Iterable[SharePartitionKey]
+    ) -> Decision[list["SnapshotValue | Rejected | None"]]:
+        """Read each share partition's state, or None if it was never initialized.
 
-        def read_summary(key: SharePartitionKey) -> tuple[None, SnapshotValue | None]:
-            self._check_exists(key)
-            stored = self.states.get(key)
+        Errors: UNKNOWN_TOPIC_OR_PARTITION.
+        """
+
+        def read_summary(share_partition: SharePartitionKey) -> tuple[None, SnapshotValue | None]:
+            self._check_exists(share_partition)
+            stored = self.states.get(share_partition)
             return None, None if stored is None else stored.state
 
-        return _decide_each(keys, read_summary)
+        return _decide_each(share_partitions, read_summary)
 
-    def delete_states(self, keys: Iterable[SharePartitionKey]) -> Decision[list[Rejected | None]]:
-        """Errors: UNKNOWN_TOPIC_OR_PARTITION."""
+    def delete_states(self, share_partitions: Iterable[SharePartitionKey]) -> Decision[list[Rejected | None]]:
+        """Delete the states of share partitions. Errors: UNKNOWN_TOPIC_OR_PARTITION."""
 
-        def delete_state(key: SharePartitionKey) -> tuple[Entry | None, None]:
-            self._check_exists(key)
-            return (TYPES.entry(SnapshotKey(*key), None) if key in self.states else None), None
+        def delete_state(share_partition: SharePartitionKey) -> tuple[Entry | None, None]:
+            self._check_exists(share_partition)
+            return (TYPES.entry(SnapshotKey(*share_partition), None) if share_partition in self.states else None), None
 
-        return _decide_each(keys, delete_state)
+        return _decide_each(share_partitions, delete_state)
 
     def on_topics_deleted(self, topic_ids: Collection[UUID]) -> Decision[None]:
-        keys = [key for key in self.states if key.topic_id in topic_ids]
-        return Decision(tuple(TYPES.entry(SnapshotKey(*key), None) for key in keys), None)
+        share_partitions = [share_partition for share_partition in self.states if share_partition.topic_id in topic_ids]
+        return Decision(
+            tuple(TYPES.entry(SnapshotKey(*share_partition), None) for share_partition in share_partitions), None
+        )
 
-    def _check_exists(self, key: SharePartitionKey) -> None:
+    def _check_exists(self, share_partition: SharePartitionKey) -> None:
         """Check that the cluster has the partition. Raises Rejected(UNKNOWN_TOPIC_OR_PARTITION)."""
-        if not self._exists(key.topic_id, key.partition):
+        if not self._exists(share_partition.topic_id, share_partition.partition):
             raise Rejected(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
 
-    def _require_state(self, key: SharePartitionKey, leader_epoch: int, operation: str) -> StoredShareState:
-        """The state of an initialized share partition, unless a later leader has used it.
+    def _require_state(self, share_partition: SharePartitionKey, leader_epoch: int, operation: str) -> StoredShareState:
+        """Return the state of an initialized share partition, unless a later leader epoch has fenced `leader_epoch`.
 
         Raises Rejected: INVALID_REQUEST, FENCED_LEADER_EPOCH.
         """
-        stored = self.states.get(key)
+        stored = self.states.get(share_partition)
         if stored is None:
             message = f"{operation} operation on uninitialized share partition not allowed."
             raise Rejected(ErrorCode.INVALID_REQUEST, message)
@@ -237,7 +247,7 @@ class ShareCoordinatorShard:
         return stored
 
     def _record(self, stored: StoredShareState, write: StateWrite, leader_epoch: int, now: Now) -> Entry:
-        """An update with the changes, or a new snapshot after many updates."""
+        """Build the log record for a state write: an update with the changes, or a new snapshot after many updates."""
         state = stored.state
         # Writes of Apache Kafka's leaders may overtake one another: a late one must not undo any progress.
         start_offset, complete_count = max(
@@ -268,7 +278,7 @@ def _apply_update(state: SnapshotValue, update: UpdateValue) -> SnapshotValue:
 
 
 def _decide_each(requests: Iterable[T], decide: Callable[[T], tuple[Entry | None, R]]) -> Decision[list[R | Rejected]]:
-    """One decision about many requests, which succeed or fail independently."""
+    """Run `decide` for each request, and combine the records and the independent results into one decision."""
     records, results = [], list[R | Rejected]()
     for request in requests:
         try:

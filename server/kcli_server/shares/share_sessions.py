@@ -33,7 +33,7 @@ class ShareSession:
     unreported: set[TopicIdPartition] = field(default_factory=set)
 
     def rotated_partitions(self) -> list[TopicIdPartition]:
-        """The partitions, starting with another one in each epoch, so that none starves."""
+        """Return the session's partitions, starting at a different partition in each epoch, so that none starves."""
         partitions = list(self.partitions)
         start = self.epoch % len(partitions) if partitions else 0
         return partitions[start:] + partitions[:start]
@@ -67,7 +67,7 @@ class ShareSessionCache:
         return session
 
     def open_session(self, group_id: str, member_id: str, partitions: Iterable[TopicIdPartition]) -> ShareSession:
-        """Replaces an older session of the member. Raises Rejected(SHARE_SESSION_LIMIT_REACHED)."""
+        """Open a member's share session, replacing any older one. Raises Rejected(SHARE_SESSION_LIMIT_REACHED)."""
         self.close_session(group_id, member_id)
         if len(self._sessions) >= self._limit:
             raise Rejected(ErrorCode.SHARE_SESSION_LIMIT_REACHED)
@@ -99,7 +99,7 @@ class ShareSessionCache:
         return session
 
     def close_session(self, group_id: str, member_id: str) -> ShareSession | None:
-        """Remove and return a session. Returns None if there is none."""
+        """Remove and return a member's share session, or None if it has no session."""
         session = self._sessions.pop((group_id, member_id), None)
         if session is not None:
             self._member_counts[group_id] -= 1

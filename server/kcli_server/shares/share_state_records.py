@@ -28,7 +28,10 @@ class SnapshotKey(PartitionKey):
 
 @value_class
 class SnapshotValue:
-    """Timestamps are ms. write_timestamp is later than create_timestamp if an old snapshot was written again."""
+    """A snapshot of a share partition's state.
+
+    write_timestamp (ms) is later than create_timestamp if it was rewritten.
+    """
 
     snapshot_epoch: int
     state_epoch: int

@@ -12,8 +12,8 @@ from typing import NamedTuple
 class RecordState(IntEnum):
     """The delivery state of a record.
 
-    A record is ARCHIVED if it was rejected, given up after too many deliveries, or deleted. It is ARCHIVING before
-    that while its dead letter is written.
+    A record is ARCHIVED if it was rejected, delivered too often, or deleted. Before that, it is ARCHIVING while its
+    dead-letter record is written.
     """
 
     AVAILABLE = 0
@@ -27,7 +27,10 @@ FINAL_STATES = frozenset((RecordState.ACKNOWLEDGED, RecordState.ARCHIVED))  # th
 
 
 class StateBatch(NamedTuple):
-    """Both offsets are inclusive. The fields, and their order, are those of the records and messages."""
+    """A range of offsets (inclusive) with one delivery state.
+
+    The fields match those of the log records and messages.
+    """
 
     first_offset: int
     last_offset: int
@@ -40,10 +43,10 @@ def combine_batches(
 ) -> tuple[StateBatch, ...]:
     """The state of a share partition after a write: in order, without overlaps, in as few batches as possible.
 
-    stored        in the same form
-    start_offset  batches below are dropped; -1: there is none yet
+    stored        the current state, in the same form
+    start_offset  batches below this offset are dropped; -1 if there is no start offset yet
 
-    If both have a state for a record, the one with more deliveries is newer, and of equal ones the greater state. So a
+    If `stored` and `written` both cover a record, the higher delivery count wins, and then the greater state. So a
     write may arrive twice, or late.
     """
     batches = list(stored)
@@ -74,7 +77,7 @@ def _insert_batch(batches: list[StateBatch], new: StateBatch) -> None:
         first, end = high + 1, end + 1
     if first <= last:
         parts.append(StateBatch(first, last, state, count))
-    # Neighbours with the same state are merged with these.
+    # Adjacent batches with the same state are merged with these parts.
     if start > 0:
         start -= 1
         parts.insert(0, batches[start])

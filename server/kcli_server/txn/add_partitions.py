@@ -1,4 +1,4 @@
-"""Adding partitions to a transaction, which the first one starts; and checking whether they have been added.
+"""Adding partitions to a transaction (the first partition starts it), and verifying that they have been added.
 
 A leader checks that for the first batch of each transaction, so that a late batch cannot open a transaction that
 no client will end. With transactions v2 the leader adds the partition itself.
@@ -36,7 +36,10 @@ def add_partitions(
 def verify_partitions(
     manager: TransactionStateManager, transactional_id: str, producer: Producer, partitions: Collection[TopicPartition]
 ) -> Mapping[TopicPartition, ErrorCode]:
-    """NONE for each partition that has been added, else TRANSACTION_ABORTABLE. Raises Rejected, as `add_partitions`."""
+    """Return NONE for each partition that is in the transaction, else TRANSACTION_ABORTABLE.
+
+    Raises Rejected, as `add_partitions` does.
+    """
     txn = _require_open_to(manager, transactional_id, producer)
     return {
         partition: ErrorCode.NONE if partition in txn.partitions else ErrorCode.TRANSACTION_ABORTABLE
@@ -47,7 +50,7 @@ def verify_partitions(
 def _require_open_to(
     manager: TransactionStateManager, transactional_id: str, producer: Producer
 ) -> TransactionMetadata:
-    """The transaction of this producer. Raises Rejected: partitions cannot be added to it."""
+    """Return this producer's transaction. Raises Rejected if partitions cannot be added to it now."""
     txn = manager.require_transaction(transactional_id)
     if txn.is_next_producer_id(producer.id):
         raise Rejected(ErrorCode.CONCURRENT_TRANSACTIONS)

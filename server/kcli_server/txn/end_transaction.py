@@ -42,7 +42,7 @@ NO_PRODUCER = Producer(-1, -1)  # the response to clients of transactions v1
 
 @value_class
 class TransactionEnd:
-    """What a producer requests. `version` is the client's transaction.version."""
+    """The parameters of an EndTxn request. `version` is the client's transaction.version."""
 
     transactional_id: str
     producer: Producer
@@ -93,14 +93,17 @@ def end_transaction(
 
 
 def _has_previous_epoch(txn: TransactionMetadata, producer: Producer) -> bool:
-    """Whether a client of transactions v2 has the epoch from before the last end: it repeats its request."""
+    """Return whether a transactions v2 client has the epoch from before the last EndTxn, and so is retrying it."""
     if txn.producer_id == producer.id:
         return txn.producer_epoch == producer.epoch + 1
     return txn.previous_producer_id == producer.id and producer.epoch == LAST_EPOCH and txn.producer_epoch == 0
 
 
 def _needs_decision(txn: TransactionMetadata, request: TransactionEnd, *, is_repeated: bool) -> bool:
-    """False: the transaction has ended as requested. Raises Rejected, by the table above."""
+    """Return whether EndTxn must write a Prepare record; False if the transaction has already ended as requested.
+
+    Raises Rejected, according to the table in the module's docstring.
+    """
     commit = request.commit
     if txn.state is TransactionState.ONGOING:
         return True
@@ -120,7 +123,7 @@ def _needs_decision(txn: TransactionMetadata, request: TransactionEnd, *, is_rep
 def _assign_new_id(
     manager: TransactionStateManager, now: Now, transactional_id: str, txn: TransactionMetadata, new_id: int | None
 ) -> Decision[Producer | None]:
-    """The coordinator aborted the transaction at the producer's last epoch. The client may not get the highest one."""
+    """Give the producer a new id after an abort bumped its epoch to MAX_EPOCH, which no client may have."""
     if new_id is None:
         return Decision((), None)
     updated = txn.with_new_id(new_id, now.timestamp_ms)
@@ -159,7 +162,7 @@ def abort_transaction(manager: TransactionStateManager, now: Now, transactional_
 def complete_transaction(
     manager: TransactionStateManager, now: Now, transactional_id: str, prepared: TransactionMetadata
 ) -> Decision[None]:
-    """All markers of a prepared transaction are written. Does nothing if that is not the current state of the id."""
+    """Move a transaction to its Complete state once all markers are written. Does nothing if `prepared` is stale."""
     if manager.transactions.get(transactional_id) != prepared:
         return Decision((), None)
     completed = prepared.complete(now.timestamp_ms)

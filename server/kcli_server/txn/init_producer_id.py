@@ -1,8 +1,8 @@
 """InitProducerId: a producer with a transactional id starts, or starts again, and fences all producers before it.
 
-Each new producer gets the next epoch. If a former producer has left a transaction open, that is aborted first; until
-then the client gets CONCURRENT_TRANSACTIONS. A producer that names its current id and epoch (KIP-360) continues after
-an error, instead of being taken for a new one; it is refused if another producer has started since.
+Each new producer gets the next epoch. If a previous producer has left a transaction open, it is aborted first; until
+then the client gets CONCURRENT_TRANSACTIONS. A producer that sends its current id and epoch (KIP-360) continues after
+an error, instead of being treated as new; it is rejected if another producer has started since.
 Source: KIP-98, KIP-360, KIP-890.
 """
 
@@ -23,7 +23,7 @@ from kcli_server.txn.transaction_state_manager import TransactionStateManager
 
 @value_class
 class ProducerInit:
-    """What a producer requests. `current` is the id and the epoch that it has, if any."""
+    """The parameters of an InitProducerId request. `current` is the producer's current id and epoch, if any."""
 
     transactional_id: str
     timeout_ms: int
@@ -39,7 +39,7 @@ def init_producer_id(
     """Give a producer its id and epoch.
 
     new_id   an unused producer id
-    returns  the producer; CONCURRENT_TRANSACTIONS: the records abort the former transaction first; None: repeat the
+    returns  the producer; CONCURRENT_TRANSACTIONS: the records abort the previous transaction first; None: repeat the
              call with a new id
     raises   Rejected: INVALID_REQUEST, INVALID_TRANSACTION_TIMEOUT, CONCURRENT_TRANSACTIONS, PRODUCER_FENCED
     """
@@ -88,7 +88,7 @@ def _latest_client_epochs(
 
 
 def _has_latest_id(txn: TransactionMetadata, producer: Producer) -> bool:
-    """Whether this can be the latest producer. It may have missed that its id was replaced at the last epoch."""
+    """Return whether `producer` has the current producer id, or the previous id because it missed the replacement."""
     missed_new_id = producer.id == txn.previous_producer_id and producer.epoch >= LAST_EPOCH
     return producer.id == txn.producer_id or missed_new_id
 

@@ -3,9 +3,9 @@
 A transaction that takes longer than its timeout is aborted. A transactional id that has not been used for
 transactional.id.expiration.ms is removed, unless its transaction is open.
 
-Ids that belong to another partition by now (model/coordinator_partitions.py) are misplaced: they are coordinated there,
-from the start. Their open transactions can no longer be ended by a client, so they are aborted at once; the others are
-removed. Source: KIP-98.
+Ids that now belong to another partition (model/coordinator_partitions.py) are misplaced: they are coordinated there,
+from scratch. Their open transactions can no longer be ended by a client, so they are aborted at once; the other
+misplaced ids are removed. Source: KIP-98.
 """
 
 from collections import Counter
@@ -43,7 +43,7 @@ class TransactionCoordinatorShard(TransactionStateManager):
         self._misplaced_ids: frozenset[str] = frozenset()
 
     def on_transaction_end(self, producer_id: int, committed: bool) -> None:
-        """Records of __transaction_state are not part of a transaction."""
+        """Do nothing: records of __transaction_state are never part of a transaction."""
 
     def on_transition(self, txn: TransactionMetadata) -> None:
         if self._is_live and txn.state in COMPLETED:
@@ -89,7 +89,10 @@ class TransactionCoordinatorShard(TransactionStateManager):
 def _decide_for_each(
     timer: str, now: Now, interval_ms: int, ids: Iterable[str], decide: Callable[[str], Decision[None]]
 ) -> Decision[None]:
-    """Decide about as many ids as fit into one batch. If there are more, the timer is due again at once."""
+    """Run `decide` for as many transactional ids as fit into one batch.
+
+    If more remain, the timer fires again at once.
+    """
     records: list[Entry] = []
     effects: list[Any] = []
     size = 0

@@ -61,13 +61,14 @@ TYPES = (_record_types(0), _record_types(1))  # by the version that is written
 
 
 def transaction_record(transactional_id: str, txn: TransactionMetadata | None, transaction_version: int) -> Entry:
-    """The record of a transactional id; txn None: its tombstone."""
+    """Build the __transaction_state record of a transactional id, or its tombstone if `txn` is None."""
     types = TYPES[transaction_version >= FLEXIBLE_SINCE]
     return types.entry(TransactionLogKey(transactional_id), None if txn is None else _to_value(txn))
 
 
 def read_transaction_record(record: Entry) -> tuple[str, TransactionMetadata | None] | None:
-    """The transactional id and its state, which is None for a tombstone. None alone: a type of a later version.
+    """Decode a record to its transactional id and state (None for a tombstone). Returns None for an unknown record
+    type.
 
     Raises Malformed: the record cannot be read, or has an unknown status.
     """
@@ -79,7 +80,7 @@ def read_transaction_record(record: Entry) -> tuple[str, TransactionMetadata | N
 
 
 def partitions_by_topic(partitions: Iterable[TopicPartition]) -> Mapping[str, list[int]]:
-    """The partitions of each topic, both in order."""
+    """Group partition indexes by topic, with both sorted."""
     by_topic: dict[str, list[int]] = {}
     for topic, index in sorted(partitions):
         by_topic.setdefault(topic, []).append(index)
@@ -87,7 +88,7 @@ def partitions_by_topic(partitions: Iterable[TopicPartition]) -> Mapping[str, li
 
 
 def _to_value(txn: TransactionMetadata) -> TransactionLogValue:
-    rows = [PartitionsSchema(topic, indexes) for topic, indexes in partitions_by_topic(txn.partitions).items()]
+    topics = [PartitionsSchema(topic, indexes) for topic, indexes in partitions_by_topic(txn.partitions).items()]
     return TransactionLogValue(
         txn.producer_id,
         txn.producer_epoch,
@@ -96,7 +97,7 @@ def _to_value(txn: TransactionMetadata) -> TransactionLogValue:
         txn.updated_ms,
         txn.started_ms,
         # Kafka reads null and an empty list alike, but requires a list in all other states.
-        None if txn.state is TransactionState.EMPTY else rows,
+        None if txn.state is TransactionState.EMPTY else topics,
         txn.previous_producer_id,
         txn.next_producer_id,
         txn.version,
@@ -114,9 +115,9 @@ def _from_value(value: TransactionLogValue) -> TransactionMetadata:
         value.transaction_timeout_ms,
         state,
         frozenset(
-            TopicPartition(row.topic, index)
-            for row in value.transaction_partitions or ()
-            for index in row.partition_ids
+            TopicPartition(topic.topic, index)
+            for topic in value.transaction_partitions or ()
+            for index in topic.partition_ids
         ),
         value.transaction_last_update_timestamp_ms,
         value.transaction_start_timestamp_ms,

@@ -29,7 +29,10 @@ TV2 = 2  # the transaction.version from which on the epoch rises at the end of e
 
 
 class TransactionState(IntEnum):
-    """The numbers are those in the log. DEAD and PREPARE_EPOCH_FENCE are never written."""
+    """The state of a transaction, numbered as in __transaction_state.
+
+    DEAD and PREPARE_EPOCH_FENCE are never written.
+    """
 
     EMPTY = 0
     ONGOING = 1
@@ -64,8 +67,8 @@ class TransactionMetadata:
     partitions            of the transaction that is open or being ended
     updated_ms            wall clock time of the latest record
     started_ms            wall clock time when the first partition was added
-    previous_producer_id  the one before the last change of the id; the current one if it has not changed
-    next_producer_id      the producer gets it when the transaction has ended
+    previous_producer_id  the producer id before it last changed; the current id if it has not changed
+    next_producer_id      the producer id that takes effect when the transaction has ended
     version               the transaction.version of the client that made the latest change
     """
 
@@ -86,7 +89,7 @@ class TransactionMetadata:
         return self.producer_epoch >= LAST_EPOCH
 
     def is_next_producer_id(self, producer_id: int) -> bool:
-        """Whether the client has this new id already, although the last transaction is not complete."""
+        """Return whether `producer_id` is the new id that the client got before its last transaction has completed."""
         return self.state in PREPARED and producer_id == self.next_producer_id != NO_ID
 
     @property
@@ -102,14 +105,14 @@ class TransactionMetadata:
     # state changes
 
     def initialize(self, producer_id: int, epoch: int, timeout_ms: int, timestamp_ms: int) -> "TransactionMetadata":
-        """A producer starts, or starts again."""
+        """Return the Empty state for a producer that starts or restarts with this id and epoch."""
         assert self.state in AT_REST, self.state
         return TransactionMetadata(
             producer_id, epoch, timeout_ms, updated_ms=timestamp_ms, previous_producer_id=self.producer_id
         )
 
     def with_new_id(self, producer_id: int, timestamp_ms: int) -> "TransactionMetadata":
-        """The transaction is over, and its producer continues with another id."""
+        """Return this state with a new producer id at epoch 0. The transaction must have ended."""
         assert self.state in AT_REST, self.state
         return replace(
             self,
@@ -122,7 +125,7 @@ class TransactionMetadata:
     def add_partitions(
         self, partitions: frozenset[TopicPartition], version: int, timestamp_ms: int
     ) -> "TransactionMetadata":
-        """The first partitions start a transaction."""
+        """Return the Ongoing state with `partitions` added. The first partitions start a transaction."""
         assert self.state not in PREPARED, self.state
         is_first = self.state is not TransactionState.ONGOING
         return replace(
@@ -138,7 +141,7 @@ class TransactionMetadata:
     def prepare_end(
         self, commit: bool, epoch: int, version: int, next_producer_id: int, timestamp_ms: int
     ) -> "TransactionMetadata":
-        """Decide the outcome. With transactions v2, a transaction can be aborted before its first partition."""
+        """Return the PrepareCommit or PrepareAbort state. With transactions v2, an empty transaction can be aborted."""
         assert self.state not in PREPARED, self.state
         assert not commit or self.state is TransactionState.ONGOING, self.state
         return replace(
@@ -152,7 +155,7 @@ class TransactionMetadata:
         )
 
     def complete(self, timestamp_ms: int) -> "TransactionMetadata":
-        """All markers are written."""
+        """Return the CompleteCommit or CompleteAbort state, for when all markers are written."""
         assert self.state in PREPARED, self.state
         has_new_id = self.version >= TV2 and self.next_producer_id != NO_ID
         return replace(

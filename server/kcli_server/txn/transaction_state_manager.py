@@ -1,7 +1,7 @@
 """TransactionStateManager: the state of each transactional id of one shard. Decisions read it; only replay changes it.
 
-One thing is not in the log: the epoch that a producer had before its current one. A producer that repeats a request
-because it missed the response still names that epoch. After a failover it is refused, and has to start again.
+One thing is not in the log: the epoch that a producer had before its current epoch. A producer that retries a request
+because it missed the response still sends that epoch. After a failover it is rejected, and has to start again.
 Source: KIP-360.
 """
 
@@ -19,7 +19,7 @@ R = TypeVar("R")
 
 @value_class
 class TransactionSettings:
-    """The settings of the transaction coordinator.
+    """The configs of the transaction coordinator.
 
     max_timeout_ms       the longest transaction timeout that a client may request
     expiration_ms        transactional.id.expiration.ms
@@ -64,7 +64,7 @@ class TransactionStateManager:
             self.on_transition(txn)
 
     def on_transition(self, txn: TransactionMetadata) -> None:
-        """This new state of a transactional id has been replayed."""
+        """Do nothing; a hook for subclasses, called after a new state of a transactional id has been replayed."""
 
     def require_transaction(self, transactional_id: str) -> TransactionMetadata:
         """The state of a transactional id.
@@ -86,12 +86,15 @@ class TransactionStateManager:
         return previous_epoch if is_current else NO_EPOCH
 
     def remember_previous_epoch(self, transactional_id: str, txn: TransactionMetadata, previous_epoch: int) -> None:
-        """Note the epoch before that of `txn`. It is valid once `txn` has been replayed."""
+        """Remember the producer epoch that preceded the epoch in `txn`.
+
+        It takes effect once `txn` has been replayed.
+        """
         self._previous_epochs[transactional_id] = txn.producer_id, txn.producer_epoch, previous_epoch
 
     def record_transition(
         self, transactional_id: str, txn: TransactionMetadata, response: R, *effects: object
     ) -> Decision[R]:
-        """The decision that `txn` is the new state of this id."""
+        """Return the decision that writes `txn` as the new state of a transactional id."""
         record = transaction_record(transactional_id, txn, self.transaction_version())
         return Decision((record,), response, effects)

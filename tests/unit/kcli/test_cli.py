@@ -22,21 +22,21 @@ ROOT = Path(__file__).parents[3]
 
 
 def tools(command: click.Command, path: str) -> list[tuple[str, click.Command]]:
-    """The command and, if it is a group, all commands in it, by path."""
-    found = [(path, command)]
+    """Return (path, command) for the command and, if it is a group, for all its subcommands."""
+    commands = [(path, command)]
     if isinstance(command, click.Group):
         for name, inner in command.commands.items():
-            found += tools(inner, f"{path} {name}")
-    return found
+            commands += tools(inner, f"{path} {name}")
+    return commands
 
 
 def every_tool() -> list[tuple[str, click.Command]]:
-    found = []
+    commands = []
     for name in cli.COMMANDS:
         command = cli.cli.get_command(click.Context(cli.cli), name)
         assert command
-        found += tools(command, name)
-    return found
+        commands += tools(command, name)
+    return commands
 
 
 def kcli(*args: str, **rest: Any) -> "subprocess.Popen[str]":
@@ -69,8 +69,8 @@ def test_help_of_one_command_imports_no_other(tmp_path: Path) -> None:
     assert not {"kafka", "orjson", "yaml", "jsonschema", "ssl", "asyncio", "crc32c", "kcli_server"} & set(loaded)
 
 
-def test_a_list_of_topics_loads_little() -> None:
-    """What each of these costs at the start: 5 to 130 ms."""
+def test_listing_topics_imports_no_heavy_modules() -> None:
+    """Each of these imports adds 5 to 130 ms to startup."""
     code = "import sys; from kcli.cli import run; run(sys.argv[1:]); print(*sorted(sys.modules), file=sys.stderr)"
     with ScriptedBroker({"Metadata": MetadataResponse()}) as broker:
         host, port = broker.address
@@ -91,7 +91,7 @@ def test_a_list_of_topics_loads_little() -> None:
         "kcli.text.shell_commands",
         "kcli.text.tables",
     }
-    dear = {
+    expensive = {
         "kafka",
         "re2",
         "crc32c",
@@ -104,7 +104,7 @@ def test_a_list_of_topics_loads_little() -> None:
         "asyncio",
         "logging",
     }
-    assert not loaded & (dear | {"encodings.idna"})
+    assert not loaded & (expensive | {"encodings.idna"})
 
 
 def test_without_a_command_the_help_is_printed(tmp_path: Path) -> None:
@@ -130,7 +130,7 @@ def test_tracebacks_are_printed_only_with_debug(tmp_path: Path) -> None:
         assert ("Traceback" in err, "The partitions must be greater than 0" in out, code) == (True, True, 1)
 
 
-def test_a_bug_is_one_line_without_debug() -> None:
+def test_internal_error_prints_no_traceback_without_debug() -> None:
     code = "import sys, kcli.cli, kcli.__main__ as program; kcli.cli.run = None; program.main()"
     results = [
         subprocess.run([sys.executable, "-c", code, *args], cwd=ROOT, capture_output=True, text=True)
@@ -189,7 +189,7 @@ def test_ctrl_c_ends_with_130_and_no_traceback() -> None:
     assert process.returncode == 130
 
 
-def test_a_refused_connection_comes_with_advice(tmp_path: Path) -> None:
+def test_econnrefused_error_suggests_starting_a_cluster(tmp_path: Path) -> None:
     with ScriptedBroker({}) as broker:
         pass
     host, port = broker.address
@@ -281,7 +281,7 @@ def test_names_that_are_not_utf8_are_shown_as_bytes(tmp_path: Path) -> None:
         ("bin/kafka-run-class.sh -daemon -name kafkaServer kafka.Kafka", "server-start -daemon"),
     ],
 )
-def test_names_of_other_programs_work(tmp_path: Path, words: str, same: str) -> None:
+def test_command_names_borrowed_from_other_programs_work_as_aliases(tmp_path: Path, words: str, same: str) -> None:
     assert run(words.split(), None, tmp_path) == run(same.split(), None, tmp_path)
 
 
@@ -316,13 +316,13 @@ def test_names_of_other_programs_work(tmp_path: Path, words: str, same: str) -> 
         ("topics --list --zookeeper a:1", "Kafka 4.0 removed ZooKeeper. Specify the brokers instead: "),
     ],
 )
-def test_advice_for_old_names_has_the_current_ones(tmp_path: Path, line: str, advice: str) -> None:
+def test_old_command_names_get_advice_with_the_current_name(tmp_path: Path, line: str, advice: str) -> None:
     _, err, code = run(line.split(), None, tmp_path)
     assert code == 1
     assert err.splitlines()[-1].startswith(advice)
 
 
-def test_an_empty_file_name_is_not_a_missing_option(tmp_path: Path) -> None:
+def test_empty_command_config_value_is_an_error(tmp_path: Path) -> None:
     _, err, code = run(["topics", "--list", "--command-config", ""], None, tmp_path)
     assert (err.splitlines()[0], code) == ("--command-config requires a file name, but its value is empty", 1)
 
@@ -342,8 +342,8 @@ def test_an_empty_file_name_is_not_a_missing_option(tmp_path: Path) -> None:
         "producer-perf-test --topic a --num-records 1 --record-size 1 --throughput 1",
     ],
 )
-def test_an_empty_address_is_not_the_default(tmp_path: Path, line: str) -> None:
-    """It must not refer to the cluster of the current context."""
+def test_empty_bootstrap_server_does_not_fall_back_to_the_context(tmp_path: Path, line: str) -> None:
+    """An empty address must not select the cluster of the current context."""
     run(["context", "set", "prod", "--bootstrap-server", "prod:1"], None, tmp_path)
     out, err, code = run([*line.split(), "--bootstrap-server", ""], World(), tmp_path)
     assert "No resolvable bootstrap urls given in bootstrap.servers" in out + err
@@ -351,7 +351,7 @@ def test_an_empty_address_is_not_the_default(tmp_path: Path, line: str) -> None:
 
 
 @pytest.mark.parametrize("name", ["securty.protocol", "sasl.mechansim", "ssl.trustore.location", "bootstrap.server"])
-def test_a_mistyped_security_setting_prevents_the_connection(tmp_path: Path, name: str) -> None:
+def test_mistyped_security_config_prevents_the_connection(tmp_path: Path, name: str) -> None:
     _, err, code = run(["topics", "--list", "--command-property", f"{name}=SSL"], World(), tmp_path)
     assert err.startswith(f"Unknown config {name}: ")
     assert code == 1

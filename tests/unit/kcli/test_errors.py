@@ -1,4 +1,4 @@
-"""Words for every error code of the protocol."""
+"""Messages for every error code of the protocol."""
 
 import kafka.errors
 import pytest
@@ -13,8 +13,8 @@ def test_every_code_has_a_message_and_an_exception() -> None:
     assert all(code.words.strip() == code.words for code in ErrorCode)
 
 
-def test_names_match_kafka_python() -> None:
-    """kafka-python has the former names of fields that Kafka renamed."""
+def test_error_code_names_mostly_match_kafka_python() -> None:
+    """kafka-python still uses the old names of errors that Kafka renamed."""
     ours = {code.value: code.name for code in ErrorCode}
     theirs = {error.errno: error.message for error in kafka.errors.kafka_errors.values() if error.errno in ours}
     differing = {code for code, name in theirs.items() if name != ours[code]}

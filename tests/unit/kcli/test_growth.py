@@ -28,22 +28,24 @@ BROKERS = range(1, 9)
 def cluster(topics: int) -> ReplicaLayout:
     """Topics with four partitions each, and no replica on the last broker."""
     draw = random.Random(topics)
-    keys = [TopicPartition(f"t{number}", partition) for number in range(topics) for partition in range(4)]
-    rows = {key: tuple(draw.sample(BROKERS[:-1], 3)) for key in keys}
+    partitions = [TopicPartition(f"t{number}", partition) for number in range(topics) for partition in range(4)]
+    assignments = {partition: tuple(draw.sample(BROKERS[:-1], 3)) for partition in partitions}
     return ReplicaLayout(
-        {number: Broker(number, "h", 1, "abcd"[number % 4]) for number in BROKERS}, rows, dict.fromkeys(rows, 7)
+        {number: Broker(number, "h", 1, "abcd"[number % 4]) for number in BROKERS},
+        assignments,
+        dict.fromkeys(assignments, 7),
     )
 
 
 def described(layout: ReplicaLayout) -> list[Topic]:
-    rows: dict[str, list[Partition]] = {}
+    by_topic: dict[str, list[Partition]] = {}
     for (name, index), replicas in layout.partitions.items():
-        rows.setdefault(name, []).append(Partition(index, replicas[1], replicas, replicas))
-    return [Topic(name, "", tuple(partitions)) for name, partitions in rows.items()]
+        by_topic.setdefault(name, []).append(Partition(index, replicas[1], replicas, replicas))
+    return [Topic(name, "", tuple(partitions)) for name, partitions in by_topic.items()]
 
 
 def steps(work: Callable[[], object]) -> int:
-    """The number of lines that the work executes. Each round of a loop counts, also within one line."""
+    """Return the number of lines that `work` executes, counting each loop iteration, even within one line."""
     count = 0
 
     def trace(frame: FrameType, event: str, _: Any) -> Any:
@@ -61,11 +63,15 @@ def steps(work: Callable[[], object]) -> int:
 
 
 def previewed(layout: ReplicaLayout) -> object:
-    return preview(layout, {key: row[:2] for key, row in layout.partitions.items()}, min_isr={"t1": 2})
+    return preview(
+        layout, {partition: replicas[:2] for partition, replicas in layout.partitions.items()}, min_isr={"t1": 2}
+    )
 
 
 def executed(layout: ReplicaLayout) -> object:
-    targets = [TargetReplicas(*key, row[::-1], (ANY,) * 3) for key, row in layout.partitions.items()]
+    targets = [
+        TargetReplicas(*partition, replicas[::-1], (ANY,) * 3) for partition, replicas in layout.partitions.items()
+    ]
     routes = throttles.replication_routes((), targets, layout.partitions)
     return throttles.extended_lists(routes, {}), current_targets(targets, layout.partitions, {})
 
@@ -85,7 +91,7 @@ def executed(layout: ReplicaLayout) -> object:
     ids=["drain", "set-rf", "place", "balance", "preview", "execute", "generate", "elect"],
 )
 @pytest.mark.slow
-def test_twice_the_topics_are_about_twice_the_work(work: Callable[[ReplicaLayout], object]) -> None:
+def test_planning_work_grows_linearly_with_the_number_of_topics(work: Callable[[ReplicaLayout], object]) -> None:
     few, many = (cluster(topics) for topics in (100, 200))
     assert steps(lambda: work(many)) < 2.1 * steps(lambda: work(few))
 
@@ -95,16 +101,16 @@ def test_duplicate_names_are_found_in_a_long_list() -> None:
     many = [f"t{at}" for at in range(300_000)]
     with pytest.raises(Failure, match=r"Topics contains duplicate entries: \[t0, t7\]"):
         refuse_duplicates("Topics", [*many, "t7", "t0"])
-    rows = [{"topic": name, "partition": 0} for name in [*many, "t7"]]
+    entries = [{"topic": name, "partition": 0} for name in [*many, "t7"]]
     with pytest.raises(Failure, match=r"duplicate partitions: \[t7-0\]"):
-        elections.partitions_of({"partitions": rows})
+        elections.partitions_of({"partitions": entries})
 
 
-def test_only_the_wrong_rows_of_a_plan_are_checked_against_the_schema(tmp_path: Path) -> None:
-    rows: list[object] = [{"topic": "t", "partition": index, "replicas": [1, 2, 3]} for index in range(1000)]
+def test_only_invalid_plan_entries_are_validated_with_jsonschema(tmp_path: Path) -> None:
+    entries: list[object] = [{"topic": "t", "partition": index, "replicas": [1, 2, 3]} for index in range(1000)]
     path = tmp_path / "plan.json"
     path.write_text(
-        json.dumps({"version": 1, "partitions": [*rows, {"topic": "t", "partition": 0, "replicas": ["x"]}]})
+        json.dumps({"version": 1, "partitions": [*entries, {"topic": "t", "partition": 0, "replicas": ["x"]}]})
     )
 
     def read() -> None:
@@ -112,4 +118,4 @@ def test_only_the_wrong_rows_of_a_plan_are_checked_against_the_schema(tmp_path: 
             read_plan(str(path))
 
     read()  # imports jsonschema
-    assert steps(read) < 200 * len(rows), "jsonschema takes 800 lines for a row"
+    assert steps(read) < 200 * len(entries), "jsonschema takes 800 lines for a row"

@@ -27,7 +27,7 @@ def test_names_in_a_pipe_are_unchanged() -> None:
 @pytest.mark.parametrize(
     ("no_color", "printed"), [("", "x-stuck  \x1b[31mstuck\x1b[0m: 2"), ("1", "x-stuck  stuck: 2")]
 )
-def test_alarms_are_red_on_a_terminal_unless_colours_are_off(monkeypatch, no_color: str, printed: str) -> None:
+def test_alarms_are_red_on_a_terminal_unless_no_color_is_set(monkeypatch, no_color: str, printed: str) -> None:
     monkeypatch.setenv("NO_COLOR", no_color)
     monkeypatch.setenv("TERM", "xterm")
     with redirect_stdout(TerminalText()) as terminal:

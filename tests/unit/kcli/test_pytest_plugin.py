@@ -1,4 +1,6 @@
-"""The pytest plugin, used by a separate pytest run: the example of docs/guides/test-your-application.md and others."""
+"""The pytest plugin, exercised by a separate pytest run, including the example in
+docs/guides/test-your-application.md.
+"""
 
 import os
 import re
@@ -23,13 +25,13 @@ GUIDE = (ROOT / "docs/guides/test-your-application.md").read_text()
 
 @pytest.fixture
 def installed(tmp_path: Path) -> Path:
-    """A folder with the entry points of an installed kcli."""
+    """A directory with the entry points of an installed kcli."""
     entry_points = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["entry-points"]["pytest11"]
     folder = tmp_path / "site" / "kcli_kafka_as_installed-1.dist-info"
     folder.mkdir(parents=True)
     (folder / "METADATA").write_text("Metadata-Version: 2.1\nName: kcli-kafka-as-installed\nVersion: 1\n")
-    rows = "".join(f"{name}-as-installed = {module}\n" for name, module in entry_points.items())
-    (folder / "entry_points.txt").write_text(f"[pytest11]\n{rows}")
+    lines = "".join(f"{name}-as-installed = {module}\n" for name, module in entry_points.items())
+    (folder / "entry_points.txt").write_text(f"[pytest11]\n{lines}")
     return folder.parent
 
 
@@ -47,7 +49,7 @@ def run(folder: Path, site: Path, test: str, *options: str) -> "subprocess.Compl
     )
 
 
-def test_the_test_of_the_guide_finds_the_bug_and_passes_after_the_fix(tmp_path: Path, installed: Path) -> None:
+def test_guide_example_fails_on_the_bug_and_passes_after_the_fix(tmp_path: Path, installed: Path) -> None:
     files = named_files(GUIDE)
     (fix,) = code_blocks(GUIDE, "diff")
     before, after = ("".join(line[1:] for line in fix.splitlines(True) if line[0] != sign) for sign in "+-")
@@ -69,7 +71,7 @@ def test_the_test_of_the_guide_finds_the_bug_and_passes_after_the_fix(tmp_path: 
     )
 
 
-def test_a_failed_test_shows_the_warnings_of_the_nodes_and_ends_them(tmp_path: Path, installed: Path) -> None:
+def test_failed_test_shows_node_warnings_and_stops_the_nodes(tmp_path: Path, installed: Path) -> None:
     result = run(
         tmp_path,
         installed,
@@ -162,7 +164,7 @@ def test_it(kcli_cluster, tmp_path):
 """
 
 
-def test_pytest_rewrites_no_module_of_kcli_and_the_package_kafka_is_left_alone(tmp_path: Path, installed: Path) -> None:
+def test_plugin_causes_no_assert_rewriting_and_does_not_import_kafka(tmp_path: Path, installed: Path) -> None:
     (next(installed.iterdir()) / "RECORD").write_text("kcli/__init__.py,,\nkcli_server/__init__.py,,\n")
     result = run(tmp_path, installed, UNTOUCHED)
     assert result.returncode == 0, result.stdout + result.stderr

@@ -1,4 +1,4 @@
-"""Local clusters in different environments: containers, other users, macOS, full disks, unusual folder names."""
+"""Local clusters in different environments: containers, other users, macOS, full disks, unusual directory names."""
 
 import os
 import re
@@ -17,7 +17,7 @@ from tests.support.waiting import free_port
 
 @pytest.fixture
 def public() -> Iterator[Path]:
-    """A folder that other users can read, unlike tmp_path."""
+    """A directory that other users can read, unlike tmp_path."""
     with tempfile.TemporaryDirectory(prefix="kcli-public-") as folder:
         Path(folder).chmod(0o755)
         yield Path(folder)
@@ -52,7 +52,7 @@ def test_a_cluster_works_on_macos(tmp_path: Path) -> None:
     assert re.search(r"^0\* +running ", output, re.MULTILINE)
 
 
-def test_a_copy_of_a_running_cluster_is_stopped_on_macos(tmp_path: Path) -> None:
+def test_copied_directory_of_a_running_cluster_counts_as_stopped_on_macos(tmp_path: Path) -> None:
     """macOS does not show the current directory of a process."""
     surrounding = Surrounding(tmp_path).mac()
     try:
@@ -76,7 +76,7 @@ def test_the_pytest_fixture_works_on_macos(tmp_path: Path) -> None:
     assert "1 passed" in result.stdout, result.stdout + result.stderr
 
 
-def test_a_cluster_works_without_a_home_folder(public: Path) -> None:
+def test_cluster_works_without_a_home_directory(public: Path) -> None:
     """As in a container whose user has an id but no name."""
     surrounding = Surrounding(public).without_home().set(TMPDIR=str(public))
     assert f"files    {public}/kcli-" in run_cluster(surrounding)
@@ -96,7 +96,7 @@ wait $! && $KCLI cluster status --dir c | grep "^0"
 
 
 def test_a_node_in_a_container_can_only_be_stopped_there(tmp_path: Path) -> None:
-    """The folder is also visible outside, but there the pid belongs to another process."""
+    """The cluster directory is also visible outside the container, but there the pid belongs to another process."""
     result = Surrounding(tmp_path).containers().run(IN_CONTAINER.format(port=free_port()))
     refused, advice, *rest = result.stderr.splitlines()
     assert refused == "Node 0 is running, but was not started here by kcli cluster."
@@ -105,21 +105,21 @@ def test_a_node_in_a_container_can_only_be_stopped_there(tmp_path: Path) -> None
     assert "\n0     stopped " in result.stdout
 
 
-def test_the_unreadable_folder_of_another_user_is_reported(public: Path) -> None:
+def test_unreadable_cluster_directory_of_another_user_is_reported(public: Path) -> None:
     private = public / "private"
     private.mkdir(mode=0o700 if os.getuid() == 0 else 0)
     result = Surrounding(public).another_user().kcli("cluster", "status", "--dir", str(private))
     assert (result.stderr, result.returncode) == (f"Cannot read {private}: Permission denied.\n", 1)
 
 
-def test_folder_names_may_contain_unusual_characters(tmp_path: Path) -> None:
+def test_cluster_directory_name_may_contain_unusual_characters(tmp_path: Path) -> None:
     with Cluster(tmp_path / ODD_NAME) as cluster:
         cluster.restart(0)
         assert (tmp_path / ODD_NAME / "node-0" / "data" / "__cluster_metadata-0").is_dir()
 
 
 @pytest.mark.parametrize("name", IMPOSSIBLE_NAMES)
-def test_folder_names_that_settings_cannot_contain_are_refused(name: str, tmp_path: Path) -> None:
+def test_directory_names_that_configs_cannot_hold_are_rejected(name: str, tmp_path: Path) -> None:
     with pytest.raises(Failure) as refused:
         Cluster(tmp_path / name)
     result = Surrounding(tmp_path).kcli("cluster", "up", "--dir", name)
@@ -127,8 +127,8 @@ def test_folder_names_that_settings_cannot_contain_are_refused(name: str, tmp_pa
     assert "a cluster's directory cannot contain" in refused.value.message
 
 
-def test_a_misspelled_setting_is_reported(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """It may exist in another version, so the cluster is created."""
+def test_misspelled_broker_config_warns_with_a_suggestion(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """The config may exist in another Kafka version, so the cluster is created anyway."""
     output = (
         "--config auto.create.topic.enable=false: this config is unknown and will be ignored. "
         "Did you mean auto.create.topics.enable?\n"
@@ -141,7 +141,7 @@ def test_a_misspelled_setting_is_reported(tmp_path: Path, capsys: pytest.Capture
     ("limit", "message"),
     [(1, "The system's process limit is reached."), (3, "Node 0 was ended by SIGABRT during startup.")],
 )
-def test_a_limit_of_processes_is_reported(limit: int, message: str, public: Path) -> None:
+def test_reaching_the_process_limit_is_reported(limit: int, message: str, public: Path) -> None:
     surrounding = Surrounding(public).few_processes(limit)
     # The shell counts as a process, so kcli replaces it.
     result = surrounding.run(f"exec $KCLI cluster up --port {free_port()}")
@@ -149,7 +149,7 @@ def test_a_limit_of_processes_is_reported(limit: int, message: str, public: Path
     assert "ulimit -u" in result.stderr
 
 
-def test_a_missing_address_of_localhost_is_reported(tmp_path: Path) -> None:
+def test_unresolvable_localhost_is_reported_with_advice(tmp_path: Path) -> None:
     surrounding = Surrounding(tmp_path).without_localhost()
     result = surrounding.kcli("cluster", "up")
     assert (result.stdout, result.returncode) == ("", 1)
@@ -159,7 +159,7 @@ def test_a_missing_address_of_localhost_is_reported(tmp_path: Path) -> None:
     ]
 
 
-def test_another_package_named_kafka_does_no_harm(tmp_path: Path, broker: Node) -> None:
+def test_kcli_works_with_another_package_named_kafka_installed(tmp_path: Path, broker: Node) -> None:
     quota = f"kcli configs --bootstrap-server {broker.bootstrap} --client other-kafka"
     script = f"{quota} --alter --add-config producer_byte_rate=1000 && {quota} --describe"
     result = (

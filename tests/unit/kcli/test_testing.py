@@ -1,6 +1,6 @@
-"""The waits, the clean-ups and the reset of kcli.testing and of `kcli cluster`, on one secured node.
+"""Waiting, log cleanup and reset in kcli.testing and `kcli cluster`, on one secured node.
 
-tests/cookbook shows how applications use them, on three nodes.
+tests/cookbook shows how applications use these features, on three nodes.
 """
 
 import json
@@ -72,7 +72,7 @@ def admin(cluster):
 
 @pytest.fixture
 def kcli(calls, cluster):
-    """Call a command of `kcli cluster`. The variable names another cluster, which these commands must not use."""
+    """Return a function that runs `kcli cluster`, which must ignore the other cluster in KCLI_BOOTSTRAP_SERVER."""
 
     def call(*line):
         environment = {"KCLI_BOOTSTRAP_SERVER": "localhost:1"}
@@ -90,7 +90,7 @@ def data_of(schema, result):
 
 
 def write(cluster, topic, *records, **fields):
-    """Write each record, a key and a value, as a batch of its own."""
+    """Write each record, a key and a value, as a separate batch."""
     producer = Producer(cluster.client_config())
     for key, value in records:
         producer.produce(topic, value, key, **{"partition": 0, **fields})
@@ -120,25 +120,25 @@ def transactional_producer(cluster):
 
 def register_schema(cluster, subject, schema):
     config = cluster.client_config()
-    login = b64encode(f"admin:{config['sasl.password']}".encode()).decode()
+    credentials = b64encode(f"admin:{config['sasl.password']}".encode()).decode()
     request = urllib.request.Request(
         f"{cluster.schema_registry_url}/subjects/{subject}/versions",
         json.dumps({"schema": schema}).encode(),
-        {"Content-Type": "application/json", "Authorization": f"Basic {login}"},
+        {"Content-Type": "application/json", "Authorization": f"Basic {credentials}"},
     )
     with urllib.request.urlopen(
         request, context=ssl.create_default_context(cafile=config["ssl.ca.location"])
-    ) as answer:
-        return json.load(answer)["id"]
+    ) as response:
+        return json.load(response)["id"]
 
 
-def test_new_groups_do_not_wait_for_further_members(admin):
+def test_test_cluster_has_no_initial_rebalance_delay(admin):
     names = ["group.initial.rebalance.delay.ms", "group.streams.initial.rebalance.delay.ms"]
     (settings,) = admin.describe_configs([ConfigResource("broker", "0")], names).values()
     assert {setting.name: setting.value for setting in settings} == dict.fromkeys(names, "0")
 
 
-def test_only_the_admin_of_a_secure_cluster_has_rights(cluster):
+def test_only_the_admin_of_a_secure_cluster_has_permissions(cluster):
     assert set(Producer(cluster.client_config()).list_topics(timeout=30).topics) == {"events", "orders", "users"}
     assert Producer(cluster.client_config("user")).list_topics(timeout=30).topics == {}
     assert "SCRAM-SHA-512" in cluster.client_properties("user").read_text()
@@ -146,7 +146,7 @@ def test_only_the_admin_of_a_secure_cluster_has_rights(cluster):
         cluster.client_config("ann")
 
 
-def test_a_manifest_with_mistakes_is_refused_before_a_node_starts(tmp_path):
+def test_invalid_manifest_is_rejected_before_a_node_starts(tmp_path):
     (tmp_path / "kafka.yaml").write_text("topics:\n  orders: {partitions: many}\n")
     with pytest.raises(Failure, match=r"kafka\.yaml, line 2"):
         Cluster(tmp_path / "cluster", manifest=tmp_path / "kafka.yaml")
@@ -161,7 +161,7 @@ def test_compaction_covers_the_latest_records_and_later_removes_tombstones(clust
     assert read(cluster, "users") == [(b"ann", b"2")]
 
 
-def test_retention_deletes_the_records_that_are_too_old_or_too_many(cluster, admin):
+def test_apply_retention_enforces_retention_ms_and_retention_bytes(cluster, admin):
     def start_offset():
         cluster.apply_retention("events")
         partition = model.TopicPartition("events", 0)
@@ -175,7 +175,7 @@ def test_retention_deletes_the_records_that_are_too_old_or_too_many(cluster, adm
     assert start_offset() == 5
 
 
-def test_a_clean_up_that_cannot_be_done_says_why(cluster):
+def test_impossible_compaction_or_retention_reports_the_reason(cluster):
     with pytest.raises(Failure, match=r"has no topic 'user'\.\nDid you mean users\?"):
         cluster.compact("user")
     with pytest.raises(Failure, match=r"Topic 'orders' is not compacted: its cleanup\.policy is delete"):
@@ -190,7 +190,7 @@ def test_a_clean_up_that_cannot_be_done_says_why(cluster):
         cluster.compact("users", timeout=0)
 
 
-def test_a_partition_without_a_commit_is_not_consumed(cluster, admin):
+def test_wait_until_consumed_fails_for_a_partition_without_a_commit(cluster, admin):
     write(cluster, "orders", (None, b"1"))
     write(cluster, "orders", (None, b"2"), partition=1)
     commit(admin, "orders", 1)
@@ -207,7 +207,7 @@ def test_a_partition_without_a_commit_is_not_consumed(cluster, admin):
         cluster.wait_until_consumed("billing", "events", timeout=0)
 
 
-def test_markers_and_aborted_records_need_no_commit(cluster, admin):
+def test_wait_until_consumed_ignores_markers_and_aborted_records(cluster, admin):
     producer = transactional_producer(cluster)
     for value in b"committed", b"aborted":
         producer.begin_transaction()
@@ -222,7 +222,7 @@ def test_markers_and_aborted_records_need_no_commit(cluster, admin):
     cluster.wait_until_consumed("billing")
 
 
-def test_records_that_compaction_has_removed_need_no_commit(cluster, admin):
+def test_wait_until_consumed_ignores_records_removed_by_compaction(cluster, admin):
     write(cluster, "users", (b"ann", b"1"), (b"bob", b"1"), (b"bob", None))
     commit(admin, "users", 1)
     cluster.compact("users")
@@ -232,7 +232,7 @@ def test_records_that_compaction_has_removed_need_no_commit(cluster, admin):
     cluster.wait_until_consumed("billing")
 
 
-def test_a_share_group_has_consumed_what_it_has_acknowledged(cluster):
+def test_wait_until_consumed_uses_acknowledgements_of_a_share_group(cluster):
     producer = transactional_producer(cluster)
     producer.begin_transaction()
     producer.produce("orders", b"1", partition=0)
@@ -244,7 +244,7 @@ def test_a_share_group_has_consumed_what_it_has_acknowledged(cluster):
         with pytest.raises(Failure, match=r"orders-0 .* \(committed offset 0, end offset 1\)"):
             cluster.wait_until_consumed("workers", timeout=0)
         consumer.commit_sync(30)
-    # Nobody acknowledges this marker.
+    # No consumer acknowledges this transaction marker.
     producer.commit_transaction(30)
     cluster.wait_until_consumed("workers")
 
@@ -260,7 +260,7 @@ def test_a_wait_that_times_out_describes_the_group(cluster):
     cluster.wait_for_group("billing", members=0)
 
 
-def test_after_a_reset_there_is_only_what_the_manifest_says(cluster, admin):
+def test_cluster_reset_leaves_only_what_the_manifest_defines(cluster, admin):
     write(cluster, "orders", (None, b"1"))
     admin.create_topics([NewTopic("extra", 1, 1)])
     admin.alter_user_scram_credentials("user", [], ["SCRAM-SHA-512"])
@@ -286,7 +286,7 @@ def test_after_a_reset_there_is_only_what_the_manifest_says(cluster, admin):
         producer.commit_transaction(30)
 
 
-def test_the_commands_do_the_same_for_other_languages(cluster, admin, manifest, kcli):
+def test_cluster_commands_compact_wait_and_reset_match_the_python_api(cluster, admin, manifest, kcli):
     write(cluster, "users", (b"ann", b"1"), (b"ann", b"2"))
     assert kcli("compact", "users") == ("users-0 is compacted; its end offset is 2.\n", "", 0)
     assert data_of("cluster-compact", kcli("compact", "--topic", "events", "--retention", "--json")) == {
@@ -313,7 +313,7 @@ def test_the_commands_do_the_same_for_other_languages(cluster, admin, manifest, 
     assert len(admin.list_topics()) == 3
 
 
-def test_topics_may_be_a_list_and_bad_arguments_are_named(shared_cluster) -> None:
+def test_compact_accepts_a_topic_list_and_waits_reject_bad_arguments(shared_cluster) -> None:
     shared_cluster.compact(["users"])
     with pytest.raises(Failure, match="The timeout must be a non-negative number of seconds, not None"):
         shared_cluster.wait_until_consumed("billing", timeout=None)
@@ -321,7 +321,7 @@ def test_topics_may_be_a_list_and_bad_arguments_are_named(shared_cluster) -> Non
         shared_cluster.wait_for_group("billing", members="2")
 
 
-def test_a_manifest_that_a_read_only_context_rejects_at_the_start_gets_no_entry(calls, cluster, tmp_path):
+def test_manifest_rejected_by_a_read_only_context_is_not_in_the_history(calls, cluster, tmp_path):
     def kcli(*line):
         environment = {"XDG_CONFIG_HOME": str(tmp_path), "XDG_STATE_HOME": str(tmp_path)}
         return calls.kcli(line, b"", tmp_path, environment=environment)

@@ -1,4 +1,4 @@
-"""The line that says what a command waits for."""
+"""The status line that shows what a command is waiting for."""
 
 import contextlib
 import io

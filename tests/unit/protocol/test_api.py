@@ -1,4 +1,4 @@
-"""Every API, version and direction, against two implementations that nobody here wrote: kio and kafka-python."""
+"""Every API, version and direction, compared with two independent implementations: kio and kafka-python."""
 
 import importlib
 import pkgutil
@@ -54,16 +54,16 @@ def decode(key: int, version: int, direction: Direction, data: Any) -> Any:
 
 @cache
 def kafka_python() -> dict[tuple[int, str], Any]:
-    """kafka-python's message classes by API key and direction."""
-    found = {}
+    """Return kafka-python's message classes by API key and direction."""
+    message_classes = {}
     for package in pkgutil.walk_packages(kafka.protocol.__path__, "kafka.protocol."):
         if ".old" in package.name or package.name.endswith("generate_stubs"):
             continue
         classes: list[Any] = [v for v in vars(importlib.import_module(package.name)).values() if isinstance(v, type)]
         for value in classes:
             if issubclass(value, ApiMessage) and value is not ApiMessage and value._json:
-                found[value.API_KEY, value.type] = value
-    return found
+                message_classes[value.API_KEY, value.type] = value
+    return message_classes
 
 
 @pytest.mark.parametrize(("key", "direction"), EVERY, ids=name_of)
@@ -79,7 +79,7 @@ def test_messages_equal_those_of_kio_and_survive_a_round_trip(key: int, directio
 
 
 def test_messages_that_kio_lacks_equal_those_of_kafka() -> None:
-    """After a new release of Apache Kafka: `python -m tests.support.sample_messages`."""
+    """After a new release of Apache Kafka, update the expected bytes with `python -m tests.support.sample_messages`."""
     encoded_by_kafka = dict(line.rsplit(" ", 1) for line in KAFKA_BYTES.read_text().splitlines())
     structs = {f"{name} {version}": struct for name, version, struct in newer_than_kio()}
     assert encoded_by_kafka.keys() == structs.keys()
@@ -92,7 +92,7 @@ def test_messages_that_kio_lacks_equal_those_of_kafka() -> None:
 
 @pytest.mark.parametrize(("key", "direction"), EVERY, ids=name_of)
 @pytest.mark.slow
-def test_an_older_version_keeps_the_fields_that_it_has(key: int, direction: Direction) -> None:
+def test_encoding_in_an_older_version_keeps_the_fields_of_that_version(key: int, direction: Direction) -> None:
     for message, version in product(random_messages(key, direction, newest(key, direction)), versions(APIS[key][0])):
         there = encode(key, version, direction, message)
         entity = message_class(APIS[key][0], version, direction)
@@ -110,15 +110,15 @@ def test_kafka_python_reads_and_writes_the_same_bytes(key: int, direction: Direc
             break
         for message in random_messages(key, direction, message_class(APIS[key][0], version, direction)):
             if key == ApiKey.API_VERSIONS and direction is EntityType.response:
-                message.error_code = 0  # kafka-python takes any failed answer for version 0
+                message.error_code = 0  # kafka-python decodes any error response as version 0
             ours = bytes(encode(key, version, direction, message))
             read = theirs.decode(ours, version=version)
-            read._header = None  # some of its encoders ask, though its decoder left it out
+            read._header = None  # some of its encoders read this attribute, but its decoder does not set it
             assert read.encode().hex() == ours.hex(), version
 
 
 def test_generated_messages_are_current() -> None:
-    """After a new release of Apache Kafka: `python -m tests.support.generate_messages`."""
+    """After a new release of Apache Kafka, regenerate the messages with `python -m tests.support.generate_messages`."""
     try:
         written = generate_messages.files()
     except Unavailable as error:
@@ -130,7 +130,7 @@ def test_generated_messages_are_current() -> None:
 
 
 def test_codecs_of_common_messages_are_compiled_ahead() -> None:
-    """`make` writes them anew when their sources have changed."""
+    """`make` regenerates the precompiled codecs when their sources have changed."""
     encoder = "\n".join(encoder_source(api.request_struct(ApiKey.METADATA, 13)).lines)
     decoder = "\n".join(decoder_source(api.response_struct(ApiKey.METADATA, 13)).lines)
     assert codec.precompiled_name("encode", encoder) in codec.PRECOMPILED
@@ -151,13 +151,17 @@ SETTINGS = st.builds(
 
 @given(st.lists(st.lists(PARTITIONS, max_size=5), max_size=4), st.lists(st.lists(SETTINGS, max_size=4), max_size=5))
 @settings(deadline=None)
-def test_repeated_rows_are_decoded_correctly(
+def test_repeated_array_elements_are_decoded_correctly(
     partitions: list[list[MetadataResponsePartition]], configs: list[list[DescribeConfigsResourceResult]]
 ) -> None:
-    """Decoders know earlier rows again by their bytes, of which one may begin like another."""
-    metadata = MetadataResponse(topics=tuple(MetadataResponseTopic(partitions=tuple(rows)) for rows in partitions))
+    """Decoders recognize repeated array elements by their bytes, and two different elements may share a prefix."""
+    metadata = MetadataResponse(
+        topics=tuple(MetadataResponseTopic(partitions=tuple(entries)) for entries in partitions)
+    )
     assert api.decode_response(ApiKey.METADATA, 13, api.encode_response(ApiKey.METADATA, 13, metadata)) == metadata
-    described = DescribeConfigsResponse(results=tuple(DescribeConfigsResult(configs=tuple(rows)) for rows in configs))
+    described = DescribeConfigsResponse(
+        results=tuple(DescribeConfigsResult(configs=tuple(entries)) for entries in configs)
+    )
     assert (
         api.decode_response(ApiKey.DESCRIBE_CONFIGS, 4, api.encode_response(ApiKey.DESCRIBE_CONFIGS, 4, described))
         == described
@@ -172,20 +176,21 @@ def test_all_fields_of_a_message_have_defaults() -> None:
     )
 
 
-def test_null_is_empty_where_the_version_has_no_null() -> None:
-    answer = JoinGroupResponse(protocol_name=None)
+def test_null_string_is_encoded_as_empty_in_non_nullable_versions() -> None:
+    response = JoinGroupResponse(protocol_name=None)
     assert (
-        api.decode_response(ApiKey.JOIN_GROUP, 6, api.encode_response(ApiKey.JOIN_GROUP, 6, answer)).protocol_name == ""
+        api.decode_response(ApiKey.JOIN_GROUP, 6, api.encode_response(ApiKey.JOIN_GROUP, 6, response)).protocol_name
+        == ""
     )
     assert (
-        api.decode_response(ApiKey.JOIN_GROUP, 7, api.encode_response(ApiKey.JOIN_GROUP, 7, answer)).protocol_name
+        api.decode_response(ApiKey.JOIN_GROUP, 7, api.encode_response(ApiKey.JOIN_GROUP, 7, response)).protocol_name
         is None
     )
 
 
 def test_records_are_views_of_the_buffer() -> None:
-    row = PartitionProduceData(index=0, records=b"x" * 100)
-    request = ProduceRequest(acks=1, topic_data=[TopicProduceData(name="orders", partition_data=[row])])
+    partition = PartitionProduceData(index=0, records=b"x" * 100)
+    request = ProduceRequest(acks=1, topic_data=[TopicProduceData(name="orders", partition_data=[partition])])
     buffer = api.encode_request(ApiKey.PRODUCE, 9, request)
     records = api.decode_request(ApiKey.PRODUCE, 9, buffer).topic_data[0].partition_data[0].records
     buffer[buffer.index(b"xxx")] = ord("y")
@@ -197,8 +202,8 @@ def test_records_are_views_of_the_buffer() -> None:
 def test_record_data_is_sent_without_a_copy(version: int) -> None:
     big, small = memoryview(bytes(5000)), b"small"
     parts: list[list[Any] | Any] = [big, [small, small], [big, big], None]
-    rows = [PartitionData(partition_index=n, records=part) for n, part in enumerate(parts)]
-    response = FetchResponse(responses=[FetchableTopicResponse(topic="orders", partitions=rows)])
+    partitions = [PartitionData(partition_index=n, records=part) for n, part in enumerate(parts)]
+    response = FetchResponse(responses=[FetchableTopicResponse(topic="orders", partitions=partitions)])
     pieces = api.encode_response_pieces(ApiKey.FETCH, version, response)
     assert sum(piece is big for piece in pieces) == 3
     assert b"".join(pieces) == api.encode_response(ApiKey.FETCH, version, response)

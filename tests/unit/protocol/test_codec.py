@@ -1,4 +1,4 @@
-"""What a decoder does with bytes that nobody should have sent: Malformed, soon, and nothing else."""
+"""Protocol decoders reject invalid bytes promptly, and only ever with Malformed."""
 
 import random
 from contextlib import suppress
@@ -38,13 +38,13 @@ FLEXIBLE = parse("Flexible", "name compact string, numbers compact []int16, <tag
 SAMPLE = Row("nam\u00e9", b"data", (1, -2), (UUID(int=5), UUID(int=0)))
 
 
-def written(struct: Struct, message: Any) -> bytes:
+def encode(struct: Struct, message: Any) -> bytes:
     out = bytearray()
     encoder(struct)(message, out)
     return bytes(out)
 
 
-def refused(struct: Struct, data: Buffer, at: int = 0) -> str:
+def decode_error(struct: Struct, data: Buffer, at: int = 0) -> str:
     with pytest.raises(Malformed) as caught:
         decoder(struct)(data, at)
     assert caught.value.code == ErrorCode.INVALID_REQUEST
@@ -53,7 +53,7 @@ def refused(struct: Struct, data: Buffer, at: int = 0) -> str:
 
 @pytest.mark.parametrize("kind", [bytes, bytearray, memoryview])
 def test_any_type_of_buffer_is_decoded_at_any_offset(kind: Any) -> None:
-    data = written(LEGACY, SAMPLE)
+    data = encode(LEGACY, SAMPLE)
     assert decoder(LEGACY)(kind(b"before" + data + b"after"), 6) == (SAMPLE, 6 + len(data))
 
 
@@ -61,20 +61,20 @@ def test_fields_are_encoded_as_specified() -> None:
     data = (
         "00056e616dc3a9" + "0000000464617461" + "0000000200000001fffffffe" + "00000002" + "00" * 15 + "05" + "00" * 16
     )
-    assert written(LEGACY, SAMPLE).hex() == data
-    assert written(FLEXIBLE, Row("a", numbers=(1,), extra=7)).hex() == "0261" + "020001" + "01030400000007"
+    assert encode(LEGACY, SAMPLE).hex() == data
+    assert encode(FLEXIBLE, Row("a", numbers=(1,), extra=7)).hex() == "0261" + "020001" + "01030400000007"
 
 
 @pytest.mark.parametrize("count", [0, 1, 126, 127, 128, 200, 20_000])
-def test_lengths_around_the_edges_of_a_varint(count: int) -> None:
-    row = Row("n" * count, numbers=tuple(range(-5, count - 5)))
-    assert decoder(FLEXIBLE)(written(FLEXIBLE, row), 0)[0] == row
+def test_compact_lengths_round_trip_at_varint_size_boundaries(count: int) -> None:
+    message = Row("n" * count, numbers=tuple(range(-5, count - 5)))
+    assert decoder(FLEXIBLE)(encode(FLEXIBLE, message), 0)[0] == message
 
 
 def test_lists_and_tuples_are_encoded_equally() -> None:
-    row = Row("a")
-    row.numbers = [1, 2]  # type: ignore[assignment]
-    assert written(FLEXIBLE, row) == written(FLEXIBLE, Row("a", numbers=(1, 2)))
+    message = Row("a")
+    message.numbers = [1, 2]  # type: ignore[assignment]
+    assert encode(FLEXIBLE, message) == encode(FLEXIBLE, Row("a", numbers=(1, 2)))
 
 
 def test_unknown_tags_are_skipped() -> None:
@@ -107,24 +107,24 @@ def test_unknown_tags_are_skipped() -> None:
     ],
 )
 def test_invalid_bytes_are_malformed(struct: Struct, data: str, complaint: str) -> None:
-    assert complaint in refused(struct, bytes.fromhex(data))
+    assert complaint in decode_error(struct, bytes.fromhex(data))
 
 
 def test_compact_strings_have_the_length_limit_of_legacy_ones() -> None:
-    assert "too long" in refused(FLEXIBLE, uvarint(32_769) + b"a" * 32_768 + b"\0" * 100)
+    assert "too long" in decode_error(FLEXIBLE, uvarint(32_769) + b"a" * 32_768 + b"\0" * 100)
     assert decoder(FLEXIBLE)(uvarint(32_768) + b"a" * 32_767 + b"\1\0", 0)[0] == Row("a" * 32_767)
     with pytest.raises(ValueError, match="longer than 32767"):
-        written(FLEXIBLE, Row("a" * 32_768))
+        encode(FLEXIBLE, Row("a" * 32_768))
 
 
 def test_nothing_after_the_end_of_a_view_is_read() -> None:
-    data = written(LEGACY, SAMPLE)
+    data = encode(LEGACY, SAMPLE)
     for end in range(len(data)):
-        refused(LEGACY, memoryview(data)[:end])
+        decode_error(LEGACY, memoryview(data)[:end])
 
 
 def test_a_negative_length_is_null_for_nullable_fields() -> None:
-    """As Kafka reads it; -1 is what is written."""
+    """Kafka reads any negative length as null, but writes -1."""
     data = bytes.fromhex("0000" + "fffffffe" + "00000000" + "00000000")
     assert decoder(LEGACY)(data, 0)[0] == Row("", None)
 
@@ -143,12 +143,12 @@ def test_an_incomplete_varint_is_malformed(data: str) -> None:
 
 
 def samples(key: int) -> list[tuple[Decoder, bytes]]:
-    """Every version of an API, both directions: its decoder, and the bytes of a message."""
+    """Return a decoder and a sample encoded message for every request and response version of an API."""
     _, _, first, last, _ = APIS[key]
     structs = [
         make(key, version) for version in range(first, last + 1) for make in (api.request_struct, api.response_struct)
     ]
-    return [(decoder(struct), written(struct, sample_message(struct))) for struct in structs]
+    return [(decoder(struct), encode(struct, sample_message(struct))) for struct in structs]
 
 
 @pytest.mark.parametrize("key", KEYS, ids=lambda key: APIS[key][0])
@@ -164,7 +164,7 @@ def test_every_truncated_message_is_malformed(key: int) -> None:
 
 @pytest.mark.parametrize("key", KEYS, ids=lambda key: APIS[key][0])
 @pytest.mark.slow
-def test_changed_bytes_are_decoded_or_malformed(key: int) -> None:
+def test_mutated_messages_are_decoded_or_raise_malformed(key: int) -> None:
     rng = random.Random(key)
     for decode, data in samples(key):
         for _ in range(60):

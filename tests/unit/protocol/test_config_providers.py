@@ -1,4 +1,4 @@
-"""KIP-297: values that stand in variables and files."""
+"""KIP-297: config providers, which read values from environment variables and files."""
 
 import pytest
 
@@ -24,24 +24,24 @@ def read(path: str) -> bytes:
 PLACES = ValueSources({"PW": "from variable"}, read)
 
 
-def asked(text: str, **more: str) -> str:
+def resolved(text: str, **more: str) -> str:
     return resolve_values(
         PROVIDERS | {"x": text} | {name.replace("_", "."): value for name, value in more.items()}, PLACES
     )["x"]
 
 
 def test_values_come_from_providers() -> None:
-    assert asked('password="${env:PW}";') == 'password="from variable";'
-    assert asked("${file:/s.properties:pw}, ${env:PW}") == "from file, from variable"
-    assert asked("${folder:/run:pw}") == "from folder\n"
+    assert resolved('password="${env:PW}";') == 'password="from variable";'
+    assert resolved("${file:/s.properties:pw}, ${env:PW}") == "from file, from variable"
+    assert resolved("${folder:/run:pw}") == "from folder\n"
 
 
-def test_other_texts_are_unchanged() -> None:
-    assert asked("${other:a} $5 {env:PW}") == "${other:a} $5 {env:PW}"
+def test_strings_without_a_configured_provider_are_unchanged() -> None:
+    assert resolved("${other:a} $5 {env:PW}") == "${other:a} $5 {env:PW}"
     assert resolve_values({"x": "${env:PW}"}, PLACES) == {"x": "${env:PW}"}
 
 
-def test_the_settings_of_providers_are_removed() -> None:
+def test_provider_configs_are_removed_from_the_result() -> None:
     assert resolve_values(PROVIDERS | {"x": "1"}, PLACES) == {"x": "1"}
 
 
@@ -58,16 +58,16 @@ def test_the_settings_of_providers_are_removed() -> None:
 )
 def test_a_missing_value_is_an_error(text: str, why: str) -> None:
     with pytest.raises(BadProvider) as refused:
-        asked(text)
+        resolved(text)
     assert (str(refused.value), refused.value.setting) == (why, "x")
 
 
-def test_the_folders_of_files_may_be_limited() -> None:
+def test_allowed_paths_restricts_the_directory_provider() -> None:
     limit = {"config_providers_folder_param_allowed_paths": "/other,/run/"}
-    assert asked("${folder:/run:pw}", **limit) == "from folder\n"
+    assert resolved("${folder:/run:pw}", **limit) == "from folder\n"
     for outside in ("/running", "/run/..", "run"):
         with pytest.raises(BadProvider, match="there is no value for"):
-            asked(f"${{folder:{outside}:pw}}", **limit)
+            resolved(f"${{folder:{outside}:pw}}", **limit)
 
 
 @pytest.mark.parametrize(
@@ -77,18 +77,18 @@ def test_the_allowlist_must_match_the_whole_name_of_a_variable(pattern: str, all
     """As in Apache Kafka."""
     limit = {"config_providers_env_param_allowlist_pattern": pattern}
     if allowed:
-        assert asked("${env:PW}", **limit) == asked("${env:PW}")
+        assert resolved("${env:PW}", **limit) == resolved("${env:PW}")
     else:
         with pytest.raises(BadProvider, match="there is no value for"):
-            asked("${env:PW}", **limit)
+            resolved("${env:PW}", **limit)
 
 
 def test_an_invalid_allowlist_pattern_is_reported() -> None:
     with pytest.raises(BadProvider, match=r"cannot read the value of \$\{env:PW\}"):
-        asked("${env:PW}", config_providers_env_param_allowlist_pattern="(")
+        resolved("${env:PW}", config_providers_env_param_allowlist_pattern="(")
 
 
-def test_unsupported_providers_are_refused() -> None:
+def test_unsupported_or_missing_provider_class_is_rejected() -> None:
     with pytest.raises(BadProvider, match=r"config.providers.vault.class=com.x.Vault is not supported"):
         resolve_values({"config.providers": "vault", "config.providers.vault.class": "com.x.Vault"}, PLACES)
     with pytest.raises(BadProvider, match=r"config.providers.env.class is missing"):

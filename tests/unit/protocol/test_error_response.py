@@ -1,4 +1,4 @@
-"""Every API has an error response, read off its schema."""
+"""Every API has an error response, derived from its schema."""
 
 from importlib import import_module
 
@@ -29,7 +29,7 @@ def test_the_error_code_is_at_the_top_of_the_response() -> None:
     assert refusal(ApiKey.FETCH, 7, request, CODE, None) == fetch.FetchResponse(error_code=CODE)
 
 
-def test_rows_are_repeated_if_only_they_have_an_error_code() -> None:
+def test_error_is_set_per_partition_without_a_top_level_error_code() -> None:
     request = produce.ProduceRequest(
         topic_data=[
             produce.TopicProduceData("a", partition_data=[produce.PartitionProduceData(i, b"xyz") for i in (3, 4)]),
@@ -39,13 +39,13 @@ def test_rows_are_repeated_if_only_they_have_an_error_code() -> None:
     response = refusal(ApiKey.PRODUCE, 9, request, CODE, "why")
     assert response is not None
     assert [
-        (topic.name, row.index, row.error_code, row.error_message)
+        (topic.name, partition.index, partition.error_code, partition.error_message)
         for topic in response.responses
-        for row in topic.partition_responses
+        for partition in topic.partition_responses
     ] == [("a", 3, CODE, "why"), ("a", 4, CODE, "why"), ("b", 0, CODE, "why")]
 
 
-def test_only_fields_that_identify_a_row_are_repeated() -> None:
+def test_error_response_copies_only_identifying_fields_from_the_request() -> None:
     request = list_offsets.ListOffsetsRequest(
         topics=[list_offsets.ListOffsetsTopic("a", [list_offsets.ListOffsetsPartition(1, 5, 77)])]
     )
@@ -56,7 +56,7 @@ def test_only_fields_that_identify_a_row_are_repeated() -> None:
     )
 
 
-def test_rows_may_be_names_or_numbers() -> None:
+def test_error_response_is_built_from_lists_of_names_or_indexes() -> None:
     deletion = delete_topics.DeleteTopicsRequest(topic_names=["a", "b"])
     assert refusal(ApiKey.DELETE_TOPICS, 5, deletion, CODE, None) == delete_topics.DeleteTopicsResponse(
         responses=[delete_topics.DeletableTopicResult(name, error_code=CODE) for name in "ab"]
@@ -67,6 +67,6 @@ def test_rows_may_be_names_or_numbers() -> None:
     )
 
 
-def test_a_request_without_rows_has_a_response_without_rows() -> None:
+def test_request_without_topics_gets_an_error_response_without_topics() -> None:
     request = metadata.MetadataRequest(topics=None)
     assert refusal(ApiKey.METADATA, 12, request, CODE, None) == metadata.MetadataResponse(topics=[])

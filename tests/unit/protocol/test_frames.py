@@ -1,4 +1,4 @@
-"""Frames and headers, against kio's."""
+"""Frames and headers, compared with those of the kio library."""
 
 import io
 from typing import Any
@@ -98,7 +98,7 @@ def test_tags_of_a_header_are_skipped() -> None:
     assert decode_request_header(head + b"body") == (RequestHeader(0, 9, 7, "a"), len(head))
 
 
-def test_an_unknown_api_is_refused_with_its_code() -> None:
+def test_unknown_api_key_is_rejected_with_unsupported_version() -> None:
     with pytest.raises(Rejected) as caught:
         decode_request_header(bytes.fromhex("03e7000000000007ffff"))
     assert caught.value.code == ErrorCode.UNSUPPORTED_VERSION

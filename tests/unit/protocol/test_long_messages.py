@@ -1,4 +1,4 @@
-"""Long messages in portions: the same bytes, and the same messages, as in one go."""
+"""Encoding and decoding long messages incrementally gives the same result as doing it in one pass."""
 
 from uuid import UUID
 
@@ -21,19 +21,21 @@ VERSIONS = range(api.served_versions(ApiKey.METADATA)[0], api.served_versions(Ap
 @pytest.mark.parametrize("version", VERSIONS)
 def test_a_response_written_in_pieces_has_the_same_bytes(version: int) -> None:
     partitions = [metadata.MetadataResponsePartition(partition_index=index) for index in range(3)]
-    rows = [metadata.MetadataResponseTopic(0, f"t{n}", UUID(int=n + 1 << 64), partitions=partitions) for n in range(9)]
-    answer = MetadataResponse(brokers=[metadata.MetadataResponseBroker(1, "host", 9092)], cluster_id="c")
+    topics = [
+        metadata.MetadataResponseTopic(0, f"t{n}", UUID(int=n + 1 << 64), partitions=partitions) for n in range(9)
+    ]
+    response = MetadataResponse(brokers=[metadata.MetadataResponseBroker(1, "host", 9092)], cluster_id="c")
     pieces = list(
-        api.write_response(ApiKey.METADATA, version, Portions(answer, "topics", 9, iter([rows[:5], rows[5:]])))
+        api.write_response(ApiKey.METADATA, version, Portions(response, "topics", 9, iter([topics[:5], topics[5:]])))
     )
     assert len(pieces) == 5, "one before each portion is made, one with each, and the rest"
-    answer.topics = rows
-    assert b"".join(pieces) == api.encode_response(ApiKey.METADATA, version, answer)
-    assert Portions(answer, "topics", 9, iter([rows[:5], rows[5:]])).whole() == answer
+    response.topics = topics
+    assert b"".join(pieces) == api.encode_response(ApiKey.METADATA, version, response)
+    assert Portions(response, "topics", 9, iter([topics[:5], topics[5:]])).whole() == response
 
 
 def read(api_key: int, version: int, data: bytes) -> tuple[object, int]:
-    """The message, and how many pauses there were."""
+    """Decode a request incrementally. Return the message and the number of pauses."""
     reading, pauses = api.read_request(api_key, version, b"before" + data, 6), 0
     while True:
         try:
@@ -54,8 +56,8 @@ def test_a_request_read_with_pauses_is_the_same_message(version: int) -> None:
         )
     with pytest.raises(Malformed):
         read(ApiKey.METADATA, version, data[: len(data) // 2])
-    nobody = bytes(api.encode_request(ApiKey.METADATA, version, MetadataRequest(None)))
-    assert read(ApiKey.METADATA, version, nobody)[0] == api.decode_request(ApiKey.METADATA, version, nobody)
+    all_topics = bytes(api.encode_request(ApiKey.METADATA, version, MetadataRequest(None)))
+    assert read(ApiKey.METADATA, version, all_topics)[0] == api.decode_request(ApiKey.METADATA, version, all_topics)
 
 
 @pytest.mark.parametrize(
@@ -68,7 +70,7 @@ def test_a_request_read_with_pauses_is_the_same_message(version: int) -> None:
         (ApiKey.OFFSET_COMMIT, 8, offset_commit.OffsetCommitRequest("group", 3, "member", "instance", topics=TOPICS)),
     ],
 )
-def test_lists_of_names_and_lists_behind_other_fields_have_pauses_too(api_key, version, message) -> None:
+def test_incremental_decoding_also_pauses_in_name_lists_and_later_fields(api_key, version, message) -> None:
     data = bytes(api.encode_request(api_key, version, message))
     assert read(api_key, version, data) == (api.decode_request(api_key, version, data), 2)
     for size in (0, 1, 9, len(data) // 2, len(data) - 1):

@@ -1,4 +1,4 @@
-"""Messages are dataclasses to all who use them."""
+"""Protocol messages behave like dataclasses."""
 
 import pickle
 from dataclasses import asdict, fields, is_dataclass, replace

@@ -1,4 +1,4 @@
-"""Java's Properties.load, by its documentation."""
+"""The properties parser follows the documentation of Java's Properties.load."""
 
 import pytest
 from hypothesis import HealthCheck, given, settings
@@ -54,7 +54,7 @@ def test_a_comment_is_not_continued() -> None:
     assert parse_to_dict("# one \\\na=1") == {"a": "1"}
 
 
-def test_the_last_value_of_a_name_is_effective() -> None:
+def test_last_value_of_a_duplicate_property_wins() -> None:
     assert parse_to_dict("a=1\na=2") == {"a": "2"}
 
 
@@ -64,7 +64,7 @@ def test_an_invalid_escape_is_reported_with_its_line() -> None:
     assert refused.value.line == 2
 
 
-@settings(suppress_health_check=[HealthCheck.too_slow])  # the first text takes a second on a busy machine
+@settings(suppress_health_check=[HealthCheck.too_slow])  # generating the first string takes a second on a busy machine
 @given(st.dictionaries(st.text(min_size=1), st.text()))
 def test_properties_survive_a_round_trip(properties: dict[str, str]) -> None:
     assert parse_to_dict(format_properties(properties)) == properties
@@ -75,7 +75,7 @@ def test_properties_survive_a_round_trip(properties: dict[str, str]) -> None:
     "data",
     [
         "a=größe ☺\r\n".encode("utf-8-sig"),
-        "a=größe ☺\r\n".encode("utf-16"),  # with a mark
+        "a=größe ☺\r\n".encode("utf-16"),  # with a byte order mark
         "a=größe ☺\r\n".encode("utf-16-le"),
         "a=größe ☺\r\n".encode("utf-16-be"),
     ],
@@ -85,18 +85,18 @@ def test_a_byte_order_mark_determines_the_encoding(data: bytes) -> None:
 
 
 def test_without_a_byte_order_mark_the_encoding_is_guessed_and_reported() -> None:
-    """Java reads all of it as Latin-1; comments may be in any code page."""
-    rows = parse("# 服务器\n".encode("gbk") + "a=x\npassword=größe\n".encode() + "user=jörg\n".encode("latin-1"))
-    assert rows == [
+    """Java reads the whole file as Latin-1; comments may be in any code page."""
+    properties = parse("# 服务器\n".encode("gbk") + "a=x\npassword=größe\n".encode() + "user=jörg\n".encode("latin-1"))
+    assert properties == [
         Property("a", "x", 2),
         Property("password", "größe", 3, "UTF-8"),
         Property("user", "jörg", 4, "Latin-1"),
     ]
-    assert encoding_note(rows, "f") == (
+    assert encoding_note(properties, "f") == (
         "f:3: password (and 1 more) is read as UTF-8, and as Latin-1 by Kafka's own tools. "
         "Characters escaped as \\uXXXX are read the same way everywhere."
     )
-    assert encoding_note(rows[:1], "f") is None
+    assert encoding_note(properties[:1], "f") is None
 
 
 def test_a_comment_in_another_encoding_does_not_matter() -> None:
@@ -104,17 +104,17 @@ def test_a_comment_in_another_encoding_does_not_matter() -> None:
 
 
 @pytest.mark.parametrize("data", [b"a=1\nb=\0\0\n", b"\xff\xfea\0\n\0b"])
-def test_binary_data_is_refused_with_its_line(data: bytes) -> None:
+def test_binary_data_is_rejected_with_its_line_number(data: bytes) -> None:
     with pytest.raises(BadProperties) as refused:
         parse(data)
     assert refused.value.line == 2
 
 
-def test_two_escapes_may_be_one_character() -> None:
+def test_escaped_surrogate_pair_becomes_one_character() -> None:
     assert parse_to_dict(r"a=\ud83d\ude00") == {"a": "😀"}
 
 
-def test_settings_are_trimmed_as_in_java() -> None:
+def test_property_values_are_trimmed_as_in_java() -> None:
     assert trim_value(" \t a b\x00\n") == "a b"
     assert trim_value("a\u00a0") == "a\u00a0"
 

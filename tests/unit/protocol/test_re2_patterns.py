@@ -1,14 +1,14 @@
-"""Expressions are judged and matched as RE2/J 1.8 does it, which is in Apache Kafka's brokers.
+"""Regular expressions are validated and matched as by RE2/J 1.8, which Apache Kafka's brokers use.
 
-Both tables are RE2/J's own results. Not in them are the few expressions where the two differ: a backslash before a
-letter that is not ASCII, and repetitions of repetitions that come to more than a thousand, are refused here alone.
+Both tables hold RE2/J's own results. They omit the few expressions that only kcli rejects: a backslash before a
+non-ASCII letter, and nested repetitions that total more than 1,000.
 """
 
 import pytest
 
 from kcli_protocol import re2_patterns
 
-# Each line of words stands above the expressions that it is said of.
+# Each unindented line is the expected verdict for the expressions below it.
 VERDICTS = r"""
 valid
   a.*  foo-.*-bar  a|b  |  a||b  ()  (?:a)  (?)  (?i)a  (?i:a)  (?-i)a  (?isU-m:a)  (?P<n>a)  (?<n>a)  (?P<1a>b)  ]
@@ -98,7 +98,7 @@ MATCHES = r"""
 """
 
 
-def rows() -> list[tuple[str, str]]:
+def expected_verdicts() -> list[tuple[str, str]]:
     verdicts, words = [], ""
     for line in VERDICTS.strip().splitlines():
         if line.startswith(" "):
@@ -108,23 +108,23 @@ def rows() -> list[tuple[str, str]]:
     return verdicts
 
 
-@pytest.mark.parametrize(("expression", "words"), rows())
+@pytest.mark.parametrize(("expression", "words"), expected_verdicts())
 def test_expressions_have_the_errors_of_kafkas_brokers(expression: str, words: str) -> None:
     assert (re2_patterns.regex_error(expression) or "valid") == words
 
 
 def test_expressions_must_match_the_whole_name() -> None:
-    for row in MATCHES.strip().splitlines():
-        text, matches = (part.strip() for part in row.split("  ->"))
+    for line in MATCHES.strip().splitlines():
+        text, matches = (part.strip() for part in line.split("  ->"))
         assert re2_patterns.Regex(text.strip("'")).matching(TOPICS) == matches.split(), text
 
 
 def test_matching_takes_linear_time() -> None:
-    """By backtracking, each of these takes longer than the universe has been there."""
+    """With backtracking, each of these patterns would take longer than the age of the universe."""
     for text in ("(a|a)*(a+)+b", "(a?){999}b", "(.*)*(.*)*(.*)*b"):
         assert re2_patterns.Regex(text).matching(["a" * 249]) == []
 
 
-def test_an_expression_that_takes_too_much_memory_is_refused() -> None:
+def test_regex_that_needs_too_much_memory_is_rejected() -> None:
     assert re2_patterns.regex_error(r"(\pL{300}){3}") == "expression too large"
     assert re2_patterns.regex_error("a" * (re2_patterns.MAX_LENGTH + 1)) == "expression too large"

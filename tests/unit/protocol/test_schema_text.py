@@ -1,4 +1,4 @@
-"""The notation in which records are declared, and what a struct is checked for."""
+"""The text notation for record schemas, and the validation of parsed structs."""
 
 import re
 from dataclasses import dataclass, make_dataclass
@@ -39,7 +39,7 @@ def shape(struct: Struct) -> list[tuple[Any, ...]]:
     return [(f.name, f.type, f.array, f.nullable, f.tag, f.default) for f in struct.fields]
 
 
-def written(struct: Struct, message: Any) -> str:
+def round_trip_hex(struct: Struct, message: Any) -> str:
     out = bytearray()
     encoder(struct)(message, out)
     assert decoder(struct)(out, 0) == (message, len(out))
@@ -59,46 +59,46 @@ def test_fields_come_from_the_text_and_defaults_from_the_constructor() -> None:
 
 def test_a_tagged_field_is_only_written_if_it_differs_from_its_default() -> None:
     struct = parse("Change", TEXT, Change)
-    assert written(struct, Change(1)) == "00000001" + "00" * 16 + "00"
-    assert written(struct, Change(1, isr=())) == "00000001" + "00" * 16 + "01" + "000101"
+    assert round_trip_hex(struct, Change(1)) == "00000001" + "00" * 16 + "00"
+    assert round_trip_hex(struct, Change(1, isr=())) == "00000001" + "00" * 16 + "01" + "000101"
     assert (
-        written(struct, Change(1, isr=(7,), leader=3))
+        round_trip_hex(struct, Change(1, isr=(7,), leader=3))
         == "00000001" + "00" * 16 + "02" + "00050200000007" + "010400000003"
     )
 
 
 def test_a_nullable_struct_has_a_marker() -> None:
-    """KIP-893; -1 and 1, but in a tagged field an unsigned varint, as Kafka's generated classes write it."""
+    """KIP-893: the marker is -1 or 1, but an unsigned varint in a tagged field, as in Kafka's generated classes."""
     inner = "endpoint nullable {name compact string, host compact string, port uint16, <tags>}"
     plain = parse("Plain", f"partition_id int32, {inner}, <tags>", Change, {"endpoint": Endpoint})
     tagged = parse("Tagged", f"partition_id int32, <tags 0: {inner}>", Change, {"endpoint": Endpoint})
     example = Change(1, endpoint=Endpoint("a", "b", 258))
-    assert written(plain, Change(1)) == "00000001" + "ff" + "00"
-    assert written(plain, example) == "00000001" + "01" + "0261" + "0262" + "0102" + "00" + "00"
-    assert written(tagged, Change(1)) == "00000001" + "00"
-    assert written(tagged, example) == "00000001" + "01" + "00" + "08" + "01" + "0261" + "0262" + "0102" + "00"
+    assert round_trip_hex(plain, Change(1)) == "00000001" + "ff" + "00"
+    assert round_trip_hex(plain, example) == "00000001" + "01" + "0261" + "0262" + "0102" + "00" + "00"
+    assert round_trip_hex(tagged, Change(1)) == "00000001" + "00"
+    assert round_trip_hex(tagged, example) == "00000001" + "01" + "00" + "08" + "01" + "0261" + "0262" + "0102" + "00"
     assert decoder(tagged)(bytes.fromhex("00000001" + "01" + "00" + "01" + "00"), 0)[0] == Change(1)
 
 
-def test_null_in_a_tagged_field_that_defaults_to_something() -> None:
+def test_null_in_a_tagged_field_with_a_non_null_default_is_written() -> None:
     holder = make_dataclass(
         "Holder", [("end", Endpoint | None, Endpoint("a")), ("ids", object, ()), ("n", str | None, "")]
     )
     inner = "{name compact string, host compact string, port uint16, <tags>}"
     text = f"<tags 0: end nullable {inner}, 1: ids compact nullable []int8, 2: n compact nullable string>"
     struct = parse("Holder", text, holder, {"end": Endpoint})
-    assert written(struct, holder()) == "00"
-    assert written(struct, holder(Endpoint("a"))) == "00"
-    assert written(struct, holder(None, None, None)) == "03" + "000100" + "010100" + "020100"
-    assert written(struct, holder(Endpoint("a"), (1,), "é")) == "02" + "01020201" + "020303c3a9"
+    assert round_trip_hex(struct, holder()) == "00"
+    assert round_trip_hex(struct, holder(Endpoint("a"))) == "00"
+    assert round_trip_hex(struct, holder(None, None, None)) == "03" + "000100" + "010100" + "020100"
+    assert round_trip_hex(struct, holder(Endpoint("a"), (1,), "é")) == "02" + "01020201" + "020303c3a9"
 
 
-def test_a_legacy_string_in_a_flexible_struct() -> None:
-    """The client id of a request header: the struct has tags, the string an int16 length."""
+def test_flexible_struct_can_contain_a_legacy_string() -> None:
+    """As for the client ID in a request header: the struct has tags, but the string has an int16 length."""
     header = make_dataclass("Header", [("id", int), ("client", str | None)])
     struct = parse("Header", "id int32, client nullable string, <tags>", header)
-    assert written(struct, header(1, "ab")) == "00000001" + "0002" + "6162" + "00"
-    assert written(struct, header(1, None)) == "00000001" + "ffff" + "00"
+    assert round_trip_hex(struct, header(1, "ab")) == "00000001" + "0002" + "6162" + "00"
+    assert round_trip_hex(struct, header(1, None)) == "00000001" + "ffff" + "00"
 
 
 def test_constructors_of_inner_structs_are_found_by_name_or_path() -> None:
@@ -106,12 +106,12 @@ def test_constructors_of_inner_structs_are_found_by_name_or_path() -> None:
     other = make_dataclass("Other", [("rows", object)])
     text = "rows []{rows []{a int32}}"
     struct = parse("Outer", text, outer, {"rows": other, "rows.rows": inner})
-    assert written(struct, outer((other((inner(5),)),))) == "00000001" * 2 + "00000005"
+    assert round_trip_hex(struct, outer((other((inner(5),)),))) == "00000001" * 2 + "00000005"
 
 
-def test_an_untagged_text_is_not_flexible() -> None:
+def test_schema_without_tags_is_not_flexible() -> None:
     struct = parse("Key", "partition_id int32", Change)
-    assert written(struct, Change(5)) == "00000005"
+    assert round_trip_hex(struct, Change(5)) == "00000005"
 
 
 @pytest.mark.parametrize(
@@ -131,13 +131,13 @@ def test_an_untagged_text_is_not_flexible() -> None:
         ("partition_id int32, ends []{name string}", "no constructor"),
     ],
 )
-def test_an_invalid_text_is_refused(text: str, complaint: str) -> None:
+def test_invalid_schema_text_is_rejected(text: str, complaint: str) -> None:
     with pytest.raises(ValueError, match=complaint):
         parse("Change", text, Change, {"endpoint": Endpoint})
 
 
 class AnyMaker(dict[str, Any]):
-    """Makers of whatever fields are asked for, one per name."""
+    """A mapping that returns a generic constructor for any field path."""
 
     def __missing__(self, path: str) -> Any:
         return lambda **values: tuple(values.items())

@@ -1,4 +1,4 @@
-"""Values behave like frozen dataclasses."""
+"""Classes made with `value_class` behave like frozen dataclasses."""
 
 import pickle
 from dataclasses import KW_ONLY, FrozenInstanceError, field, replace
@@ -38,12 +38,12 @@ def test_values_are_equal_if_their_classes_and_fields_are() -> None:
     assert Login("ann", "x", attempts=1) == Login("ann", "x", attempts=2) != Login("ann", "y")
 
 
-def test_the_tests_notice_an_assignment_to_a_value_of_the_server() -> None:
+def test_server_value_classes_are_frozen_under_test() -> None:
     with pytest.raises(FrozenInstanceError):
         EndTxn(commit=True, coordinator_epoch=0).commit = False
 
 
-def test_a_secret_is_not_shown() -> None:
+def test_field_with_repr_false_is_hidden_from_repr() -> None:
     assert repr(Login("ann", "secret")) == "Login(user='ann', attempts=0)"
 
 
@@ -62,14 +62,14 @@ def test_a_class_keeps_its_own_methods() -> None:
     assert repr(Epoch(3)) == "epoch 3"
 
 
-def test_a_constructor_takes_positions_names_and_defaults() -> None:
+def test_constructor_accepts_positional_keyword_and_default_arguments() -> None:
     @value_class
     class Range:
         most: ClassVar[int] = 9
         start: int
         end: int = 5
 
-    assert [(each.start, each.end) for each in (Range(1), Range(1, 2), Range(end=4, start=3))] == [
+    assert [(span.start, span.end) for span in (Range(1), Range(1, 2), Range(end=4, start=3))] == [
         (1, 5),
         (1, 2),
         (3, 4),
@@ -78,7 +78,7 @@ def test_a_constructor_takes_positions_names_and_defaults() -> None:
         Range(end=1)
 
 
-def test_a_constructor_does_what_the_class_asks_for() -> None:
+def test_constructor_honors_default_factory_kw_only_and_post_init() -> None:
     @value_class
     class Members:
         names: list[str] = field(default_factory=list)

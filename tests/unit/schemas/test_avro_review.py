@@ -1,4 +1,4 @@
-"""Changes of Avro schemas that are compatible, and still let readers get other values."""
+"""Avro schema changes that are compatible, but change the values that readers see."""
 
 import json
 
@@ -32,6 +32,6 @@ def record(name, **fields):
         ),
     ],
 )
-def test_changed_logical_types(old, new, expected):
+def test_changed_logical_type_causes_a_warning(old, new, expected):
     warnings = changed_meanings(*(AvroTypes(json.dumps(record("R", a=schema))) for schema in (old, new)))
     assert [warning.partition(". ")[0] for warning in warnings] == ([f"The field {expected}"] if expected else [])

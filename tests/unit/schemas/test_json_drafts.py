@@ -1,4 +1,4 @@
-"""The JSON schemas that a registry accepts although their drafts do not can be used for records, too."""
+"""JSON schemas that a registry accepts despite violating their draft can still validate records."""
 
 import json
 
@@ -17,7 +17,7 @@ from kcli.records.serialization.json_codec import JsonSchemaCodec
         {"items": {"$ref": "http://json-schema.org/draft-07/schema#"}},
     ],
 )
-def test_records_are_validated(schema):
+def test_records_are_validated_with_schemas_that_violate_their_draft(schema):
     codec = JsonSchemaCodec(json.dumps(schema), lambda uri: None)
     assert codec.encode([{}]) == b"[{}]"
     with pytest.raises(InvalidValue, match="1 is not of type 'object'"):

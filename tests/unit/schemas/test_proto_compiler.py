@@ -1,4 +1,4 @@
-"""Protobuf schemas as registries have them: texts and descriptors, with references and built-in imports."""
+"""Protobuf schemas as registries store them: source text or descriptors, with references and built-in imports."""
 
 import pytest
 
@@ -107,11 +107,11 @@ local message Order {
 
 
 @pytest.mark.parametrize("text", [ORDER, PROTO2, GROUPS, EDITION], ids=["proto3", "proto2", "groups", "edition"])
-def test_a_text_is_written_again_as_it_was(text):
+def test_proto_source_survives_compiling_and_printing(text):
     assert to_text(compile_schema(text, {"common/money.proto": MONEY})) == text
 
 
-def test_a_descriptor_keeps_its_map_entries_as_messages_so_that_indexes_stay():
+def test_descriptor_keeps_map_entry_messages_to_preserve_indexes():
     original = compile_schema(ORDER, {"common/money.proto": MONEY})
     references = {"common/money.proto": to_base64(original.imports[0])}
     text = to_text(compile_schema(to_base64(original.file), references))
@@ -130,13 +130,13 @@ def test_a_descriptor_keeps_its_map_entries_as_messages_so_that_indexes_stay():
     ],
     ids=["syntax", "import", "path"],
 )
-def test_an_error_names_its_place(text, references, problem):
+def test_proto_compile_error_includes_its_location(text, references, problem):
     with pytest.raises(InvalidSchema) as error:
         compile_schema(text, references)
     assert str(error.value).startswith(problem)
 
 
-def test_confluents_names_are_found_in_a_package_of_that_name_and_without_an_import():
+def test_confluent_types_resolve_in_io_confluent_package_without_meta_import():
     text = """syntax = "proto3"; package io.confluent.example;
     import "confluent/type/decimal.proto";
     message A { confluent.type.Decimal price = 1 [(confluent.field_meta) = { doc: "in euros" }]; }"""
@@ -158,7 +158,7 @@ def test_records_can_be_read_without_the_files_that_define_options():
     ]
 
 
-def test_imports_of_a_file_are_found_above_its_folder(tmp_path):
+def test_proto_imports_are_resolved_from_parent_directories(tmp_path):
     for name, text, encoding in (("shop/order.proto", ORDER, "utf-16"), ("common/money.proto", MONEY, "utf-8")):
         (tmp_path / name).parent.mkdir()
         (tmp_path / name).write_text(text, encoding)

@@ -1,4 +1,4 @@
-"""Whatever a file, a broker or an authorization server says: there is a result, or a refusal that can be read."""
+"""Any input from a file, broker or authorization server gives either a result or a readable error."""
 
 import base64
 import contextlib
@@ -28,7 +28,7 @@ JSON = st.recursive(
 
 @st.composite
 def damaged(draw: Any, data: bytes) -> bytes:
-    """Some bytes that are others, and perhaps an early end."""
+    """Return `data` with a few bytes changed, and possibly truncated."""
     changes = draw(st.lists(st.tuples(st.integers(0, len(data) - 1), st.integers(0, 255)), max_size=4))
     changed = bytearray(data)
     for at, byte in changes:
@@ -38,14 +38,14 @@ def damaged(draw: Any, data: bytes) -> bytes:
 
 @quick
 @given(st.sampled_from(STORES).flatmap(damaged))
-def test_a_store_of_java(data: bytes) -> None:
+def test_corrupt_java_keystore_is_read_or_rejected_cleanly(data: bytes) -> None:
     with contextlib.suppress(jks.Damaged):
         jks.read(data, None)
 
 
 @quick
 @given(damaged(jks.read(STORES[0], None).keys[0].protected))
-def test_a_key_of_java(protected: bytes) -> None:
+def test_corrupt_jks_private_key_is_read_or_rejected_cleanly(protected: bytes) -> None:
     with contextlib.suppress(jks.Damaged, jks.WrongPassword):
         jks.private_key(jks.Key(protected, ()), "pencil2")
 
@@ -57,7 +57,7 @@ PIECES = st.sampled_from(
 
 @quick
 @given(st.lists(PIECES | st.characters(max_codepoint=255), max_size=40).map("".join))
-def test_jaas(text: str) -> None:
+def test_jaas_parser_accepts_arbitrary_text_without_raising(text: str) -> None:
     assert isinstance(jaas.options(text), dict)
     entry = jaas.entry(text, "PLAIN", "KafkaClient")
     assert entry is None or entry.endswith(";")
@@ -74,7 +74,7 @@ SCRAM_PARTS = st.lists(
 
 @quick
 @given(SCRAM_PARTS.map(lambda parts: ",".join(parts).encode()) | st.binary(max_size=20), st.binary(max_size=20))
-def test_scram_responses(first: bytes, last: bytes) -> None:
+def test_scram_client_rejects_arbitrary_server_messages(first: bytes, last: bytes) -> None:
     talk = scram.client("sha256", "ann", "secret", lambda: "mine")
     next(talk)
     with contextlib.suppress(SecurityError):
@@ -85,7 +85,7 @@ def test_scram_responses(first: bytes, last: bytes) -> None:
 
 @quick
 @given(st.dictionaries(st.sampled_from(["access_token", "id_token", "expires_in", "x"]), JSON) | JSON)
-def test_responses_of_a_token_endpoint(answer: Any) -> None:
+def test_arbitrary_token_endpoint_response_is_parsed_or_rejected(answer: Any) -> None:
     endpoint = TokenEndpoint("http://login", {})
     with contextlib.suppress(SecurityError):
         assert endpoint._parsed(json.dumps(answer).encode()).text
@@ -93,7 +93,7 @@ def test_responses_of_a_token_endpoint(answer: Any) -> None:
 
 @quick
 @given(st.text(string.ascii_letters + "._-=", max_size=20) | st.text(max_size=10), JSON)
-def test_a_token(text: str, claims: Any) -> None:
+def test_arbitrary_token_is_parsed_or_raises_value_error(text: str, claims: Any) -> None:
     body = base64.urlsafe_b64encode(json.dumps(claims).encode()).decode()
     for token in (text, f"e30.{body}.", f"e30.{text}.{text}"):
         assert parse_token(token).text == token.strip()
@@ -103,13 +103,13 @@ def test_a_token(text: str, claims: Any) -> None:
 
 @quick
 @given(st.binary(max_size=30) | st.text("n,a=\x01 Bearer", max_size=30).map(str.encode))
-def test_messages_with_bearer_tokens(message: bytes) -> None:
+def test_arbitrary_oauthbearer_message_is_parsed_or_rejected(message: bytes) -> None:
     with contextlib.suppress(scram.LoginRefused):
         assert oauthbearer.parse_credentials(message).token
 
 
 @pytest.mark.parametrize("text", ["[" * 100_000, '{"a":' * 100_000, "1" * 5000, '{"a": NaN}', "", "\x00"])
-def test_invalid_json(text: str) -> None:
+def test_invalid_or_oversized_json_raises_value_error(text: str) -> None:
     with pytest.raises(ValueError, match=r"."):
         web_token.json_object(text)
 
@@ -117,7 +117,7 @@ def test_invalid_json(text: str) -> None:
 @pytest.mark.parametrize("piece", ["aa", "a{", '""', "a=", "/*", "a ", '\\"', "x;"])
 @pytest.mark.slow
 def test_parsing_jaas_takes_linear_time(piece: str) -> None:
-    """A pattern that went back again and again would not end here."""
+    """A regular expression that backtracks would not finish on this input."""
     text = piece * 150_000
     tracemalloc.start()
     jaas.options(text)

@@ -1,4 +1,4 @@
-"""Java's names of ciphers, and what a connection speaks then."""
+"""Java's cipher suite names, and the ciphers and TLS versions that they enable."""
 
 import ssl
 
@@ -17,7 +17,7 @@ from kcli_security.security_error import SecurityError
         ("TLS_RSA_WITH_AES_128_CBC_SHA", "AES128-SHA"),
     ],
 )
-def test_only_ciphers_of_tls_1_2_disable_tls_1_3(java: str, openssl: str) -> None:
+def test_listing_only_tls_1_2_ciphers_disables_tls_1_3(java: str, openssl: str) -> None:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.set_ciphers("ALL:@SECLEVEL=0")
     ciphers.choose(context, f" {java} ,")
@@ -25,7 +25,7 @@ def test_only_ciphers_of_tls_1_2_disable_tls_1_3(java: str, openssl: str) -> Non
     assert context.maximum_version == ssl.TLSVersion.TLSv1_2
 
 
-def test_only_ciphers_of_tls_1_3_disable_tls_1_2() -> None:
+def test_listing_only_tls_1_3_ciphers_disables_tls_1_2() -> None:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     ciphers.choose(context, ",".join(ciphers.OF_TLS_1_3))
     assert context.minimum_version == ssl.TLSVersion.TLSv1_3

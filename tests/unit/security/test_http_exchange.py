@@ -1,4 +1,4 @@
-"""An HTTP exchange ends by its deadline, however slowly the server goes on."""
+"""An HTTP exchange ends by its deadline, however slowly the server responds."""
 
 import contextlib
 import socket
@@ -14,12 +14,12 @@ from kcli_security.http_exchange import MAX_BODY_BYTES, RequestFailed, Response,
 from tests.support.authorization_server import authorization_server
 from tests.support.waiting import free_port
 
-RECORD = b"\x16\x03\x03\x3f\x00"  # the beginning of a long message of TLS
+RECORD = b"\x16\x03\x03\x3f\x00"  # the start of a long TLS record
 
 
 @contextlib.contextmanager
 def dripping(beginning: bytes) -> Iterator[int]:
-    """The port of a server that says this, and then a byte at a time, without end."""
+    """Yield the port of a server that sends `beginning`, and then one byte at a time forever."""
     ended = Event()
 
     def serve() -> None:
@@ -46,13 +46,13 @@ def test_a_slow_response_ends_at_the_deadline(scheme: str, beginning: bytes) -> 
         send_request(Request(f"{scheme}://127.0.0.1:{port}/"), 0.2, ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT))
 
 
-def test_any_status_is_a_response() -> None:
+def test_http_error_status_is_returned_as_a_response() -> None:
     with authorization_server() as server:
         server.troubles = [503]
         assert send_request(Request(server.url, b"grant_type=x"), 60) == Response(503, b"later")
 
 
-def test_a_response_that_is_too_long_is_refused() -> None:
+def test_http_response_larger_than_1_mib_is_rejected() -> None:
     class Talker(BaseHTTPRequestHandler):
         def do_GET(self) -> None:
             self.send_response(200)

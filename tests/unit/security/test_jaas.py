@@ -1,4 +1,4 @@
-"""JAAS entries, in a setting and in the file that KAFKA_OPTS names."""
+"""JAAS entries, in a config and in the file specified in KAFKA_OPTS."""
 
 from pathlib import Path
 
@@ -47,7 +47,7 @@ def test_without_a_file_there_is_no_entry_and_a_missing_file_is_reported() -> No
     ],
 )  # fmt: skip
 def test_passwords_are_parsed_as_in_java(written: str, password: str) -> None:
-    """As by StreamTokenizer; it may do without quotes here, which Java does not always take."""
+    """As Java's StreamTokenizer does, except that kcli accepts some unquoted values that Java rejects."""
     assert jaas.options(f"x.PlainLoginModule required username=ann password={written};") == {
         "username": "ann",
         "password": password,

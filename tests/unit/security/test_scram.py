@@ -1,4 +1,4 @@
-"""SASL's mechanisms, held against the standards' own examples."""
+"""SASL/SCRAM, checked against the examples in the RFCs."""
 
 import base64
 import hashlib
@@ -16,13 +16,13 @@ def scripted(algorithm: str, nonce: str) -> scram.Conversation:
 
 def test_scram_messages_equal_the_example_of_the_rfc() -> None:
     """RFC 7677, section 3"""
-    talk = scripted("sha256", "rOprNGfwEbeRWgbNEkqO")
-    assert next(talk) == b"n,,n=user,r=rOprNGfwEbeRWgbNEkqO"
+    conversation = scripted("sha256", "rOprNGfwEbeRWgbNEkqO")
+    assert next(conversation) == b"n,,n=user,r=rOprNGfwEbeRWgbNEkqO"
     nonce = "rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0"
-    said = talk.send(f"r={nonce},s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096".encode())
-    assert said == f"c=biws,r={nonce},p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ=".encode()
+    client_final = conversation.send(f"r={nonce},s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096".encode())
+    assert client_final == f"c=biws,r={nonce},p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ=".encode()
     with pytest.raises(StopIteration):
-        talk.send(b"v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=")
+        conversation.send(b"v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=")
 
 
 @pytest.mark.parametrize(
@@ -39,26 +39,26 @@ def test_scram_messages_equal_the_example_of_the_rfc() -> None:
         f"r=mine-yours,s=AAAA,i={'9' * 5000}",
     ],
 )
-def test_a_client_refuses_an_invalid_response(answer: str) -> None:
-    talk = scripted("sha512", "mine")
-    next(talk)
+def test_scram_client_rejects_an_invalid_server_first_message(answer: str) -> None:
+    conversation = scripted("sha512", "mine")
+    next(conversation)
     with pytest.raises(SecurityError, match="SCRAM"):
-        talk.send(answer.encode())
+        conversation.send(answer.encode())
 
 
 def test_a_client_does_not_trust_a_broker_without_the_password() -> None:
-    talk = scripted("sha256", "mine")
-    next(talk)
-    talk.send(b"r=mine-yours,s=AAAA,i=4096")
+    conversation = scripted("sha256", "mine")
+    next(conversation)
+    conversation.send(b"r=mine-yours,s=AAAA,i=4096")
     with pytest.raises(SecurityError, match="could not prove"):
-        talk.send(b"v=" + base64.b64encode(bytes(32)))
+        conversation.send(b"v=" + base64.b64encode(bytes(32)))
 
 
 def test_special_characters_in_user_names_are_escaped() -> None:
     assert next(scram.client("sha256", "a=b,c", "", lambda: "x")) == b"n,,n=a=3Db=2Cc,r=x"
 
 
-def test_a_log_in_with_a_delegation_token_is_marked() -> None:
+def test_delegation_token_authentication_sends_tokenauth_extension() -> None:
     """KIP-48: an extension of the first message, which the proof covers."""
     entry = 'ScramLoginModule required username="token" password="hmac" tokenauth="true";'
     first_message = next(login.conversation("SCRAM-SHA-256", jaas.options(entry), {}, "broker"))
@@ -69,28 +69,35 @@ def test_a_log_in_with_a_delegation_token_is_marked() -> None:
 SALT, ROUNDS = b"salt", 4096
 
 
-def kept(algorithm: str) -> scram.Credential:
+def stored_credential(algorithm: str) -> scram.Credential:
     return scram.credential(algorithm, SALT, hashlib.pbkdf2_hmac(algorithm, b"pencil", SALT, ROUNDS), ROUNDS)
 
 
 @pytest.mark.parametrize("algorithm", ["sha256", "sha512"])
-def test_client_and_server_complete_a_log_in(algorithm: str) -> None:
-    talk = scram.client(algorithm, "a=b,c", "pencil", lambda: "mine")
-    challenge = scram.challenge(algorithm, next(talk), lambda name, token: kept(algorithm), "yours")
+def test_client_and_server_complete_scram_authentication(algorithm: str) -> None:
+    conversation = scram.client(algorithm, "a=b,c", "pencil", lambda: "mine")
+    challenge = scram.challenge(
+        algorithm, next(conversation), lambda name, token: stored_credential(algorithm), "yours"
+    )
     assert challenge.user == "a=b,c"
     with pytest.raises(StopIteration):
-        talk.send(challenge.verify(talk.send(challenge.answer)))
+        conversation.send(challenge.verify(conversation.send(challenge.answer)))
 
 
-def test_the_credential_of_a_delegation_token_is_requested() -> None:
-    asked = dict[str, bool]()
-    scram.challenge("sha256", b"n,,n=id,r=b,tokenauth=true", lambda *name: asked.update([name]) or kept("sha256"), "x")
-    assert asked == {"id": True}
+def test_tokenauth_extension_looks_up_a_delegation_token_credential() -> None:
+    lookups = dict[str, bool]()
+    scram.challenge(
+        "sha256",
+        b"n,,n=id,r=b,tokenauth=true",
+        lambda *name: lookups.update([name]) or stored_credential("sha256"),
+        "x",
+    )
+    assert lookups == {"id": True}
 
 
-def last_message(asked: scram.Challenge, without_proof: str) -> bytes:
-    """What a client that knows the password says last, in its own words."""
-    first = f"n=user,r=mine,{asked.answer.decode()},{without_proof}".encode()
+def last_message(challenge: scram.Challenge, without_proof: str) -> bytes:
+    """Build a client-final message from `without_proof`, with a valid proof of the password."""
+    first = f"n=user,r=mine,{challenge.answer.decode()},{without_proof}".encode()
     salted = hashlib.pbkdf2_hmac("sha256", b"pencil", SALT, ROUNDS)
     client_key = hmac.digest(salted, b"Client Key", "sha256")
     signature = hmac.digest(hashlib.sha256(client_key).digest(), first, "sha256")
@@ -110,8 +117,8 @@ def last_message(asked: scram.Challenge, without_proof: str) -> bytes:
         ("c=eSws,r=mineyours", "belongs to another authentication exchange"),
     ],
 )
-def test_other_errors_are_not_reported_as_a_wrong_password(without_proof: str, complaint: str | None) -> None:
-    challenge = scram.challenge("sha256", b"n,,n=user,r=mine", lambda name, token: kept("sha256"), "yours")
+def test_malformed_client_final_is_not_reported_as_a_wrong_password(without_proof: str, complaint: str | None) -> None:
+    challenge = scram.challenge("sha256", b"n,,n=user,r=mine", lambda name, token: stored_credential("sha256"), "yours")
     message = last_message(challenge, without_proof)
     if complaint is None:
         assert challenge.verify(message).startswith(b"v=")
@@ -120,11 +127,11 @@ def test_other_errors_are_not_reported_as_a_wrong_password(without_proof: str, c
             challenge.verify(message)
 
 
-def test_a_wrong_password_is_refused() -> None:
-    talk = scram.client("sha256", "user", "pen", lambda: "mine")
-    challenge = scram.challenge("sha256", next(talk), lambda name, token: kept("sha256"), "yours")
+def test_scram_server_rejects_a_wrong_password() -> None:
+    conversation = scram.client("sha256", "user", "pen", lambda: "mine")
+    challenge = scram.challenge("sha256", next(conversation), lambda name, token: stored_credential("sha256"), "yours")
     with pytest.raises(scram.LoginRefused, match="wrong username or password for 'user'"):
-        challenge.verify(talk.send(challenge.answer))
+        challenge.verify(conversation.send(challenge.answer))
 
 
 @pytest.mark.parametrize(
@@ -132,13 +139,13 @@ def test_a_wrong_password_is_refused() -> None:
     [b"", b"\xff", b"y,,n=a,r=b", b"p=tls-unique,,n=a,r=b", b"n,,r=b", b"n,,n=a", b"n,a=root,n=a,r=b",
      b"n,,m=x,n=a,r=b"],
 )  # fmt: skip
-def test_an_invalid_first_message_is_refused(said: bytes) -> None:
+def test_invalid_client_first_message_is_rejected(said: bytes) -> None:
     with pytest.raises(scram.LoginRefused):
-        scram.challenge("sha256", said, lambda name, token: kept("sha256"), "yours")
+        scram.challenge("sha256", said, lambda name, token: stored_credential("sha256"), "yours")
 
 
 @pytest.mark.parametrize("said", [b"", b"\xff", b"c=biws,r=mineyours", b"c=biws,r=mineyours,p=", b"c=,r=,p=\xc3\xa4"])
-def test_a_last_message_without_a_proof_is_refused(said: bytes) -> None:
-    challenge = scram.challenge("sha256", b"n,,n=a,r=mine", lambda name, token: kept("sha256"), "yours")
+def test_client_final_message_without_a_proof_is_rejected(said: bytes) -> None:
+    challenge = scram.challenge("sha256", b"n,,n=a,r=mine", lambda name, token: stored_credential("sha256"), "yours")
     with pytest.raises(scram.LoginRefused):
         challenge.verify(said)

@@ -1,4 +1,4 @@
-"""Stores as Java's keytool writes them, and PEM as settings hold it."""
+"""Keystores and truststores as Java's keytool writes them, and PEM in config values."""
 
 import base64
 from pathlib import Path
@@ -39,33 +39,35 @@ H5NCvPJsoh7DeoIofOL1qn7RgpkiSWQuAiACpQ8lkscI9pS7KCoId+xpo3aAiBue
 
 @pytest.fixture
 def key_jks(tmp_path: Path) -> str:
-    return kept(tmp_path / "key.jks", base64.b64decode(KEY_JKS))
+    return write_file(tmp_path / "key.jks", base64.b64decode(KEY_JKS))
 
 
 @pytest.fixture
 def trust_p12(tmp_path: Path) -> str:
-    return kept(tmp_path / "trust.p12", base64.b64decode(TRUST_P12))
+    return write_file(tmp_path / "trust.p12", base64.b64decode(TRUST_P12))
 
 
-def kept(path: Path, data: bytes) -> str:
+def write_file(path: Path, data: bytes) -> str:
     path.write_bytes(data)
     return str(path)
 
 
 def test_the_format_of_a_store_is_determined_by_its_content(tmp_path: Path, key_jks: str, trust_p12: str) -> None:
-    pem = kept(tmp_path / "truststore.jks", b"# G\xfcltig bis 2126\r\n" + CERTIFICATE.replace("\n", "\r\n").encode())
+    pem = write_file(
+        tmp_path / "truststore.jks", b"# G\xfcltig bis 2126\r\n" + CERTIFICATE.replace("\n", "\r\n").encode()
+    )
     assert [stores.trusted_certificates(path, "pencil1") for path in (pem, key_jks, trust_p12)] == [CERTIFICATE] * 3
 
 
-def test_a_key_of_jks_has_a_password_of_its_own(key_jks: str) -> None:
+def test_jks_private_key_can_have_a_separate_password(key_jks: str) -> None:
     identity = stores.identity(key_jks, "pencil1", "pencil2")
     assert identity.chain == CERTIFICATE
     assert identity.key.startswith("-----BEGIN PRIVATE KEY-----\nMEECAQAwEwYHKoZIzj0CAQYIKoZIzj0DAQcEJzAl")
 
 
 @pytest.mark.slow
-def test_a_key_of_jceks_is_encrypted(tmp_path: Path) -> None:
-    path = kept(tmp_path / "key.jceks", base64.b64decode(KEY_JCEKS))
+def test_jceks_private_key_is_decrypted_with_its_key_password(tmp_path: Path) -> None:
+    path = write_file(tmp_path / "key.jceks", base64.b64decode(KEY_JCEKS))
     identity = stores.identity(path, "pencil1", "pencil2")
     signed = x509.load_pem_x509_certificate(identity.chain.encode()).public_key()
     assert load_pem_private_key(identity.key.encode(), None).public_key() == signed
@@ -74,7 +76,7 @@ def test_a_key_of_jceks_is_encrypted(tmp_path: Path) -> None:
 
 
 def test_a_trust_store_of_jks_opens_without_a_password(key_jks: str) -> None:
-    """As in Java: the digest at its end is not looked at then."""
+    """As in Java, the integrity digest is not checked without a password."""
     assert stores.trusted_certificates(key_jks, None) == CERTIFICATE
 
 
@@ -82,7 +84,7 @@ def test_a_trust_store_of_jks_opens_without_a_password(key_jks: str) -> None:
     ("password", "key_password", "setting"),
     [("wrong", None, "ssl.keystore.password"), ("pencil1", None, "ssl.key.password"), (None, "x", "ssl.key.password")],
 )
-def test_a_wrong_password_is_reported_with_its_setting(
+def test_wrong_store_or_key_password_error_names_the_config(
     key_jks: str, password: str | None, key_password: str | None, setting: str
 ) -> None:
     with pytest.raises(SecurityError, match=r"key\.jks cannot be opened with this password") as refused:
@@ -90,8 +92,8 @@ def test_a_wrong_password_is_reported_with_its_setting(
     assert refused.value.advice == f"Check {setting}."
 
 
-def test_pem_in_a_setting_may_have_lost_its_line_ends() -> None:
-    """Kafka's documentation ends the lines of such a setting with backslashes, which leaves one long line."""
+def test_pem_config_value_is_accepted_without_line_breaks() -> None:
+    """Kafka's documentation ends the lines of such a config with backslashes, which leaves one long line."""
     assert stores.certificates(CERTIFICATE.replace("\n", " ")) == CERTIFICATE
     for too_often in (r"\n", r"\\n", r"\r\n"):
         assert stores.certificates(CERTIFICATE.replace("\n", too_often)) == CERTIFICATE
@@ -109,7 +111,7 @@ def test_pem_in_a_setting_may_have_lost_its_line_ends() -> None:
     ],
 )
 def test_an_invalid_store_is_reported_in_one_line(tmp_path: Path, data: bytes, complaint: str) -> None:
-    path = kept(tmp_path / "store", data)
+    path = write_file(tmp_path / "store", data)
     with pytest.raises(SecurityError) as refused:
         stores.trusted_certificates(path, None)
     assert path in refused.value.message

@@ -1,4 +1,4 @@
-"""Whom clients and listeners trust, held against each other without a network."""
+"""Certificate trust between clients and listeners, tested with in-memory TLS handshakes."""
 
 import ssl
 import time
@@ -18,7 +18,7 @@ from kcli_server.security import handshake_errors
 
 
 def key_store(bits: int, host: str = "localhost", *, days: int = 9) -> str:
-    """A key, and the certificate by which it vouches for itself; it began ten days before its end."""
+    """Return a PEM key and self-signed certificate that expires in `days` days and is valid for ten days."""
     key = rsa.generate_private_key(65537, bits)
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, host)])
     ends = datetime.fromtimestamp(time.time_ns() / 1e9, UTC) + timedelta(days=days)
@@ -32,7 +32,7 @@ def key_store(bits: int, host: str = "localhost", *, days: int = 9) -> str:
 
 
 def shake_hands(client: ssl.SSLContext, server: ssl.SSLContext) -> None:
-    """Raises ssl.SSLError."""
+    """Run a TLS handshake in memory. Raises ssl.SSLError if it fails."""
     to_server, to_client = ssl.MemoryBIO(), ssl.MemoryBIO()
     ends = [
         client.wrap_bio(to_client, to_server, server_hostname="localhost"),
@@ -47,7 +47,7 @@ def shake_hands(client: ssl.SSLContext, server: ssl.SSLContext) -> None:
 
 
 def test_weak_certificates_of_configured_authorities_are_accepted(tmp_path: Path) -> None:
-    """Keys of 1,024 bits, as by Java: of a listener, and of its clients."""
+    """As in Java, 1,024-bit keys are accepted for both a listener and its clients."""
     path = tmp_path / "old.pem"
     path.write_text(key_store(1024))
     stores = {"ssl.keystore.location": str(path), "ssl.truststore.location": str(path)}
@@ -58,7 +58,7 @@ def test_weak_certificates_of_configured_authorities_are_accepted(tmp_path: Path
 
 
 @pytest.mark.parametrize("version", ["TLSv1.2", "TLSv1.3"])
-def test_the_log_names_the_owner_of_an_expired_certificate(tmp_path: Path, version: str) -> None:
+def test_handshake_error_includes_the_subject_of_an_expired_certificate(tmp_path: Path, version: str) -> None:
     node, old = tmp_path / "node.pem", tmp_path / "old.pem"
     node.write_text(key_store(2048))
     old.write_text(key_store(2048, "till-7", days=-1))
@@ -83,7 +83,7 @@ def test_the_log_names_the_owner_of_an_expired_certificate(tmp_path: Path, versi
         ("localhost", 5, False, "Set ssl.truststore.location"),
     ],
 )
-def test_there_is_advice_for_each_reason_to_refuse_a_certificate(
+def test_each_certificate_verification_failure_has_advice(
     tmp_path: Path, host: str, days: int, trusted: bool, advice: str
 ) -> None:
     node, other = tmp_path / "node.pem", tmp_path / "other.pem"
@@ -96,18 +96,18 @@ def test_there_is_advice_for_each_reason_to_refuse_a_certificate(
 
 
 @pytest.mark.parametrize(("value", "checked"), [("https", True), ("HTTPS", True), ("", False), (None, True)])
-def test_an_empty_value_disables_the_check_of_host_names(value: str | None, checked: bool) -> None:
-    given = {} if value is None else {"ssl.endpoint.identification.algorithm": value}
-    assert tls.client_context(given).check_hostname is checked
+def test_empty_identification_algorithm_disables_hostname_check(value: str | None, checked: bool) -> None:
+    configs = {} if value is None else {"ssl.endpoint.identification.algorithm": value}
+    assert tls.client_context(configs).check_hostname is checked
 
 
-def test_an_unknown_value_does_not_disable_the_check_of_host_names() -> None:
+def test_unknown_endpoint_identification_algorithm_is_rejected() -> None:
     with pytest.raises(SecurityError, match="none: unknown identification algorithm") as refused:
         tls.client_context({"ssl.endpoint.identification.algorithm": "none"})
     assert "an empty value disables that" in str(refused.value.advice)
 
 
-def test_a_damaged_certificate_in_a_setting_is_reported() -> None:
+def test_corrupt_certificate_in_a_config_is_reported() -> None:
     text = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----"
     with pytest.raises(SecurityError, match=r"ssl\.truststore\.certificates contains a corrupt certificate"):
         tls.client_context({"ssl.truststore.certificates": text})

@@ -1,4 +1,4 @@
-"""Where a client's bearer token comes from, and what it says with it."""
+"""How a client obtains its OAuth bearer token, and what it sends along with it."""
 
 import base64
 import json
@@ -32,8 +32,8 @@ def server() -> Iterator[AuthorizationServer]:
 
 
 def settings(url: str, **more: str) -> dict[str, str]:
-    given = {"sasl.login.callback.handler.class": HANDLER, "sasl.oauthbearer.token.endpoint.url": url}
-    return given | {"sasl.login.retry.backoff.ms": "1", "sasl.login.retry.backoff.max.ms": "1"} | more
+    configs = {"sasl.login.callback.handler.class": HANDLER, "sasl.oauthbearer.token.endpoint.url": url}
+    return configs | {"sasl.login.retry.backoff.ms": "1", "sasl.login.retry.backoff.max.ms": "1"} | more
 
 
 def claims(token: str) -> dict[str, object]:
@@ -65,8 +65,8 @@ def test_a_token_is_reused_for_further_connections(server: AuthorizationServer) 
     assert server.asked[before:] == [{"grant_type": "client_credentials", "scope": "kafka"}]
 
 
-def test_a_failed_request_is_repeated(server: AuthorizationServer) -> None:
-    """408 and 429, too: many clients that start at the same time are no reason to give up."""
+def test_token_request_is_retried_on_transient_http_errors(server: AuthorizationServer) -> None:
+    """408 and 429 are retried too, since many clients may start at the same time."""
     server.troubles = [503, 429, 408]
     patient = {"sasl.login.retry.backoff.max.ms": "60000"}
     assert TokenCache().get(settings(server.url) | patient, BY_CLIENT)
@@ -79,8 +79,8 @@ def test_a_failed_request_is_repeated(server: AuthorizationServer) -> None:
 
 
 @pytest.mark.parametrize("lasts", ["soon", "3600", None, -1, "1e400", [], "9" * 5000])
-def test_the_lifetime_of_a_token_may_have_several_forms(server: AuthorizationServer, lasts: object) -> None:
-    """Apache Kafka does not read expires_in at all: the token says it."""
+def test_token_is_accepted_with_any_expires_in_value(server: AuthorizationServer, lasts: object) -> None:
+    """Apache Kafka ignores expires_in; the expiry comes from the token itself."""
     server.lasts = lasts
     assert claims(TokenCache().get(settings(server.url), BY_CLIENT))["sub"] == "ann"
     server.lasts = 3600
@@ -106,10 +106,10 @@ def test_a_wrong_secret_is_reported_with_the_servers_message(server: Authorizati
 
 
 def test_strimzis_options_are_supported(server: AuthorizationServer) -> None:
-    given = {"sasl.login.callback.handler.class": "io.strimzi.kafka.oauth.client.JaasClientOauthLoginCallbackHandler"}
+    configs = {"sasl.login.callback.handler.class": "io.strimzi.kafka.oauth.client.JaasClientOauthLoginCallbackHandler"}
     own = {"oauth.token.endpoint.uri": server.url, "oauth.client.id": CLIENT, "oauth.client.secret": SECRET}
-    assert claims(TokenCache().get(given, own))["sub"] == "ann"
-    assert TokenCache().get(given, {"oauth.access.token": "ready"}) == "ready"
+    assert claims(TokenCache().get(configs, own))["sub"] == "ann"
+    assert TokenCache().get(configs, {"oauth.access.token": "ready"}) == "ready"
 
 
 def test_a_token_file_is_read_again_when_the_token_has_expired(tmp_path: Path, server: AuthorizationServer) -> None:
@@ -126,15 +126,15 @@ ASSERTION = "sasl.oauthbearer.assertion."
 
 @pytest.fixture(scope="module")
 def signing(tmp_path_factory: pytest.TempPathFactory) -> tuple[RSAPrivateKey, dict[str, str]]:
-    """A key, and the settings of an assertion that it signs."""
+    """Return a private key, and the configs for an assertion signed with it."""
     key, path = generate_private_key(65537, 2048), tmp_path_factory.mktemp("keys") / "key.pem"
     path.write_bytes(key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()))
-    given = {"private.key.file": str(path), "claim.sub": "service", "claim.aud": "tests", "claim.iss": "service"}
-    return key, {f"{ASSERTION}{name}": text for name, text in given.items()}
+    configs = {"private.key.file": str(path), "claim.sub": "service", "claim.aud": "tests", "claim.iss": "service"}
+    return key, {f"{ASSERTION}{name}": text for name, text in configs.items()}
 
 
-def shown(server: AuthorizationServer, name: str, key: RSAPrivateKey) -> tuple[dict[str, str], dict[str, Any]]:
-    """The last request without its assertion, and what that says."""
+def last_request(server: AuthorizationServer, name: str, key: RSAPrivateKey) -> tuple[dict[str, str], dict[str, Any]]:
+    """Return the last token request's form without its assertion, and the assertion's claims."""
     form = dict(server.asked[-1])
     return form, jwt.decode(form.pop(name), key.public_key(), ["RS256"], audience="tests")
 
@@ -143,9 +143,9 @@ def test_an_assertion_gets_a_token_with_its_scope(
     server: AuthorizationServer, signing: tuple[RSAPrivateKey, dict[str, str]]
 ) -> None:
     retriever = "org.apache.kafka.common.security.oauthbearer.JwtBearerJwtRetriever"
-    given = {"sasl.oauthbearer.jwt.retriever.class": retriever, "sasl.oauthbearer.scope": "kafka"}
-    assert TokenCache().get(settings(server.url) | signing[1] | given, {})
-    form, token_claims = shown(server, "assertion", signing[0])
+    configs = {"sasl.oauthbearer.jwt.retriever.class": retriever, "sasl.oauthbearer.scope": "kafka"}
+    assert TokenCache().get(settings(server.url) | signing[1] | configs, {})
+    form, token_claims = last_request(server, "assertion", signing[0])
     assert form == {"grant_type": "urn:ietf:params:oauth:grant-type:jwt-bearer", "scope": "kafka"}
     assert token_claims["sub"] == "service"
 
@@ -153,13 +153,13 @@ def test_an_assertion_gets_a_token_with_its_scope(
 def test_an_assertion_can_replace_a_secret(
     server: AuthorizationServer, signing: tuple[RSAPrivateKey, dict[str, str]], tmp_path: Path
 ) -> None:
-    """KIP-1258. The claims of a template count more than those of settings, times excepted."""
+    """KIP-1258. Template claims override config claims, except for timestamps."""
     template = tmp_path / "template.json"
     template.write_text('{"header": {"kid": "7", "alg": "none"}, "payload": {"sub": "other", "exp": 1, "x": true}}')
-    given = {f"{ASSERTION}template.file": str(template), "sasl.oauthbearer.client.credentials.client.id": "kcli"}
-    assert TokenCache().get(settings(server.url) | signing[1] | given, {})
+    configs = {f"{ASSERTION}template.file": str(template), "sasl.oauthbearer.client.credentials.client.id": "kcli"}
+    assert TokenCache().get(settings(server.url) | signing[1] | configs, {})
     header = jwt.get_unverified_header(server.asked[-1]["client_assertion"])
-    form, token_claims = shown(server, "client_assertion", signing[0])
+    form, token_claims = last_request(server, "client_assertion", signing[0])
     assert form == {
         "grant_type": "client_credentials",
         "client_id": "kcli",
@@ -182,7 +182,7 @@ def test_an_assertion_can_replace_a_secret(
         ({"claim.exp.seconds": "soon"}, "is not an integer: soon"),
     ],
 )
-def test_errors_of_assertions_name_the_setting(
+def test_assertion_errors_mention_the_offending_config(
     server: AuthorizationServer,
     signing: tuple[RSAPrivateKey, dict[str, str]],
     changes: dict[str, str],
@@ -193,10 +193,12 @@ def test_errors_of_assertions_name_the_setting(
         TokenCache().get(settings(server.url) | signing[1] | own, {})
 
 
-def test_amazons_token_is_for_the_region_of_the_broker(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_aws_msk_iam_token_is_signed_for_the_brokers_region(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("AWS_ACCESS_KEY_ID", "AKIAEXAMPLE")
     monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "secret")
-    login = sasl.log_in({"sasl.mechanism": "AWS_MSK_IAM"}, "b-1.x.kafka-serverless.eu-west-1.amazonaws.com")
+    login = sasl.start_authentication(
+        {"sasl.mechanism": "AWS_MSK_IAM"}, "b-1.x.kafka-serverless.eu-west-1.amazonaws.com"
+    )
     assert login.mechanism == "OAUTHBEARER"
     token = oauthbearer.parse_credentials(next(login.talk)).token
     signed = urlsplit(base64.urlsafe_b64decode(token + "=" * (-len(token) % 4)).decode())
@@ -216,14 +218,14 @@ def test_amazons_token_is_for_the_region_of_the_broker(monkeypatch: pytest.Monke
         ({"sasl.mechanism": "DIGEST-MD5"}, "DIGEST-MD5 is not supported"),
     ],
 )
-def test_unsupported_classes_are_refused(given: dict[str, str], said: str) -> None:
+def test_unsupported_sasl_classes_are_rejected(given: dict[str, str], said: str) -> None:
     with pytest.raises((Setup, SecurityError), match=said):
-        next(sasl.log_in(given, "broker").talk)
+        next(sasl.start_authentication(given, "broker").talk)
 
 
 def test_extensions_are_sent_with_the_token() -> None:
-    given = {"sasl.login.callback.handler.class": HANDLER}
-    beside = extensions(given, {"extension_logicalCluster": "lkc-1", "clientId": "x"})
+    configs = {"sasl.login.callback.handler.class": HANDLER}
+    beside = extensions(configs, {"extension_logicalCluster": "lkc-1", "clientId": "x"})
     talk = oauthbearer.client("abc", beside)
     assert next(talk) == b"n,,\x01auth=Bearer abc\x01logicalCluster=lkc-1\x01\x01"
     assert talk.send(json.dumps({"status": "invalid_token"}).encode()) == b"\x01"
@@ -235,13 +237,13 @@ def test_an_invalid_extension_is_reported(name: str) -> None:
         next(oauthbearer.client("abc", {name: "x"}))
 
 
-def test_a_broker_parses_the_message_of_a_client() -> None:
+def test_server_parses_the_oauthbearer_client_message() -> None:
     assert oauthbearer.parse_credentials(b"n,a=an=2Cn,\x01auth=Bearer abc.d\x01x=y\x01\x01") == ("abc.d", "an,n")
 
 
 @pytest.mark.parametrize("token", ["a.b.c", "aB0-_~+/.", "YWJj==", "a" * 100_000])
 def test_a_token_may_be_opaque(token: str) -> None:
-    """As since Apache Kafka 4.3: RFC 6750, 2.1."""
+    """As in Apache Kafka 4.3 and later: RFC 6750, section 2.1."""
     assert oauthbearer.parse_credentials(next(oauthbearer.client(token, {"x": "y"}))).token == token
 
 
@@ -267,6 +269,6 @@ def test_an_invalid_token_is_not_sent(token: str) -> None:
         b"n,a=b=c,\x01auth=Bearer a\x01\x01",
     ],
 )
-def test_an_invalid_web_token_is_refused(message: bytes) -> None:
+def test_invalid_oauthbearer_client_message_is_rejected(message: bytes) -> None:
     with pytest.raises(LoginRefused):
         oauthbearer.parse_credentials(message)

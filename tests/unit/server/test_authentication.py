@@ -1,4 +1,4 @@
-"""Log-ins by SASL in virtual time, and the requests that a client may send before."""
+"""SASL authentication in virtual time, and the requests that a client may send before authenticating."""
 
 import asyncio
 import hashlib
@@ -30,30 +30,30 @@ def credential(name: str, password: str, mechanism: str, iterations: int = 4096)
     return ScramCredentialUpsertion(name, scram.NUMBERS[mechanism], iterations, b"salt", salted)
 
 
-async def test_a_client_is_served_after_a_log_in_by_plain() -> None:
+async def test_client_is_served_after_sasl_plain_authentication() -> None:
     world = World()
     await world.start()
     connection = await world.connect()
     assert (await connection.send(ApiKey.API_VERSIONS, 3, ApiVersionsRequest("sim", "1"))).error_code == ErrorCode.NONE
-    answer = await world.log_in("ann", "secret", connection=connection)
-    assert (answer.error_code, answer.session_lifetime_ms) == (ErrorCode.NONE, 60_000)
+    response = await world.log_in("ann", "secret", connection=connection)
+    assert (response.error_code, response.session_lifetime_ms) == (ErrorCode.NONE, 60_000)
     assert (await connection.send(ApiKey.DESCRIBE_CLUSTER, 1, DescribeClusterRequest())).error_code == ErrorCode.NONE
     await world.node.stop()
 
 
 @pytest.mark.parametrize("mechanism", ["SCRAM-SHA-256", "SCRAM-SHA-512"])
-async def test_a_password_can_be_set_while_the_node_runs(mechanism: str) -> None:
+async def test_scram_credential_set_at_runtime_works_only_for_its_mechanism(mechanism: str) -> None:
     world = World()
     await world.start()
     response = await world.ask(
         ApiKey.ALTER_USER_SCRAM_CREDENTIALS, AlterUserScramCredentialsRequest([], [credential("eve", "pw", mechanism)])
     )
-    assert [row.error_code for row in response.results] == [ErrorCode.NONE]
+    assert [result.error_code for result in response.results] == [ErrorCode.NONE]
     assert (await world.log_in("eve", "pw", mechanism)).error_code == ErrorCode.NONE
-    other = next(each for each in scram.MECHANISMS if each != mechanism)
-    assert (await world.log_in("eve", "pw", other)).error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
+    other_mechanism = next(name for name in scram.MECHANISMS if name != mechanism)
+    assert (await world.log_in("eve", "pw", other_mechanism)).error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
     described = await world.ask(ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS, DescribeUserScramCredentialsRequest(None))
-    assert [(row.user, row.credential_infos[0].mechanism) for row in described.results] == [
+    assert [(result.user, result.credential_infos[0].mechanism) for result in described.results] == [
         ("eve", scram.NUMBERS[mechanism])
     ]
     await world.node.stop()
@@ -74,8 +74,8 @@ async def test_unknown_users_get_the_same_error_as_wrong_passwords(mechanism: st
     for user in ("ann", "nobody"):
         connection = await world.connect()
         began = loop.time()
-        answer = await world.log_in(user, "wrong", mechanism, connection)
-        failures.append((answer.error_code, answer.error_message, round(loop.time() - began, 6)))
+        response = await world.log_in(user, "wrong", mechanism, connection)
+        failures.append((response.error_code, response.error_message, round(loop.time() - began, 6)))
         await asyncio.sleep(1)
         assert connection.lost
     assert failures[0] == failures[1]
@@ -91,7 +91,7 @@ async def test_unknown_users_get_the_same_error_as_wrong_passwords(mechanism: st
         (ApiKey.SASL_AUTHENTICATE, 2, SaslAuthenticateRequest(b"\0ann\0secret")),
     ],
 )
-async def test_requests_before_a_log_in_are_not_answered(key: int, version: int, request_: Any) -> None:
+async def test_request_before_authentication_closes_the_connection(key: int, version: int, request_: Any) -> None:
     world = World()
     await world.start()
     connection = await world.connect()
@@ -100,21 +100,23 @@ async def test_requests_before_a_log_in_are_not_answered(key: int, version: int,
     await world.node.stop()
 
 
-async def test_a_client_with_another_mechanism_gets_the_enabled_ones() -> None:
+async def test_unsupported_sasl_mechanism_gets_the_list_of_enabled_ones() -> None:
     world = World()
     await world.start()
     connection = await world.connect()
-    answer = await connection.send(ApiKey.SASL_HANDSHAKE, 1, SaslHandshakeRequest("GSSAPI"))
-    assert answer.error_code == ErrorCode.UNSUPPORTED_SASL_MECHANISM
-    assert list(answer.mechanisms) == ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]
+    response = await connection.send(ApiKey.SASL_HANDSHAKE, 1, SaslHandshakeRequest("GSSAPI"))
+    assert response.error_code == ErrorCode.UNSUPPORTED_SASL_MECHANISM
+    assert list(response.mechanisms) == ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]
     await asyncio.sleep(1)
     assert connection.lost
     await world.node.stop()
 
 
-def test_a_huge_frame_before_a_log_in_is_not_read(caplog: pytest.LogCaptureFixture) -> None:
-    """sasl.server.max.receive.size limits the memory for clients that have not logged in. Afterwards, frames may be
-    larger."""
+def test_oversized_frame_before_authentication_closes_the_connection(caplog: pytest.LogCaptureFixture) -> None:
+    """sasl.server.max.receive.size limits the memory for clients that have not authenticated.
+
+    Afterwards, frames may be larger.
+    """
     huge = SaslAuthenticateRequest(b"x" * 600_000)
 
     async def main() -> None:
@@ -137,7 +139,7 @@ def test_a_huge_frame_before_a_log_in_is_not_read(caplog: pytest.LogCaptureFixtu
     assert caplog.messages.count(message) == 3, "a line for each"
 
 
-async def test_an_incomplete_log_in_times_out() -> None:
+async def test_incomplete_sasl_authentication_times_out() -> None:
     world = World()
     await world.start()
     silent, half = await world.connect(), await world.connect()
@@ -150,33 +152,33 @@ async def test_an_incomplete_log_in_times_out() -> None:
     await world.node.stop()
 
 
-async def test_an_expiring_log_in_must_be_repeated() -> None:
+async def test_expiring_sasl_session_requires_reauthentication() -> None:
     """KIP-368"""
 
     world = World()
     await world.start()
-    kept, forgotten = await world.connect(), await world.connect()
-    await world.log_in("ann", "secret", connection=kept)
-    await world.log_in("ann", "secret", connection=forgotten)
-    assert (await world.log_in("ann", "secret", connection=kept)).error_code == ErrorCode.NONE, "at once, too"
+    renewed, expiring = await world.connect(), await world.connect()
+    await world.log_in("ann", "secret", connection=renewed)
+    await world.log_in("ann", "secret", connection=expiring)
+    assert (await world.log_in("ann", "secret", connection=renewed)).error_code == ErrorCode.NONE, "at once, too"
     await asyncio.sleep(50)
-    assert (await world.log_in("ann", "secret", connection=kept)).session_lifetime_ms == 60_000
-    too_soon = await kept.send(ApiKey.SASL_HANDSHAKE, 1, SaslHandshakeRequest("PLAIN"))
+    assert (await world.log_in("ann", "secret", connection=renewed)).session_lifetime_ms == 60_000
+    too_soon = await renewed.send(ApiKey.SASL_HANDSHAKE, 1, SaslHandshakeRequest("PLAIN"))
     assert too_soon.error_code == ErrorCode.ILLEGAL_SASL_STATE
     await asyncio.sleep(20)
-    assert (await kept.send(ApiKey.DESCRIBE_CLUSTER, 1, DescribeClusterRequest())).error_code == ErrorCode.NONE
+    assert (await renewed.send(ApiKey.DESCRIBE_CLUSTER, 1, DescribeClusterRequest())).error_code == ErrorCode.NONE
     with pytest.raises(Broken):
-        await forgotten.send(ApiKey.DESCRIBE_CLUSTER, 1, DescribeClusterRequest())
+        await expiring.send(ApiKey.DESCRIBE_CLUSTER, 1, DescribeClusterRequest())
     await world.node.stop()
 
 
-async def test_only_the_same_user_can_repeat_a_log_in() -> None:
+async def test_reauthentication_as_a_different_user_fails() -> None:
     world = World()
     await world.start()
     connection = await world.connect()
     await world.log_in("ann", "secret", connection=connection)
-    answer = await world.log_in("bob", "too", connection=connection)
-    assert (answer.error_code, answer.error_message) == (
+    response = await world.log_in("bob", "too", connection=connection)
+    assert (response.error_code, response.error_message) == (
         ErrorCode.SASL_AUTHENTICATION_FAILED,
         "Cannot change principals during re-authentication from User.ann: User.bob",
     )
@@ -198,8 +200,8 @@ async def test_only_the_same_user_can_repeat_a_log_in() -> None:
         (b"\0bob\0", "Authentication failed: password not specified"),
     ],
 )
-def test_empty_passwords_are_refused(message: bytes, answer: str | None) -> None:
-    """An empty password is refused even if the user has one, as in Apache Kafka: a variable was not set."""
+def test_sasl_plain_rejects_empty_passwords(message: bytes, answer: str | None) -> None:
+    """An empty password is rejected even if it is the user's, as in Apache Kafka: it suggests an unset variable."""
     with pytest.raises(scram.LoginRefused) as refused:
         Plain({"ann": "secret", "bob": ""}).respond(message)
     assert refused.value.answer == answer
@@ -207,14 +209,14 @@ def test_empty_passwords_are_refused(message: bytes, answer: str | None) -> None
 
 @pytest.mark.parametrize("mechanism", ["SCRAM-SHA-256", "SCRAM-SHA-512"])
 @pytest.mark.parametrize("password", ["", "\0"])
-async def test_nobody_logs_in_by_scram_with_an_empty_password(mechanism: str, password: str) -> None:
+async def test_scram_authentication_with_an_empty_password_fails(mechanism: str, password: str) -> None:
     """The credential is stored, as in Apache Kafka. HMAC pads its key with zeros, so zeros are an empty key, too."""
     world = World()
     await world.start()
     stored = await world.ask(
         ApiKey.ALTER_USER_SCRAM_CREDENTIALS, AlterUserScramCredentialsRequest([], [credential("eve", "", mechanism)])
     )
-    assert [row.error_code for row in stored.results] == [ErrorCode.NONE]
+    assert [result.error_code for result in stored.results] == [ErrorCode.NONE]
     assert (await world.log_in("eve", password, mechanism)).error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
     await world.ask(
         ApiKey.ALTER_USER_SCRAM_CREDENTIALS, AlterUserScramCredentialsRequest([], [credential("eve", "pw", mechanism)])
@@ -223,7 +225,7 @@ async def test_nobody_logs_in_by_scram_with_an_empty_password(mechanism: str, pa
     await world.node.stop()
 
 
-async def test_scram_changes_are_refused_one_by_one() -> None:
+async def test_alter_user_scram_credentials_reports_errors_per_user() -> None:
     world = World()
     await world.start()
     few, many = credential("few", "x", "SCRAM-SHA-256"), credential("many", "x", "SCRAM-SHA-256")
@@ -236,7 +238,7 @@ async def test_scram_changes_are_refused_one_by_one() -> None:
     response = await world.ask(
         ApiKey.ALTER_USER_SCRAM_CREDENTIALS, AlterUserScramCredentialsRequest([deletion], changes)
     )
-    assert {row.user: row.error_code for row in response.results} == {
+    assert {result.user: result.error_code for result in response.results} == {
         "gone": ErrorCode.RESOURCE_NOT_FOUND,
         "few": ErrorCode.UNACCEPTABLE_CREDENTIAL,
         "many": ErrorCode.UNACCEPTABLE_CREDENTIAL,
@@ -248,11 +250,11 @@ async def test_scram_changes_are_refused_one_by_one() -> None:
     removed = await world.ask(
         ApiKey.ALTER_USER_SCRAM_CREDENTIALS, AlterUserScramCredentialsRequest([ScramCredentialDeletion("good", 1)])
     )
-    assert [row.error_code for row in removed.results] == [ErrorCode.NONE]
+    assert [result.error_code for result in removed.results] == [ErrorCode.NONE]
     assert not world.node.broker.image.scram
     await world.node.stop()
 
 
-def test_accounts_may_have_javas_quotes() -> None:
+def test_jaas_options_are_parsed_with_javas_quoting_rules() -> None:
     entry = r'org.apache.X required user_my-app="a\"b" user_c.d=\'x\' username=e;'.replace("\\'", "'")
     assert jaas.options(entry) == {"user_my-app": 'a"b', "user_c.d": "x", "username": "e"}

@@ -1,4 +1,4 @@
-"""Log-ins by OAUTHBEARER: accepted tokens, the length of sessions, and the responses to refused clients."""
+"""OAUTHBEARER authentication: accepted tokens, session lifetimes, and the responses to rejected clients."""
 
 import json
 from collections.abc import Mapping
@@ -28,38 +28,38 @@ connections.max.reauth.ms=600000
 """
 
 
-async def log_in(world: OneNode, token: str) -> list[Any]:
+async def authenticate(world: OneNode, token: str) -> list[Any]:
     connection = await world.network.host("client").dial(Connection, "node", PORT)
     assert (
         await connection.send(ApiKey.SASL_HANDSHAKE, 1, SaslHandshakeRequest("OAUTHBEARER"))
     ).error_code == ErrorCode.NONE
-    talk, answers = oauthbearer.client(token, {}), []
-    said: bytes | None = next(talk)
-    while said is not None:
-        answers.append(await connection.send(ApiKey.SASL_AUTHENTICATE, 2, SaslAuthenticateRequest(said)))
+    exchange, responses = oauthbearer.client(token, {}), []
+    message: bytes | None = next(exchange)
+    while message is not None:
+        responses.append(await connection.send(ApiKey.SASL_AUTHENTICATE, 2, SaslAuthenticateRequest(message)))
         try:
-            said = None if answers[-1].error_code else talk.send(answers[-1].auth_bytes)
+            message = None if responses[-1].error_code else exchange.send(responses[-1].auth_bytes)
         except StopIteration:
-            said = None
-    return answers
+            message = None
+    return responses
 
 
-async def test_a_log_in_by_token_expires_with_the_token() -> None:
+async def test_oauthbearer_session_ends_at_token_expiry_or_the_reauth_limit() -> None:
     world = OneNode(properties=PROPERTIES)
     await world.start()
     now_s = world.clock.timestamp_ms() / 1000
     for lasts_s, holds_ms in ((60, 60_000), (3600, 600_000)):
         token = signed_token({"sub": "ann", "iat": now_s, "exp": now_s + lasts_s})
-        (answer,) = await log_in(world, token)
-        assert answer.error_code == ErrorCode.NONE
-        assert answer.session_lifetime_ms == pytest.approx(holds_ms, abs=100)
+        (response,) = await authenticate(world, token)
+        assert response.error_code == ErrorCode.NONE
+        assert response.session_lifetime_ms == pytest.approx(holds_ms, abs=100)
     await world.node.stop()
 
 
-async def test_a_refused_client_gets_the_reason_and_then_the_error() -> None:
+async def test_invalid_oauthbearer_token_gets_a_challenge_and_then_the_error() -> None:
     world = OneNode(properties=PROPERTIES)
     await world.start()
-    first, last = await log_in(world, signed_token({"sub": "ann", "exp": 1}))
+    first, last = await authenticate(world, signed_token({"sub": "ann", "exp": 1}))
     assert (first.error_code, json.loads(first.auth_bytes)) == (ErrorCode.NONE, {"status": "invalid_token"})
     assert (last.error_code, last.error_message) == (
         ErrorCode.SASL_AUTHENTICATION_FAILED,
@@ -72,7 +72,7 @@ def signed_token(claims: Mapping[str, object]) -> str:
     return jwt.encode(dict(claims), None, "none")
 
 
-def test_keys_come_from_a_file_or_a_url(tmp_path: Path) -> None:
+def test_jwks_keys_are_read_from_a_file_or_a_url(tmp_path: Path) -> None:
     with authorization_server() as server:
         path = tmp_path / "keys.json"
         path.write_bytes(server.keys())
@@ -80,7 +80,7 @@ def test_keys_come_from_a_file_or_a_url(tmp_path: Path) -> None:
             assert KeySetAddress(url, {}).read().has_signed(web_token.read(server.token()))
 
 
-def test_without_keys_a_node_does_not_start(tmp_path: Path) -> None:
+def test_unreadable_jwks_url_raises_a_security_error(tmp_path: Path) -> None:
     for url in ("", "ldap://x", "http://[", (tmp_path / "none").as_uri()):
         with pytest.raises(SecurityError, match="jwks"):
             KeySetAddress(url, {}).read()

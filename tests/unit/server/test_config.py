@@ -1,4 +1,4 @@
-"""Reading server.properties into a NodeConfig. Errors have the words of Kafka's KafkaConfig."""
+"""Reading server.properties into a NodeConfig. Errors have the same messages as Kafka's KafkaConfig."""
 
 from pathlib import Path
 
@@ -21,9 +21,12 @@ BASE = {
 
 
 def text(**changes: str | None) -> str:
-    """The usual file with some lines changed, added at the end, or (None) left out; `_` in a name stands for `.`."""
-    rows = {**BASE, **{name.replace("_", "."): value for name, value in changes.items()}}
-    return "".join(f"{name}={value}\n" for name, value in rows.items() if value is not None)
+    """Return the base server.properties with lines changed, appended, or (None) removed.
+
+    `_` in a name stands for `.`.
+    """
+    configs = {**BASE, **{name.replace("_", "."): value for name, value in changes.items()}}
+    return "".join(f"{name}={value}\n" for name, value in configs.items() if value is not None)
 
 
 def load(**changes: str | None) -> NodeConfig:
@@ -37,71 +40,71 @@ def refusal(**changes: str | None) -> str:
 
 
 @pytest.mark.parametrize("line", (Path(__file__).with_name("kafka_bounds.txt")).read_text().splitlines())
-def test_rules_between_settings_equal_those_of_kafka(line: str) -> None:
-    """Each line has settings and the error of Kafka's KafkaConfig; no error if it accepts them."""
-    given, complaint = line.split("\t")
-    changes = dict(each.split("=") for each in given.split(" "))
-    if complaint:
-        assert refusal(**changes) in [f"server.properties:{line}: {complaint}" for line in (7, 8)]
+def test_constraints_between_configs_match_kafka(line: str) -> None:
+    """Each line has configs and the error of Kafka's KafkaConfig; no error if it accepts them."""
+    pairs, error = line.split("\t")
+    changes = dict(pair.split("=") for pair in pairs.split(" "))
+    if error:
+        assert refusal(**changes) in [f"server.properties:{line}: {error}" for line in (7, 8)]
     else:
         load(**changes)
 
 
-def test_the_configuration_of_a_combined_node() -> None:
-    found = load(broker_rack="r1", metadata_log_dir="/meta")
-    assert (found.path, found.node_id, found.process_roles) == (
+def test_combined_broker_and_controller_config_is_parsed() -> None:
+    node = load(broker_rack="r1", metadata_log_dir="/meta")
+    assert (node.path, node.node_id, node.process_roles) == (
         "server.properties",
         NodeId(1),
         frozenset({"broker", "controller"}),
     )
-    assert found.listeners == (
+    assert node.listeners == (
         Listener("PLAINTEXT", "localhost", 9092),
         Listener("CONTROLLER", "localhost", 9093),
     )
-    assert found.advertised_listeners == (Listener("PLAINTEXT", "localhost", 9092),)
-    assert (found.controller_listener_names, found.inter_broker_listener_name) == (("CONTROLLER",), "PLAINTEXT")
-    assert (found.voters, found.bootstrap_servers) == ((Voter(NodeId(1), "localhost", 9093),), ())
-    assert (found.log_dirs, found.metadata_log_dir, found.rack) == (("/tmp/x",), "/meta", "r1")
-    assert (found.is_broker, found.is_controller) == (True, True)
-    assert (found.warnings, found.notices) == ((), ())
+    assert node.advertised_listeners == (Listener("PLAINTEXT", "localhost", 9092),)
+    assert (node.controller_listener_names, node.inter_broker_listener_name) == (("CONTROLLER",), "PLAINTEXT")
+    assert (node.voters, node.bootstrap_servers) == ((Voter(NodeId(1), "localhost", 9093),), ())
+    assert (node.log_dirs, node.metadata_log_dir, node.rack) == (("/tmp/x",), "/meta", "r1")
+    assert (node.is_broker, node.is_controller) == (True, True)
+    assert (node.warnings, node.notices) == ((), ())
 
 
-def test_a_broker_has_the_addresses_of_its_controllers() -> None:
-    found = load(
+def test_broker_only_node_reads_controller_quorum_bootstrap_servers() -> None:
+    node = load(
         process_roles="broker",
         listeners="PLAINTEXT://:0",
         controller_quorum_voters=None,
         controller_quorum_bootstrap_servers="one:1,[::1]:2",
     )
-    assert (found.is_broker, found.is_controller) == (True, False)
-    assert found.bootstrap_servers == (("one", 1), ("::1", 2))
-    assert found.listeners == found.advertised_listeners == (Listener("PLAINTEXT", "", 0),)
+    assert (node.is_broker, node.is_controller) == (True, False)
+    assert node.bootstrap_servers == (("one", 1), ("::1", 2))
+    assert node.listeners == node.advertised_listeners == (Listener("PLAINTEXT", "", 0),)
 
 
-def test_a_controller_advertises_nothing() -> None:
-    found = load(process_roles="controller", listeners="CONTROLLER://localhost:9093")
-    assert found.advertised_listeners == ()
+def test_controller_only_node_has_no_advertised_listeners() -> None:
+    node = load(process_roles="controller", listeners="CONTROLLER://localhost:9093")
+    assert node.advertised_listeners == ()
 
 
-def test_numbers_flags_and_words_come_from_the_file_or_the_default() -> None:
-    found = load(num_partitions="3", auto_create_topics_enable="false", sasl_enabled_mechanisms="PLAIN,GSSAPI")
-    assert (found.number("num.partitions"), found.number("default.replication.factor")) == (3, 1)
-    assert (found.flag("auto.create.topics.enable"), found.flag("delete.topic.enable")) == (False, True)
-    assert found.words("sasl.enabled.mechanisms") == ("PLAIN", "GSSAPI")
-    assert found.word("compression.type") == "producer"
-    assert found.settings.value("num.partitions") == 3
+def test_typed_config_values_come_from_the_file_or_the_default() -> None:
+    node = load(num_partitions="3", auto_create_topics_enable="false", sasl_enabled_mechanisms="PLAIN,GSSAPI")
+    assert (node.number("num.partitions"), node.number("default.replication.factor")) == (3, 1)
+    assert (node.flag("auto.create.topics.enable"), node.flag("delete.topic.enable")) == (False, True)
+    assert node.words("sasl.enabled.mechanisms") == ("PLAIN", "GSSAPI")
+    assert node.word("compression.type") == "producer"
+    assert node.settings.value("num.partitions") == 3
 
 
-def test_the_old_name_of_the_node_id_still_works() -> None:
-    found = load(node_id=None, broker_id="1")
-    assert (found.node_id, found.static["node.id"], found.static["broker.id"]) == (NodeId(1), "1", "1")
-    assert found.warnings == (
+def test_deprecated_broker_id_works_as_node_id_with_a_warning() -> None:
+    node = load(node_id=None, broker_id="1")
+    assert (node.node_id, node.static["node.id"], node.static["broker.id"]) == (NodeId(1), "1", "1")
+    assert node.warnings == (
         "server.properties:6: The 'broker.id' configuration is deprecated and will be removed in Apache Kafka 5.0. "
         "Please use 'node.id' instead.",
     )
 
 
-def test_a_file_for_zookeeper_is_refused_with_the_new_settings() -> None:
+def test_zookeeper_config_is_rejected_with_advice_on_kraft_configs() -> None:
     lines = refusal(process_roles=None, node_id=None, broker_id="7", zookeeper_connect="localhost:2181").splitlines()
     assert lines[0] == 'server.properties: Missing required configuration "process.roles" which has no default value.'
     assert lines[1] == "server.properties:6: zookeeper.connect was removed with ZooKeeper."
@@ -109,8 +112,8 @@ def test_a_file_for_zookeeper_is_refused_with_the_new_settings() -> None:
 
 
 def test_an_override_takes_precedence_over_the_file() -> None:
-    found = config.load(text(), "server.properties", {"num.partitions": "7"})
-    assert found.number("num.partitions") == 7
+    node = config.load(text(), "server.properties", {"num.partitions": "7"})
+    assert node.number("num.partitions") == 7
     with pytest.raises(ConfigError) as refused:
         config.load(text(num_partitions="3"), "server.properties", {"num.partitions": "x"})
     assert str(refused.value) == (
@@ -125,7 +128,7 @@ def test_every_invalid_value_is_reported_with_its_line() -> None:
     )
 
 
-def test_the_last_of_two_lines_is_effective_and_reported() -> None:
+def test_error_in_a_repeated_config_is_reported_at_its_last_line() -> None:
     with pytest.raises(ConfigError, match=r"^server.properties:8: Invalid value b "):
         config.load(text(num_partitions="1") + "num.partitions=b\n", "server.properties")
 
@@ -136,7 +139,7 @@ def test_a_syntax_error_is_reported_with_its_line() -> None:
 
 
 @pytest.mark.parametrize("name", ["process.roles", "node.id", "controller.listener.names"])
-def test_missing_required_settings_are_reported(name: str) -> None:
+def test_missing_required_configs_are_reported(name: str) -> None:
     assert refusal(**{name.replace(".", "_"): None}) == (
         f'server.properties: Missing required configuration "{name}" which has no default value.'
     )
@@ -273,7 +276,7 @@ KRAFT = "configuration when running the KRaft controller role"
         ),
     ],
 )
-def test_settings_that_contradict_each_other_are_refused(changes: dict[str, str], line: int, message: str) -> None:
+def test_contradictory_configs_are_rejected(changes: dict[str, str], line: int, message: str) -> None:
     assert refusal(**changes) == f"server.properties:{line}: {message}"
 
 
@@ -299,25 +302,25 @@ def test_settings_that_contradict_each_other_are_refused(changes: dict[str, str]
         ),
     ],
 )
-def test_invalid_listeners_are_refused(urls: str, message: str) -> None:
+def test_invalid_listeners_are_rejected(urls: str, message: str) -> None:
     mapped = "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL"
     assert refusal(listeners=urls, listener_security_protocol_map=mapped) == f"server.properties:4: {message}"
 
 
 def test_ipv4_and_ipv6_listeners_can_share_a_port() -> None:
-    found = load(listeners="PLAINTEXT://127.0.0.1:1,CONTROLLER://[::1]:1")
-    assert [str(listener) for listener in found.listeners] == ["PLAINTEXT://127.0.0.1:1", "CONTROLLER://[::1]:1"]
+    node = load(listeners="PLAINTEXT://127.0.0.1:1,CONTROLLER://[::1]:1")
+    assert [str(listener) for listener in node.listeners] == ["PLAINTEXT://127.0.0.1:1", "CONTROLLER://[::1]:1"]
 
 
 def test_several_listeners_may_have_port_0() -> None:
-    found = load(listeners="PLAINTEXT://localhost:0,CONTROLLER://localhost:0")
-    assert [listener.port for listener in found.listeners] == [0, 0]
+    node = load(listeners="PLAINTEXT://localhost:0,CONTROLLER://localhost:0")
+    assert [listener.port for listener in node.listeners] == [0, 0]
 
 
 def test_advertised_addresses_may_differ_from_listening_ones() -> None:
-    found = load(listeners="PLAINTEXT://0.0.0.0:9092,CONTROLLER://:9093", advertised_listeners="PLAINTEXT://pub:19092")
-    assert found.advertised_listeners == (Listener("PLAINTEXT", "pub", 19092),)
-    listener = found.listener("PLAINTEXT")
+    node = load(listeners="PLAINTEXT://0.0.0.0:9092,CONTROLLER://:9093", advertised_listeners="PLAINTEXT://pub:19092")
+    assert node.advertised_listeners == (Listener("PLAINTEXT", "pub", 19092),)
+    listener = node.listener("PLAINTEXT")
     assert listener is not None
     assert listener.host == "0.0.0.0"
 
@@ -325,13 +328,13 @@ def test_advertised_addresses_may_differ_from_listening_ones() -> None:
 def test_values_come_from_config_providers() -> None:
     provider = "org.apache.kafka.common.config.provider.EnvVarConfigProvider"
     settings = text(config_providers="env", config_providers_env_class=provider, log_dirs="${env:DIR}")
-    found = config.load(settings, "f", places=ValueSources({"DIR": "/d"}, read=str.encode))
-    assert (found.log_dirs, found.warnings, found.notices) == (("/d",), (), ())
+    node = config.load(settings, "f", places=ValueSources({"DIR": "/d"}, read=str.encode))
+    assert (node.log_dirs, node.warnings, node.notices) == (("/d",), (), ())
     with pytest.raises(ConfigError, match=r"f:6: log.dirs: there is no value for \$\{env:DIR\}"):
         config.load(settings, "f", places=ValueSources({}, read=str.encode))
 
 
-def test_without_value_sources_there_are_no_providers() -> None:
+def test_config_providers_are_rejected_without_value_sources() -> None:
     assert refusal(config_providers="env") == (
         "server.properties:7: config providers are not supported; write the values themselves"
     )
@@ -348,7 +351,7 @@ def test_without_value_sources_there_are_no_providers() -> None:
         ("client.quota.callback.class", "the quotas that `kcli configs` shows apply"),
     ],
 )
-def test_a_node_does_not_start_without_its_policy_classes(name: str, without: str) -> None:
+def test_policy_class_config_is_rejected_since_it_cannot_be_loaded(name: str, without: str) -> None:
     assert refusal(**{name: "org.example.Guard"}) == (
         f"server.properties:7: {name}: org.example.Guard cannot be loaded here. If you remove this line, {without}."
     )
@@ -363,7 +366,7 @@ def test_a_node_does_not_start_without_its_policy_classes(name: str, without: st
         ("org.example.Guard", "cannot be loaded here"),
     ],
 )
-def test_an_unsupported_authorizer_is_refused_with_an_alternative(name: str, why: str) -> None:
+def test_unsupported_authorizer_is_rejected_with_an_alternative(name: str, why: str) -> None:
     assert refusal(authorizer_class_name=name) == (
         f"server.properties:7: authorizer.class.name: {name} {why}. "
         "org.apache.kafka.metadata.authorizer.StandardAuthorizer does the same, with the same configs. Without an "
@@ -372,7 +375,7 @@ def test_an_unsupported_authorizer_is_refused_with_an_alternative(name: str, why
 
 
 def test_values_in_quotes_are_reported() -> None:
-    """As `docker run --env-file` passes them on."""
+    """`docker run --env-file` passes quotes on as part of the value."""
     assert refusal(node_id='"1"') == (
         'server.properties:2: Invalid value "1" for configuration node.id: Not a number of type INT.'
         " Write values without quotes"
@@ -382,7 +385,7 @@ def test_values_in_quotes_are_reported() -> None:
     )
 
 
-def test_an_unknown_name_is_a_warning() -> None:
+def test_unknown_config_name_is_a_warning() -> None:
     assert load(num_partitons="3").warnings == ("server.properties:7: unknown config num.partitons is ignored",)
 
 
@@ -407,14 +410,14 @@ def test_a_pattern_with_a_lost_backslash_is_a_warning() -> None:
 
 
 def test_a_list_with_duplicates_is_a_warning() -> None:
-    found = load(log_dirs="/a,/b,/a")
-    assert (found.log_dirs, found.warnings) == (("/a", "/b"), ("server.properties:6: log.dirs contains duplicates",))
+    node = load(log_dirs="/a,/b,/a")
+    assert (node.log_dirs, node.warnings) == (("/a", "/b"), ("server.properties:6: log.dirs contains duplicates",))
 
 
-def test_a_setting_without_effect_is_a_notice_if_it_is_not_the_default() -> None:
-    found = load(num_io_threads="16", background_threads="10", listener_name_plaintext_num_network_threads="9")
-    assert found.warnings == ()
-    assert found.notices == (
+def test_config_without_effect_gives_a_notice_unless_it_is_the_default() -> None:
+    node = load(num_io_threads="16", background_threads="10", listener_name_plaintext_num_network_threads="9")
+    assert node.warnings == ()
+    assert node.notices == (
         "server.properties:7: num.io.threads has no effect here. Threads that process requests; this broker has one "
         "event loop instead.",
         "server.properties:9: listener.name.plaintext.num.network.threads has no effect here. Threads that read "
@@ -422,6 +425,6 @@ def test_a_setting_without_effect_is_a_notice_if_it_is_not_the_default() -> None
     )
 
 
-def test_the_static_layer_has_the_settings_of_the_file() -> None:
-    found = load(num_partitions="3")
-    assert found.static == {**BASE, "num.partitions": "3", "broker.id": "1"}
+def test_static_configs_are_those_of_the_file_plus_broker_id() -> None:
+    node = load(num_partitions="3")
+    assert node.static == {**BASE, "num.partitions": "3", "broker.id": "1"}

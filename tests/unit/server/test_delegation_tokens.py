@@ -38,24 +38,24 @@ class World(OneNode):
         super().__init__(properties=PROPERTIES)
 
     async def by(self, user: str, password: str, token: bool = False) -> tuple[Connection, Any]:
-        """A new connection, and the last response to its log-in."""
+        """Authenticate on a new connection. Return the connection and the last SaslAuthenticate response."""
         connection = await self.network.host("client").dial(Connection, "node", PORT)
         mechanism = "SCRAM-SHA-256" if token else "PLAIN"
         await connection.send(ApiKey.SASL_HANDSHAKE, 1, SaslHandshakeRequest(mechanism))
         options = {"username": user, "password": password} | ({"tokenauth": "true"} if token else {})
-        talk = login.conversation(mechanism, options, {}, "node")
-        said = next(talk)
+        exchange = login.conversation(mechanism, options, {}, "node")
+        message = next(exchange)
         while True:
-            answer = await connection.send(ApiKey.SASL_AUTHENTICATE, 2, SaslAuthenticateRequest(said))
-            if answer.error_code:
-                return connection, answer
+            response = await connection.send(ApiKey.SASL_AUTHENTICATE, 2, SaslAuthenticateRequest(message))
+            if response.error_code:
+                return connection, response
             try:
-                said = talk.send(answer.auth_bytes)
+                message = exchange.send(response.auth_bytes)
             except StopIteration:
-                return connection, answer
+                return connection, response
 
 
-async def test_a_token_makes_its_holder_the_owner_until_it_expires() -> None:
+async def test_delegation_token_authenticates_until_expired_and_cannot_create_tokens() -> None:
     world = World()
     await world.start()
     ann, _ = await world.by("ann", "a")
@@ -63,19 +63,19 @@ async def test_a_token_makes_its_holder_the_owner_until_it_expires() -> None:
     assert (token.error_code, token.principal_name, token.token_requester_principal_name) == (0, "ann", "ann")
     assert token.max_timestamp_ms - token.issue_timestamp_ms == 5 * HOUR_MS
     password = base64.b64encode(token.hmac).decode()
-    holder, answer = await world.by(token.token_id, password, token=True)
-    assert answer.error_code == ErrorCode.NONE
-    assert 0 < answer.session_lifetime_ms <= 2 * HOUR_MS
+    holder, response = await world.by(token.token_id, password, token=True)
+    assert response.error_code == ErrorCode.NONE
+    assert 0 < response.session_lifetime_ms <= 2 * HOUR_MS
     refused = await holder.send(ApiKey.CREATE_DELEGATION_TOKEN, 3, CreateDelegationTokenRequest(None, None, [], -1))
     assert refused.error_code == ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED
     gone = await ann.send(ApiKey.EXPIRE_DELEGATION_TOKEN, 2, ExpireDelegationTokenRequest(token.hmac, -1))
     assert gone.error_code == ErrorCode.NONE
-    _, answer = await world.by(token.token_id, password, token=True)
-    assert answer.error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
+    _, response = await world.by(token.token_id, password, token=True)
+    assert response.error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
     await world.node.stop()
 
 
-async def test_only_owners_and_renewers_change_a_token() -> None:
+async def test_only_owner_and_renewers_can_renew_a_delegation_token() -> None:
     world = World()
     await world.start()
     people = {name: (await world.by(name, name[0]))[0] for name in ("ann", "bob", "eve")}
@@ -95,7 +95,7 @@ async def test_only_owners_and_renewers_change_a_token() -> None:
     await world.node.stop()
 
 
-async def test_tokens_are_described_by_owner_and_go_when_they_are_over() -> None:
+async def test_delegation_tokens_are_described_by_owner_and_removed_after_expiry() -> None:
     world = World()
     await world.start()
     ann, _ = await world.by("ann", "a")
@@ -104,8 +104,8 @@ async def test_tokens_are_described_by_owner_and_go_when_they_are_over() -> None
     async def ids(owners: list[str] | None) -> list[str]:
         named = None if owners is None else [DescribeDelegationTokenOwner("User", name) for name in owners]
         there, _ = await world.by("eve", "e")
-        answer = await there.send(ApiKey.DESCRIBE_DELEGATION_TOKEN, 3, DescribeDelegationTokenRequest(named))
-        return [token.token_id for token in answer.tokens]
+        response = await there.send(ApiKey.DESCRIBE_DELEGATION_TOKEN, 3, DescribeDelegationTokenRequest(named))
+        return [token.token_id for token in response.tokens]
 
     assert await ids(None) == await ids(["ann"]) == [created.token_id]
     assert await ids([]) == await ids(["eve"]) == []
@@ -114,10 +114,12 @@ async def test_tokens_are_described_by_owner_and_go_when_they_are_over() -> None
     await world.node.stop()
 
 
-async def test_nobody_gets_a_token_without_a_name() -> None:
+async def test_anonymous_client_cannot_create_a_delegation_token() -> None:
     world = World()
     await world.start()
     connection = await world.network.host("client").dial(Connection, "node", 9092)
-    answer = await connection.send(ApiKey.CREATE_DELEGATION_TOKEN, 3, CreateDelegationTokenRequest(None, None, [], -1))
-    assert answer.error_code == ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED
+    response = await connection.send(
+        ApiKey.CREATE_DELEGATION_TOKEN, 3, CreateDelegationTokenRequest(None, None, [], -1)
+    )
+    assert response.error_code == ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED
     await world.node.stop()

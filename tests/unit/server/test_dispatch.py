@@ -1,4 +1,4 @@
-"""The path of every request, with its errors."""
+"""The dispatch of every request to its handler, and the errors on the way."""
 
 import asyncio
 import importlib
@@ -34,7 +34,7 @@ from kcli_server.apis import BROKER, CONTROLLER, TABLE, advertised, route
 from kcli_server.authorization.request_authorizer import RequestAuthorizer
 from kcli_server.handlers.metadata import PORTION
 from kcli_server.metadata.image import Image
-from kcli_server.net.service import AfterWrite, Answer, Disconnect, Service
+from kcli_server.net.service import AfterWrite, Disconnect, Service, ServiceResult
 from kcli_server.request_context import ClientConnection
 from tests.support.data_plane import DataPlane
 from tests.unit.server.handlers.worlds import plane, run
@@ -47,26 +47,26 @@ def framed(key: int, version: int, request: Any, correlation_id: int = 7) -> mem
     return memoryview(bytearray(frames.request_frame(header, api.encode_request(key, version, request)))[4:])
 
 
-def read(answer: Answer, key: int, version: int, correlation_id: int = 7) -> Any:
-    """The response, which must not have to wait."""
-    assert isinstance(answer, list)
-    whole = b"".join(map(bytes, answer))
+def read(response: ServiceResult, key: int, version: int, correlation_id: int = 7) -> Any:
+    """Decode a response that must be available immediately."""
+    assert isinstance(response, list)
+    whole = b"".join(map(bytes, response))
     assert int.from_bytes(whole[:4], "big") == len(whole) - 4
     got, at = frames.decode_response_header(whole, api.header_versions(key, version)[1], 4)
     assert got == correlation_id
     return api.decode_response(key, version, whole, at)
 
 
-def ask(service: Service, key: int, version: int, request: Any) -> Any:
-    answer = service(framed(key, version, request))
-    if isinstance(answer, AfterWrite):
-        answer = answer.settle()
-    return read(cast(Answer, answer), key, version)
+def send_request(service: Service, key: int, version: int, request: Any) -> Any:
+    response = service(framed(key, version, request))
+    if isinstance(response, AfterWrite):
+        response = response.settle()
+    return read(cast(ServiceResult, response), key, version)
 
 
 def fetch(topic: str, wait_ms: int = 0, **fields: Any) -> FetchRequest:
-    wanted = FetchTopic(topic, partitions=[FetchPartition(0, partition_max_bytes=1000)])
-    return FetchRequest(topics=[wanted], max_wait_ms=wait_ms, min_bytes=1, **fields)
+    fetch_topic = FetchTopic(topic, partitions=[FetchPartition(0, partition_max_bytes=1000)])
+    return FetchRequest(topics=[fetch_topic], max_wait_ms=wait_ms, min_bytes=1, **fields)
 
 
 def produce(topic: str, data: bytes | bytearray, acks: int = 1) -> ProduceRequest:
@@ -74,7 +74,7 @@ def produce(topic: str, data: bytes | bytearray, acks: int = 1) -> ProduceReques
 
 
 @pytest.mark.parametrize("key", sorted(TABLE))
-def test_the_table_names_handlers_that_exist(key: int) -> None:
+def test_every_api_in_the_dispatch_table_has_a_handler_and_valid_versions(key: int) -> None:
     assert TABLE[key].key == key
     assert callable(importlib.import_module(f"kcli_server.handlers.{TABLE[key].handler}").handle)
     low, high = TABLE[key].versions
@@ -82,7 +82,7 @@ def test_the_table_names_handlers_that_exist(key: int) -> None:
 
 
 @pytest.mark.parametrize("key", DATA_PLANE)
-async def test_every_version_is_served_with_the_emptiest_of_requests(key: int) -> None:
+async def test_every_api_version_serves_a_request_with_default_fields(key: int) -> None:
     service = plane(a=1).connect()
     request = getattr(importlib.import_module(f"kcli_protocol.messages.{ALL[key][0]}"), f"{ALL[key][1]}Request")()
     if key == ApiKey.API_VERSIONS:
@@ -91,10 +91,10 @@ async def test_every_version_is_served_with_the_emptiest_of_requests(key: int) -
     for version in range(low, high + 1):
         if key == ApiKey.PRODUCE:
             request.acks = 1
-        answer = service(framed(key, version, request))
-        if isinstance(answer, AfterWrite):
-            answer = answer.settle()
-        read(await answer if inspect.isawaitable(answer) else cast(Answer, answer), key, version)
+        response = service(framed(key, version, request))
+        if isinstance(response, AfterWrite):
+            response = response.settle()
+        read(await response if inspect.isawaitable(response) else cast(ServiceResult, response), key, version)
 
 
 @pytest.mark.parametrize("version", range(3, 13))
@@ -104,25 +104,25 @@ async def test_a_produced_batch_is_fetched_by_the_next_frame_of_the_same_read(ve
     data = p.batch(b"hello")
     staged = service(framed(ApiKey.PRODUCE, version, produce("a", data)))
     fetched = read(service(framed(ApiKey.FETCH, 12, fetch("a"))), ApiKey.FETCH, 12)
-    (row,) = fetched.responses[0].partitions
-    assert bytes(row.records)[61:] == bytes(data)[61:]
+    (partition,) = fetched.responses[0].partitions
+    assert bytes(partition.records)[61:] == bytes(data)[61:]
     assert isinstance(staged, AfterWrite)
-    produced = read(cast(Answer, staged.settle()), ApiKey.PRODUCE, version)
+    produced = read(cast(ServiceResult, staged.settle()), ApiKey.PRODUCE, version)
     assert produced.responses[0].partition_responses[0].error_code == 0
 
 
-async def test_nothing_keeps_a_view_of_the_receive_buffer_once_it_is_written() -> None:
+async def test_receive_buffer_is_released_after_a_produce_is_written() -> None:
     p = plane(a=1)
     service = p.connect()
     for _ in range(3):
         received = bytearray(framed(ApiKey.PRODUCE, 9, produce("a", p.batch(b"x"))))
-        answer = service(memoryview(received))
+        response = service(memoryview(received))
         p.broker.staged_writes.flush()
         received.append(0)  # raises BufferError while there is a view
-        assert answer is not None
+        assert response is not None
 
 
-async def test_a_long_answer_says_the_same_under_the_eyes_of_an_authorizer() -> None:
+async def test_large_metadata_response_is_the_same_with_an_authorizer() -> None:
     p = plane(a=PORTION, b=2)
     frame = framed(ApiKey.METADATA, 12, MetadataRequest(None))
     plain = await cast(Awaitable[Any], p.connect()(frame))
@@ -132,12 +132,12 @@ async def test_a_long_answer_says_the_same_under_the_eyes_of_an_authorizer() -> 
     assert read(guarded, ApiKey.METADATA, 12) == read(plain, ApiKey.METADATA, 12)
 
 
-async def test_acks_0_has_no_answer() -> None:
+async def test_produce_with_acks_0_gets_no_response() -> None:
     p = plane(a=1)
     assert p.connect()(framed(ApiKey.PRODUCE, 9, produce("a", p.batch(b"x"), acks=0))) is None
 
 
-async def test_acks_all_comes_later_and_holds_nobody_up() -> None:
+async def test_acks_all_response_is_a_future_completed_by_replication() -> None:
     p = plane(a=1)
     p.publish(p.registration("a", epoch=1, replicas=(1, 2), isr=(1, 2), partition_epoch=1))
     staged = p.connect()(framed(ApiKey.PRODUCE, 9, produce("a", p.batch(b"x"), acks=-1)))
@@ -150,10 +150,10 @@ async def test_acks_all_comes_later_and_holds_nobody_up() -> None:
     assert produced.responses[0].partition_responses[0].error_code == 0
 
 
-async def test_a_poll_is_awaited() -> None:
+async def test_fetch_without_data_responds_after_max_wait_ms() -> None:
     p = plane(a=1)
-    answer = p.connect()(framed(ApiKey.FETCH, 12, fetch("a", wait_ms=300)))
-    fetched = read(await cast(Awaitable[Any], answer), ApiKey.FETCH, 12)
+    response = p.connect()(framed(ApiKey.FETCH, 12, fetch("a", wait_ms=300)))
+    fetched = read(await cast(Awaitable[Any], response), ApiKey.FETCH, 12)
     assert fetched.responses[0].partitions[0].error_code == 0
     assert p.clock.now_ms() == 300
 
@@ -165,27 +165,31 @@ def disconnected(service: Service, frame: bytes | memoryview) -> str:
 
 
 @pytest.mark.parametrize("size", range(8))
-async def test_a_frame_too_short_for_a_header(size: int) -> None:
+async def test_frame_too_short_for_a_header_closes_the_connection(size: int) -> None:
     assert disconnected(plane().connect(), bytes(size)) == f"a request of {size} bytes"
 
 
-async def test_record_data_may_be_as_large_as_a_frame_and_rows_may_not() -> None:
+async def test_huge_produce_is_served_but_huge_list_offsets_closes_the_connection() -> None:
     p = plane()
     p.create("a", max_message_bytes="50000000", segment_bytes="100000000")
     service = p.connect()
     assert (
-        ask(service, 0, 9, produce("a", p.batch(bytes(20_000_000)))).responses[0].partition_responses[0].error_code == 0
+        send_request(service, 0, 9, produce("a", p.batch(bytes(20_000_000))))
+        .responses[0]
+        .partition_responses[0]
+        .error_code
+        == 0
     )
-    rows = [ListOffsetsTopic("a" * 30_000, [ListOffsetsPartition(0)])] * 600
-    large = framed(ApiKey.LIST_OFFSETS, 5, ListOffsetsRequest(-1, topics=rows))
+    topics = [ListOffsetsTopic("a" * 30_000, [ListOffsetsPartition(0)])] * 600
+    large = framed(ApiKey.LIST_OFFSETS, 5, ListOffsetsRequest(-1, topics=topics))
     assert disconnected(service, large) == f"a list_offsets request of {len(large)} bytes"
 
 
-async def test_assignments_of_a_group_may_be_as_large_as_a_frame_but_not_as_many() -> None:
+async def test_sync_group_may_have_a_huge_assignment_but_not_too_many_assignments() -> None:
     service = plane().connect()
     assignments = [SyncGroupRequestAssignment("m", bytes(20_000_000))]
-    answer = service(framed(ApiKey.SYNC_GROUP, 5, SyncGroupRequest("g", 1, "m", assignments=assignments)))
-    assert read(await cast(Awaitable[Any], answer), ApiKey.SYNC_GROUP, 5).error_code
+    response = service(framed(ApiKey.SYNC_GROUP, 5, SyncGroupRequest("g", 1, "m", assignments=assignments)))
+    assert read(await cast(Awaitable[Any], response), ApiKey.SYNC_GROUP, 5).error_code
     many = [SyncGroupRequestAssignment("m", bytes(170))] * 100_001
     with pytest.raises(Disconnect, match="in more than 100000 rows"):
         await cast(
@@ -206,7 +210,7 @@ async def test_an_unsupported_api_or_version_closes_the_connection(key: int, ver
         (b"\x70\0\0\0", ErrorCode.UNSUPPORTED_VERSION),  # an API that this server does not have
         (b"\0\x13\0\x63", ErrorCode.UNSUPPORTED_VERSION),  # CreateTopics from the future
         (b"\0\0\0\x0c", ErrorCode.INVALID_REQUEST),  # Produce
-        (b"\0\x38\0\x02", ErrorCode.INVALID_REQUEST),  # AlterPartition, which brokers ask in their own name
+        (b"\0\x38\0\x02", ErrorCode.INVALID_REQUEST),  # AlterPartition, which brokers send on their own behalf
         (b"\0", ErrorCode.INVALID_REQUEST),
     ],
 )
@@ -216,22 +220,22 @@ async def test_a_request_that_cannot_be_forwarded_gets_an_error_that_kafkas_brok
     broker, client = cast(Any, plane().broker), ClientConnection("127.0.0.1", 0, "CONTROLLER")
     frame = memoryview(start + b"\0\0\0\x07" if len(start) > 1 else start)
     with pytest.raises(Rejected) as refused:
-        await dispatch.answer_forwarded(broker, client, frame)
+        await dispatch.handle_forwarded(broker, client, frame)
     assert refused.value.code is code
 
 
 @pytest.mark.parametrize("version", [6, 99, 32767, -1])
-async def test_a_client_that_is_too_new_learns_which_version_to_ask(version: int) -> None:
-    """KIP-511: in version 0, whatever else it sent."""
+async def test_unsupported_api_versions_request_returns_the_supported_range(version: int) -> None:
+    """KIP-511: the response is in version 0, whatever else the client sent."""
 
     frame = b"\0\x12" + version.to_bytes(2, "big", signed=True) + (7).to_bytes(4, "big") + b"\xff" * 9
-    answered = read(plane().connect()(memoryview(frame)), ApiKey.API_VERSIONS, 0)
-    assert answered.error_code == ErrorCode.UNSUPPORTED_VERSION
-    assert answered.api_keys == (ApiVersion(18, *advertised(BROKER)[18]),)
+    response = read(plane().connect()(memoryview(frame)), ApiKey.API_VERSIONS, 0)
+    assert response.error_code == ErrorCode.UNSUPPORTED_VERSION
+    assert response.api_keys == (ApiVersion(18, *advertised(BROKER)[18]),)
 
 
 @pytest.mark.parametrize("key", DATA_PLANE)
-async def test_a_request_cut_anywhere_ends_the_connection(key: int) -> None:
+async def test_request_truncated_at_any_byte_closes_the_connection(key: int) -> None:
     p = plane(a=1)
     service = p.connect()
     _, version = TABLE[key].versions
@@ -242,29 +246,32 @@ async def test_a_request_cut_anywhere_ends_the_connection(key: int) -> None:
     assert p.partition("a").log.leo == 0
 
 
-async def test_a_refusal_is_the_apis_own_error_response() -> None:
+async def test_rejected_request_gets_the_error_response_of_its_api() -> None:
     service = plane(a=1).connect()
-    produced = ask(service, 0, 9, produce("a", b"", acks=7))
+    produced = send_request(service, 0, 9, produce("a", b"", acks=7))
     assert produced.responses[0].partition_responses[0].error_code == ErrorCode.INVALID_REQUIRED_ACKS
-    fetched = ask(service, 1, 12, fetch("a", session_id=5, session_epoch=3))
+    fetched = send_request(service, 1, 12, fetch("a", session_id=5, session_epoch=3))
     assert fetched.error_code == ErrorCode.FETCH_SESSION_ID_NOT_FOUND
 
 
 class Broken:
-    """A bug, where handlers may meet one."""
+    """Stands in for the fetch sessions, and raises as a bug in a handler would."""
 
     def plan(self, *args: Any, **options: Any) -> Any:
         raise ZeroDivisionError("a bug")
 
 
-def test_a_bug_is_logged_with_its_traceback_and_answered(caplog: pytest.LogCaptureFixture) -> None:
+def test_handler_exception_is_logged_and_returns_unknown_server_error(caplog: pytest.LogCaptureFixture) -> None:
     async def main() -> None:
         p = plane(a=1)
         p.broker.fetch_sessions = Broken()
         service = p.connect()
-        assert ask(service, 1, 12, fetch("a")).error_code == ErrorCode.UNKNOWN_SERVER_ERROR
-        assert ask(service, 1, 4, fetch("a")).responses[0].partitions[0].error_code == ErrorCode.UNKNOWN_SERVER_ERROR
-        assert ask(service, ApiKey.API_VERSIONS, 3, ApiVersionsRequest("a", "1")).error_code == 0
+        assert send_request(service, 1, 12, fetch("a")).error_code == ErrorCode.UNKNOWN_SERVER_ERROR
+        assert (
+            send_request(service, 1, 4, fetch("a")).responses[0].partitions[0].error_code
+            == ErrorCode.UNKNOWN_SERVER_ERROR
+        )
+        assert send_request(service, ApiKey.API_VERSIONS, 3, ApiVersionsRequest("a", "1")).error_code == 0
 
     with caplog.at_level(logging.ERROR):
         run(main)
@@ -274,13 +281,13 @@ def test_a_bug_is_logged_with_its_traceback_and_answered(caplog: pytest.LogCaptu
     assert first.exc_info[0] is ZeroDivisionError
 
 
-def test_a_bug_behind_an_await_is_answered_too(caplog: pytest.LogCaptureFixture) -> None:
+def test_handler_exception_after_an_await_returns_unknown_server_error(caplog: pytest.LogCaptureFixture) -> None:
     async def main() -> None:
         p = plane(a=1)
-        answer = p.connect()(framed(ApiKey.FETCH, 12, fetch("a", wait_ms=300)))
-        p.broker.partition("a", 0).close()  # so that whoever waits looks again
+        response = p.connect()(framed(ApiKey.FETCH, 12, fetch("a", wait_ms=300)))
+        p.broker.partition("a", 0).close()  # so that the waiting fetch is evaluated again
         p.broker.metadata.image = cast(Image, None)
-        fetched = read(await cast(Awaitable[Any], answer), ApiKey.FETCH, 12)
+        fetched = read(await cast(Awaitable[Any], response), ApiKey.FETCH, 12)
         assert fetched.error_code == ErrorCode.UNKNOWN_SERVER_ERROR
 
     with caplog.at_level(logging.ERROR):
@@ -288,16 +295,16 @@ def test_a_bug_behind_an_await_is_answered_too(caplog: pytest.LogCaptureFixture)
     assert len(caplog.records) == 1
 
 
-async def test_a_controllers_listener_serves_what_is_the_controllers() -> None:
+async def test_controller_listener_serves_only_controller_apis() -> None:
     service = plane(a=1).connect(CONTROLLER)
-    answered = ask(service, ApiKey.API_VERSIONS, 3, ApiVersionsRequest("a", "1"))
-    keys = {row.api_key for row in answered.api_keys}
+    response = send_request(service, ApiKey.API_VERSIONS, 3, ApiVersionsRequest("a", "1"))
+    keys = {api_version.api_key for api_version in response.api_keys}
     assert keys == {key for key, entry in TABLE.items() if entry.planes & CONTROLLER}
     assert 0 not in keys
     assert disconnected(service, framed(ApiKey.PRODUCE, 9, produce("a", b""))) == "api key 0 version 9 is not served"
 
 
-def test_versions_are_advertised_as_the_table_has_them() -> None:
+def test_unstable_init_producer_id_version_is_not_advertised() -> None:
     assert advertised(BROKER)[22] == (0, 5), "version 6 is unstable in Kafka 4.3"
 
 
@@ -308,8 +315,10 @@ def test_old_versions_of_produce_are_advertised_and_not_served() -> None:
 
 
 @pytest.mark.parametrize("key", DATA_PLANE)
-def test_damaged_requests_are_answered_or_end_the_connection(key: int, caplog: pytest.LogCaptureFixture) -> None:
-    """Random bytes from a client cause no bug, do not disturb other connections, and leave nothing waiting for ever."""
+def test_corrupt_requests_get_a_response_or_close_the_connection(key: int, caplog: pytest.LogCaptureFixture) -> None:
+    """Random bytes from a client cause no exception, do not disturb other connections, and leave nothing waiting
+    forever.
+    """
 
     async def main() -> None:
         rng = Random(key)
@@ -322,15 +331,15 @@ def test_damaged_requests_are_answered_or_end_the_connection(key: int, caplog: p
             for _ in range(rng.randint(1, 4)):
                 frame[rng.randrange(8, len(frame))] = rng.choice([0, 1, 2, 127, 128, 255, rng.randrange(256)])
             try:
-                answer = service(memoryview(frame[: rng.choice([len(frame), rng.randrange(8, len(frame))])]))
+                response = service(memoryview(frame[: rng.choice([len(frame), rng.randrange(8, len(frame))])]))
             except Disconnect:
                 continue
             p.broker.staged_writes.flush()
-            settled = answer.settle() if isinstance(answer, AfterWrite) else answer
+            settled = response.settle() if isinstance(response, AfterWrite) else response
             if settled is not None and not isinstance(settled, list):
                 asyncio.get_running_loop().call_soon(asyncio.ensure_future(settled).cancel)
                 await asyncio.sleep(0)
-        assert ask(service, ApiKey.API_VERSIONS, 3, ApiVersionsRequest("a", "1")).error_code == 0
+        assert send_request(service, ApiKey.API_VERSIONS, 3, ApiVersionsRequest("a", "1")).error_code == 0
 
     with caplog.at_level(logging.ERROR):
         run(main)

@@ -20,30 +20,30 @@ def settled() -> Iterator[GarbageCollection]:
     gc.freeze()
 
 
-def looked_at(thing: object) -> bool:
-    return any(each is thing for each in gc.get_objects())
+def is_examined_by_gc(thing: object) -> bool:
+    return any(tracked is thing for tracked in gc.get_objects())
 
 
 @pytest.mark.usefixtures("settled")
 @pytest.mark.parametrize("generation", [0, 1, 2])
-def test_objects_are_examined_only_once(generation: int) -> None:
+def test_objects_that_survive_a_gc_run_are_not_examined_again(generation: int) -> None:
     garbage = [[]]
-    assert looked_at(garbage)
+    assert is_examined_by_gc(garbage)
     gc.collect(generation)
-    assert not looked_at(garbage)
+    assert not is_examined_by_gc(garbage)
 
 
 @pytest.mark.usefixtures("settled")
 @pytest.mark.slow
-def test_everything_is_examined_when_memory_has_doubled(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_gc_examines_all_objects_again_when_memory_has_doubled(monkeypatch: pytest.MonkeyPatch) -> None:
     garbage = [[]]
     gc.collect()
     monkeypatch.setattr(garbage_collection.sys, "getallocatedblocks", lambda: 2 * garbage_collection.MANY_BLOCKS)
     gc.collect()
-    assert looked_at(garbage)
+    assert is_examined_by_gc(garbage)
     gc.collect(0)
-    assert looked_at(garbage)
+    assert is_examined_by_gc(garbage)
     gc.collect()
-    assert not looked_at(garbage)
+    assert not is_examined_by_gc(garbage)
     gc.collect()
-    assert not looked_at(garbage)
+    assert not is_examined_by_gc(garbage)

@@ -1,4 +1,4 @@
-"""How a node's process reads what it is given."""
+"""How a node's process reads its config file, and manages its limit of open files."""
 
 import resource
 import sys
@@ -17,8 +17,10 @@ from kcli_server.config import ConfigError
 from tests.support.data_plane import PROPERTIES
 
 
-def test_relative_folders_start_at_the_current_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Tools name a log directory by its absolute path."""
+def test_relative_log_dirs_are_resolved_against_the_current_directory(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Tools identify a log directory by its absolute path."""
     file = tmp_path / "server.properties"
     file.write_text(f"{PROPERTIES}log.dirs=data,{tmp_path}/other\n")
     monkeypatch.chdir(tmp_path)
@@ -28,7 +30,9 @@ def test_relative_folders_start_at_the_current_folder(tmp_path: Path, monkeypatc
 
 
 @pytest.mark.parametrize("settings", ["log.dirs=data,link", "log.dirs=data\nmetadata.log.dir=link"])
-def test_a_directory_with_two_names_is_refused(settings: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_log_directory_listed_twice_through_a_symlink_is_rejected(
+    settings: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     (tmp_path / "server.properties").write_text(f"{PROPERTIES}{settings}\n")
     (tmp_path / "data").mkdir()
     (tmp_path / "link").symlink_to("data")
@@ -40,32 +44,32 @@ def test_a_directory_with_two_names_is_refused(settings: str, tmp_path: Path, mo
     )
 
 
-def test_the_limit_of_open_files_is_raised() -> None:
-    """Each client takes one; a shell's usual limit is 1,024."""
-    usual, most = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (min(256, most), most))
+def test_node_raises_its_soft_limit_of_open_files() -> None:
+    """Each client connection takes a file descriptor; a shell's usual limit is 1,024."""
+    soft_limit, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (min(256, hard_limit), hard_limit))
     try:
         allow_open_files()
         assert resource.getrlimit(resource.RLIMIT_NOFILE)[0] > 256
     finally:
-        resource.setrlimit(resource.RLIMIT_NOFILE, (usual, most))
+        resource.setrlimit(resource.RLIMIT_NOFILE, (soft_limit, hard_limit))
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux shows the size of the table")
-def test_the_table_of_descriptors_has_its_size_from_the_start() -> None:
+def test_file_descriptor_table_is_grown_to_its_expected_size_at_startup() -> None:
     grow_descriptor_table()
     size = int(Path("/proc/self/status").read_text().partition("FDSize:")[2].split()[0])
     assert size >= min(EXPECTED_DESCRIPTORS, resource.getrlimit(resource.RLIMIT_NOFILE)[0])
 
 
 @pytest.mark.parametrize("limit", [64, 256, 1024])
-def test_logs_and_connections_leave_open_files_for_the_rest(limit: int) -> None:
-    """`ulimit -n 256` with 300 partitions: a node whose log finds no file ends."""
-    usual, most = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (limit, most))
+def test_logs_and_connections_get_less_than_90_percent_of_open_file_limit(limit: int) -> None:
+    """With `ulimit -n 256` and 300 partitions, a node would exit if a log could not open a file."""
+    soft_limit, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (limit, hard_limit))
     try:
         connections, files = divide_open_files()
     finally:
-        resource.setrlimit(resource.RLIMIT_NOFILE, (usual, most))
+        resource.setrlimit(resource.RLIMIT_NOFILE, (soft_limit, hard_limit))
     assert min(connections, files) > 0
     assert connections + files < limit * 0.9

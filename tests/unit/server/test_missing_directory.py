@@ -1,4 +1,6 @@
-"""A node without replication lacks one of its log directories: its logs do not start again without a command."""
+"""A node without replication has lost one of its log directories: its logs are not recreated without an operator's
+command.
+"""
 
 import asyncio
 import errno
@@ -22,7 +24,9 @@ ONE_DIRECTORY, TWO_DIRECTORIES = "log.dirs=/data\n", "log.dirs=/data,/more\n"
 
 
 async def with_two_directories() -> OneNode:
-    """A node that stopped, with a record in each of the two partitions of t: t-0 in one directory, t-1 in the other."""
+    """Return a stopped node with one record in each partition of topic t: t-0 in one log directory, t-1 in the
+    other.
+    """
     world = OneNode(properties=TWO_DIRECTORIES)
     world.format_directory("/more")
     node = await world.start()
@@ -30,7 +34,7 @@ async def with_two_directories() -> OneNode:
     assert {log.path.rpartition("/")[0] for log in node.logs} == {"/data", "/more"}
     for log in node.logs:
         log.append(records(1), 0, NOW)
-    await asyncio.sleep(1)  # the controller hears in which directories they are
+    await asyncio.sleep(1)  # the controller learns which directory has each replica
     await node.stop()
     return world
 
@@ -58,13 +62,13 @@ async def test_a_partition_whose_directory_is_missing_has_no_leader_until_the_di
     await node.stop()
 
 
-async def test_an_unclean_election_begins_the_partition_anew_where_the_disk_was_replaced() -> None:
+async def test_unclean_election_recreates_an_empty_partition_on_a_replaced_disk() -> None:
     world = await with_two_directories()
     world.disk.remove_tree("/more")
     world.format_directory("/more")
     node = await world.start()
     await asyncio.sleep(60)
-    (lost,) = (index for index, each in enumerate(partitions(node)) if each.leader == NO_LEADER)
+    (lost,) = (index for index, partition in enumerate(partitions(node)) if partition.leader == NO_LEADER)
     request = ElectLeadersRequest(UNCLEAN, [TopicPartitions("t", [lost])])
     response = await world.ask(ELECT, request)
     assert response.replica_election_results[0].partition_result[0].error_code == ErrorCode.NONE
@@ -74,7 +78,7 @@ async def test_an_unclean_election_begins_the_partition_anew_where_the_disk_was_
     await node.stop()
 
 
-async def test_a_cluster_does_not_begin_anew_where_its_topics_are() -> None:
+async def test_node_with_partitions_but_an_empty_metadata_log_does_not_start() -> None:
     """The disk with the metadata log is not mounted, and its mount point was formatted by mistake."""
 
     world = await with_two_directories()
@@ -99,7 +103,7 @@ async def start_without_and_with_the_second_disk(world: OneNode) -> Node:
     return await world.start()
 
 
-async def test_a_partition_that_had_no_files_begins_once_every_directory_can_be_searched() -> None:
+async def test_partition_without_files_is_created_once_all_log_dirs_are_readable() -> None:
     world = await with_two_directories()
     world.disk.remove_tree("/data/t-0")  # as after a crash between the creation of the topic and that of its log
     node = await start_without_and_with_the_second_disk(world)
@@ -108,7 +112,7 @@ async def test_a_partition_that_had_no_files_begins_once_every_directory_can_be_
     await node.stop()
 
 
-async def test_a_log_in_another_directory_than_the_controller_knows_returns_with_that_directory() -> None:
+async def test_log_moved_to_another_log_dir_is_found_when_that_dir_is_back_online() -> None:
     world = await with_two_directories()
     world.disk.rename("/data/t-0", "/more/t-0")
     node = await start_without_and_with_the_second_disk(world)

@@ -1,4 +1,4 @@
-"""A whole node: start, stop, restart, and refused settings."""
+"""A whole node: start, stop, restart, and rejected configs."""
 
 import asyncio
 import errno
@@ -34,13 +34,13 @@ LOG = "/data/__cluster_metadata-0/00000000000000000000.log"
 
 async def create(world: OneNode, *names: str, partitions: int = 2) -> list[int]:
     request = CreateTopicsRequest([CreatableTopic(name, partitions, 1) for name in names])
-    return [row.error_code for row in (await world.ask(ApiKey.CREATE_TOPICS, request)).topics]
+    return [topic.error_code for topic in (await world.ask(ApiKey.CREATE_TOPICS, request)).topics]
 
 
 async def leaders(world: OneNode, name: str) -> list[tuple[int, int]]:
     """(leader, leader epoch) of each partition, according to Metadata."""
     response = await world.ask(ApiKey.METADATA, MetadataRequest([MetadataRequestTopic(name=name)], False))
-    return [(row.leader_id, row.leader_epoch) for row in response.topics[0].partitions]
+    return [(partition.leader_id, partition.leader_epoch) for partition in response.topics[0].partitions]
 
 
 async def test_created_topics_survive_a_power_cut() -> None:
@@ -56,7 +56,7 @@ async def test_created_topics_survive_a_power_cut() -> None:
     await world.node.stop()
 
 
-async def test_a_topic_whose_folder_another_topic_has_is_refused_on_a_mac(
+async def test_topic_differing_only_in_case_is_rejected_on_case_insensitive_disk(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     world = OneNode()
@@ -69,28 +69,28 @@ async def test_a_topic_whose_folder_another_topic_has_is_refused_on_a_mac(
     await world.node.stop()
 
 
-async def test_the_port_that_a_node_took_for_monitors_is_listed_among_its_settings() -> None:
+async def test_describe_configs_reports_the_actual_port_of_the_metrics_listener() -> None:
     world = OneNode(properties="metrics.listener=node:0\n")
     node = await world.start()
     assert node.metrics is not None
     resource = DescribeConfigsResource(4, "0", ["metrics.listener"])
     response = await world.ask(ApiKey.DESCRIBE_CONFIGS, DescribeConfigsRequest([resource]))
-    assert [row.value for row in response.results[0].configs] == [f"node:{node.metrics.port}"]
+    assert [config.value for config in response.results[0].configs] == [f"node:{node.metrics.port}"]
     await node.stop()
 
 
 @pytest.mark.slow
-async def test_a_large_topic_is_there_for_whoever_decides_next() -> None:
-    """Its thousands of records are prepared in small steps."""
+async def test_concurrent_create_topics_sees_a_large_topic_still_being_created() -> None:
+    """The large topic's thousands of metadata records are prepared in small steps."""
 
     world = OneNode()
     await world.start()
-    asked = create(world, "large", partitions=3_000), create(world, "large"), create(world, "other")
-    assert await asyncio.gather(*asked) == [[0], [ErrorCode.TOPIC_ALREADY_EXISTS], [0]]
+    creations = create(world, "large", partitions=3_000), create(world, "large"), create(world, "other")
+    assert await asyncio.gather(*creations) == [[0], [ErrorCode.TOPIC_ALREADY_EXISTS], [0]]
     await world.node.stop()
 
 
-async def test_a_metadata_log_that_is_damaged_in_the_middle_says_what_is_missing_and_who_has_it(
+async def test_corrupt_metadata_log_is_truncated_with_advice_on_recovering_the_rest(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     world = OneNode()
@@ -114,8 +114,8 @@ async def test_a_metadata_log_that_is_damaged_in_the_middle_says_what_is_missing
     await world.node.stop()
 
 
-async def test_a_clean_stop_gives_up_leaderships_and_a_start_takes_them_again() -> None:
-    """KIP-841, KIP-966: stopped, the replica stays eligible; so the next start needs no unclean election."""
+async def test_clean_shutdown_gives_up_leadership_and_a_restart_regains_it() -> None:
+    """KIP-841, KIP-966: a stopped replica stays in the ELR, so the next start needs no unclean election."""
 
     world = OneNode()
     await world.start()
@@ -133,7 +133,7 @@ async def test_a_clean_stop_gives_up_leaderships_and_a_start_takes_them_again() 
     await world.node.stop()
 
 
-async def test_the_metadata_is_kept_in_snapshots_and_read_from_them() -> None:
+async def test_metadata_is_restored_from_a_snapshot_and_the_log_after_it() -> None:
     world = OneNode(properties="metadata.log.max.record.bytes.between.snapshots=1000\n")
     await world.start()
     for name in "abcdefgh":
@@ -153,12 +153,12 @@ async def test_the_metadata_is_kept_in_snapshots_and_read_from_them() -> None:
     await world.node.stop()
 
 
-async def test_a_deleted_topic_takes_its_folders_along() -> None:
+async def test_delete_topics_removes_the_partition_directories() -> None:
     world = OneNode()
     await world.start()
     await create(world, "gone")
     response = await world.ask(ApiKey.DELETE_TOPICS, DeleteTopicsRequest(topics=[DeleteTopicState("gone")]))
-    assert [row.error_code for row in response.responses] == [0]
+    assert [result.error_code for result in response.responses] == [0]
     assert [name for name in world.disk.list("/data") if name.startswith("gone-") and "delete" not in name] == []
     with pytest.raises(Rejected) as refused:
         world.node.broker.partition("gone", 0)
@@ -167,7 +167,7 @@ async def test_a_deleted_topic_takes_its_folders_along() -> None:
     await world.node.stop()
 
 
-async def test_a_log_that_the_metadata_does_not_know_is_set_aside() -> None:
+async def test_log_unknown_to_the_metadata_is_renamed_as_stray() -> None:
     world = OneNode()
     await world.start()
     await world.node.stop()
@@ -186,45 +186,47 @@ async def test_an_auto_created_topic_is_unknown_in_the_first_response_by_default
     await world.node.stop()
 
 
-async def test_asking_for_a_topic_creates_it_where_that_is_allowed() -> None:
+async def test_metadata_request_auto_creates_a_topic_only_where_allowed() -> None:
     world = OneNode(properties="num.partitions=3\n")
     await world.start()
     topics = [MetadataRequestTopic(name=name) for name in ("asked", "bad name", "__consumer_offsets")]
     await world.ask(ApiKey.METADATA, MetadataRequest(topics))
     response = await world.ask(ApiKey.METADATA, MetadataRequest(topics))
-    assert [(row.error_code, len(row.partitions)) for row in response.topics] == [
+    assert [(topic.error_code, len(topic.partitions)) for topic in response.topics] == [
         (ErrorCode.NONE, 3),
         (ErrorCode.INVALID_TOPIC_EXCEPTION, 0),
         (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 0),
     ]
     response = await world.ask(ApiKey.METADATA, MetadataRequest([MetadataRequestTopic(name="other")], False))
-    assert [row.error_code for row in response.topics] == [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]
+    assert [topic.error_code for topic in response.topics] == [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]
     await world.node.stop()
 
 
-async def test_a_changed_setting_reaches_the_log() -> None:
+async def test_altered_topic_config_is_applied_to_the_partition_log() -> None:
     world = OneNode()
     await world.start()
     await create(world, "first")
     change = AlterConfigsResource(TOPIC, "first", [AlterableConfig("max.message.bytes", 0, "500")])
     response = await world.ask(ApiKey.INCREMENTAL_ALTER_CONFIGS, IncrementalAlterConfigsRequest([change]))
-    assert [row.error_code for row in response.responses] == [0]
+    assert [result.error_code for result in response.responses] == [0]
     assert world.node.broker.partition("first", 1).log.settings.max_message_bytes == 500
     request = DescribeConfigsRequest([DescribeConfigsResource(TOPIC, "first", ["max.message.bytes"])])
-    rows = (await world.ask(ApiKey.DESCRIBE_CONFIGS, request)).results[0].configs
-    assert [(row.name, row.value, row.config_source) for row in rows] == [("max.message.bytes", "500", 1)]
+    configs = (await world.ask(ApiKey.DESCRIBE_CONFIGS, request)).results[0].configs
+    assert [(config.name, config.value, config.config_source) for config in configs] == [
+        ("max.message.bytes", "500", 1)
+    ]
     await world.node.stop()
 
 
-async def test_the_quorum_and_the_cluster_describe_themselves() -> None:
+async def test_describe_quorum_and_describe_cluster_on_a_single_node() -> None:
     world = OneNode()
     await world.start()
     request = DescribeQuorumRequest([RequestTopicData("__cluster_metadata", [RequestPartitionData(0)])])
-    row = (await world.ask(ApiKey.DESCRIBE_QUORUM, request, controller=True)).topics[0].partitions[0]
-    assert (row.error_code, row.leader_id, row.high_watermark) == (0, 0, world.node.quorum.log.leo)
+    partition = (await world.ask(ApiKey.DESCRIBE_QUORUM, request, controller=True)).topics[0].partitions[0]
+    assert (partition.error_code, partition.leader_id, partition.high_watermark) == (0, 0, world.node.quorum.log.leo)
     other = DescribeQuorumRequest([RequestTopicData("other", [RequestPartitionData(0)])])
-    row = (await world.ask(ApiKey.DESCRIBE_QUORUM, other)).topics[0].partitions[0]
-    assert row.error_code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+    partition = (await world.ask(ApiKey.DESCRIBE_QUORUM, other)).topics[0].partitions[0]
+    assert partition.error_code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
     cluster = await world.ask(ApiKey.DESCRIBE_CLUSTER, DescribeClusterRequest())
     assert (cluster.cluster_id, [(b.broker_id, b.host, b.port) for b in cluster.brokers]) == (
         CLUSTER_ID,
@@ -238,7 +240,7 @@ async def test_the_quorum_and_the_cluster_describe_themselves() -> None:
     await world.node.stop()
 
 
-async def test_a_node_cannot_go_on_without_its_metadata_log() -> None:
+async def test_metadata_log_write_error_is_fatal_to_the_node() -> None:
     world = OneNode()
     await world.start()
     world.disk.fail(errno.EIO, "write", "/data/__cluster_metadata-0/*.log")
@@ -261,7 +263,7 @@ def test_a_start_on_a_full_disk_ends_with_one_line_and_no_traceback(caplog: pyte
     assert not [line for line in caplog.records if line.exc_info]
 
 
-async def test_a_directory_of_another_node_is_refused_and_left_alone() -> None:
+async def test_log_directory_of_another_node_is_rejected_and_left_unchanged() -> None:
     world = OneNode(properties="broker.id=0\n")
     before = world.disk.read("/data/meta.properties")
     world.properties = world.properties.replace("node.id=0", "node.id=5").replace("0@node", "5@node")
@@ -272,7 +274,7 @@ async def test_a_directory_of_another_node_is_refused_and_left_alone() -> None:
     assert world.disk.list("/data") == [".lock", "__cluster_metadata-0", "meta.properties"]
 
 
-async def test_a_port_in_use_ends_the_start_before_anything_is_decided() -> None:
+async def test_node_fails_to_start_if_its_listener_port_is_in_use() -> None:
     world = OneNode()
     await world.start()
     other = OneNode()
@@ -282,14 +284,14 @@ async def test_a_port_in_use_ends_the_start_before_anything_is_decided() -> None
     await world.node.stop()
 
 
-async def test_clients_that_are_too_many_shut_no_controller_out() -> None:
-    """Clients beyond the limit wait until there is room. A node of the quorum is served at once."""
+async def test_max_connections_delays_clients_but_not_the_controller_listener() -> None:
+    """Clients beyond the limit wait for a free slot. A node of the quorum is served at once."""
     api_versions = struct.pack(">ihhih", 10, 18, 0, 0, -1)
 
     world = OneNode(properties="max.connections=2\n")
     await world.start()
     clients = world.network.host("clients")
-    answered: list[int] = []
+    served_ports: list[int] = []
 
     class Client(asyncio.Protocol):
         def __init__(self, port: int) -> None:
@@ -299,16 +301,16 @@ async def test_clients_that_are_too_many_shut_no_controller_out() -> None:
             transport.write(api_versions)  # type: ignore[attr-defined]
 
         def data_received(self, data: bytes) -> None:
-            answered.append(self.port)
+            served_ports.append(self.port)
 
     for port in (9092, 9092, 9092, 9093):
         await clients.dial(lambda: Client(port), "node", port)  # noqa: B023
     await asyncio.sleep(1)
-    assert answered == [9092, 9092, 9093]
+    assert served_ports == [9092, 9092, 9093]
     change = AlterableConfig("max.connections", 0, "3")
     await world.ask(
         ApiKey.INCREMENTAL_ALTER_CONFIGS, IncrementalAlterConfigsRequest([AlterConfigsResource(4, "", [change])])
     )
     await asyncio.sleep(1)
-    assert answered == [9092, 9092, 9093, 9092], "the client that waited is served"
+    assert served_ports == [9092, 9092, 9093, 9092], "the client that waited is served"
     await world.node.stop()

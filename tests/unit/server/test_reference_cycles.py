@@ -1,4 +1,4 @@
-"""What comes and goes is freed without the garbage collector, which examines long-lived objects only rarely."""
+"""Connections and partitions are freed without the garbage collector, which examines long-lived objects only rarely."""
 
 import asyncio
 import gc
@@ -38,7 +38,7 @@ def without_collector() -> Iterator[None]:
 
 
 def tls_contexts(folder: Path) -> tuple[Tls, ssl.SSLContext]:
-    """For a server and its client."""
+    """Return the TLS contexts for a server and for its client."""
     authority = certificate_authority.create("ours")
     (folder / "node.pem").write_text(certificate_authority.issue(authority, "node", [HOST]))
     context = tls.server_context({"ssl.keystore.location": str(folder / "node.pem")})
@@ -79,9 +79,9 @@ def test_a_connection_is_freed_although_a_request_was_waiting(make_loop, encrypt
         runner.run(main())
 
 
-async def test_nothing_stays_of_clients_that_have_logged_in_read_and_joined() -> None:
+async def test_closed_consumer_connections_are_freed_without_garbage_collection() -> None:
     def clients() -> list[ClientConnection]:
-        return [each for each in gc.get_objects() if type(each) is ClientConnection and each.listener == listener]
+        return [obj for obj in gc.get_objects() if type(obj) is ClientConnection and obj.listener == listener]
 
     world, listener = NodeWithLogIns(), "SASL_PLAINTEXT"
     world.properties += "offsets.topic.replication.factor=1\n"
@@ -89,22 +89,22 @@ async def test_nothing_stays_of_clients_that_have_logged_in_read_and_joined() ->
     await world.ask(ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic("first", 1, 1)]))
     await world.ask(ApiKey.FIND_COORDINATOR, FindCoordinatorRequest(coordinator_keys=["g"]))
     await asyncio.sleep(10)  # the coordinators are there now
-    asyncio.get_running_loop().set_task_factory(None)  # the simulator's keeps finished tasks
+    asyncio.get_running_loop().set_task_factory(None)  # the simulator's task factory keeps finished tasks
     gc.collect()
     consumer, member = await world.connect(), await world.connect()
     for connection in (consumer, member):
         await world.log_in("ann", "secret", connection=connection)
     topics = [FetchTopic("first", partitions=[FetchPartition(0, partition_max_bytes=1_000)])]
     fetch = FetchRequest(max_wait_ms=500, min_bytes=1, topics=topics)
-    for _ in range(3):  # so that a fast path answers
+    for _ in range(3):  # so that the fast path responds
         await consumer.send(ApiKey.FETCH, 12, fetch)
     join = JoinGroupRequest("g", 10_000, 10_000, "", None, "consumer", [JoinGroupRequestProtocol("range")])
-    unanswered = [consumer.send(ApiKey.FETCH, 12, fetch), member.send(ApiKey.JOIN_GROUP, 3, join)]
+    pending = [consumer.send(ApiKey.FETCH, 12, fetch), member.send(ApiKey.JOIN_GROUP, 3, join)]
     await asyncio.sleep(0.1)
     assert len(clients()) == 2
     consumer.close()
     member.close()
-    for request in unanswered:
+    for request in pending:
         with pytest.raises(Broken):
             await request
     await asyncio.sleep(1)
@@ -113,7 +113,7 @@ async def test_nothing_stays_of_clients_that_have_logged_in_read_and_joined() ->
 
 
 @pytest.mark.slow
-async def test_nothing_stays_of_deleted_partitions_and_their_coordinators() -> None:
+async def test_deleted_partitions_and_coordinators_are_freed_without_gc() -> None:
     world = OneNode(properties="offsets.topic.num.partitions=2\noffsets.topic.replication.factor=1\n")
     node = await world.start()
     asyncio.get_running_loop().set_task_factory(None)
@@ -126,7 +126,7 @@ async def test_nothing_stays_of_deleted_partitions_and_their_coordinators() -> N
     log_id = id(shard.partition.log)  # a compiled class has no weak references
     del shard
     await world.ask(ApiKey.DELETE_TOPICS, DeleteTopicsRequest(topics=[DeleteTopicState("__consumer_offsets")]))
-    await asyncio.sleep(600)  # the folders are deleted after a delay
+    await asyncio.sleep(600)  # the directories are deleted after a delay
     assert [part() for part in parts] == [None, None]
     assert not [log for log in gc.get_objects() if type(log) is PartitionLog and id(log) == log_id]
     await node.stop()

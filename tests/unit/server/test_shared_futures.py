@@ -1,4 +1,4 @@
-"""Several requests wait for one future, and each may give up."""
+"""Several requests wait for one shared future, and each may be cancelled."""
 
 import asyncio
 
@@ -7,7 +7,7 @@ import pytest
 from kcli_server.shared_futures import result_of
 
 
-async def test_the_others_get_the_result_when_one_gives_up():
+async def test_cancelling_one_waiter_does_not_cancel_the_shared_future():
     shared = asyncio.get_running_loop().create_future()
     impatient, patient = result_of(shared), result_of(shared)
     impatient.cancel()
@@ -15,7 +15,7 @@ async def test_the_others_get_the_result_when_one_gives_up():
     assert await patient == 7
 
 
-async def test_an_error_reaches_only_those_that_still_wait():
+async def test_shared_future_error_reaches_only_waiters_not_yet_cancelled():
     """The simulator fails a test in which the event loop logs an exception."""
     shared = asyncio.get_running_loop().create_future()
     impatient, patient = result_of(shared), result_of(shared)
@@ -26,7 +26,7 @@ async def test_an_error_reaches_only_those_that_still_wait():
         await patient
 
 
-async def test_all_are_cancelled_with_the_shared_future():
+async def test_cancelling_the_shared_future_cancels_its_waiters():
     shared = asyncio.get_running_loop().create_future()
     waiter = result_of(shared)
     shared.cancel()

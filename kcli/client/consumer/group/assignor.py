@@ -6,8 +6,8 @@ sticky              members keep their partitions as long as the numbers are bal
 cooperative-sticky  as sticky, but a partition that another member still has is not assigned before it is revoked
 
 Members are sorted by group.instance.id, then by member id. Source: Kafka's RangeAssignor without racks, its
-RoundRobinAssignor; KIP-54 and KIP-429 for the guarantees of the sticky ones, which may move other partitions than
-Kafka's.
+RoundRobinAssignor; KIP-54 and KIP-429 for the guarantees of the sticky assignors, which may move different partitions
+than Kafka's do.
 """
 
 from collections.abc import Mapping, Sequence
@@ -19,7 +19,7 @@ Assignments = dict[str, list[TopicPartition]]
 
 
 class GroupMember(NamedTuple):
-    """A member and its subscription. `owned` is what it had in `generation`."""
+    """A group member and its subscription. `owned` are the partitions that it had in `generation`."""
 
     member_id: str
     instance: str | None
@@ -29,7 +29,7 @@ class GroupMember(NamedTuple):
 
 
 def assign_partitions(assignor: str, members: Sequence[GroupMember], counts: Mapping[str, int]) -> Assignments:
-    """The partitions of each member. `counts` has the number of partitions of each topic; others are not assigned."""
+    """Return each member's partitions. `counts` has each topic's partition count; topics not in it are not assigned."""
     sorted_members = sorted(members, key=lambda member: (member.instance is None, member.instance or member.member_id))
     if assignor == "range":
         return _range(sorted_members, counts)
@@ -39,7 +39,10 @@ def assign_partitions(assignor: str, members: Sequence[GroupMember], counts: Map
     shares = _sticky(sorted_members, counts, owners)
     if assignor == "sticky":
         return shares
-    return {name: [key for key in keys if owners.get(key, name) == name] for name, keys in shares.items()}
+    return {
+        name: [partition for partition in partitions if owners.get(partition, name) == name]
+        for name, partitions in shares.items()
+    }
 
 
 def _range(members: Sequence[GroupMember], counts: Mapping[str, int]) -> Assignments:
@@ -68,18 +71,18 @@ def _round_robin(members: Sequence[GroupMember], counts: Mapping[str, int]) -> A
 
 
 def _current_owners(members: Sequence[GroupMember], counts: Mapping[str, int]) -> dict[TopicPartition, str]:
-    """The member that has each partition. Of two claims the later generation wins; in the same one, neither."""
+    """Return each partition's current owner. Of two claims, the later generation wins; in a tie, neither does."""
     owners: dict[TopicPartition, str] = {}
     generations: dict[TopicPartition, int] = {}
     for member in members:
-        for key in member.owned:
-            if key.topic not in member.topics or key.partition >= counts.get(key.topic, 0):
+        for tp in member.owned:
+            if tp.topic not in member.topics or tp.partition >= counts.get(tp.topic, 0):
                 continue
-            if member.generation > generations.get(key, -2):
-                owners[key] = member.member_id
-                generations[key] = member.generation
-            elif member.generation == generations[key]:
-                owners.pop(key, None)
+            if member.generation > generations.get(tp, -2):
+                owners[tp] = member.member_id
+                generations[tp] = member.generation
+            elif member.generation == generations[tp]:
+                owners.pop(tp, None)
     return owners
 
 
@@ -87,8 +90,8 @@ def _sticky(
     members: Sequence[GroupMember], counts: Mapping[str, int], owners: Mapping[TopicPartition, str]
 ) -> Assignments:
     assignments: Assignments = {member.member_id: [] for member in members}
-    for key, name in sorted(owners.items()):
-        assignments[name].append(key)
+    for tp, name in sorted(owners.items()):
+        assignments[name].append(tp)
     topics = {topic for member in members for topic in member.topics}
     subscribers = {topic: [member.member_id for member in members if topic in member.topics] for topic in topics}
     for topic in sorted(subscribers):
@@ -100,10 +103,10 @@ def _sticky(
     while moved:  # ends, since each move makes the numbers more equal
         moved = False
         for name in sorted(assignments, key=lambda name: -len(assignments[name])):
-            for key in reversed(assignments[name]):
-                least_loaded = min(subscribers[key.topic], key=lambda other: len(assignments[other]))
+            for tp in reversed(assignments[name]):
+                least_loaded = min(subscribers[tp.topic], key=lambda subscriber: len(assignments[subscriber]))
                 if len(assignments[name]) > len(assignments[least_loaded]) + 1:
-                    assignments[name].remove(key)
-                    assignments[least_loaded].append(key)
+                    assignments[name].remove(tp)
+                    assignments[least_loaded].append(tp)
                     moved = True
-    return {name: sorted(keys) for name, keys in assignments.items()}
+    return {name: sorted(partitions) for name, partitions in assignments.items()}

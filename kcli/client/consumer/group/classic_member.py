@@ -6,7 +6,7 @@ next event method, unless `request_epoch` has changed since: then it is obsolete
 Rebalances are eager: the member commits what it has read while it still has the partitions, gives all of them up, and
 joins the group again. So no other member reads committed records again, and none are missed. The application stops
 reading partitions as soon as they are `losing`.
-Source: KIP-62 (heartbeats, rebalance time-out), KIP-345 (group.instance.id), KIP-394 (a member id before joining).
+Source: KIP-62 (heartbeats, rebalance timeout), KIP-345 (group.instance.id), KIP-394 (a member id before joining).
 """
 
 from collections.abc import Mapping, Sequence
@@ -63,7 +63,7 @@ HEARTBEAT_PHASES = frozenset({Phase.COMMITTING, Phase.RESTORING, Phase.STABLE})
 
 
 class ClassicMember:
-    """`topics` are those that it wants to read. Times are in ms."""
+    """A consumer group member that uses the classic protocol. It subscribes to `topics`. Times are in ms."""
 
     def __init__(self, settings: GroupSettings, topics: Sequence[str]) -> None:
         self._settings = settings
@@ -75,7 +75,7 @@ class ClassicMember:
         self.assigned: frozenset[TopicPartition] = frozenset()
         self._read: dict[TopicPartition, int] = {}
         self._being_read: frozenset[TopicPartition] = frozenset()
-        self._delayed_since_ms: float | None = None  # since when the coordinator asks to retry
+        self._delayed_since_ms: float | None = None  # when the coordinator first returned a retriable error
         self._delay_explained = False
         self._committed: dict[TopicPartition, int] = {}
         self._request_pending = self._heartbeat_pending = False
@@ -87,13 +87,13 @@ class ClassicMember:
         self._partition_counts: dict[str, int] | None = None
         self._assignments: dict[str, bytes] = {}
         self._assignor = settings.assignors[0]
-        # The former partitions, and their generation.
+        # The previous partitions, and their generation.
         self._previous: tuple[frozenset[TopicPartition], int] = (frozenset(), -1)
         self._generation = -1
 
     @property
     def has_left(self) -> bool:
-        """Whether it has left the group."""
+        """Whether the member has left the group."""
         return self.phase is Phase.LEFT
 
     @property
@@ -111,7 +111,9 @@ class ClassicMember:
         """The offsets that have been read but not committed."""
         if not self._settings.auto_commit:
             return {}
-        return {key: offset for key, offset in self._read.items() if self._committed.get(key) != offset}
+        return {
+            partition: offset for partition, offset in self._read.items() if self._committed.get(partition) != offset
+        }
 
     @property
     def is_stable(self) -> bool:
@@ -132,7 +134,7 @@ class ClassicMember:
 
         The positions of the partitions that are `being_read` will change soon.
         """
-        self._read |= {key: offset for key, offset in offsets.items() if key in self.assigned}
+        self._read |= {partition: offset for partition, offset in offsets.items() if partition in self.assigned}
         self._being_read = being_read
 
     def on_time(self, now_ms: float) -> list[Effect]:
@@ -174,11 +176,11 @@ class ClassicMember:
         return self.on_time(now_ms)
 
     def _last_commit(self, now_ms: float) -> list[Effect] | None:
-        """What to do before partitions are given up; None if everything is done, or there is no time left."""
+        """Return the effects needed before partitions are revoked, or None if all are committed or time has run out."""
         revoked = self.losing
         if now_ms >= self._commit_deadline_ms:
             return None
-        if self.uncommitted and (self._must_commit_all or any(key in revoked for key in self.uncommitted)):
+        if self.uncommitted and (self._must_commit_all or any(partition in revoked for partition in self.uncommitted)):
             self._request_pending = True
             self._must_commit_all = False
             return [CommitOffsets(self.epoch, self.uncommitted)]
@@ -187,10 +189,10 @@ class ClassicMember:
             return []
         return None
 
-    # --- answers
+    # --- responses
 
     def on_no_response(self, now_ms: float) -> list[Effect]:
-        """The coordinator does not respond: look it up again."""
+        """Forget the coordinator, which did not respond, so that it is looked up again."""
         self._forget_requests()
         self.coordinator = None
         self._request_pending = self.phase is Phase.ASSIGNING  # this phase does not wait for the coordinator
@@ -233,12 +235,12 @@ class ClassicMember:
         return self.on_time(now_ms)
 
     def on_partition_counts(self, now_ms: float, counts: Mapping[str, int]) -> list[Effect]:
-        """The leader now knows the number of partitions of all topics, and assigns them."""
+        """As group leader, assign the partitions, now that all topics' partition counts are known."""
         if self.phase is not Phase.ASSIGNING:
             return []
         self._partition_counts = {topic: counts.get(topic, 0) for member in self._members for topic in member.topics}
         assignments = assign_partitions(self._assignor, self._members, self._partition_counts)
-        self._assignments = {member_id: encode_assignment(keys) for member_id, keys in assignments.items()}
+        self._assignments = {member_id: encode_assignment(partitions) for member_id, partitions in assignments.items()}
         self.phase = Phase.SYNCING
         self._request_pending = False
         self._next_step_ms = now_ms
@@ -297,7 +299,7 @@ class ClassicMember:
         self.phase = Phase.LEFT
         return []
 
-    # --- inside
+    # --- internals
 
     @property
     def _may_send_heartbeat(self) -> bool:
@@ -307,16 +309,16 @@ class ClassicMember:
     def _record_commit(self, errors: Mapping[TopicPartition, int], offsets: Mapping[TopicPartition, int]) -> int:
         """Remember the committed offsets; returns the first relevant error, or 0."""
         self._request_pending = False
-        committed = {key for key, error in errors.items() if error in COMMIT_SUCCEEDED}
-        self._committed |= {key: offset for key, offset in offsets.items() if key in committed}
-        return next((error for key, error in sorted(errors.items()) if key not in committed), 0)
+        committed = {partition for partition, error in errors.items() if error in COMMIT_SUCCEEDED}
+        self._committed |= {partition: offset for partition, offset in offsets.items() if partition in committed}
+        return next((error for partition, error in sorted(errors.items()) if partition not in committed), 0)
 
-    def _drop(self, keys: frozenset[TopicPartition]) -> None:
+    def _drop(self, partitions: frozenset[TopicPartition]) -> None:
         """Forget partitions that no longer belong to this member."""
-        self.assigned -= keys
-        for key in keys:
-            self._read.pop(key, None)
-            self._committed.pop(key, None)
+        self.assigned -= partitions
+        for partition in partitions:
+            self._read.pop(partition, None)
+            self._committed.pop(partition, None)
 
     def _next_step(self, now_ms: float) -> list[Effect]:
         """Start the next step of the current phase."""
@@ -349,13 +351,15 @@ class ClassicMember:
     def _heartbeat(self) -> Effect:
         return Heartbeat(self.epoch)
 
-    def _start_reading(self, keys: frozenset[TopicPartition], offsets: Mapping[TopicPartition, int]) -> Effect:
+    def _start_reading(self, assigned: frozenset[TopicPartition], offsets: Mapping[TopicPartition, int]) -> Effect:
         """Choose where to start reading, given the committed offsets."""
-        committed = {key: offset for key, offset in offsets.items() if offset >= 0 and key in keys}
-        without_offset = sorted(keys - set(committed))
+        committed = {
+            partition: offset for partition, offset in offsets.items() if offset >= 0 and partition in assigned
+        }
+        without_offset = sorted(assigned - set(committed))
         start = RESETS.get(self._settings.reset)
         if without_offset and start is None:
-            partitions = ", ".join(str(key) for key in without_offset)
+            partitions = ", ".join(str(partition) for partition in without_offset)
             message = f"The group has no offsets of {partitions}, and auto.offset.reset is none"
             topics = [
                 word
@@ -364,9 +368,9 @@ class ClassicMember:
             ]
             command = ("groups", "reset", "--group", self._settings.group, *topics, "--to", "earliest")
             advice = "To start at their earliest records:"
-            return Fail(Failure(message, advice, command=command), keys)
+            return Fail(Failure(message, advice, command=command), assigned)
         self._committed |= committed
-        return StartReading({key: committed.get(key, start or 0) for key in sorted(keys)})
+        return StartReading({partition: committed.get(partition, start or 0) for partition in sorted(assigned)})
 
     def _leave_group(self) -> list[Effect]:
         if self._settings.instance is not None:  # a member that returns with this id keeps its partitions
@@ -376,7 +380,7 @@ class ClassicMember:
         return [LeaveGroup(self.epoch)]
 
     def _rebalance(self, now_ms: float) -> list[Effect]:
-        """The group rebalances: commit, give up the partitions, join again."""
+        """Start a rebalance: commit offsets, give up the partitions, and rejoin the group."""
         if self.phase not in (Phase.STABLE, Phase.RESTORING):
             return []
         self.phase = Phase.COMMITTING
@@ -417,7 +421,7 @@ class ClassicMember:
         return [self._failure(error)]
 
     def _explain_delay(self, now_ms: float, error: int, message: str | None = None) -> list[Effect]:
-        """The coordinator asks to retry: explain that to the user, once, if it takes long."""
+        """Explain to the user, once, that joining is delayed by retriable coordinator errors, if that takes long."""
         if self._delayed_since_ms is None:
             self._delayed_since_ms = now_ms
         is_reading = self.phase in (Phase.STABLE, Phase.LEAVING) and self.assigned

@@ -1,9 +1,9 @@
 """A member of a consumer group by the consumer protocol (KIP-848): the coordinator assigns the partitions.
 
 The interface is that of classic_member.py, with the same rules for commits. The difference: a heartbeat contains the
-wanted topics and the owned partitions, and its response the target assignment. The member commits and gives up
-partitions that are not in the target, reports that in the next heartbeat, and then gets new ones. It keeps reading all
-others.
+subscribed topics and the owned partitions, and its response the target assignment. The member commits and gives up
+partitions that are not in the target, reports that in the next heartbeat, and then gets new partitions. It keeps
+reading all other partitions.
 """
 
 from collections.abc import Mapping, Sequence
@@ -30,13 +30,13 @@ JOIN, LEAVE, LEAVE_FOR_NOW = 0, -1, -2  # special values of the epoch
 
 
 class ConsumerProtocolMember(ClassicMember):
-    """`member_id` must be unique."""
+    """A consumer group member that uses the consumer protocol (KIP-848). `member_id` must be unique."""
 
     def __init__(self, settings: GroupSettings, topics: Sequence[str], member_id: str) -> None:
         super().__init__(settings, topics)
         self.epoch, self.phase = MemberEpoch(member_id, JOIN), Phase.STABLE
         self._target: frozenset[TopicPartition] = frozenset()
-        self._epoch_is_stale = False  # a commit was refused, since a heartbeat has changed the epoch, or is about to
+        self._epoch_is_stale = False  # a commit was rejected, since a heartbeat has changed the epoch, or is about to
 
     @property
     def is_stable(self) -> bool:
@@ -53,7 +53,7 @@ class ConsumerProtocolMember(ClassicMember):
             self._topics, self._next_heartbeat_ms = tuple(topics), now_ms
         return self.on_time(now_ms)
 
-    # --- answers
+    # --- responses
 
     def on_consumer_heartbeat(
         self,
@@ -96,7 +96,7 @@ class ConsumerProtocolMember(ClassicMember):
         self, now_ms: float, errors: Mapping[TopicPartition, int], offsets: Mapping[TopicPartition, int]
     ) -> list[Effect]:
         error = self._record_commit(errors, offsets)
-        if error == ErrorCode.STALE_MEMBER_EPOCH:  # the next heartbeat returns the new epoch, also while leaving
+        if error == ErrorCode.STALE_MEMBER_EPOCH:  # the next heartbeat returns the new epoch, even while leaving
             self._epoch_is_stale = True
             self._next_heartbeat_ms, self._next_step_ms = now_ms, now_ms + self._settings.backoff_ms
             return self.on_time(now_ms)
@@ -106,7 +106,7 @@ class ConsumerProtocolMember(ClassicMember):
         self._next_step_ms = now_ms + self._settings.commit_ms if is_settled else now_ms
         return self.on_time(now_ms)
 
-    # --- inside
+    # --- internals
 
     @property
     def _may_send_heartbeat(self) -> bool:
@@ -140,10 +140,10 @@ class ConsumerProtocolMember(ClassicMember):
         epoch = LEAVE if self._settings.instance is None else LEAVE_FOR_NOW
         return [ConsumerHeartbeat(MemberEpoch(self.epoch.member_id, epoch), (), frozenset())]
 
-    def _give_up(self, now_ms: float, keys: frozenset[TopicPartition]) -> list[Effect]:
-        self._drop(keys)
+    def _give_up(self, now_ms: float, partitions: frozenset[TopicPartition]) -> list[Effect]:
+        self._drop(partitions)
         self._next_step_ms = self._next_heartbeat_ms = now_ms
-        return [StopReading(keys), *self.on_time(now_ms)]
+        return [StopReading(partitions), *self.on_time(now_ms)]
 
     def _on_error(self, now_ms: float, error: int, message: str | None = None) -> list[Effect]:
         if error in COORDINATOR_MOVED:

@@ -1,7 +1,7 @@
 """A member of a classic group with the cooperative-sticky assignor: it keeps reading during a rebalance.
 
-It joins with its partitions and gives up only those that the new assignment lacks: it commits them first, and then
-joins again, so that other members get them. Source: KIP-429.
+It joins with its partitions, and gives up only the partitions that the new assignment lacks: it commits their offsets
+first, and then rejoins, so that other members get them. Source: KIP-429.
 """
 
 from collections.abc import Mapping, Sequence
@@ -39,7 +39,7 @@ class CooperativeMember(ClassicMember):
         return super().on_time(now_ms)
 
     def leave(self, now_ms: float) -> list[Effect]:
-        """During a rebalance no commit is possible, so leaving waits for its end."""
+        """Leave the group. During a rebalance no commit is possible, so leaving waits for the rebalance to end."""
         if not self.assigned or self.phase not in REBALANCING:
             return super().leave(now_ms)
         self._leave_deadline_ms = now_ms + LEAVE_MS

@@ -9,7 +9,7 @@ OFFSETS_TOPIC = "__consumer_offsets"
 
 
 def coordinator_message(error: int, message: str | None) -> str | None:
-    """The coordinator's message, if it says more than its error code."""
+    """Return the coordinator's error message, or None if it says no more than the error code."""
     known_error = error_code(error)
     return (
         message
@@ -20,7 +20,7 @@ def coordinator_message(error: int, message: str | None) -> str | None:
 
 
 def explain(group: str, error: int, topology: Topology) -> str:
-    """The reason as far as the metadata shows it, which must include the offsets topic."""
+    """Explain a coordinator error as far as the metadata shows. The metadata must include __consumer_offsets."""
     if error != ErrorCode.COORDINATOR_NOT_AVAILABLE:
         return error_message(error)
     offsets_topic = topology.topics.get(OFFSETS_TOPIC)

@@ -39,7 +39,7 @@ from kcli_protocol.messages.heartbeat import HeartbeatRequest
 from kcli_protocol.messages.sync_group import SyncGroupRequest, SyncGroupRequestAssignment, SyncGroupResponse
 
 CONNECT_TIMEOUT_MS = 1_000  # how long to wait for a connection before the coordinator is looked up again
-JOIN_MORE_MS = 5_000  # added to the time-out of a JoinGroup, which takes as long as a rebalance
+JOIN_MORE_MS = 5_000  # added to the timeout of a JoinGroup, which takes as long as a rebalance
 APIS: dict[type[Request], int] = {
     FindCoordinator: ApiKey.FIND_COORDINATOR,
     JoinGroup: ApiKey.JOIN_GROUP,
@@ -62,7 +62,7 @@ class _DelayedRequest(NamedTuple):
 
 
 class CoordinatorRequests:
-    """For one member. `happens` lets it handle an event; `committed` is called with the result of each commit."""
+    """Sends one member's requests. `happens` passes an event to the member; `committed` gets each commit's result."""
 
     def __init__(
         self,
@@ -145,11 +145,11 @@ class CoordinatorRequests:
                 }
                 return group_requests.join_request(settings, member_id, subscriptions)
             case SyncGroup(epoch, assignments, assignor):
-                rows = [SyncGroupRequestAssignment(*row) for row in assignments.items()]
+                member_assignments = [SyncGroupRequestAssignment(*entry) for entry in assignments.items()]
                 identity = epoch.generation, epoch.member_id, settings.instance
-                return SyncGroupRequest(settings.group, *identity, PROTOCOL_TYPE, assignor, rows)
-            case FetchOffsets(keys):
-                return group_requests.offset_fetch_request(settings, keys)
+                return SyncGroupRequest(settings.group, *identity, PROTOCOL_TYPE, assignor, member_assignments)
+            case FetchOffsets(partitions):
+                return group_requests.offset_fetch_request(settings, partitions)
             case Heartbeat(epoch):
                 return HeartbeatRequest(settings.group, epoch.generation, epoch.member_id, settings.instance)
             case CommitOffsets(epoch, offsets):
@@ -173,11 +173,11 @@ class CoordinatorRequests:
             rebalance_timeout_ms=settings.poll_ms,
             subscribed_topic_names=heartbeat.topics,
             server_assignor=settings.remote_assignor,
-            topic_partitions=[TopicPartitions(*row) for row in partitions_by_topic(owned).items()],
+            topic_partitions=[TopicPartitions(*entry) for entry in partitions_by_topic(owned).items()],
         )
 
     def _response_handler(self, request: Request) -> Callable[[Any, float], list[Effect]]:
-        """The event for the response to a request."""
+        """Return the function that passes a request's response to the member as an event."""
         member = self._member
         match request:
             case FindCoordinator():
@@ -219,15 +219,17 @@ class CoordinatorRequests:
         return self._member.on_commit(now_ms, errors, offsets)
 
     def _on_consumer_heartbeat(self, now_ms: float, response: ConsumerGroupHeartbeatResponse) -> list[Effect]:
-        """The response identifies topics by their ids."""
+        """Pass a ConsumerGroupHeartbeat response to the member, converting its topic ids to names."""
         assert isinstance(self._member, ConsumerProtocolMember), "only it reports"
         names = {view.topic.id: name for name, view in self._network.topology.topics.items()}
         target: frozenset[TopicPartition] | None = None
         if response.assignment is not None:
-            rows = response.assignment.topic_partitions
-            if all(row.topic_id in names for row in rows):
+            topics = response.assignment.topic_partitions
+            if all(topic.topic_id in names for topic in topics):
                 target = frozenset(
-                    TopicPartition(names[row.topic_id], partition) for row in rows for partition in row.partitions
+                    TopicPartition(names[topic.topic_id], partition)
+                    for topic in topics
+                    for partition in topic.partitions
                 )
             else:
                 self._network.refresh_metadata()

@@ -1,4 +1,4 @@
-"""The effects of a group member: requests to its coordinator, and what to do with its partitions."""
+"""The effects that a group member's state machine returns: coordinator requests, and actions on its partitions."""
 
 from collections.abc import Mapping
 from typing import NamedTuple
@@ -9,7 +9,7 @@ from kcli.errors import Failure
 
 
 class FindCoordinator(NamedTuple):
-    """Request the coordinator; answered by `on_coordinator` or `on_no_response`."""
+    """Look up the group coordinator. The result is passed to `on_coordinator` or `on_no_response`."""
 
 
 class JoinGroup(NamedTuple):
@@ -22,7 +22,7 @@ class JoinGroup(NamedTuple):
 
 
 class FetchMetadata(NamedTuple):
-    """Refresh the metadata of these topics; answered by `on_partition_counts`."""
+    """Refresh the metadata of these topics. The result is passed to `on_partition_counts`."""
 
     topics: frozenset[str]
 
@@ -51,7 +51,7 @@ class LeaveGroup(NamedTuple):
 
 
 class ConsumerHeartbeat(NamedTuple):
-    """The heartbeat of the consumer protocol; generation -1 or -2: the member leaves."""
+    """A ConsumerGroupHeartbeat request (KIP-848). Generation -1 or -2 means that the member leaves."""
 
     member: MemberEpoch
     topics: tuple[str, ...]
@@ -59,7 +59,7 @@ class ConsumerHeartbeat(NamedTuple):
 
 
 class StartReading(NamedTuple):
-    """Read from these offsets; negative ones are EARLIEST or LATEST."""
+    """Start fetching partitions from these offsets. A negative offset is EARLIEST or LATEST."""
 
     starts: Mapping[TopicPartition, int]
 
@@ -73,14 +73,14 @@ class Notify(NamedTuple):
 
 
 class ExplainDelay(NamedTuple):
-    """The group has not started for a while: explain it by the coordinator's last error and message."""
+    """Explain to the user why joining the group is slow, from the coordinator's last error code and message."""
 
     error: int
     message: str | None
 
 
 class Fail(NamedTuple):
-    """End with a failure. The `unreadable` partitions were assigned, and have no offset at which to start."""
+    """End with a failure. The `unreadable` partitions were assigned, but have no offset to start from."""
 
     failure: Failure
     unreadable: frozenset[TopicPartition] = frozenset()

@@ -1,8 +1,8 @@
 """Reads as a member of a consumer group: assigns its partitions to a fetcher, and commits what has been processed.
 
-It can replace a Subscription: `discover` assigns and revokes partitions before each poll of the fetcher. An application
-that processes records gets them by `poll`, reports them by `mark_read`, and calls `keep_membership` while its output is
-blocked: it stays in the group for up to `max.poll.interval.ms`.
+A GroupReader can replace a Subscription: `discover` assigns and revokes partitions before each poll of the fetcher. An
+application gets records with `poll`, reports them as processed with `mark_read`, and calls `keep_membership` while its
+output is blocked, which keeps the member in the group for up to `max.poll.interval.ms`.
 """
 
 import os
@@ -43,18 +43,18 @@ NOWHERE = -1  # the fetcher does not have the partition
 
 
 class GroupListener:
-    """Is informed about a member's partitions and commits.
+    """Receives a group member's partition assignments, revocations and offset commits.
 
     A partition is `busy` while one of its records is being processed.
     """
 
     busy: Collection[TopicPartition] = ()
 
-    def assigned(self, keys: Collection[TopicPartition]) -> None: ...
-    def revoked(self, keys: Collection[TopicPartition]) -> None: ...
+    def assigned(self, partitions: Collection[TopicPartition]) -> None: ...
+    def revoked(self, partitions: Collection[TopicPartition]) -> None: ...
     def committed(self, offsets: Mapping[TopicPartition, int], error: int) -> None: ...
-    def stop(self, keys: Collection[TopicPartition]) -> None:
-        """Start to process no more records of these partitions: they will be assigned to another member."""
+    def stop(self, partitions: Collection[TopicPartition]) -> None:
+        """Do not start on further records of these partitions: they will be assigned to another member."""
 
 
 class GroupReader:
@@ -71,7 +71,7 @@ class GroupReader:
         *,
         waits_for_topic: bool = True,
     ) -> None:
-        """`random_bytes` returns as many random bytes as it is asked for."""
+        """`random_bytes(n)` returns n random bytes."""
         self._network = network
         self._fetcher = fetcher
         self._selection = selection
@@ -83,18 +83,18 @@ class GroupReader:
         self._requests: CoordinatorRequests
         self._positions = ReadPositions()
         self._assigned: set[TopicPartition] = set()  # the partitions of the member
-        self._stopped: set[TopicPartition] = set()  # those that will be revoked
+        self._stopped: set[TopicPartition] = set()  # assigned partitions that will be revoked
         self._losing_since: float | None = None
-        self.seen: set[TopicPartition] = set()  # all partitions that it has had at any time
+        self.seen: set[TopicPartition] = set()  # all partitions that the member has ever been assigned
         self.resumed = False  # whether it started after records that the group has already committed
-        self._metadata_wanted_since: float | None = None  # since when the leader waits for new metadata
+        self._metadata_wanted_since: float | None = None  # when the group leader began to wait for new metadata
         self._explain: ExplainDelay | None = None
         self.refusal: str | None = None  # why joining the group takes long
         self._refreshed_ms = NEVER
         self._metadata_at = NEVER
         self._missing_reported = False
         self._last_progress_ms = network.now_ms()  # when the application last polled or processed anything
-        self._has_left = False  # it has left, since the application is blocked
+        self._has_left = False  # the member left the group because the application is blocked
         self._keep_metadata(frozenset())
 
     @property
@@ -112,7 +112,7 @@ class GroupReader:
         return self._member is not None and self._member.is_stable
 
     def selected_partitions(self) -> set[TopicPartition]:
-        """All partitions of the topics that the member subscribes to, whichever member has them."""
+        """Return all partitions of the subscribed topics, including those assigned to other members."""
         counts = self._partition_counts()
         return {
             TopicPartition(topic, index) for topic in self._selected_topics() for index in range(counts.get(topic, 0))
@@ -132,7 +132,10 @@ class GroupReader:
         return max(0.0, min([*waits_ms, self._member.next_ms - self._network.now_ms()]))
 
     def discover(self) -> None:
-        """Do what is due. Raises Failure: the group or a topic cannot be read."""
+        """Handle new metadata, delayed requests and the member's timers.
+
+        Raises Failure if the group or a topic is unreadable.
+        """
         network = self._network
         now_ms = self._network.now_ms()
         if self._missing and now_ms >= self._refreshed_ms + REFRESH_MS:
@@ -161,7 +164,6 @@ class GroupReader:
         return bool(chunks)
 
     def next_chunk(self) -> FetchedChunk | None:
-        """The next fetched chunk."""
         return self._positions.next_chunk()
 
     def next_records(self) -> list[tuple[TopicPartition, Record]]:
@@ -169,7 +171,7 @@ class GroupReader:
         return self._positions.next_records(self._settings.poll_records)
 
     def mark_read(self, offsets: Mapping[TopicPartition, int]) -> None:
-        """All records before these offsets have been processed."""
+        """Mark all records before these offsets as processed."""
         self._last_progress_ms = self._network.now_ms()
         self._positions.mark_read(offsets)
 
@@ -187,7 +189,7 @@ class GroupReader:
             self._dispatch(self._member.leave)
 
     def _rejoin(self, timeout_ms: float) -> None:
-        """The application continues: join again, once the former member has left."""
+        """Rejoin the group after the application was blocked, once the previous member has left."""
         assert self._member, "it was there, or could not have left"
         if self._member.has_left:
             self._has_left = False
@@ -200,10 +202,10 @@ class GroupReader:
     # --- committing, leaving
 
     def commit(self, timeout_ms: float) -> None:
-        """Commit what has been processed, and wait for it. Raises Failure."""
+        """Commit the processed offsets and wait for the commit to complete. Raises Failure."""
         deadline_ms = self._network.now_ms() + timeout_ms
         while self._member:
-            # In each round, since further start offsets may have become known.
+            # Commit in every iteration, since more start offsets may have become known.
             self._dispatch(self._member.commit_now)
             remaining_ms = deadline_ms - self._network.now_ms()
             if not self._member.uncommitted:
@@ -214,7 +216,7 @@ class GroupReader:
             self.discover()
 
     def leave(self, timeout_ms: float = CLOSE_MS) -> None:
-        """Commit what has been processed, and leave the group. Raises Failure: that took longer than this time."""
+        """Commit the processed offsets and leave the group. Raises Failure on timeout."""
         if self._member is None:
             return
         member = self._member
@@ -247,7 +249,6 @@ class GroupReader:
         )
 
     def _on_metadata(self) -> None:
-        """Handle new metadata."""
         topics = self._selected_topics()
         if self._missing and not self._missing_reported:
             self._missing_reported = True
@@ -263,7 +264,7 @@ class GroupReader:
         ):
             error = self._explain.error
             self._explain = None
-            self._say_why(coordinator_errors.explain(self._settings.group, error, self._network.topology))
+            self._report_join_delay(coordinator_errors.explain(self._settings.group, error, self._network.topology))
             self._keep_metadata(frozenset())
         member = self._member
         if member is None:
@@ -309,21 +310,23 @@ class GroupReader:
         assert self._member, "it has asked"
         now_ms = self._network.now_ms()
         member = self._member
-        positions = {key: self.position(key) for key in self._assigned}
+        positions = {partition: self.position(partition) for partition in self._assigned}
         busy = set() if self._has_left else {*self._listener.busy}
         if self._losing_since is not None and now_ms < self._losing_since + LOCATE_MS:
-            busy |= {key for key, position in positions.items() if position < 0}
-        member.mark_read({key: offset for key, offset in positions.items() if offset >= 0}, frozenset(busy))
-        self._do(event(now_ms))
+            busy |= {partition for partition, position in positions.items() if position < 0}
+        member.mark_read({partition: offset for partition, offset in positions.items() if offset >= 0}, frozenset(busy))
+        self._run_effects(event(now_ms))
         if member is self._member:
-            self._hold_back(now_ms)
+            self._stop_losing_partitions(now_ms)
 
-    def position(self, key: TopicPartition) -> int:
+    def position(self, partition: TopicPartition) -> int:
         """The offset up to which an assigned partition has been processed; negative while it is not known."""
-        return self._positions.position(key, NOWHERE if key in self._stopped else self._fetcher.position(key))
+        return self._positions.position(
+            partition, NOWHERE if partition in self._stopped else self._fetcher.position(partition)
+        )
 
-    def _hold_back(self, now_ms: float) -> None:
-        """Stop reading partitions that the member is about to lose, and resume those that it keeps after all."""
+    def _stop_losing_partitions(self, now_ms: float) -> None:
+        """Stop reading partitions that the member is about to lose, and resume partitions that it keeps after all."""
         assert self._member, "it has reacted"
         losing = self._member.losing & self._assigned
         if not losing and not self._stopped:
@@ -331,10 +334,10 @@ class GroupReader:
             return
         if self._losing_since is None:
             self._losing_since = now_ms
-        positions = {key: self._fetcher.position(key) for key in losing - self._stopped}
-        located = {key: position for key, position in positions.items() if position >= 0}
-        for key, position in located.items():
-            self._positions.stop_partition(key, position)
+        positions = {partition: self._fetcher.position(partition) for partition in losing - self._stopped}
+        located = {partition: position for partition, position in positions.items() if position >= 0}
+        for partition, position in located.items():
+            self._positions.stop_partition(partition, position)
         self._fetcher.drop(located)
         self._stopped |= located.keys()
         if located:
@@ -342,12 +345,12 @@ class GroupReader:
         if len(located) < len(positions):
             self._fetcher.look_up_positions()
         resumed = self._stopped - losing - {*self._listener.busy}
-        starts = {key: self.position(key) for key in resumed}
+        starts = {partition: self.position(partition) for partition in resumed}
         self._positions.forget(resumed)
         self._fetcher.assign(starts)
         self._stopped -= resumed
 
-    def _do(self, effects: Sequence[Effect]) -> None:
+    def _run_effects(self, effects: Sequence[Effect]) -> None:
         for effect in effects:
             match effect:
                 case StartReading(starts):
@@ -357,8 +360,8 @@ class GroupReader:
                     self.seen.update(starts)
                     self.resumed = self.resumed or any(offset > 0 for offset in starts.values())
                     self._listener.assigned(starts.keys())
-                case StopReading(keys):
-                    self._give_up(keys)
+                case StopReading(partitions):
+                    self._revoke(partitions)
                 case FetchMetadata(topics):
                     self._metadata_wanted_since = self._network.now_ms()
                     self._explain = None
@@ -367,7 +370,7 @@ class GroupReader:
                     self._network.notice(text)
                 case ExplainDelay(error, message):
                     if reason := coordinator_errors.coordinator_message(error, message):
-                        self._say_why(reason)
+                        self._report_join_delay(reason)
                     else:
                         self._explain = effect
                         self._keep_metadata(frozenset({coordinator_errors.OFFSETS_TOPIC}))
@@ -379,15 +382,15 @@ class GroupReader:
                 case _:
                     self._requests.send(effect)
         if self._member and self._member.has_left and self._assigned:
-            self._give_up(frozenset(self._assigned))
+            self._revoke(frozenset(self._assigned))
 
-    def _say_why(self, reason: str) -> None:
+    def _report_join_delay(self, reason: str) -> None:
         self.refusal = f"The group {self._settings.group} cannot start yet: {reason}"
         self._network.notice(self.refusal)
 
-    def _give_up(self, keys: frozenset[TopicPartition]) -> None:
-        self._fetcher.drop(keys)
-        self._positions.forget(keys)
-        self._assigned -= keys
-        self._stopped -= keys
-        self._listener.revoked(keys)
+    def _revoke(self, partitions: frozenset[TopicPartition]) -> None:
+        self._fetcher.drop(partitions)
+        self._positions.forget(partitions)
+        self._assigned -= partitions
+        self._stopped -= partitions
+        self._listener.revoked(partitions)

@@ -22,7 +22,7 @@ UNSTABLE = ErrorCode.UNSTABLE_OFFSET_COMMIT  # an open transaction has committed
 
 
 class MemberEpoch(NamedTuple):
-    """The identity of a member for its coordinator."""
+    """The member id and generation that identify a member to its coordinator."""
 
     member_id: str = ""
     generation: int = -1
@@ -33,7 +33,7 @@ class JoinResult(NamedTuple):
 
     error: int
     member: MemberEpoch
-    is_leader: bool  # and has to assign the partitions
+    is_leader: bool  # the member is the leader and must assign the partitions
     members: tuple[tuple[str, str | None, bytes], ...]  # id, group.instance.id, subscription; only sent to the leader
     assignor: str = "range"  # the assignor that the group uses
 
@@ -63,34 +63,38 @@ def read_join(response: JoinGroupResponse) -> JoinResult:
 
 
 def leave_request(settings: GroupSettings, member: MemberEpoch) -> LeaveGroupRequest:
-    """Only for members without a group.instance.id."""
+    """Build a LeaveGroup request. Only for members without a group.instance.id."""
     return LeaveGroupRequest(settings.group, member.member_id, [MemberIdentity(member.member_id)])
 
 
-def offset_fetch_request(settings: GroupSettings, keys: Iterable[TopicPartition]) -> OffsetFetchRequest:
-    topics = [OffsetFetchRequestTopic(topic, rows) for topic, rows in partitions_by_topic(keys).items()]
+def offset_fetch_request(settings: GroupSettings, partitions: Iterable[TopicPartition]) -> OffsetFetchRequest:
+    topics = [OffsetFetchRequestTopic(topic, indexes) for topic, indexes in partitions_by_topic(partitions).items()]
     return OffsetFetchRequest(settings.group, topics, require_stable=settings.stable)
 
 
 def read_committed_offsets(response: OffsetFetchResponse) -> tuple[int, dict[TopicPartition, int]]:
-    """The error, and the committed offsets, with -1 for a partition that has none.
+    """Return the error code and the committed offsets of an OffsetFetch response; -1 means no committed offset.
 
-    Partitions have separate errors. UNSTABLE, which only needs a retry, is returned if there is no other one.
+    Each partition has an error code. UNSTABLE, which only needs a retry, is returned only if there is no other error.
     """
-    rows = {
-        TopicPartition(topic.name, row.partition_index): row for topic in response.topics for row in topic.partitions
+    partitions = {
+        TopicPartition(topic.name, partition.partition_index): partition
+        for topic in response.topics
+        for partition in topic.partitions
     }
-    errors = {row.error_code for row in rows.values()}
+    errors = {partition.error_code for partition in partitions.values()}
     error = min(errors, key=lambda error: (not error, error == UNSTABLE), default=0)
-    return response.error_code or error, {key: row.committed_offset for key, row in rows.items()}
+    return response.error_code or error, {tp: partition.committed_offset for tp, partition in partitions.items()}
 
 
 def offset_commit_request(
     settings: GroupSettings, member: MemberEpoch, offsets: Mapping[TopicPartition, int]
 ) -> OffsetCommitRequest:
     topics = [
-        OffsetCommitRequestTopic(topic, partitions=[OffsetCommitRequestPartition(*row) for row in rows.items()])
-        for topic, rows in group_by_topic(offsets.items()).items()
+        OffsetCommitRequestTopic(
+            topic, partitions=[OffsetCommitRequestPartition(*entry) for entry in topic_offsets.items()]
+        )
+        for topic, topic_offsets in group_by_topic(offsets.items()).items()
     ]
     return OffsetCommitRequest(
         settings.group, member.generation, member.member_id, group_instance_id=settings.instance, topics=topics
@@ -99,7 +103,7 @@ def offset_commit_request(
 
 def commit_errors(response: OffsetCommitResponse) -> dict[TopicPartition, int]:
     return {
-        TopicPartition(topic.name, row.partition_index): row.error_code
+        TopicPartition(topic.name, partition.partition_index): partition.error_code
         for topic in response.topics
-        for row in topic.partitions
+        for partition in topic.partitions
     }

@@ -1,4 +1,4 @@
-"""The settings of group members: Kafka's names and defaults, checked when they are read."""
+"""The configs of group members: Kafka's names and defaults, checked when they are read."""
 
 from collections.abc import Mapping
 from typing import NamedTuple, Self
@@ -9,7 +9,7 @@ from kcli.errors import Failure
 CLASSIC = "classic"
 CONSUMER = "consumer"  # KIP-848
 PACKAGE = "org.apache.kafka.clients.consumer."
-# For each class, the name that the protocol has for it.
+# The protocol name of each Java assignor class.
 ASSIGNORS = {
     "RangeAssignor": "range",
     "RoundRobinAssignor": "roundrobin",
@@ -17,13 +17,13 @@ ASSIGNORS = {
     "CooperativeStickyAssignor": "cooperative-sticky",
 }
 DEFAULT_ASSIGNORS = ("range", "cooperative-sticky")  # so that a member can join groups that support only one of them
-# Settings that only exist for one of the protocols.
+# Configs that only exist for one of the protocols.
 CLASSIC_ONLY = ("heartbeat.interval.ms", "session.timeout.ms", "partition.assignment.strategy")
 CONSUMER_ONLY = ("group.remote.assignor",)
 
 
 class GroupSettings(NamedTuple):
-    """The settings of a group member."""
+    """The configs of a group member."""
 
     group: str
     instance: str | None = None
@@ -43,9 +43,9 @@ class GroupSettings(NamedTuple):
 
     @classmethod
     def of(cls, texts: Mapping[str, str], group: str) -> Self:
-        """Read the settings of a group member. Raises Failure for an invalid or unsupported one."""
+        """Read the configs of a group member. Raises Failure for an invalid or unsupported config."""
         properties = TypedSettings(texts)
-        d = cls(group)
+        defaults = cls(group)
         protocol = texts.get("group.protocol", CLASSIC).strip().lower()
         if protocol not in (CLASSIC, CONSUMER):
             raise Failure(
@@ -57,8 +57,8 @@ class GroupSettings(NamedTuple):
                 raise Failure(f"{name} cannot be set when group.protocol={protocol.upper()}")
         if texts.get("group.instance.id") == "":
             raise Failure("Invalid value  for configuration group.instance.id: String must be non-empty")
-        session_ms = properties.number("session.timeout.ms", d.session_ms)
-        heartbeat_ms = properties.number("heartbeat.interval.ms", d.heartbeat_ms)
+        session_ms = properties.number("session.timeout.ms", defaults.session_ms)
+        heartbeat_ms = properties.number("heartbeat.interval.ms", defaults.heartbeat_ms)
         if heartbeat_ms >= session_ms:
             raise Failure("Heartbeat must be set lower than the session timeout")
         return cls(
@@ -66,13 +66,13 @@ class GroupSettings(NamedTuple):
             instance=texts.get("group.instance.id"),
             session_ms=session_ms,
             heartbeat_ms=heartbeat_ms,
-            poll_ms=properties.number("max.poll.interval.ms", d.poll_ms, 1),
-            poll_records=properties.number("max.poll.records", d.poll_records, 1),
-            auto_commit=properties.flag("enable.auto.commit", d.auto_commit),
-            commit_ms=properties.number("auto.commit.interval.ms", d.commit_ms),
+            poll_ms=properties.number("max.poll.interval.ms", defaults.poll_ms, 1),
+            poll_records=properties.number("max.poll.records", defaults.poll_records, 1),
+            auto_commit=properties.flag("enable.auto.commit", defaults.auto_commit),
+            commit_ms=properties.number("auto.commit.interval.ms", defaults.commit_ms),
             reset=offset_reset(properties),
             stable=texts.get("isolation.level") == "read_committed",
-            backoff_ms=properties.number("retry.backoff.ms", d.backoff_ms, bits=LONG),
+            backoff_ms=properties.number("retry.backoff.ms", defaults.backoff_ms, bits=LONG),
             protocol=protocol,
             assignors=_assignors(texts.get("partition.assignment.strategy")),
             remote_assignor=texts.get("group.remote.assignor"),

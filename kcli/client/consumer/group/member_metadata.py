@@ -1,7 +1,7 @@
 """The metadata that members of a classic group send each other: subscriptions and assignments. Brokers do not read it.
 
-A member sends the leader the partitions that it had: in the subscription (KIP-429, cooperative-sticky) or as user data
-(KIP-54, sticky). Its rack (KIP-881) is for leaders that use it; this one does not.
+A member sends the leader its previously owned partitions: in the subscription (KIP-429, cooperative-sticky) or as user
+data (KIP-54, sticky). It also sends its rack (KIP-881) for leaders that use it; kcli as the leader does not.
 """
 
 from collections.abc import Iterable, Sequence
@@ -24,7 +24,7 @@ NO_GENERATION = -1
 
 
 class MemberSubscription(NamedTuple):
-    """The topics of a member, and the partitions that it had in which generation."""
+    """A member's subscribed topics, and the partitions that it owned in `generation`."""
 
     topics: tuple[str, ...]
     owned: frozenset[TopicPartition] = frozenset()
@@ -32,7 +32,7 @@ class MemberSubscription(NamedTuple):
 
 
 class StickyUserData(NamedTuple):
-    """The partitions that a member of the sticky assignor had. Newer members append the generation."""
+    """The sticky assignor's user data: a member's previous assignment. Newer members append the generation."""
 
     previous_assignment: Sequence[TopicPartitions]
 
@@ -44,14 +44,16 @@ def _sticky() -> Struct:
 
 
 def encode_subscription(subscription: MemberSubscription, assignor: str = "range", rack: str | None = None) -> bytes:
-    """A member's subscription for the leader."""
+    """Encode a member's subscription for the group leader."""
     generation = subscription.generation.to_bytes(4, "big", signed=True)
     if assignor == COOPERATIVE:
-        data = Subscription(subscription.topics, generation, _rows(subscription.owned), subscription.generation, rack)
+        data = Subscription(
+            subscription.topics, generation, _grouped_by_topic(subscription.owned), subscription.generation, rack
+        )
         return consumer_protocol.encode(data, 3 if rack else 2)
     user_data = bytearray()
     if assignor == STICKY:
-        encoder(_sticky())(StickyUserData(_rows(subscription.owned)), user_data)
+        encoder(_sticky())(StickyUserData(_grouped_by_topic(subscription.owned)), user_data)
         user_data += generation
     return consumer_protocol.encode(
         Subscription(subscription.topics, bytes(user_data) or None, rack_id=rack), 3 if rack else 0
@@ -65,7 +67,7 @@ def read_subscription(data: bytes, assignor: str = "range") -> MemberSubscriptio
         topics = tuple(subscription.topics)
         if assignor == COOPERATIVE:
             return MemberSubscription(
-                topics, frozenset(_keys(subscription.owned_partitions)), subscription.generation_id
+                topics, frozenset(_flatten_partitions(subscription.owned_partitions)), subscription.generation_id
             )
         if assignor != STICKY or not subscription.user_data:
             return MemberSubscription(topics)
@@ -75,27 +77,27 @@ def read_subscription(data: bytes, assignor: str = "range") -> MemberSubscriptio
     generation = subscription.user_data[data_end : data_end + 4]
     return MemberSubscription(
         topics,
-        frozenset(_keys(previous_data.previous_assignment)),
+        frozenset(_flatten_partitions(previous_data.previous_assignment)),
         int.from_bytes(generation, "big", signed=True) if generation else NO_GENERATION,
     )
 
 
-def encode_assignment(keys: Iterable[TopicPartition]) -> bytes:
-    """The partitions that the leader assigns to a member."""
-    return consumer_protocol.encode(Assignment(_rows(keys)), 0)
+def encode_assignment(partitions: Iterable[TopicPartition]) -> bytes:
+    """Encode the partitions that the group leader assigns to a member."""
+    return consumer_protocol.encode(Assignment(_grouped_by_topic(partitions)), 0)
 
 
 def read_assignment(data: bytes) -> list[TopicPartition]:
     """Decode the partitions that the group leader has assigned. Raises Failure."""
     try:
-        return _keys(consumer_protocol.read_assignment(data).assigned_partitions)
+        return _flatten_partitions(consumer_protocol.read_assignment(data).assigned_partitions)
     except Malformed as error:
         raise Failure(f"The assignment by the group leader is invalid: {error.message}") from error
 
 
-def _rows(keys: Iterable[TopicPartition]) -> list[TopicPartitions]:
+def _grouped_by_topic(keys: Iterable[TopicPartition]) -> list[TopicPartitions]:
     return [TopicPartitions(topic, partitions) for topic, partitions in partitions_by_topic(keys).items()]
 
 
-def _keys(rows: Iterable[TopicPartitions]) -> list[TopicPartition]:
-    return [TopicPartition(row.topic, partition) for row in rows for partition in row.partitions]
+def _flatten_partitions(topics: Iterable[TopicPartitions]) -> list[TopicPartition]:
+    return [TopicPartition(topic.topic, partition) for topic in topics for partition in topic.partitions]

@@ -1,7 +1,8 @@
 """How far the application of a group member has read: this decides which offsets may be committed.
 
 A record counts as read when the application has printed or processed it. A partition is read up to the first returned
-record that has not been processed; without one, up to the fetcher's position, which is known even if no record came.
+record that has not been processed. If there is no such record, it is read up to the fetcher's position, which is known
+even if no record was fetched.
 """
 
 from collections import deque
@@ -28,58 +29,57 @@ class ReadPositions:
     def add(self, chunks: Iterable[FetchedChunk]) -> None:
         """Add chunks from the fetcher, in order."""
         for chunk in chunks:
-            key = chunk.key
-            self._firsts.setdefault(key, chunk.start)
-            self._ends[key] = chunk.end
+            partition = chunk.key
+            self._firsts.setdefault(partition, chunk.start)
+            self._ends[partition] = chunk.end
             self._chunks.append(chunk)
 
     def next_chunk(self) -> FetchedChunk | None:
-        """The next chunk for the application."""
         return self._chunks.popleft() if self._chunks else None
 
-    def next_records(self, most: int) -> list[tuple[TopicPartition, Record]]:
+    def next_records(self, max_records: int) -> list[tuple[TopicPartition, Record]]:
         """The next records for the application: at most as many as one poll of Kafka's consumer returns."""
-        while (self._batches or self._chunks) and len(self._records) < most:
+        while (self._batches or self._chunks) and len(self._records) < max_records:
             if not self._batches:
                 self._batches.extend(self._chunks.popleft().batches())
-            block = self._batches.popleft()
-            key = block.key
-            records = block.records()
-            self._records.extend((key, record) for record in records)
+            batch = self._batches.popleft()
+            partition = batch.key
+            records = batch.records()
+            self._records.extend((partition, record) for record in records)
             if not records:  # compaction has removed all its records
-                self.mark_read({key: block.end})
-        return [self._records.popleft() for _ in range(min(most, len(self._records)))]
+                self.mark_read({partition: batch.end})
+        return [self._records.popleft() for _ in range(min(max_records, len(self._records)))]
 
     def mark_read(self, offsets: Mapping[TopicPartition, int]) -> None:
-        """All records before these offsets have been processed."""
-        for key, offset in offsets.items():
-            if offset >= self._ends.get(key, NO_END):
-                del self._firsts[key], self._ends[key]
-            elif key in self._firsts:
-                self._firsts[key] = offset
+        """Mark all records before these offsets as processed."""
+        for partition, offset in offsets.items():
+            if offset >= self._ends.get(partition, NO_END):
+                del self._firsts[partition], self._ends[partition]
+            elif partition in self._firsts:
+                self._firsts[partition] = offset
 
-    def position(self, key: TopicPartition, fetched: int) -> int:
+    def position(self, partition: TopicPartition, fetched: int) -> int:
         """The offset up to which a partition is read. `fetched` is the fetcher's position, negative if unknown."""
-        return self._firsts.get(key, fetched)
+        return self._firsts.get(partition, fetched)
 
-    def stop_partition(self, key: TopicPartition, fetched: int) -> None:
-        """Return no further records of a partition. Those already returned may still be processed."""
-        self._firsts.setdefault(key, fetched)
-        self._ends[key] = NO_END
-        self._discard({key})
+    def stop_partition(self, partition: TopicPartition, fetched: int) -> None:
+        """Return no further records of a partition. Records already returned may still be processed."""
+        self._firsts.setdefault(partition, fetched)
+        self._ends[partition] = NO_END
+        self._discard({partition})
 
     def forget(self, keys: Iterable[TopicPartition]) -> None:
-        """The partitions have been assigned to other members, or are read again from another offset."""
+        """Discard the state of partitions that were assigned to other members, or will be read from another offset."""
         partitions = set(keys)
         self._discard(partitions)
-        for key in partitions:
-            self._firsts.pop(key, None)
-            self._ends.pop(key, None)
+        for partition in partitions:
+            self._firsts.pop(partition, None)
+            self._ends.pop(partition, None)
 
-    def _discard(self, keys: set[TopicPartition]) -> None:
-        if any(chunk.key in keys for chunk in self._chunks):
-            self._chunks = deque(chunk for chunk in self._chunks if chunk.key not in keys)
+    def _discard(self, partitions: set[TopicPartition]) -> None:
+        if any(chunk.key in partitions for chunk in self._chunks):
+            self._chunks = deque(chunk for chunk in self._chunks if chunk.key not in partitions)
         if self._batches:
-            self._batches = deque(block for block in self._batches if block.key not in keys)
+            self._batches = deque(batch for batch in self._batches if batch.key not in partitions)
         if self._records:
-            self._records = deque(row for row in self._records if row[0] not in keys)
+            self._records = deque(entry for entry in self._records if entry[0] not in partitions)

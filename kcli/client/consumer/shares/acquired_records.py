@@ -34,14 +34,14 @@ class AcquiredRecords:
 
     @property
     def has_renewals(self) -> bool:
-        """Whether any of them extends the time of its records."""
+        """Whether any unsent acknowledgement renews an acquisition lock."""
         return any(acknowledgement.kind == RENEW for acknowledgement in self._acknowledgements)
 
     def acquire(self, first: int, last: int) -> None:
         self._acquired.append((first, last))
 
     def acknowledge(self, first: int, last: int, kind: int) -> None:
-        """Acknowledge those of these records that are still acquired. They stay acquired if this renews them."""
+        """Acknowledge the records in this range that are still acquired. With RENEW, they stay acquired."""
         remaining = list[tuple[int, int]]()
         for range_start, range_end in self._acquired:
             first_covered, last_covered = max(range_start, first), min(range_end, last)
@@ -65,10 +65,10 @@ class AcquiredRecords:
             self._acknowledgements.append(acknowledgement)
 
     def take_acknowledgements(self) -> tuple[Acknowledgement, ...]:
-        """The acknowledgements to send, by offset; each is returned once."""
+        """Remove and return the unsent acknowledgements, sorted by offset."""
         acknowledgements, self._acknowledgements = tuple(sorted(self._acknowledgements)), []
         return acknowledgements
 
     def renewal(self) -> tuple[Acknowledgement, ...]:
-        """Acknowledgements that extend the time for all records that are still acquired."""
+        """Return RENEW acknowledgements that extend the acquisition locks of all records still acquired."""
         return tuple(Acknowledgement(first, last, RENEW) for first, last in sorted(self._acquired))

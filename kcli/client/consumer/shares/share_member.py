@@ -14,13 +14,13 @@ from kcli_protocol.errors import ErrorCode
 
 JOIN, LEAVE = 0, -1  # special values of the epoch
 FENCED = frozenset({ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.FENCED_MEMBER_EPOCH})
-EXPLAIN_MS = 2_000.0  # how long joining may take before it is explained
+EXPLAIN_MS = 2_000.0  # how long joining may take before the user gets an explanation
 CONNECT_TIMEOUT_MS = 1_000.0  # how long to wait for a connection before the coordinator is looked up again
 MIN_HEARTBEAT_MS, MAX_HEARTBEAT_MS = 50.0, 1_000.0  # between heartbeats until partitions are assigned
 
 
 class FindCoordinator(NamedTuple):
-    """Request the coordinator."""
+    """Look up the group coordinator."""
 
 
 class ShareHeartbeat(NamedTuple):
@@ -47,7 +47,7 @@ class ShareMember:
         self.next_ms = float("-inf")  # when `on_time` must be called
         self._epoch = JOIN
         self._leaving = self._request_pending = self._delay_explained = False
-        self._delayed_since_ms: float | None = None  # since when the coordinator asks to retry
+        self._delayed_since_ms: float | None = None  # when the coordinator first returned a retriable error
         self._unconnected_since_ms: float | None = None  # since when there is no connection to the coordinator
         self._pause_ms = MIN_HEARTBEAT_MS
 
@@ -71,7 +71,7 @@ class ShareMember:
         return self.on_time(now_ms)
 
     def on_not_connected(self, now_ms: float) -> list[Effect]:
-        """There is no connection to the coordinator yet."""
+        """Handle a request that could not be sent because there is no connection to the coordinator yet."""
         if self._unconnected_since_ms is None:
             self._unconnected_since_ms = now_ms
         elif now_ms >= self._unconnected_since_ms + CONNECT_TIMEOUT_MS:
@@ -80,7 +80,7 @@ class ShareMember:
         return []
 
     def on_no_response(self, now_ms: float) -> list[Effect]:
-        """The request was not answered."""
+        """Handle a request that got no response: look up the coordinator again after a backoff."""
         self.coordinator = None
         return self._retry_later(now_ms)
 
@@ -131,7 +131,7 @@ class ShareMember:
         return [Notify(f"The group {self._group} has removed this member; joining again"), *self._retry_later(now_ms)]
 
     def _explain_delay(self, now_ms: float, error: int, message: str | None) -> list[Effect]:
-        """Explain once why the group has not started, if that takes long."""
+        """Retry later, and explain the delay once if the group has not started within EXPLAIN_MS."""
         if self._delayed_since_ms is None:
             self._delayed_since_ms = now_ms
         effects = self._retry_later(now_ms)

@@ -1,8 +1,8 @@
 """Reads as a member of a share group: returns acquired records, and sends their acknowledgements.
 
-An application gets records by `poll`, acknowledges each by `acknowledge`, and calls `keep_membership` while it is
-blocked: that extends the time for its records. `close` sends the remaining acknowledgements, and releases all other
-records. Nothing is fetched in advance: brokers drop records that are released too often.
+An application gets records with `poll`, acknowledges each with `acknowledge`, and calls `keep_membership` while it is
+blocked, which renews the acquisition locks of its records. `close` sends the remaining acknowledgements and releases
+all other records. Nothing is prefetched: brokers drop records that are released too often.
 """
 
 import os
@@ -32,7 +32,7 @@ CLOSE_MS = 10_000.0  # how long the last acknowledgements and leaving the group 
 METADATA_RETRY_MS = 1_000.0  # how often the metadata of a missing topic is requested
 ID_BYTES = 16  # of a member id
 NO_RESPONSE = -1  # instead of an error code: there was no response
-# The leader does not know the session, or has no room for one: the next fetch starts another.
+# The leader does not know the share session, or is at its session limit: the next fetch starts a new session.
 NO_SESSION = frozenset(
     {ErrorCode.SHARE_SESSION_NOT_FOUND, ErrorCode.INVALID_SHARE_SESSION_EPOCH, ErrorCode.SHARE_SESSION_LIMIT_REACHED}
 )
@@ -57,22 +57,22 @@ class DeliveredRecords(NamedTuple):
     records: Sequence[DeliveredRecord]
 
 
-# Is called with the acknowledgements that have been answered, and their error code.
+# Called with the acknowledgements that the broker has responded to, and their error code.
 OnAcknowledged = Callable[[TopicPartition, Sequence[Acknowledgement], int], None]
 
 
 class ShareReader:
-    """`network` must be started."""
+    """A share group consumer of one topic. `network` must be started."""
 
     def __init__(
         self,
         network: Network,
         settings: ShareSettings,
         topic: str,
-        on_acknowledged: OnAcknowledged = lambda key, acknowledgements, error: None,
+        on_acknowledged: OnAcknowledged = lambda partition, acknowledgements, error: None,
         random_bytes: Callable[[int], bytes] = os.urandom,
     ) -> None:
-        """`random_bytes` returns as many random bytes as it is asked for."""
+        """`random_bytes(n)` returns n random bytes."""
         self._network = network
         self._settings = settings
         self._topic = topic
@@ -95,26 +95,26 @@ class ShareReader:
         return bool(self._member.target)
 
     def poll(self, timeout_ms: float) -> list[DeliveredRecords]:
-        """Wait for records, at most for this time. Raises Failure."""
+        """Wait up to `timeout_ms` for records. Raises Failure."""
         if not self._rows:
-            self._do_what_is_due(wants_records=True)
+            self._send_due_requests(wants_records=True)
             self._network.poll(max(0.0, min(timeout_ms, self._wait_ms)))
-            self._do_what_is_due(wants_records=not self._rows)
+            self._send_due_requests(wants_records=not self._rows)
         self._raise_failure()
         records = self._rows
         self._rows = []
         return records
 
-    def acknowledge(self, key: TopicPartition, first: int, last: int, acknowledge_type: int) -> None:
-        """Acknowledge these records; those that are no longer acquired are ignored."""
-        view = self._network.topology.topics.get(key.topic)
-        partition = (view.topic.id, key.partition) if view else None
+    def acknowledge(self, tp: TopicPartition, first: int, last: int, acknowledge_type: int) -> None:
+        """Acknowledge the records from `first` to `last`. Records that are no longer acquired are ignored."""
+        view = self._network.topology.topics.get(tp.topic)
+        partition = (view.topic.id, tp.partition) if view else None
         if partition in self._sessions_by_partition:
             self._sessions_by_partition[partition].records_of(partition).acknowledge(first, last, acknowledge_type)
 
     def keep_membership(self) -> None:
         """Stay in the group, and keep the acquired records; to be called several times a second. Raises Failure."""
-        self._do_what_is_due(wants_records=False)
+        self._send_due_requests(wants_records=False)
         self._network.poll(0)
         self._raise_failure()
 
@@ -122,7 +122,7 @@ class ShareReader:
         """Send all acknowledgements, and wait for the responses; returns whether all have arrived. Raises Failure."""
         deadline_ms = self._network.now_ms() + timeout_ms
         while True:
-            self._do_what_is_due(wants_records=False)
+            self._send_due_requests(wants_records=False)
             self._raise_failure()
             remaining_ms = deadline_ms - self._network.now_ms()
             if not any(session.request_pending for session in self._sessions.values()):
@@ -154,7 +154,7 @@ class ShareReader:
             self._run(member.on_time(network.now_ms()))
 
     def _wait_for_responses(self, deadline_ms: float) -> bool:
-        """Wait for responses. Returns False if the time is over."""
+        """Poll for responses once. Returns False if the deadline has passed."""
         now_ms = self._network.now_ms()
         if now_ms >= deadline_ms:
             return False
@@ -167,7 +167,7 @@ class ShareReader:
 
     @property
     def _wait_ms(self) -> float:
-        """How long nothing has to be done."""
+        """The time until the next heartbeat, renewal or retry is due."""
         now_ms = self._network.now_ms()
         times_ms = [self._member.next_ms]
         times_ms += [time_ms for session in self._sessions.values() for time_ms in (session.renew_ms, session.pause_ms)]
@@ -179,7 +179,7 @@ class ShareReader:
             self._failure = None
             raise failure
 
-    def _do_what_is_due(self, *, wants_records: bool) -> None:
+    def _send_due_requests(self, *, wants_records: bool) -> None:
         now_ms = self._network.now_ms()
         self._check_topic(now_ms)
         self._run(self._member.on_time(now_ms))
@@ -212,7 +212,7 @@ class ShareReader:
                 self._network.notice(f"There is no topic {self._topic} yet; waiting for it")
 
     def _assign_sessions(self) -> None:
-        """Assign the member's partitions to the sessions with their leaders."""
+        """Assign each of the member's partitions to the share session with its leader."""
         names = {view.topic.id: name for name, view in self._network.topology.topics.items()}
         partitions_by_node: dict[int, set[TopicIdPartition]] = {}
         for partition in self._member.target:
@@ -268,12 +268,12 @@ class ShareReader:
     # --- responses
 
     def _on_session_response(self, session: ShareSession, error: int) -> bool:
-        """A request has been answered; returns whether its session continues."""
+        """Pass a response's error code to the share session, and return whether the session continues."""
         had_records = session.has_unacknowledged
-        goes_on = session.on_response(error)
-        if had_records and not goes_on:
+        continues = session.on_response(error)
+        if had_records and not continues:
             self._network.notice(f"The last records may be delivered again: {explain_error(error)}")
-        return goes_on
+        return continues
 
     def _on_acknowledge_response(
         self, session: ShareSession, request: ShareAcknowledge, response: ShareAcknowledgeResponse
@@ -287,16 +287,16 @@ class ShareReader:
     def _on_fetch_response(
         self, session: ShareSession, request: ShareFetch | ShareAcknowledge, response: ShareFetchResponse
     ) -> None:
-        goes_on = self._on_session_response(session, response.error_code)
+        continues = self._on_session_response(session, response.error_code)
         partitions = {
             (topic.topic_id, data.partition_index): data for topic in response.responses for data in topic.partitions
         }
         self._report_acknowledged(
             request.acknowledgements,
-            {key: data.acknowledge_error_code for key, data in partitions.items()},
+            {partition: data.acknowledge_error_code for partition, data in partitions.items()},
             response.error_code,
         )
-        if not goes_on:
+        if not continues:
             session.pause_ms = self._network.now_ms() + self._settings.backoff_ms
             if response.error_code not in NO_SESSION | STALE_METADATA:
                 self._failure = Refused(response.error_code, response.error_message)
@@ -316,18 +316,18 @@ class ShareReader:
                     session.records_of(partition), TopicPartition(names[partition[0]], partition[1]), data
                 )
 
-    def _add_records(self, acquired: AcquiredRecords, key: TopicPartition, row: PartitionData) -> None:
+    def _add_records(self, acquired: AcquiredRecords, partition: TopicPartition, partition_data: PartitionData) -> None:
         """Add acquired records of a partition. Offsets without a record are acknowledged as gaps at once."""
         delivery_counts = dict[int, int]()
-        for acquired_range in row.acquired_records:
+        for acquired_range in partition_data.acquired_records:
             acquired.acquire(acquired_range.first_offset, acquired_range.last_offset)
             delivery_counts |= dict.fromkeys(
                 range(acquired_range.first_offset, acquired_range.last_offset + 1), acquired_range.delivery_count
             )
-        for head, data in split_batches(memoryview(row.records)):  # type: ignore[arg-type]  # lists of buffers are only sent
+        for head, data in split_batches(memoryview(partition_data.records)):  # type: ignore[arg-type]  # lists of buffers are only sent
             if head.is_control:
                 continue
-            fetched_batch = FetchedBatch(*key, head, data, head.base_offset)
+            fetched_batch = FetchedBatch(*partition, head, data, head.base_offset)
             if self._settings.check_crcs:
                 fetched_batch.verify()
             all_records = fetched_batch.records()
@@ -337,7 +337,7 @@ class ShareReader:
                 if record.offset in delivery_counts
             ]
             if records:
-                self._rows.append(DeliveredRecords(key, head.has_append_time, records))
+                self._rows.append(DeliveredRecords(partition, head.has_append_time, records))
         for offset in delivery_counts:
             acquired.acknowledge(offset, offset, GAP)
 
@@ -377,9 +377,11 @@ class ShareReader:
                 case ShareHeartbeat(epoch):
                     assert self._member.coordinator is not None, "it has been found"
                     settings = self._settings
-                    beat = ShareGroupHeartbeatRequest(settings.group, self._id, epoch, settings.rack, (self._topic,))
+                    heartbeat = ShareGroupHeartbeatRequest(
+                        settings.group, self._id, epoch, settings.rack, (self._topic,)
+                    )
                     connection = self._network.connection_to(self._member.coordinator)
-                    self._request(connection, ApiKey.SHARE_GROUP_HEARTBEAT, beat, self._on_heartbeat)
+                    self._request(connection, ApiKey.SHARE_GROUP_HEARTBEAT, heartbeat, self._on_heartbeat)
 
     def _request(
         self, connection: BrokerConnection | None, api: int, message: Any, handle: Callable[[Any, float], list[Effect]]
@@ -409,5 +411,5 @@ class ShareReader:
 
 
 def explain_error(error: int) -> str:
-    """Why the brokers have not accepted acknowledgements."""
+    """Return the reason, for the user, why the broker did not accept acknowledgements."""
     return "the connection was lost" if error == NO_RESPONSE else error_message(error).rstrip(".")

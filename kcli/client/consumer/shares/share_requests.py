@@ -24,12 +24,12 @@ def read_assignment(response: ShareGroupHeartbeatResponse) -> frozenset[TopicIdP
     """The partitions assigned to a member; None if they are unchanged."""
     if response.assignment is None:
         return None
-    rows = response.assignment.topic_partitions
-    return frozenset((row.topic_id, partition) for row in rows for partition in row.partitions)
+    topics = response.assignment.topic_partitions
+    return frozenset((topic.topic_id, partition) for topic in topics for partition in topic.partitions)
 
 
 def fetch_request(settings: ShareSettings, member_id: str, fetch: ShareFetch) -> ShareFetchRequest:
-    """Renewals are sent by ShareAcknowledge, never here."""
+    """Build a ShareFetch request. It never carries renewals, which are sent with ShareAcknowledge."""
     new_partition = fetching.FetchPartition
     new_acknowledgement = fetching.AcknowledgementBatch
     acknowledgements = {
@@ -49,13 +49,13 @@ def fetch_request(settings: ShareSettings, member_id: str, fetch: ShareFetch) ->
             fetching.FetchTopic(
                 topic,
                 [
-                    new_partition(index, _encode_acknowledgements(new_acknowledgement, rows))
-                    for index, rows in partitions.items()
+                    new_partition(index, _encode_acknowledgements(new_acknowledgement, ranges))
+                    for index, ranges in partitions.items()
                 ],
             )
             for topic, partitions in group_by_topic(acknowledgements.items()).items()
         ],
-        forgotten_topics_data=[fetching.ForgottenTopic(*row) for row in partitions_by_topic(fetch.removed).items()],
+        forgotten_topics_data=[fetching.ForgottenTopic(*topic) for topic in partitions_by_topic(fetch.removed).items()],
     )
 
 
@@ -66,8 +66,8 @@ def acknowledge_request(settings: ShareSettings, member_id: str, request: ShareA
         acknowledging.AcknowledgeTopic(
             topic,
             [
-                new_partition(index, _encode_acknowledgements(new_acknowledgement, rows))
-                for index, rows in partitions.items()
+                new_partition(index, _encode_acknowledgements(new_acknowledgement, ranges))
+                for index, ranges in partitions.items()
             ],
         )
         for topic, partitions in group_by_topic(request.acknowledgements.items()).items()
@@ -78,15 +78,15 @@ def acknowledge_request(settings: ShareSettings, member_id: str, request: ShareA
 def _encode_acknowledgements(
     make: Callable[[int, int, tuple[int]], Row], acknowledgements: Iterable[Acknowledgement]
 ) -> list[Row]:
-    """One acknowledgement type for all records of a range."""
+    """Build acknowledgement batches, each with a single acknowledgement type for its whole offset range."""
     return [make(first, last, (acknowledge_type,)) for first, last, acknowledge_type in acknowledgements]
 
 
 def partition_errors(response: ShareAcknowledgeResponse) -> Mapping[TopicIdPartition, int]:
-    """The errors of partitions; those without an error are left out."""
+    """Return the error codes of the partitions that failed in a ShareAcknowledge response."""
     return {
-        (topic.topic_id, row.partition_index): row.error_code
+        (topic.topic_id, partition.partition_index): partition.error_code
         for topic in response.responses
-        for row in topic.partitions
-        if row.error_code
+        for partition in topic.partitions
+        if partition.error_code
     }

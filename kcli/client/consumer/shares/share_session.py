@@ -1,4 +1,4 @@
-"""A share session: the next request of a member to one broker. Pure.
+"""A share session with one broker, as a pure state machine that decides the member's next request.
 
 The broker remembers the partitions of a session and the acquired records, by an epoch that rises with each request.
 There is one request at a time. Acknowledgements are sent with the next fetch, or alone if no records are wanted.
@@ -12,7 +12,7 @@ from typing import NamedTuple
 from kcli.client.consumer.shares.acquired_records import RENEW, Acknowledgement, AcquiredRecords, TopicIdPartition
 
 NEW, FINAL, LAST = 0, -1, (1 << 31) - 1
-RENEW_AT = 0.5  # of the time for which records are acquired: then more is requested
+RENEW_AT = 0.5  # renew acquisition locks after this fraction of their duration
 
 
 class ShareFetch(NamedTuple):
@@ -25,8 +25,8 @@ class ShareFetch(NamedTuple):
 class ShareAcknowledge(NamedTuple):
     """A request that only acknowledges records. With the epoch FINAL, it ends the session.
 
-    renewal    whether this extends the time of any records
-    automatic  the application has not asked for this
+    renewal    whether the request renews any acquisition locks
+    automatic  whether the reader sent the request by itself, not on behalf of the application
     """
 
     epoch: int
@@ -44,23 +44,23 @@ class ShareSession:
         self.wanted: frozenset[TopicIdPartition] = frozenset()
         self._known_partitions: frozenset[TopicIdPartition] = frozenset()  # partitions that the broker knows
         self._records: dict[TopicIdPartition, AcquiredRecords] = {}
-        self._renew_ms = float("inf")  # when to request more time for acquired records
+        self._renew_ms = float("inf")  # when to renew the acquisition locks
 
     @property
     def renew_ms(self) -> float:
-        """When to request more time, if records are still acquired then."""
+        """When to renew the acquisition locks; infinity if no records are acquired."""
         return self._renew_ms if any(self._records.values()) else float("inf")
 
     @property
     def has_unacknowledged(self) -> bool:
-        """Whether records have no acknowledgement yet, or one that has not been sent."""
+        """Whether any record has no acknowledgement yet, or an unsent acknowledgement."""
         return any(records or records.has_acknowledgements for records in self._records.values())
 
-    def records_of(self, place: TopicIdPartition) -> AcquiredRecords:
-        return self._records.setdefault(place, AcquiredRecords())
+    def records_of(self, partition: TopicIdPartition) -> AcquiredRecords:
+        return self._records.setdefault(partition, AcquiredRecords())
 
     def acquired(self, now_ms: float, lock_ms: int) -> None:
-        """Records have been acquired for this time."""
+        """Schedule the renewal of records that were just acquired with a lock of `lock_ms`."""
         self._renew_ms = min(self.renew_ms, now_ms + RENEW_AT * lock_ms)
 
     def next_request(
@@ -69,24 +69,24 @@ class ShareSession:
         """The request to send now.
 
         wants_records         whether more records are wanted
-        renewal_is_supported  whether the broker can extend the time of acquired records
+        renewal_is_supported  whether the broker can renew acquisition locks
         """
         if self.request_pending or self.closed:
             return None
         if renewal_is_supported and now_ms >= self.renew_ms:
             acknowledgements = {partition: records.renewal() for partition, records in self._records.items() if records}
             self._renew_ms = float("inf")
-            return self._begun(ShareAcknowledge(self.epoch, acknowledgements, renewal=True, automatic=True))
+            return self._mark_pending(ShareAcknowledge(self.epoch, acknowledgements, renewal=True, automatic=True))
         has_renewals = any(records.has_renewals for records in self._records.values())
         if wants_records and self.wanted and now_ms >= self.pause_ms and not has_renewals:
             added = tuple(sorted(self.wanted - self._known_partitions))
             removed = tuple(sorted(self._known_partitions - self.wanted))
             self._known_partitions = self.wanted
-            return self._begun(ShareFetch(self.epoch, added, removed, self._take_acknowledgements()))
+            return self._mark_pending(ShareFetch(self.epoch, added, removed, self._take_acknowledgements()))
         acknowledgements = self._take_acknowledgements() if self.epoch != NEW else {}
         if not acknowledgements:
             return None
-        return self._begun(ShareAcknowledge(self.epoch, acknowledgements, renewal=has_renewals))
+        return self._mark_pending(ShareAcknowledge(self.epoch, acknowledgements, renewal=has_renewals))
 
     def final_request(self) -> ShareAcknowledge | None:
         """Send the remaining acknowledgements, and end the session. Returns None if nothing can be sent now."""
@@ -98,13 +98,16 @@ class ShareSession:
         self.closed = True
         self.request_pending = True
         acknowledgements = {
-            partition: tuple(row for row in rows if row.kind != RENEW)
-            for partition, rows in self._take_acknowledgements().items()
+            partition: tuple(ack for ack in acks if ack.kind != RENEW)
+            for partition, acks in self._take_acknowledgements().items()
         }
-        return ShareAcknowledge(FINAL, {partition: rows for partition, rows in acknowledgements.items() if rows})
+        return ShareAcknowledge(FINAL, {partition: acks for partition, acks in acknowledgements.items() if acks})
 
     def on_response(self, error: int = 0) -> bool:
-        """The request has been answered. Returns whether the session continues; if not, its records are lost."""
+        """Handle a response, and return whether the session continues.
+
+        If it does not, its acquired records are lost.
+        """
         self.request_pending = False
         if error:
             self.reset()
@@ -113,12 +116,12 @@ class ShareSession:
         return True
 
     def reset(self) -> bool:
-        """The broker no longer knows the session. Returns whether acquired records are lost by that."""
+        """Reset a session that the broker no longer knows. Returns whether unacknowledged records were lost."""
         has_lost = self.has_unacknowledged
         self.epoch, self.request_pending, self._known_partitions, self._records = NEW, False, frozenset(), {}
         return has_lost
 
-    def _begun(self, request: ShareFetch | ShareAcknowledge) -> ShareFetch | ShareAcknowledge:
+    def _mark_pending(self, request: ShareFetch | ShareAcknowledge) -> ShareFetch | ShareAcknowledge:
         self.request_pending = True
         return request
 

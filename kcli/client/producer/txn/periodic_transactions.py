@@ -16,7 +16,7 @@ ABORTED = "The open transaction was aborted: read_committed consumers will not s
 
 
 class PeriodicTransactions:
-    """Transactions of `duration_ms` each. Without a transactional.id, `producer` is a plain one."""
+    """Produces in transactions of `duration_ms` each. Without a transactional.id, `producer` is a plain Producer."""
 
     def __init__(
         self,
@@ -53,7 +53,7 @@ class PeriodicTransactions:
             self._began = now_ms
 
     def after_send(self, now_ms: float) -> None:
-        """Commit the transaction if its time is over. Raises Failure."""
+        """Commit the transaction if it has been open for `duration_ms`. Raises Failure."""
         if self._began is not None and now_ms - self._began >= self._duration_ms:
             self.finish()
 

@@ -1,14 +1,14 @@
 """The transactions of one producer, as a pure state machine.
 
 Every event method returns the requests to send now, one at a time. The response is passed to the next event method,
-unless `request_epoch` has changed since: then it is obsolete.
+unless `request_epoch` has changed in the meantime, which makes the response obsolete.
 
-There are two protocol versions. In the older one, the producer announces every partition to the coordinator before it
-writes there. In the newer one (transaction.version 2), the brokers do that, and each end of a transaction raises the
-producer's epoch, so that a late write cannot get into the next transaction.
-There are three kinds of errors: some need a retry; some mean that the transaction can only be aborted; after the others
-the producer is unusable (`DEAD`).
-Source: KIP-98, KIP-360 (a raised epoch after a failure), KIP-890.
+There are two protocol versions. In the older version, the producer announces every partition to the coordinator
+(AddPartitionsToTxn) before it writes there. In the newer version (transaction.version 2), the brokers add the
+partitions, and every EndTxn bumps the producer epoch, so that a late write cannot get into the next transaction.
+
+Errors are retriable, abortable (the transaction can only be aborted), or fatal (the producer is `DEAD`).
+Source: KIP-98, KIP-360 (epoch bump after a failure), KIP-890.
 """
 
 from collections.abc import Mapping
@@ -58,14 +58,14 @@ class Phase(Enum):
 
 
 class ProducerEpoch(NamedTuple):
-    """The identity of a producer, which is -1 while it has none."""
+    """A producer id and its epoch; both are -1 until the coordinator assigns them."""
 
     id: int = -1
     epoch: int = -1
 
 
 class FindCoordinator(NamedTuple):
-    """Request the coordinator; answered by `on_coordinator`."""
+    """Look up the transaction coordinator. The result is passed to `on_coordinator`."""
 
     name: str
 
@@ -122,7 +122,7 @@ class Transaction:
     # --- calls of the producer
 
     def on_time(self, now_ms: float) -> list[Request]:
-        """Do what is due at this time."""
+        """Return the request that is due at `now_ms`, if any."""
         if self._pending or now_ms < self._next_step_ms:
             return []
         if self.phase in (Phase.COMMITTING, Phase.ABORTING) and not (self._may_be_known or self._unannounced):
@@ -131,30 +131,29 @@ class Transaction:
         return [self._pending] if self._pending else []
 
     def begin(self) -> None:
-        """Begin the next transaction."""
         assert self.phase is Phase.READY, f"a transaction cannot begin while the producer is {self.phase.name}"
         self.phase = Phase.OPEN
 
-    def may_write(self, key: TopicPartition) -> bool:
-        """Whether a partition may be written to; if not, it will be announced."""
+    def may_write(self, partition: TopicPartition) -> bool:
+        """Return whether the transaction may write to a partition. A new partition is queued for AddPartitionsToTxn."""
         if self.phase is not Phase.OPEN or self.failure:
             return False
         if self.announces_implicitly:
             self._may_be_known = True
-            self._partitions.add(key)
-        elif key not in self._partitions:
-            self._unannounced.add(key)
-        return key in self._partitions
+            self._partitions.add(partition)
+        elif partition not in self._partitions:
+            self._unannounced.add(partition)
+        return partition in self._partitions
 
     def fail(self, failure: Failure) -> None:
-        """Records of the transaction are lost: it can only be aborted."""
+        """Mark the transaction as failed after records were lost: it can only be aborted."""
         if self.phase in (Phase.OPEN, Phase.COMMITTING):
             self.failure = self.failure or failure
             self.phase = Phase.OPEN
             self._unannounced.clear()
 
     def commit(self) -> None:
-        """All records are in the logs: commit them. It ends in the phase READY; after a failure nothing happens."""
+        """Start the commit, once all records are in the logs. Ends in phase READY; does nothing after a failure."""
         assert self.phase in (Phase.OPEN, Phase.COMMITTING), (
             f"no transaction is open, the producer is {self.phase.name}"
         )
@@ -162,15 +161,15 @@ class Transaction:
             self.phase = Phase.COMMITTING
 
     def abort(self) -> None:
-        """Nothing is in flight any more: abort the transaction. It ends in the phase READY."""
+        """Start the abort, once no batches are in flight. Ends in phase READY."""
         if self.phase in (Phase.OPEN, Phase.COMMITTING):
             self._unannounced.clear()
             self.phase = Phase.ABORTING
 
-    # --- answers
+    # --- responses
 
     def on_no_response(self, now_ms: float) -> list[Request]:
-        """There is no response: look up the coordinator again."""
+        """Handle a request that got no response: look up the coordinator again after a backoff."""
         self._may_be_known |= isinstance(self._pending, AddPartitions)  # it may have been received
         self.coordinator = None
         self._forget_request()
@@ -186,7 +185,7 @@ class Transaction:
     def on_producer_id(self, now_ms: float, error: int, producer: ProducerEpoch, *, implicit: bool) -> list[Request]:
         """Handle the response to InitProducerId.
 
-        `implicit` says whether the cluster uses the newer protocol version.
+        `implicit` says whether brokers add partitions to transactions themselves (transaction.version 2).
         """
         if error:
             return self._on_error(now_ms, error)
@@ -194,10 +193,10 @@ class Transaction:
         return self._continue(now_ms)
 
     def on_partitions_added(self, now_ms: float, errors: Mapping[TopicPartition, int]) -> list[Request]:
-        """The partitions have been announced, or none of them."""
+        """Handle the response to AddPartitionsToTxn, which adds either all partitions or none."""
         error = next((error for error in errors.values() if error not in (0, ErrorCode.OPERATION_NOT_ATTEMPTED)), 0)
         if error:
-            # No error, only too early, if the previous transaction has just ended.
+            # CONCURRENT_TRANSACTIONS only means "too early" if the previous transaction has just ended.
             wait_ms = CONCURRENT_MS if error == ErrorCode.CONCURRENT_TRANSACTIONS and not self._partitions else None
             return self._on_error(now_ms, error, wait_ms)
         self._may_be_known = True
@@ -206,7 +205,7 @@ class Transaction:
         return self._continue(now_ms)
 
     def on_transaction_ended(self, now_ms: float, error: int, producer: ProducerEpoch) -> list[Request]:
-        """Handle the response to EndTxn, which may have the producer's epoch from now on."""
+        """Handle the response to EndTxn, which may carry the producer's new epoch."""
         if error:
             return self._on_error(now_ms, error)
         if producer.id >= 0:
@@ -214,14 +213,14 @@ class Transaction:
         self._finish()
         return self._continue(now_ms)
 
-    # --- inside
+    # --- internals
 
     def _next_request(self) -> Request | None:
         """The request to send now."""
-        request = self._wanted_request()
+        request = self._coordinator_request()
         return FindCoordinator(self._name) if request and self.coordinator is None else request
 
-    def _wanted_request(self) -> Request | None:
+    def _coordinator_request(self) -> Request | None:
         if self.phase is Phase.STARTING:
             return InitProducerId(self.producer)
         if self.phase is Phase.ABORTING:
@@ -231,7 +230,7 @@ class Transaction:
         return EndTransaction(self.producer, committed=True) if self.phase is Phase.COMMITTING else None
 
     def _finish(self) -> None:
-        # In the older version, batches that were given up leave gaps in the sequence, which only a new epoch closes.
+        # In the older protocol, abandoned batches leave gaps in the sequence numbers, which only a new epoch closes.
         needs_new_epoch = self.failure is not None and not self.announces_implicitly and self._may_be_known
         self._may_be_known = False
         self._partitions.clear()

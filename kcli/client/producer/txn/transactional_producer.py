@@ -92,12 +92,12 @@ class TransactionRequests(ProducerIdSource):
         return self.state.failure is not None
 
     def request_id(self) -> None:
-        """Do what is due."""
+        """Send the transaction requests that are due, including a request that was waiting for a connection."""
         delayed = self._unsent
         self._unsent = None
         if delayed:
             self._send(delayed.request, delayed.since_ms)
-        self._do(self.state.on_time(self._network.now_ms()))
+        self._send_all(self.state.on_time(self._network.now_ms()))
 
     def prepare(self, outbox: PartitionQueue) -> bool:
         if not self.state.may_write(outbox.key):
@@ -109,7 +109,7 @@ class TransactionRequests(ProducerIdSource):
 
     # --- requests
 
-    def _do(self, requests: list[Request]) -> None:
+    def _send_all(self, requests: list[Request]) -> None:
         for request in requests:
             self._send(request, self._network.now_ms())
 
@@ -117,11 +117,11 @@ class TransactionRequests(ProducerIdSource):
         network = self._network
         state = self.state
         now_ms = network.now_ms()
-        connection = self._link(request)
+        connection = self._connection_for(request)
         if connection is None:
             network.refresh_metadata()  # the node may not be in the metadata yet
             if now_ms >= since_ms + CONNECT_TIMEOUT_MS:
-                self._do(state.on_no_response(now_ms))
+                self._send_all(state.on_no_response(now_ms))
             else:
                 self._unsent = _DelayedRequest(request, since_ms)
             return
@@ -132,13 +132,13 @@ class TransactionRequests(ProducerIdSource):
         def on_response(response: Any) -> None:
             if request_epoch == state.request_epoch:
                 now = network.now_ms()
-                self._do(state.on_no_response(now) if response is None else handle(response, now))
+                self._send_all(state.on_no_response(now) if response is None else handle(response, now))
 
         deadline = now_ms + self._settings.request_timeout_ms
         message = request_message(request, self._name, self._settings.transaction_ms)
         connection.request(APIS[type(request)], message, deadline, on_response, newest=max_version)
 
-    def _link(self, request: Request) -> BrokerConnection | None:
+    def _connection_for(self, request: Request) -> BrokerConnection | None:
         if isinstance(request, FindCoordinator) or self.state.coordinator is None:
             return self._network.any_connection()
         return self._network.connection_to(self.state.coordinator)
@@ -146,7 +146,7 @@ class TransactionRequests(ProducerIdSource):
     def _response_handler(
         self, request: Request, connection: BrokerConnection
     ) -> Callable[[Any, float], list[Request]]:
-        """The event for the response to a request."""
+        """Return the function that passes a request's response to the transaction state machine."""
         state = self.state
         match request:
             case FindCoordinator():
@@ -171,28 +171,28 @@ def request_message(request: Request, transactional_id: str, transaction_timeout
             return FindCoordinatorRequest(name, TRANSACTION)
         case InitProducerId(producer):
             return InitProducerIdRequest(transactional_id, transaction_timeout_ms, *producer)
-        case AddPartitions(producer, keys):
-            topics = [AddPartitionsToTxnTopic(*row) for row in partitions_by_topic(keys).items()]
+        case AddPartitions(producer, partitions):
+            topics = [AddPartitionsToTxnTopic(*topic) for topic in partitions_by_topic(partitions).items()]
             return AddPartitionsToTxnRequest((), transactional_id, *producer, topics)
         case EndTransaction(producer, committed):
             return EndTxnRequest(transactional_id, *producer, committed)
 
 
 def _producer_of(response: InitProducerIdResponse | EndTxnResponse) -> ProducerEpoch:
-    """The new identity of the producer; -1 if it is unchanged."""
+    """Return the producer id and epoch in a response; -1 if they are unchanged."""
     return ProducerEpoch(response.producer_id, response.producer_epoch)
 
 
 def partition_errors(response: AddPartitionsToTxnResponse) -> dict[TopicPartition, int]:
     return {
-        TopicPartition(topic.name, row.partition_index): row.partition_error_code
+        TopicPartition(topic.name, partition.partition_index): partition.partition_error_code
         for topic in response.results_by_topic_v3_and_below
-        for row in topic.results_by_partition
+        for partition in topic.results_by_partition
     }
 
 
 class TransactionalProducer(Producer):
-    """Methods raise Failure after max.block.ms, and may then be called again."""
+    """A producer with transactions. Methods raise Failure after max.block.ms, and may then be called again."""
 
     def __init__(
         self,
@@ -228,7 +228,7 @@ class TransactionalProducer(Producer):
         self._transactions.state.begin()
 
     def commit(self) -> None:
-        """Send all records, and commit them. Raises Failure: the transaction has to be aborted."""
+        """Flush all records and commit the transaction. Raises Failure if the transaction has to be aborted."""
         self.flush()
         self._transactions.state.commit()
         self._wait("EndTxn(true)")

@@ -83,7 +83,7 @@ _run_options = options.together(
 
 
 def _with_request(body: Body) -> Body:
-    """Replace the values of the options above by one argument, `clone_request`; None if none of them was given."""
+    """Replace the clone options by one argument, `clone_request`, which is None if none of them was given."""
 
     @functools.wraps(body)
     def call(
@@ -145,8 +145,8 @@ clone_options = options.together(_source_options, _selection_options, _run_optio
 def fill(cluster: LocalCluster, request: Request, *, is_new: bool = False) -> Outcome:
     """Copy from the source into a locked cluster, which is stopped afterwards. Raises Failure.
 
-    After a failure the nodes that ran before run again.
-    is_new  the cluster was created for this; it is removed if the run ends before it is a clone
+    After a failure, the nodes that were running are restarted.
+    is_new  the cluster was created for this copy; it is removed if the run ends before it is a clone
     """
     from kcli.commands.cluster.clone import run  # it imports the server and the fetcher
 
@@ -163,9 +163,9 @@ def fill(cluster: LocalCluster, request: Request, *, is_new: bool = False) -> Ou
 
 
 def report(cluster: LocalCluster, outcome: Outcome | None, text: str) -> Report:
-    """The report of `up` or `pull`: what was copied, if anything, and a text about the cluster.
+    """Return the report of `up` or `pull`: what was copied, if anything, followed by `text`.
 
-    Call it after the start of the nodes: their schema registry gets the schemas of the clone first.
+    Call it after the nodes have started, because it first imports the clone's schemas into their schema registry.
     """
     failures = _fill_registry(cluster)
     if outcome is None:
@@ -176,7 +176,7 @@ def report(cluster: LocalCluster, outcome: Outcome | None, text: str) -> Report:
 
 
 def _fill_registry(cluster: LocalCluster) -> tuple[str, ...]:
-    """Returns what has failed."""
+    """Import the clone's schemas into the cluster's running schema registry, and return any error messages."""
     if not cluster.has_file(CLONE_SCHEMAS):
         return ()
     if not any(folder.is_alive and local.read_node(folder).registry_port for folder in cluster.folders()):

@@ -1,8 +1,8 @@
 """Copies batches from the source to the logs of a stopped cluster.
 
-A batch keeps its bytes, with two exceptions. One that lies across a bound of its range is cut there. And where aborted
-records and markers are left out, committed batches lose their flag `transactional`: a log that ends between a batch and
-its marker would otherwise have an open transaction, and consumers with read_committed would stop before it.
+A batch keeps its bytes, with two exceptions. A batch that crosses a bound of its range is cut there. And if aborted
+records and markers are left out, committed batches lose their `transactional` flag: a log that ends between a batch and
+its marker would otherwise have an open transaction, and read_committed consumers would stop before it.
 """
 
 from collections import Counter
@@ -63,7 +63,10 @@ class BatchCopier:
                 self._local.extend_to(offset_range.key, reader.position(offset_range.key))
 
     def _within_limit(self, batches: list[FetchedBatch]) -> list[FetchedBatch]:
-        """The first batch of a run is copied whatever its size, so that each run makes progress."""
+        """Return the leading batches that fit into `max_bytes`.
+
+        A run's first batch always does, so that it makes progress.
+        """
         if self._max_bytes is None:
             return batches
         for index, batch in enumerate(batches):
@@ -77,7 +80,7 @@ class BatchCopier:
     def _append(self, batches: Sequence[FetchedBatch]) -> None:
         if self._schemas is not None:
             self._schemas.copy_schemas_of(batches)
-        for key, of_partition in groupby(batches, lambda batch: batch.key):
+        for partition, of_partition in groupby(batches, lambda batch: batch.key):
             pieces = []
             heads = []
             records = 0
@@ -87,9 +90,9 @@ class BatchCopier:
                 heads.append(head)
                 records += 0 if head.attributes & CONTROL else head.count
             joined = b"".join(pieces)
-            self._local.append(key, joined, verified=heads)
-            self.records[key] += records
-            self.bytes[key] += len(joined)
+            self._local.append(partition, joined, verified=heads)
+            self.records[partition] += records
+            self.bytes[partition] += len(joined)
 
     def _local_batch(self, batch: FetchedBatch) -> tuple[Header, Buffer]:
         head = batch.head

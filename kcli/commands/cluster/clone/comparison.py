@@ -17,11 +17,11 @@ from kcli_protocol.special_timestamps import LATEST
 
 
 class Comparison:
-    """Changes nothing. Raises Failure.
+    """The differences between a stopped clone and its source. Computing them changes nothing. Raises Failure.
 
-    topics           of the clone after this run
+    topics           the clone's topics after this run
     new, continued   the topics of this run, as they are at the source
-    local_records    by partition, the offset from which on records are to be discarded
+    local_records    by partition, the first offset of the local records that are to be discarded
     conflicts        the names of the topics and partitions that are left as they are
     """
 
@@ -65,7 +65,9 @@ class Comparison:
         return all(self._local.describe_log(TopicPartition(topic, index)).end == 0 for index in range(partitions))
 
     def ranges(self, admin: Admin, source: RangeSource) -> list[OffsetRange]:
-        """What to read: the chosen part of new partitions, and what follows the local ends of the others."""
+        """Return the ranges to read: the selected part of new partitions, and everything after the local end of the
+        others.
+        """
         bounds = self._request.bounds
         if self.continued and (bounds.since_ms, bounds.from_offset, bounds.last) != (None, None, None):
             names = few_of([topic.name for topic in self.continued])
@@ -75,19 +77,21 @@ class Comparison:
                 "records, wipe the cluster and clone again, or use another --dir."
             )
         positions = self._positions(admin, source)
-        keys_by_bounds = defaultdict[Bounds, list[TopicPartition]](list)
-        for key in positions:
-            keys_by_bounds[Bounds() if self._has_start(key) else self.topics[key.topic].bounds].append(key)
+        partitions_by_bounds = defaultdict[Bounds, list[TopicPartition]](list)
+        for partition in positions:
+            partitions_by_bounds[
+                Bounds() if self._has_start(partition) else self.topics[partition.topic].bounds
+            ].append(partition)
         ranges = []
-        for own_bounds, keys in keys_by_bounds.items():
+        for own_bounds, partitions in partitions_by_bounds.items():
             with_ends = own_bounds._replace(until_ms=bounds.until_ms, until_offset=bounds.until_offset)
-            for part in source.resolve(keys, with_ends):
+            for part in source.resolve(partitions, with_ends):
                 start = positions[part.key] if self._has_start(part.key) else part.start
                 ranges.append(part._replace(start=start, end=max(start, part.end)))
         return sorted(ranges)
 
-    def _has_start(self, key: TopicPartition) -> bool:
-        return self.topics[key.topic].partition(key.partition).start is not None
+    def _has_start(self, partition: TopicPartition) -> bool:
+        return self.topics[partition.topic].partition(partition.partition).start is not None
 
     def _partitions_with_leaders(self) -> Iterator[TopicPartition]:
         for topic in (*self.new, *self.continued):
@@ -98,33 +102,33 @@ class Comparison:
                     yield TopicPartition(topic.name, partition.id)
 
     def _positions(self, admin: Admin, source: RangeSource) -> dict[TopicPartition, int]:
-        """The next offset of each partition that has no conflict; 0 if its start is still to be chosen."""
+        """Return the next offset to copy for each partition without a conflict; 0 if its start is not chosen yet."""
         positions = {}
         last_records = {}
-        for key in self._partitions_with_leaders():
-            cloned = self.topics[key.topic]
-            local = self._local.topic(key.topic)
-            positions[key] = cloned.partition(key.partition).start or 0
-            if local is None or key.partition >= local.partitions:
+        for partition in self._partitions_with_leaders():
+            cloned = self.topics[partition.topic]
+            local = self._local.topic(partition.topic)
+            positions[partition] = cloned.partition(partition.partition).start or 0
+            if local is None or partition.partition >= local.partitions:
                 continue
-            log = self._local.describe_log(key)
+            log = self._local.describe_log(partition)
             local_offset = plan.first_local_offset(
-                cloned, key.partition, self._local.leader_epoch(key), log.epochs, log.end
+                cloned, partition.partition, self._local.leader_epoch(partition), log.epochs, log.end
             )
             if local_offset is not None and not self._request.discard_local:
-                self.conflicts[Conflict.LOCAL_RECORDS].append(render.from_offset(key, local_offset))
-                del positions[key]
+                self.conflicts[Conflict.LOCAL_RECORDS].append(render.from_offset(partition, local_offset))
+                del positions[partition]
                 continue
             if local_offset is not None:
-                self.local_records[key] = local_offset
+                self.local_records[partition] = local_offset
             end = log.end if local_offset is None else local_offset
-            positions[key] = max(positions[key], end)
-            if last_record := self._local.last_record(key, before=end):
-                last_records[key] = last_record
+            positions[partition] = max(positions[partition], end)
+            if last_record := self._local.last_record(partition, before=end):
+                last_records[partition] = last_record
         ends = source.offsets(dict.fromkeys(positions, LATEST), committed=False)
-        truncated = {key for key, position in positions.items() if ends[key] < position}
-        for key in sorted(truncated | source_cluster.truncated_partitions(admin, last_records)):
-            self.conflicts[Conflict.TRUNCATED_AT_SOURCE].append(str(key))
-            self.local_records.pop(key, None)
-            del positions[key]
+        truncated = {partition for partition, position in positions.items() if ends[partition] < position}
+        for partition in sorted(truncated | source_cluster.truncated_partitions(admin, last_records)):
+            self.conflicts[Conflict.TRUNCATED_AT_SOURCE].append(str(partition))
+            self.local_records.pop(partition, None)
+            del positions[partition]
         return positions

@@ -1,7 +1,7 @@
 """What a clone consists of, and what a run copies or leaves out.
 
-Copied batches keep the leader epochs of the source. The local partition has a much higher one: clients require that it
-is not lower, and so the log itself shows which records were written here.
+Copied batches keep the source's leader epochs. The local partition has a much higher leader epoch: clients require that
+it is not lower, and the gap lets the log itself show which records were produced locally.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -13,12 +13,12 @@ from kcli.records.ranges.offset_range import Bounds, OffsetRange
 
 READ_COMMITTED = "read_committed"
 READ_UNCOMMITTED = "read_uncommitted"
-EPOCH_STEP = 1_000_000  # local leader epochs begin at a multiple of it
+EPOCH_STEP = 1_000_000  # local leader epochs begin at a multiple of this
 PRODUCER_IDS_PER_MS = 1000
-SIZE_MARGIN = 0.95  # of --max-size, for the error of the estimate
+SIZE_MARGIN = 0.95  # the fraction of --max-size to aim for, since sizes are estimates
 
-# The settings that decide which records a topic accepts and how it stores them. Those about replicas, segments, remote
-# storage and throttles belong to the source's brokers.
+# The configs that decide which records a topic accepts and how it stores them. Configs about replicas, segments, remote
+# storage and throttles are specific to the source's brokers, and are not copied.
 COPIED_SETTINGS = (
     "cleanup.policy",
     "compression.type",
@@ -38,7 +38,7 @@ NO_COMPACTION = {"min.compaction.lag.ms": FOREVER_MS, "max.compaction.lag.ms": F
 
 
 class Origin(NamedTuple):
-    """The options that name the source: a context, or addresses, or a file with them."""
+    """The options that specify the source cluster: a context, bootstrap servers, or a client config file."""
 
     context: str | None = None
     bootstrap: str | None = None
@@ -48,8 +48,8 @@ class Origin(NamedTuple):
 class ClonedPartition(NamedTuple):
     """A partition of a clone.
 
-    start  the first offset that was chosen; None until the partition has a leader at the source
-    end    of the log after the last run; None if that did not finish
+    start  the first offset selected for copying; None until the partition has a leader at the source
+    end    the log end offset after the last run; None if that run did not finish
     """
 
     start: int | None = None
@@ -59,9 +59,9 @@ class ClonedPartition(NamedTuple):
 class ClonedTopic(NamedTuple):
     """A topic of a clone.
 
-    id                 the source's, unless that has no topic ids
-    first_local_epoch  records from this leader epoch on were written here
-    bounds             choose the starts of its partitions
+    id                 the local topic id: the same as at the source, unless the source has no topic ids
+    first_local_epoch  records with this or a higher leader epoch were produced locally
+    bounds             select the start offsets of its partitions
     """
 
     id: str
@@ -71,7 +71,7 @@ class ClonedTopic(NamedTuple):
     bounds: Bounds = Bounds()
 
     def partition(self, index: int) -> ClonedPartition:
-        """One that was added at the source later is copied whole."""
+        """Return a partition's clone state. A partition that was added at the source later is copied from offset 0."""
         return self.partitions[index] if index < len(self.partitions) else ClonedPartition(0)
 
 
@@ -85,7 +85,10 @@ class Clone(NamedTuple):
 
 
 class Request(NamedTuple):
-    """The options of one run. Without topics and groups: those that the clone has."""
+    """The options of one clone run.
+
+    If no topics and groups are specified, the run updates those that the clone already has.
+    """
 
     origin: Origin | None = None
     topics: tuple[str, ...] = ()
@@ -100,7 +103,7 @@ class Request(NamedTuple):
 
 
 class Conflict(Enum):
-    """Why a topic or a partition is left as it is."""
+    """The reason why a clone run does not copy a topic or partition."""
 
     MISSING_AT_SOURCE = auto()
     RECREATED_AT_SOURCE = auto()
@@ -123,7 +126,7 @@ class Outcome(NamedTuple):
     """What a run has cloned.
 
     deleted  the ranges that the source deleted before they were read
-    groups   for each group, in how many partitions it has an offset
+    groups   for each group, the number of partitions with a copied offset
     """
 
     source: str
@@ -135,7 +138,9 @@ class Outcome(NamedTuple):
 
 
 def local_settings(source: Iterable[Setting]) -> dict[str, str]:
-    """The settings of a local topic. Nothing is deleted or compacted, so that the records stay as they were copied."""
+    """Return the configs for a local copy of a topic, with retention and compaction off so that copied records stay
+    intact.
+    """
     settings = {
         setting.name: setting.value
         for setting in source
@@ -145,7 +150,9 @@ def local_settings(source: Iterable[Setting]) -> dict[str, str]:
 
 
 def first_local_epoch(source: Topic) -> int:
-    """It leaves room for at least half a million elections at the source."""
+    """Return the first leader epoch for a cloned topic, leaving room for at least half a million elections at the
+    source.
+    """
     return (_highest_epoch(source) + EPOCH_STEP // 2) // EPOCH_STEP * EPOCH_STEP + EPOCH_STEP
 
 
@@ -154,15 +161,15 @@ def _highest_epoch(topic: Topic) -> int:
 
 
 def first_producer_id(now_ms: int) -> int:
-    """A local producer must not get the id of a copied one, whose sequence numbers and epoch the log remembers.
+    """Return the first producer id for local producers, which must not collide with the ids in copied batches.
 
-    Clusters count their ids from 0, so none reaches the time in microseconds. Nor does an older clone.
+    Clusters count their ids from 0, so none reaches the current time in microseconds, and neither does an older clone.
     """
     return now_ms * PRODUCER_IDS_PER_MS
 
 
 def topic_conflict(cloned: ClonedTopic, local_id: str, source: Topic | None) -> Conflict | None:
-    """Why a topic that was cloned cannot be continued."""
+    """Return why a previously cloned topic cannot be updated, or None if it can."""
     if local_id != cloned.id:
         return Conflict.OTHER_LOCAL_TOPIC
     if source is None:
@@ -176,22 +183,24 @@ def topic_conflict(cloned: ClonedTopic, local_id: str, source: Topic | None) -> 
 def first_local_offset(
     topic: ClonedTopic, partition: int, leader_epoch: int, epochs: Sequence[tuple[int, int]], end: int
 ) -> int | None:
-    """The offset from which on a local log has records that were not copied; None if it has none.
+    """Return the first offset in a local log that was produced locally rather than copied, or None if there is none.
 
-    leader_epoch  of the local partition
-    epochs, end   of its log
+    leader_epoch  the leader epoch of the local partition
+    epochs, end   its log's (leader epoch, start offset) entries, and its log end offset
     """
-    if leader_epoch < topic.first_local_epoch:  # the partition was added here
+    if leader_epoch < topic.first_local_epoch:  # the partition was added locally
         return 0 if end else None
     offsets = [start for epoch, start in epochs if epoch >= topic.first_local_epoch]
     copied_end = topic.partition(partition).end
-    if copied_end is not None and copied_end < end:  # also if the records were deleted since, with their epochs
+    if copied_end is not None and copied_end < end:  # even if the records, and their epochs, have since been deleted
         offsets.append(copied_end)
     return min(offsets, default=None)
 
 
 def fit_ranges(ranges: Iterable[OffsetRange], share: float, newest: Iterable[TopicPartition]) -> list[OffsetRange]:
-    """Shorten each range to a share of its offsets: its last ones for the partitions in `newest`, else its first."""
+    """Shorten each range to a fraction of its offsets: the last ones for the partitions in `newest`, otherwise the
+    first.
+    """
     from_end = set(newest)
     shortened = []
     for part in ranges:

@@ -1,4 +1,6 @@
-"""Gives the schemas of a clone to its own registry, with the ids of the source, so that applications can read it."""
+"""Imports a clone's schemas into its local registry, with the source's ids, so that applications can decode its
+records.
+"""
 
 import os
 from collections.abc import Iterator
@@ -20,14 +22,14 @@ from kcli.records.registry.folder import SchemaFolder
 
 
 def import_schemas(cluster: LocalCluster) -> None:
-    """Import what the registry of a running cluster lacks. Raises Failure."""
+    """Import the cloned schemas that a running cluster's registry lacks. Raises Failure."""
     nodes = [read_node(node) for node in cluster.folders()]
-    login = properties.load(cluster.client_properties(ADMIN)) if nodes[0].login else {}
-    registry = RegistryClient(login | {URL: ",".join(node_settings.registry_urls(nodes).values())})
+    credentials = properties.load(cluster.client_properties(ADMIN)) if nodes[0].login else {}
+    registry = RegistryClient(credentials | {URL: ",".join(node_settings.registry_urls(nodes).values())})
     refused: dict[str, str] = {}
     for version in _versions(SchemaFolder(os.path.join(cluster.path, CLONE_SCHEMAS))):
         try:
-            if not _has(registry, version):
+            if not _has_version(registry, version):
                 _import(registry, version)
         except RegistryRefused as refusal:
             refused[f"version {version.version} of {version.subject}"] = refusal.message
@@ -39,16 +41,19 @@ def import_schemas(cluster: LocalCluster) -> None:
 
 
 def _versions(folder: SchemaFolder) -> Iterator[SchemaVersion]:
-    """Each after those that it refers to. A schema whose subject is unknown gets one of its own."""
-    needs = {key: [*map(row.schema.target, row.schema.references)] for key, row in folder.versions.items()}
+    """Yield the schema versions to import, referenced schemas first.
+
+    A schema without a known subject gets a generated one.
+    """
+    needs = {key: [*map(version.schema.target, version.schema.references)] for key, version in folder.versions.items()}
     yield from (folder.versions[key] for key in TopologicalSorter(needs).static_order() if key in folder.versions)
-    with_subject = {(row.schema.context, row.id) for row in folder.versions.values()}
+    with_subject = {(version.schema.context, version.id) for version in folder.versions.values()}
     for (context, schema_id), schema in folder.schemas.items():
         if isinstance(schema_id, int) and (context, schema_id) not in with_subject:
             yield SchemaVersion(subjects.qualified(context, f"cloned-schema-{schema_id}"), 1, schema_id, schema)
 
 
-def _has(registry: RegistryClient, version: SchemaVersion) -> bool:
+def _has_version(registry: RegistryClient, version: SchemaVersion) -> bool:
     with suppress(RegistryRefused):  # unknown; any other reason is reported by the import
         return registry.version(version.subject, version.version, deleted=True).id == version.id
     return False

@@ -1,4 +1,4 @@
-"""The texts of `kcli cluster up --from` and `pull`, and their data for --output json."""
+"""The text and JSON output of `kcli cluster up --from` and `kcli cluster pull`."""
 
 from collections.abc import Mapping, Sequence
 
@@ -30,7 +30,7 @@ CONFLICTS = {
 
 
 def conflicts(names: Mapping[Conflict, Sequence[str]], dir_option: str) -> tuple[str, ...]:
-    """Two lines for each kind of conflict, with the names of the topics and partitions that have it."""
+    """Return a message with advice for each kind of conflict, listing the affected topics and partitions."""
     texts = []
     for conflict, (reason, advice) in CONFLICTS.items():
         if names.get(conflict):
@@ -45,22 +45,24 @@ def schemas_not_copied(reason: str, dir_option: str) -> str:
     )
 
 
-def from_offset(key: TopicPartition, offset: int) -> str:
-    return f"{key} from offset {offset} on"
+def from_offset(partition: TopicPartition, offset: int) -> str:
+    return f"{partition} from offset {offset} on"
 
 
 def group_notes(
     group: str, offsets: Mapping[TopicPartition, CommittedOffset], logs: Mapping[TopicPartition, OffsetRange]
 ) -> list[str]:
-    """Lines about committed offsets outside of the copied records, where consumers use their auto.offset.reset."""
+    """Return warnings about committed offsets outside the copied range, where consumers fall back to
+    auto.offset.reset.
+    """
     before = []
     beyond = []
-    for key, committed in sorted(offsets.items()):
-        place = f"{key} at {committed.offset}"
-        if committed.offset < logs[key].start:
-            before.append(f"{place} (the first is {logs[key].start})")
-        elif committed.offset > logs[key].end:
-            beyond.append(f"{place} (the end is {logs[key].end})")
+    for partition, committed in sorted(offsets.items()):
+        place = f"{partition} at {committed.offset}"
+        if committed.offset < logs[partition].start:
+            before.append(f"{place} (the first is {logs[partition].start})")
+        elif committed.offset > logs[partition].end:
+            beyond.append(f"{place} (the end is {logs[partition].end})")
     advice = "Its consumers will follow auto.offset.reset."
     positions = {"before the first": before, "after the last": beyond}
     return [

@@ -1,7 +1,7 @@
 """One run of `kcli cluster up --from` or `pull`.
 
-The order of the writes lets a run end at any moment: the metadata, then clone.json, then records, then the offsets of
-groups. The next run reads from the logs how far it has come.
+A run can be interrupted at any moment because of the order of its writes: the metadata, then clone.json, then records,
+then group offsets. The next run reads its progress from the logs.
 """
 
 import os
@@ -47,7 +47,10 @@ class _Source(NamedTuple):
 
 
 def copy_from_source(cluster: LocalCluster, request: Request) -> Outcome:
-    """Bring a locked cluster up to date. Nodes that run are stopped once the source has answered. Raises Failure."""
+    """Update a locked local cluster from its source.
+
+    Running nodes are stopped once the source has responded. Raises Failure.
+    """
     clone, connection = _clone_and_connection(cluster, request)
     with ExitStack() as stack:
         stack.enter_context(stop_on_signals())
@@ -71,7 +74,7 @@ def copy_from_source(cluster: LocalCluster, request: Request) -> Outcome:
 
 
 def _clone_and_connection(cluster: LocalCluster, request: Request) -> tuple[Clone, Connection]:
-    """The clone with what the request adds to it, and the connection to its source."""
+    """Return the clone's state with the request's additions, and the connection to its source."""
     clone = state.load(cluster)
     origin = request.origin or (clone.origin if clone else None)
     if origin is None and (request.topics or request.groups):
@@ -82,7 +85,7 @@ def _clone_and_connection(cluster: LocalCluster, request: Request) -> tuple[Clon
     if origin.context is None and origin.bootstrap is None and not _has_address(origin.config):
         if clone is None:
             raise Setup(f"{origin.config} has no {target.BOOTSTRAP}", "Add --from-bootstrap-server HOST:PORT.")
-        origin = clone.origin._replace(config=origin.config)  # only the login is new
+        origin = clone.origin._replace(config=origin.config)  # only the credentials are new
     if clone is None and not request.topics and not request.groups:
         raise Failure("No topic or group was selected.", "Add --topic NAME, or --group NAME for the topics of a group.")
     clone = clone or Clone(origin, None, request.isolation_level or plan.READ_COMMITTED)
@@ -94,15 +97,17 @@ def _clone_and_connection(cluster: LocalCluster, request: Request) -> tuple[Clon
     connection = connection._replace(settings={**connection.settings, "check.crcs": "true"})
     groups = tuple(dict.fromkeys((*clone.groups, *request.groups)))
     has_schemas = clone.has_schemas or request.schemas
-    return clone._replace(origin=_lasting(origin), groups=groups, has_schemas=has_schemas), connection
+    return clone._replace(origin=_absolute_origin(origin), groups=groups, has_schemas=has_schemas), connection
 
 
 def _has_address(config: str | None) -> bool:
     return config is not None and target.BOOTSTRAP in properties.load(config)
 
 
-def _lasting(origin: Origin) -> Origin:
-    """The same source for later runs, in any folder and whatever the current context is then."""
+def _absolute_origin(origin: Origin) -> Origin:
+    """Return an Origin that identifies the same source in later runs, whatever the working directory and current
+    context.
+    """
     config = origin.config and os.path.abspath(origin.config)
     words = target.options(origin.bootstrap, config, (), origin.context)
     values = dict(zip(words[::2], words[1::2], strict=True))
@@ -110,7 +115,10 @@ def _lasting(origin: Origin) -> Origin:
 
 
 def _check_source(cluster: LocalCluster, clone: Clone, admin: Admin) -> Clone:
-    """The clone with the id of its source."""
+    """Check that the source is the clone's original source and not the clone itself.
+
+    Return the clone with its source's id.
+    """
     try:
         cluster_id = admin.cluster_id()
     except Unreachable as failure:
@@ -145,22 +153,20 @@ class _Run:
             raise Failure("\n".join(failures))
         starts = self._source.ranges.log_positions({part.key: part.start for part in ranges})
         ranges = self._confirm(ranges, comparison)
-        # The question may have waited for long.
+        # The prompt may have been open for a long time.
         self._source.ranges.check_unchanged(starts)
-        keys = {part.key for part in ranges}
-        groups = {group: {key: offsets[key] for key in offsets.keys() & keys} for group, offsets in groups.items()}
+        copied = {part.key for part in ranges}
+        groups = {group: {tp: offsets[tp] for tp in offsets.keys() & copied} for group, offsets in groups.items()}
         groups = {group: offsets for group, offsets in groups.items() if offsets}
         clone = self._prepare(clone._replace(topics=comparison.topics), comparison, ranges, groups)
         copier, deleted = self._copy(ranges, starts, committed=clone.isolation_level == plan.READ_COMMITTED)
         logs = {part.key: OffsetRange(*part.key, *self._local.describe_log(part.key)[:2]) for part in ranges}
         for group, offsets in groups.items():
             self._local.commit_offsets(group, offsets)
-        ends = {
-            key: clone.topics[key.topic].partition(key.partition)._replace(end=log.end) for key, log in logs.items()
-        }
+        ends = {tp: clone.topics[tp.topic].partition(tp.partition)._replace(end=log.end) for tp, log in logs.items()}
         state.save(self._cluster, plan.with_partitions(clone, ends))
         self._warn(logs, groups)
-        partitions = [CopiedPartition(log, copier.records[key], copier.bytes[key]) for key, log in logs.items()]
+        partitions = [CopiedPartition(log, copier.records[tp], copier.bytes[tp]) for tp, log in logs.items()]
         counts = {group: len(offsets) for group, offsets in groups.items()}
         schema_count = self._source.schemas.count if self._source.schemas else None
         return Outcome(
@@ -173,7 +179,7 @@ class _Run:
         )
 
     def _confirm(self, ranges: list[OffsetRange], comparison: Comparison) -> list[OffsetRange]:
-        """Say how much will be read, and ask if it is much. Returns the ranges within --max-size."""
+        """Print how much will be read, and prompt if that is a lot. Return the ranges, shortened to fit --max-size."""
         request = self._request
         estimate = total(self._source.ranges.estimate(ranges).values())
         if request.max_bytes is not None and estimate.bytes > request.max_bytes:
@@ -199,7 +205,10 @@ class _Run:
     def _prepare(
         self, clone: Clone, comparison: Comparison, ranges: Sequence[OffsetRange], groups: GroupOffsets
     ) -> Clone:
-        """Write everything that has to be there before the first record. Returns the clone as it was saved."""
+        """Create the topics and metadata that must exist before the first record is copied.
+
+        Return the saved clone state.
+        """
         local = self._local
         absent = {topic.name: topic for topic in comparison.new if local.topic(topic.name) is None}
         settings = source_cluster.local_settings(self._source.admin, list(absent), print_message)
@@ -211,20 +220,21 @@ class _Run:
         )
         for topic in (*comparison.new, *comparison.continued):
             local.add_partitions(topic.name, len(topic.partitions))
-        for key, offset in comparison.local_records.items():
-            local.truncate(key, offset)
+        for partition, offset in comparison.local_records.items():
+            local.truncate(partition, offset)
         if discarded := [render.from_offset(*item) for item in comparison.local_records.items()]:
             print_message(f"Deleted the local records of {few_of(discarded)}.")
         local.skip_producer_ids(plan.first_producer_id(wall_clock_ms()))
         min_epochs = {part.key: clone.topics[part.topic].first_local_epoch for part in ranges}
         for folder in self._cluster.folders():
-            folder.protect()  # the source may guard its records better than this machine guards a folder
+            # The source's records may be more sensitive than the directory's default permissions assume.
+            folder.protect()
         local.choose_leaders(min_epochs | {local.offsets_partition(group): 0 for group in groups})
         local.save_metadata()
         starts = {}
         for part in ranges:
-            chosen = clone.topics[part.topic].partition(part.partition).start
-            starts[part.key] = ClonedPartition(part.start if chosen is None else chosen)
+            saved_start = clone.topics[part.topic].partition(part.partition).start
+            starts[part.key] = ClonedPartition(part.start if saved_start is None else saved_start)
         clone = plan.with_partitions(clone, starts)
         state.save(self._cluster, clone)
         if self._source.schemas is not None:
@@ -234,12 +244,14 @@ class _Run:
     def _copy(
         self, ranges: Sequence[OffsetRange], starts: Mapping[TopicPartition, LogPosition], *, committed: bool
     ) -> tuple[BatchCopier, list[OffsetRange]]:
-        """Returns the copier with its counts, and what the source has deleted meanwhile."""
+        """Copy the ranges. Return the copier with its counts, and the ranges that the source deleted before they were
+        read.
+        """
         copier = BatchCopier(self._local, self._source.schemas, committed=committed, max_bytes=self._request.max_bytes)
         reader = self._source.ranges.read(ranges, rate=self._request.rate, markers=not committed, after=starts)
         try:
             copier.copy(reader, ranges, self._bar)
-            # Brokers that take topics by name do not tell that one was replaced. One that is deleted now does no harm.
+            # Brokers that identify topics by name do not report a recreated topic. A topic deleted by now does no harm.
             with suppress(UnknownTopic):
                 self._source.ranges.check_identity()
         except (ClusterChanged, Replaced, LogTruncated) as change:
@@ -257,11 +269,13 @@ class _Run:
         return copier, reader.deleted
 
     def _warn(self, logs: Mapping[TopicPartition, OffsetRange], groups: GroupOffsets) -> None:
-        """Print what consumers of the clone will miss."""
+        """Print warnings about open transactions, and about committed offsets outside the copied ranges."""
         has_end = (self._request.bounds.until_ms, self._request.bounds.until_offset) != (None, None)
         lines = [] if has_end else self._source.ranges.open_transactions(list(logs))
         unfinished = [
-            render.from_offset(key, offset) for key in logs if (offset := self._local.open_transaction(key)) is not None
+            render.from_offset(partition, offset)
+            for partition in logs
+            if (offset := self._local.open_transaction(partition)) is not None
         ]
         if unfinished:
             lines.append(

@@ -1,7 +1,8 @@
-"""Copies the schemas of cloned topics from the source's registry to a folder.
+"""Copies the schemas of cloned topics from the source's registry to a directory.
 
-These are the subjects TOPIC-key and TOPIC-value, every schema that a copied record names, and what these refer to. A
-schema is saved before the first record that names it, so an interrupted run leaves no record without its schema.
+It copies the subjects TOPIC-key and TOPIC-value, every schema that a copied record uses, and the schemas that these
+reference. A schema is saved before the first record that uses it, so an interrupted run leaves no record without its
+schema.
 """
 
 import os
@@ -25,16 +26,16 @@ from kcli.records.serialization import KEY, VALUE
 from kcli.records.serialization.framing import schema_id_of
 from kcli.records.serialization.schema_cache import MAX_UNKNOWN_SCHEMAS
 
-MAX_VERSIONS = 1_000  # the latest ones of a subject; older ones are copied if records name them
-MAX_SUBJECTS = 5  # of one schema: that of a string may be the key of every topic
+MAX_VERSIONS = 1_000  # the latest versions of a subject; older ones are copied only if records use them
+MAX_SUBJECTS = 5  # per schema: a string schema may be the key schema of every topic
 
 
 def schema_copier(
     cluster: LocalCluster, source: Connection, notice: Callable[[str], None], *, is_required: bool
 ) -> "SchemaCopier | None":
-    """The copier of schemas, or None if none are copied.
+    """Return a SchemaCopier for the source's registry, or None if no schemas are to be copied.
 
-    If it `is_required` by --schemas, a source without a registry raises Setup.
+    With `is_required` (--schemas), a source without a registry raises Setup.
     """
     try:
         registry = discovery.schema_source(source)
@@ -57,13 +58,17 @@ def schema_copier(
 
 
 def _may_have_own_ids(cluster: LocalCluster) -> bool:
-    """Whether a clone without copied schemas has a registry, whose ids those of the source could hide."""
+    """Return whether a clone without copied schemas has a local registry, whose ids could clash with the source's."""
     is_clone_without_schemas = cluster.has_file(CLONE_STATE) and not cluster.has_file(CLONE_SCHEMAS)
     return is_clone_without_schemas and any(nodes.read_node(folder).registry_port for folder in cluster.folders())
 
 
 class SchemaCopier:
-    """If the registry cannot be used, the methods raise Failure if `is_required`; otherwise the run goes on without."""
+    """Copies schemas from the source's registry to the clone's directory.
+
+    If the registry cannot be used, the methods raise Failure if `is_required`; otherwise the run continues without
+    schemas.
+    """
 
     def __init__(
         self, registry: SchemaSource, cluster: LocalCluster, notice: Callable[[str], None], *, is_required: bool
@@ -79,7 +84,7 @@ class SchemaCopier:
 
     @property
     def count(self) -> int | None:
-        """How many schemas the clone has; None if there are none, and nobody has asked for them."""
+        """The number of schemas in the clone, or None if there are none and --schemas was not specified."""
         return self._folder.count if self._is_required or self._folder.schemas else None
 
     def save(self) -> None:
@@ -87,17 +92,17 @@ class SchemaCopier:
             self._folder.save()
 
     def fetch_subjects(self, topics: Iterable[str]) -> None:
-        """Fetch the versions that the folder lacks; they are not saved yet."""
+        """Fetch the missing versions of the topics' key and value subjects, without saving them yet."""
         with self._using_registry():
             for subject in (subjects.of_topic(topic, part) for topic in topics for part in (KEY, VALUE)):
-                with _unless_unknown():
+                with _ignore_not_found():
                     latest = self._registry.version(subject).version
                     for number in range(max(1, latest + 1 - MAX_VERSIONS), latest + 1):
-                        with _unless_unknown():  # it was deleted
+                        with _ignore_not_found():  # it was deleted
                             self._fetch_version(subject, number)
 
     def copy_schemas_of(self, batches: Sequence[FetchedBatch]) -> None:
-        """Save the schemas that these records name."""
+        """Fetch and save the schemas that the records in these batches use."""
         counts = len(self._folder.schemas), len(self._folder.versions)
         with self._using_registry():
             for batch in () if self._has_given_up else batches:
@@ -125,12 +130,15 @@ class SchemaCopier:
                     self._fetch_named(schema_id, batch.topic, part)
 
     def _fetch_named(self, schema_id: SchemaId, topic: str, part: str) -> None:
-        """Numbers and other binary data may begin like an id: the search ends after many that the registry lacks."""
+        """Fetch the schema of an id found in a record.
+
+        Give up after many unknown ids, since binary data may look like an id.
+        """
         if self._unknown_counts[topic, part] >= MAX_UNKNOWN_SCHEMAS:
             return
         self._seen_ids.add((topic, part, schema_id))
         subject = subjects.of_topic(topic, part)
-        with _unless_unknown():
+        with _ignore_not_found():
             if isinstance(schema_id, int):
                 schema = self._registry.schema_by_id(schema_id, subject)
             else:
@@ -144,7 +152,10 @@ class SchemaCopier:
             self._notice(f"A {part} in {topic} appears to use schema {schema_id}, which is not in the registry.")
 
     def _fetch_subjects_of(self, schema_id: SchemaId, context: str, topic_subject: str) -> None:
-        """Producers that name subjects after their records need them. Decoding does not, so a refusal does no harm."""
+        """Fetch a schema's subjects, for producers that name subjects after records.
+
+        Errors are ignored: decoding needs none.
+        """
         for subject, number in versions_of(self._registry, schema_id, context, topic_subject)[:MAX_SUBJECTS]:
             with suppress(RegistryRefused):
                 self._fetch_version(subject, number)
@@ -170,8 +181,8 @@ class SchemaCopier:
 
 
 @contextmanager
-def _unless_unknown() -> Iterator[None]:
-    """Leave the block if the registry does not have what is requested."""
+def _ignore_not_found() -> Iterator[None]:
+    """Suppress the schema registry's 404 error, ending the block."""
     try:
         yield
     except RegistryRefused as refusal:

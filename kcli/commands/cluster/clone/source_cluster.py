@@ -1,4 +1,4 @@
-"""What a run asks the source about its topics and groups. Nothing here changes the source."""
+"""Queries the source cluster about the topics and groups to clone. Nothing here changes the source."""
 
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import NamedTuple
@@ -25,8 +25,8 @@ GroupOffsets = Mapping[str, Mapping[TopicPartition, CommittedOffset]]
 class Selection(NamedTuple):
     """The topics and groups of a run, as they are at the source.
 
-    topics     None: the source does not have it any more
-    requested  the topics that the user has named, or whose group the user has named
+    topics     each topic's description; None if the source no longer has it
+    requested  the topics that the user specified, directly or through a group
     """
 
     topics: Mapping[str, Topic | None]
@@ -35,8 +35,8 @@ class Selection(NamedTuple):
 
 
 def select(admin: Admin, ranges: RangeSource, clone: Clone, request: Request) -> Selection:
-    """Choose the topics and groups to clone. Raises Failure if one that the user has named does not exist."""
-    # The offsets are read before the ends of the partitions, so that none is beyond its end.
+    """Choose the topics and groups to clone. Raises Failure if a specified topic or group does not exist."""
+    # Committed offsets are read before the log end offsets, so that no committed offset is beyond the end.
     groups = _committed_offsets(admin, list(dict.fromkeys((*clone.groups, *request.groups))))
     of_groups = sorted({topic for group in request.groups for topic, _ in groups[group]})
     requested = request.topics or [topic.name for topic in admin.describe_topics(of_groups)]  # some may be deleted
@@ -86,7 +86,7 @@ def _no_offsets(admin: Admin, group: str, topics: Collection[str], offsets: Coll
 
 
 def local_settings(admin: Admin, topics: Sequence[str], notice: Callable[[str], None]) -> dict[str, dict[str, str]]:
-    """The settings for the local topics. Reading records needs fewer rights than reading settings."""
+    """Return the configs for the local topics. If the source's configs are not readable, warn and use the defaults."""
     resources = [ConfigResource("topic", name) for name in topics]
     settings = {}
     refused = {}
@@ -107,19 +107,21 @@ def local_settings(admin: Admin, topics: Sequence[str], notice: Callable[[str], 
 
 
 def truncated_partitions(admin: Admin, last_records: Mapping[TopicPartition, tuple[int, int]]) -> set[TopicPartition]:
-    """The partitions in which another record has the offset of the last copied one, as after an unclean election.
+    """Return the partitions where the source has a different record at the last copied offset, as after an unclean
+    election.
 
-    last_records  the offset and the leader epoch of that record
+    last_records  the offset and leader epoch of each partition's last copied record
     """
-    places = [(key, offset) for key, (offset, _) in last_records.items()]
+    places = [(partition, offset) for partition, (offset, _) in last_records.items()]
     truncated = set()
-    for (key, offset), data in (admin.read_records(places) if places else {}).items():
+    for (partition, offset), data in (admin.read_records(places) if places else {}).items():
         if isinstance(data, Refused):
-            if data.code != ErrorCode.OFFSET_OUT_OF_RANGE:  # deleted since; a shorter log is found by its end
-                raise Refused(data.code, f"{key} cannot be read: {data.message}")
+            # The record was deleted; a shorter log is detected by its end offset.
+            if data.code != ErrorCode.OFFSET_OUT_OF_RANGE:
+                raise Refused(data.code, f"{partition} cannot be read: {data.message}")
         elif len(data) >= batch.HEADER_SIZE:
             head = batch.header(data)
             is_same_offset = head.magic == batch.MAGIC and head.base_offset <= offset  # else it was compacted since
-            if is_same_offset and head.partition_leader_epoch != last_records[key][1]:
-                truncated.add(key)
+            if is_same_offset and head.partition_leader_epoch != last_records[partition][1]:
+                truncated.add(partition)
     return truncated

@@ -1,6 +1,6 @@
 """clone.json: where a clone comes from and what it consists of (schemas/clone.schema.json).
 
-How far a partition is copied is not here: that is the end of its log. Logins are not here either, only the name of the
+A partition's copy progress is not stored here: that is its log end offset. Nor are credentials, only the name of the
 context or the path of the file that has them.
 """
 
@@ -18,7 +18,7 @@ VERSION = 1
 
 
 def load(cluster: LocalCluster) -> Clone | None:
-    """None: the cluster is no clone. Raises Failure."""
+    """Read a cluster's clone.json. Return None if the cluster is not a clone. Raises Failure."""
     path = os.path.join(cluster.path, CLONE_STATE)
     if not os.path.exists(path):
         return None
@@ -53,7 +53,7 @@ def _is_newer(data: object) -> bool:
 
 
 def save(cluster: LocalCluster, clone: Clone) -> None:
-    """Write the state of a clone into its cluster's folder. Raises Failure."""
+    """Write the state of a clone into its cluster's directory. Raises Failure."""
     data = {
         "version": VERSION,
         "source": {

@@ -1,1 +1,1 @@
-"""Decisions of `kcli hosts`: what a description asks for, what hosts lack of it, and what may be done to them when."""
+"""Planning for `kcli hosts`: what the inventory requires, what the hosts lack, and which changes are safe when."""

@@ -1,4 +1,4 @@
-"""What `kcli hosts up` would change on each host: the difference between its description and its state."""
+"""What `kcli hosts up` would change on each host: the difference between the inventory and the host's state."""
 
 import re
 from collections.abc import Collection, Mapping
@@ -14,7 +14,7 @@ VERSION = re.compile(r"(?:^|-)(\d+(?:\.\d+)+)(?:-|$)")  # in kafka_2.13-4.4.0 an
 
 
 def plan_change(cluster: HostsCluster, host: Host, state: HostState, program: str, keeper: str) -> HostChange:
-    """The changes on a host that has no problems."""
+    """Return the changes that bring a host in line with the inventory. The host must have passed its checks."""
     files = host_files.files(
         cluster, host, program, python=state.interpreter, keeper=keeper, systemd=state.uses_systemd
     )
@@ -44,7 +44,7 @@ def plan_change(cluster: HostsCluster, host: Host, state: HostState, program: st
 
 
 def setting_changes(old: Mapping[str, str], new: Mapping[str, str]) -> dict[str, tuple[str | None, str | None]]:
-    """The old and the new value of each setting that changes, by its name. Passwords are hidden."""
+    """The old and the new value of each config that changes, by its name. Passwords are hidden."""
 
     def shown(name: str, value: str | None) -> str | None:
         return HIDDEN if value is not None and SECRET.search(name) else value
@@ -79,7 +79,7 @@ def find_program(programs: Collection[str], version: str) -> str | None:
 
 
 def current_program(cluster: HostsCluster, state: HostState) -> str | None:
-    """The program that a host has run so far, as `--to` accepts it; None for none, or another kind of server."""
+    """Return the host's current program in the form that `--to` accepts; None if it has none for this server type."""
     if cluster.server == KAFKA:
         nodes = state.files.get(cluster.path(host_files.NODES)) or ""
         match = re.search(r'"(/[^"]+)/bin/kafka-server-start\.sh"', nodes)
@@ -97,7 +97,7 @@ def parse_version(program: str) -> tuple[int, ...]:
 def check_metadata_version(output: str, level: int, program: str) -> None:
     """Check that a program supports the metadata.version of the cluster. Raises Failure.
 
-    output  of the program's version-mapping
+    output  the output of the program's version-mapping command
     """
     match = re.search(r"metadata\.version=(\d+)", output)
     if match and int(match[1]) < level:

@@ -11,10 +11,10 @@ from kcli.errors import Failure, few_of
 from kcli.text.units import format_size
 from kcli_protocol.properties import parse_to_dict
 
-PROGRAM_BYTES = 160 << 20  # unpacked; twice as much while an older one is still there
+PROGRAM_BYTES = 160 << 20  # unpacked; twice as much while an older version is still installed
 LOW_SPACE_BYTES = 2 << 30
 CLOCK_NOTE_MS = 1_000  # a difference that is reported
-MAX_CLOCK_DIFFERENCE_MS = 60_000  # records get their timestamps from the clock, and are deleted by them
+MAX_CLOCK_DIFFERENCE_MS = 60_000  # record timestamps, and therefore retention, depend on the clock
 MIN_CLOCKS = 3  # of two clocks that differ, either may be wrong
 
 
@@ -30,7 +30,7 @@ def parse_host_state(response: Mapping[str, Any], sent_ms: int, received_ms: int
 
 
 def check_host(cluster: HostsCluster, host: Host, state: HostState) -> HostFindings:
-    """The problems that one host can find by itself."""
+    """Check a single host against the inventory, without comparing it with other hosts."""
     problems = []
     notes = []
     if not state.writable:
@@ -84,7 +84,7 @@ def _server_problems(cluster: HostsCluster, state: HostState) -> list[str]:
 
 
 def _changed_voters(cluster: HostsCluster, host: Host, state: HostState) -> list[str]:
-    """The controllers cannot change as long as the settings name them."""
+    """Return a problem if the inventory changes the voters of a static quorum, which the configs fix."""
     first = host.members[0]
     present = parse_to_dict(state.files.get(first.properties) or "")
     if not present or cluster.dynamic or present.get(VOTERS) == first.settings[VOTERS]:
@@ -99,7 +99,7 @@ def _changed_voters(cluster: HostsCluster, host: Host, state: HostState) -> list
 def check_clocks(states: Mapping[str, HostState]) -> dict[str, HostFindings]:
     """Compare the clocks of the hosts with one another, since the clock of this machine may be wrong.
 
-    A wrong clock is only a note if the nodes of the host run already.
+    A wrong clock is only a note, not a problem, if the host's nodes are already running.
     """
     differences = sorted(state.ahead_ms for state in states.values())
     median = differences[len(differences) // 2] if len(differences) >= MIN_CLOCKS else 0
@@ -126,19 +126,16 @@ class RemotePort(NamedTuple):
 
 
 def ports_of_others(cluster: HostsCluster, host: Host) -> tuple[RemotePort, ...]:
-    """The ports to which this host must be able to connect: all those of the other hosts."""
+    """Return all ports of the other hosts, which this host must be able to connect to."""
     return tuple(
-        RemotePort(other.name, other.address, port)
-        for other in cluster.hosts
-        if other is not host
-        for port in ports(other)
+        RemotePort(peer.name, peer.address, port) for peer in cluster.hosts if peer is not host for port in ports(peer)
     )
 
 
 def ports(host: Host) -> list[int]:
-    """The ports at which its nodes listen."""
-    every = (port for member in host.members for port in (member.node.port, member.node.controller_port))
-    return [port for port in every if port is not None]
+    """Return the broker and controller ports of a host's nodes."""
+    all_ports = (port for member in host.members for port in (member.node.port, member.node.controller_port))
+    return [port for port in all_ports if port is not None]
 
 
 def occupied_ports(refused: Sequence[tuple[int, bool]], *, has_servers: bool) -> list[str]:
@@ -161,7 +158,7 @@ def unreachable(
     """The problems with connections from one host to others.
 
     results    for each port the greeting, which is the name of the host there, or the error
-    listening  the hosts and ports that were open: only those count
+    listening  the hosts and ports that were open; other ports are ignored
     """
     problems: dict[str, None] = {}
     for port, result in zip(tried, results, strict=True):
@@ -183,7 +180,7 @@ def require_no_problems(problems: Mapping[str, Sequence[str]]) -> None:
 
 
 def check_dynamic(cluster: HostsCluster, states: Mapping[str, HostState]) -> None:
-    """Check that the list of controllers does not have to move to the metadata log, for which a node must run.
+    """Check that the quorum need not be converted from static to dynamic, which requires a running cluster.
 
     Raises Failure.
     """

@@ -1,4 +1,4 @@
-"""Checks of data directories: kcli formats none that may contain data, and drops none that does."""
+"""Checks of data directories: kcli never formats a directory that may contain data, or drops one that does."""
 
 from kcli.commands.hosts.model import DataDirectory, Host, HostNode, HostsCluster, HostState
 from kcli.text.units import format_size
@@ -24,7 +24,7 @@ def directory_problems(cluster: HostsCluster, host: Host, state: HostState) -> l
     for path, directory in state.former_directories.items():
         if directory.holds == "node":
             problems += _dropped(cluster, host, path, directory)
-        elif formatted.get(path) and formatted[path] not in present_ids:  # else it was moved
+        elif formatted.get(path) and formatted[path] not in present_ids:  # otherwise the directory was moved
             problems.append(_not_mounted(cluster, path))
     return problems + _misplaced_metadata_log(host.members[0], state) * host.is_voter
 
@@ -61,7 +61,7 @@ def _not_mounted(cluster: HostsCluster, path: str) -> str:
 
 
 def _dropped(cluster: HostsCluster, host: Host, path: str, directory: DataDirectory) -> list[str]:
-    """Why the description must still name a directory that nodes of this cluster have used."""
+    """Return a problem if a directory that was removed from the inventory still holds data of this cluster."""
     if (directory.meta or {}).get("cluster.id") != cluster.id:
         return []
     if directory.partitions:
@@ -77,7 +77,7 @@ def _dropped(cluster: HostsCluster, host: Host, path: str, directory: DataDirect
 
 
 def _misplaced_metadata_log(controller: HostNode, state: HostState) -> list[str]:
-    """The metadata log of a controller must be in its first directory."""
+    """Return a problem if a controller's metadata log is not in its first data directory."""
     first, *others = controller.directories
     logs = [path for path in others if state.directories[path].metadata]
     if not logs or state.directories[first].metadata:

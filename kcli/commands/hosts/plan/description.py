@@ -1,6 +1,6 @@
-"""The description of a cluster over several hosts (schemas/hosts.schema.json): write a new one, and read it.
+"""Creates and parses the inventory of a multi-host cluster (schemas/hosts.schema.json).
 
-Also: which of its hosts can be stopped.
+Also checks which of its hosts can be stopped.
 """
 
 import json
@@ -18,16 +18,16 @@ DIRECTORY = "/var/lib/kafka"
 PORT = 9092
 CONTROLLER_PORT = 9093
 VOTERS = "controller.quorum.voters"
-MAX_BROKERS = 64  # of a host
+MAX_BROKERS = 64  # per host
 PORT_STEP = 10  # between the ports of two brokers on the same host
 PLAIN_NAME = re.compile(r"[A-Za-z][A-Za-z0-9._-]*")  # needs no quotes in YAML, unless it is one of these words
 YAML_WORDS = frozenset({"y", "n", "yes", "no", "on", "off", "true", "false", "null"})
 
 
 def new_description(names: Sequence[str], cluster_id: str, cores: int = 1) -> str:
-    """The description of a new cluster, with comments on what can be changed. Raises Failure.
+    """Return the YAML inventory of a new cluster, with comments on what can be changed. Raises Failure.
 
-    cores  brokers on each host
+    cores  the number of brokers on each host
     """
     if repeated := [name for name in dict.fromkeys(names) if names.count(name) > 1]:
         raise Failure(f"{few_of(repeated)}: listed twice.", "For several brokers on each host: --cores N")
@@ -54,7 +54,7 @@ def new_description(names: Sequence[str], cluster_id: str, cores: int = 1) -> st
 
 
 def _entry(ids: Sequence[int], roles: Sequence[str]) -> str:
-    """The fields of a host."""
+    """Format a host's ids and roles as a YAML flow mapping."""
     text = str(ids[0]) if len(ids) == 1 else f"[{', '.join(map(str, ids))}]"
     return f"{{id: {text}, roles: [{', '.join(roles)}]}}"
 
@@ -65,7 +65,7 @@ def yaml_name(name: str) -> str:
 
 
 def parse_description(document: Any) -> HostsCluster:
-    """The cluster of a document that is valid by the schema. Raises Failure if the cluster could not work."""
+    """Build the cluster from an inventory that is valid by the schema. Raises Failure if the cluster could not work."""
     port = document.get("port", PORT)
     controller_port = document.get("controller_port", CONTROLLER_PORT)
     nodes_of = {name: _nodes(name, host, port, controller_port) for name, host in document["hosts"].items()}
@@ -104,7 +104,7 @@ def _host_node(
     settings: Mapping[str, str],
     suffix: str,
 ) -> HostNode:
-    """A node of a host. `suffix` ends its paths, and is empty for the first node of the host."""
+    """Build a node of a host. `suffix` is appended to its paths, and is empty for the host's first node."""
     own_directories = tuple(f"{path}{suffix}" for path in directories)
     own_settings = _properties(all_nodes, node, own_directories, settings)
     if cluster.dynamic:
@@ -115,7 +115,7 @@ def _host_node(
 
 
 def _cluster(document: Mapping[str, Any]) -> HostsCluster:
-    """The cluster without its hosts. Raises Failure."""
+    """Build the cluster from an inventory, without its hosts. Raises Failure."""
     server = document.get("server", KCLI)
     program = document.get("program")
     if server == KAFKA and not (program and (program.startswith("/") or is_archive(program))):
@@ -138,7 +138,7 @@ def _cluster(document: Mapping[str, Any]) -> HostsCluster:
 
 
 def is_archive(program: str) -> bool:
-    """Whether a program is an archive to copy, and not a folder on the hosts."""
+    """Whether a program is an archive to copy, and not a directory on the hosts."""
     return program.endswith((".tgz", ".tar.gz"))
 
 
@@ -179,18 +179,18 @@ def _check(nodes_of: Mapping[str, Sequence[LocalNode]]) -> None:
             if node.id in by_id:
                 raise Failure(f"{by_id[node.id]} and {name} have the same node.id: {node.id}.")
         by_id |= {node.id: name for node in nodes}
-        other = by_address.setdefault(nodes[0].host, name)
-        if other != name:
-            raise Failure(f"{other} and {name} have the same address: {nodes[0].host}.")
+        owner = by_address.setdefault(nodes[0].host, name)
+        if owner != name:
+            raise Failure(f"{owner} and {name} have the same address: {nodes[0].host}.")
     for role in (node_settings.BROKER, node_settings.CONTROLLER):
         if not any(role in node.roles for nodes in nodes_of.values() for node in nodes):
             raise Failure(f"No host is a {role}.", f"Add it to one of them: roles: [{role}]")
 
 
 def _settings(place: str, settings: Mapping[str, Any]) -> dict[str, str]:
-    """The values at one `place` of the description, as texts for server.properties.
+    """Convert the configs at one `place` of the inventory to strings for server.properties.
 
-    Raises Failure if a setting is reserved.
+    Raises Failure if a config is reserved.
     """
     for name in settings:
         if name in node_settings.RESERVED:
@@ -201,7 +201,7 @@ def _settings(place: str, settings: Mapping[str, Any]) -> dict[str, str]:
 def _properties(
     all_nodes: Sequence[LocalNode], node: LocalNode, directories: Sequence[str], extra: Mapping[str, str]
 ) -> dict[str, str]:
-    """Like those of a local cluster, but the node listens at all addresses of its host."""
+    """Return a node's configs as for a local cluster, but with listeners on all addresses of its host."""
     properties = node_settings.server_properties(all_nodes, node, ",".join(directories), extra)
     ports = {"PLAINTEXT": node.port, "CONTROLLER": node.controller_port}
     properties["listeners"] = ",".join(f"{name}://:{port}" for name, port in ports.items() if port is not None)
@@ -211,13 +211,13 @@ def _properties(
 
 
 def _with_dynamic_quorum(settings: dict[str, str]) -> dict[str, str]:
-    """Settings with the addresses of the controllers only; the list of voters is in the metadata log."""
+    """Replace controller.quorum.voters with controller.quorum.bootstrap.servers; the metadata log has the voters."""
     voters = settings.pop(VOTERS).split(",")
     return settings | {"controller.quorum.bootstrap.servers": ",".join(voter.partition("@")[2] for voter in voters)}
 
 
 def choose_hosts(cluster: HostsCluster, names: Sequence[str]) -> tuple[Host, ...]:
-    """The hosts with these names, in the order of the description; all if there are no names. Raises Failure."""
+    """Return the hosts with these names in inventory order, or all hosts if there are no names. Raises Failure."""
     host_names = {host.name for host in cluster.hosts}
     if unknown := [name for name in names if name not in host_names]:
         raise Failure(

@@ -12,18 +12,18 @@ from kcli_protocol.properties import format_properties
 LAUNCHER, KEEPER, NODES, PROGRAM = "kcli", "keeper.py", "nodes.json", "program"
 UNIT = "kcli-kafka.service"
 UNIT_PATH = f"/etc/systemd/system/{UNIT}"
-PRIVATE, READABLE, EXECUTABLE = 0o600, 0o644, 0o755  # settings and `environment` may contain passwords
+PRIVATE, READABLE, EXECUTABLE = 0o600, 0o644, 0o755  # configs and `environment` may contain passwords
 START_DIGEST = "KCLI_HOSTS"  # a variable in the environment of a server
 
 
 def files(
     cluster: HostsCluster, host: Host, program: str, *, python: str, keeper: str, systemd: bool
 ) -> dict[str, tuple[str, int]]:
-    """The text and the mode of each file, by its path.
+    """Return the content and mode of each file that kcli writes on a host, by path.
 
-    program  the name of the program's folder, which contains its version; or its path, if kcli has not copied it
+    program  the name of the program's directory, which contains its version; or its path, if kcli has not copied it
     python   the interpreter on the host
-    keeper   the text of kcli.commands.hosts.ssh.keeper
+    keeper   the source code of kcli.commands.hosts.ssh.keeper
     """
     contents = {member.properties: (format_properties(member.settings), PRIVATE) for member in host.members}
     if cluster.server != KAFKA:
@@ -77,7 +77,7 @@ def version_mapping_command(cluster: HostsCluster, program: str, python: str) ->
 
 
 def _nodes(cluster: HostsCluster, host: Host, program: str) -> str:
-    """The nodes that the keeper runs; see kcli.commands.hosts.ssh.keeper."""
+    """Return the content of nodes.json, the nodes that the keeper runs; see kcli.commands.hosts.ssh.keeper."""
     start = [start_script(cluster, program)] if cluster.server == KAFKA else [_kcli(cluster), "server-start"]
     nodes = [
         {

@@ -1,4 +1,4 @@
-"""Make the description of a cluster from the server.properties of its nodes, with KRaft or ZooKeeper.
+"""Builds a cluster's inventory from the server.properties files of its nodes, with KRaft or ZooKeeper.
 
 Source: Apache Kafka 3.9, "ZooKeeper to KRaft Migration"; KIP-866.
 """
@@ -13,7 +13,7 @@ from kcli.errors import Failure, few_of
 from kcli_protocol.properties import Property, trim_value
 
 DEFAULT_LOG_DIR = "/tmp/kafka-logs"  # Apache Kafka's default
-UNUSABLE_NAMES = {"", "0.0.0.0", "::", "localhost"}  # hosts of a listener by which other hosts cannot reach it
+UNUSABLE_NAMES = {"", "0.0.0.0", "::", "localhost"}  # listener hosts that other machines cannot connect to
 PLAINTEXT = "PLAINTEXT"
 WAY_TO_KRAFT = """\
 These nodes need ZooKeeper, which is supported up to Apache Kafka 3.9. There are two ways to move to KRaft:
@@ -61,17 +61,17 @@ class _Node(NamedTuple):
 def describe_nodes(
     files: Sequence[File], cluster_id: str, is_known: Callable[[str], bool], *, is_new: bool
 ) -> tuple[dict[str, Any], tuple[str, ...]]:
-    """A description, and notes for the user. Raises Failure: the files do not describe a cluster.
+    """Return an inventory and notes for the user. Raises Failure if the files do not describe a cluster.
 
-    is_known  whether nodes have a setting of this name today
-    is_new    whether the id of the cluster is a new one
+    is_known  whether a config of this name still exists in current Kafka
+    is_new    whether the cluster id is newly generated
     """
     notes = [note for file in files for note in _repeated(file)]
     settings = {file.path: {entry.name: trim_value(entry.value) for entry in file.properties} for file in files}
     nodes = [_node(file, settings[file.path], notes) for file in files]
     _check_ids(nodes)
     needs_zookeeper = any("process.roles" not in values for values in settings.values())
-    if needs_zookeeper:  # settings for ZooKeeper, and others that were removed since
+    if needs_zookeeper:  # omit the configs for ZooKeeper, and others that have since been removed
         removed = sorted({name for node in nodes for name in node.settings if not is_known(name)})
         notes += [f"Omitted these configs, which no longer exist: {', '.join(removed)}"] if removed else []
         nodes = [
@@ -85,7 +85,7 @@ def describe_nodes(
     ):
         ports = Counter(node.ports[role] for node in nodes if role in node.ports)
         document[name] = ports.most_common(1)[0][0] if ports else default
-    # A new cluster has a dynamic quorum; an existing one may have it already, or gets it when its controllers change.
+    # A new cluster has a dynamic quorum. An existing cluster keeps its kind of quorum until its controllers change.
     if (
         is_new
         or needs_zookeeper
@@ -112,16 +112,16 @@ def describe_nodes(
 
 
 def _check_ids(nodes: Sequence[_Node]) -> None:
-    """Check that no two files are of one node. Raises Failure."""
+    """Check that no two files have the same node id. Raises Failure."""
     by_id: dict[int, _Node] = {}
     for node in nodes:
-        other = by_id.setdefault(node.id, node)
-        if other is not node:
-            raise Failure(f"{other.path} and {node.path} are both for node {node.id}.", "Specify one file per node.")
+        first = by_id.setdefault(node.id, node)
+        if first is not node:
+            raise Failure(f"{first.path} and {node.path} are both for node {node.id}.", "Specify one file per node.")
 
 
 def _repeated(file: File) -> list[str]:
-    """Settings that a file has twice, with different values."""
+    """Return a note for each config that a file sets twice with different values."""
     last = {entry.name: entry for entry in file.properties}
     return [
         f"{file.path}, line {entry.line}: {entry.name} is repeated in line {last[entry.name].line}, which is used."
@@ -131,7 +131,7 @@ def _repeated(file: File) -> list[str]:
 
 
 def _node(file: File, settings: Mapping[str, str], notes: list[str]) -> _Node:
-    """The node that a properties file configures. Raises Failure if a description cannot have such a node."""
+    """Return the node that a properties file configures. Raises Failure if an inventory cannot express that node."""
     node_id = settings.get("node.id") or settings.get("broker.id") or ""
     if not (node_id.isascii() and node_id.isdigit()):
         raise Failure(
@@ -150,7 +150,7 @@ def _node(file: File, settings: Mapping[str, str], notes: list[str]) -> _Node:
     if node_settings.BROKER in own_roles and (
         for_brokers := [name for name in listeners if name not in for_controllers]
     ):
-        chosen = _for_clients(file.path, for_brokers, settings, listeners, notes)
+        chosen = _client_listener(file.path, for_brokers, settings, listeners, notes)
         ports[node_settings.BROKER] = listeners[chosen][1]
         listeners = {chosen: listeners[chosen], **listeners}
     if node_settings.CONTROLLER in own_roles:
@@ -171,14 +171,14 @@ def _node(file: File, settings: Mapping[str, str], notes: list[str]) -> _Node:
     )
 
 
-def _for_clients(
+def _client_listener(
     path: str,
     names: Sequence[str],
     settings: Mapping[str, str],
     listeners: Mapping[str, tuple[str, int]],
     notes: list[str],
 ) -> str:
-    """The one listener that a node keeps: that of the clients, as they cannot be told another port."""
+    """Return the only listener that a broker keeps: the client listener, since clients depend on its port."""
     between_brokers = settings.get("inter.broker.listener.name")
     chosen = next((name for name in names if name != between_brokers), names[0])
     if others := [f"{name} ({listeners[name][1]})" for name in names if name != chosen]:
@@ -212,7 +212,7 @@ def _listeners(path: str, settings: Mapping[str, str]) -> dict[str, tuple[str, i
 
 
 def _host(path: str, settings: Mapping[str, str], listeners: Mapping[str, tuple[str, int]], node_id: str) -> str:
-    """The name of a node's host. Raises Failure: the settings do not contain it."""
+    """The name of a node's host. Raises Failure: the configs do not contain it."""
     voters = dict(
         voter.strip().partition("@")[::2] for voter in settings.get("controller.quorum.voters", "").split(",")
     )
@@ -224,7 +224,10 @@ def _host(path: str, settings: Mapping[str, str], listeners: Mapping[str, tuple[
 
 
 def _hosts(nodes: Sequence[_Node], common: Mapping[str, str], *, needs_zookeeper: bool) -> dict[str, Any]:
-    """The field `hosts`. If the nodes use ZooKeeper, the first three hosts get the controllers. Raises Failure."""
+    """Build the inventory's `hosts`. With ZooKeeper nodes, the first three hosts get the controllers.
+
+    Raises Failure.
+    """
     by_host: dict[str, list[_Node]] = {}
     for node in nodes:
         by_host.setdefault(node.host, []).append(node)
@@ -250,7 +253,7 @@ def _hosts(nodes: Sequence[_Node], common: Mapping[str, str], *, needs_zookeeper
 
 
 def _plain(settings: Mapping[str, str]) -> dict[str, Any]:
-    """Values as users write them in YAML: numbers without quotes."""
+    """Convert config values to YAML types, so that numbers and booleans are written without quotes."""
     words = {"true": True, "false": False}
     return {
         name: int(value) if value.isdigit() and str(int(value)) == value else words.get(value, value)
@@ -261,7 +264,7 @@ def _plain(settings: Mapping[str, str]) -> dict[str, Any]:
 def _changed_places(nodes: Sequence[_Node], document: Mapping[str, Any], *, has_data: bool) -> list[str]:
     """Notes about ports and directories that would change. Raises Failure: the data would not be found.
 
-    has_data  whether the description is for the existing cluster
+    has_data  whether the inventory is for the existing cluster
     """
     cluster = description.parse_description(document)
     notes = []
@@ -285,7 +288,7 @@ def _changed_places(nodes: Sequence[_Node], document: Mapping[str, Any], *, has_
 
 
 def format_description(document: Mapping[str, Any], flow: Callable[[Any], str]) -> str:
-    """The description as YAML, for editing. `flow` writes a value on one line."""
+    """Format an inventory as YAML, for editing. `flow` writes a value on one line."""
     lines = ["# A Kafka cluster, imported from the configs of its nodes. kcli hosts check; kcli hosts up"]
     lines += [f"{name}: {flow(value)}" for name, value in document.items() if name != "hosts"]
     lines += ["hosts:", *(f"  {description.yaml_name(name)}: {flow(host)}" for name, host in document["hosts"].items())]

@@ -7,8 +7,8 @@ from kcli.reassignments.model import Replicas
 
 
 def partitions_on(topics: Sequence[Topic], brokers: Collection[int]) -> tuple[int, tuple[Topic, ...]]:
-    """How many partitions have a replica on these brokers; and the topics with those of which only these brokers have
-    all records.
+    """Return the number of partitions with a replica on these brokers, and the topics reduced to the partitions that
+    have no complete replica elsewhere.
     """
     count = 0
     only_there = []
@@ -28,13 +28,13 @@ def _electable(partition: Partition) -> set[int]:
     return complete or {*partition.replicas}
 
 
-def leaderless(topics: Sequence[Topic], keys: Collection[TopicPartition]) -> list[str]:
-    """The names of those partitions in `keys` that have no leader."""
+def leaderless(topics: Sequence[Topic], partitions: Collection[TopicPartition]) -> list[str]:
+    """Return the names of the specified partitions that have no leader."""
     return [
         f"{topic.name}-{partition.id}"
         for topic in topics
         for partition in topic.partitions
-        if TopicPartition(topic.name, partition.id) in keys and partition.leader is None
+        if TopicPartition(topic.name, partition.id) in partitions and partition.leader is None
     ]
 
 
@@ -43,7 +43,9 @@ def names(topics: Sequence[Topic]) -> list[str]:
 
 
 def new_replicas(topics: Sequence[Topic], alive: Collection[int]) -> dict[TopicPartition, Replicas]:
-    """Replicas for these partitions: the present ones that are alive, and other live brokers, in turn."""
+    """Assign replicas to the topics' partitions: keep live replicas, and fill up with other live brokers
+    round-robin.
+    """
     brokers = sorted(alive)
     replicas = dict[TopicPartition, Replicas]()
     for topic in topics:

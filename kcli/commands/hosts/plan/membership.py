@@ -1,4 +1,4 @@
-"""Add hosts to a description, and remove them; and which hosts are controllers then."""
+"""Adds hosts to an inventory or removes them, and decides which hosts are controllers afterwards."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -10,9 +10,9 @@ Document = dict[str, Any]
 
 
 def add_hosts(document: Document, names: Sequence[str], fields: Mapping[str, str], *, controller: bool) -> Document:
-    """The description with more hosts, each with as many brokers as the last one in it.
+    """Return the inventory with more hosts, each with as many brokers as the last existing host.
 
-    `fields` may have their rack and ssh.
+    `fields` may have the new hosts' `rack` and `ssh`.
     """
     hosts = dict(document["hosts"])
     last_id = _last_id(document)
@@ -28,17 +28,17 @@ def add_hosts(document: Document, names: Sequence[str], fields: Mapping[str, str
 
 
 def remove_host(document: Document, name: str) -> tuple[Document, str | None]:
-    """The description without a host, and the host that becomes a controller in its place.
+    """Return the inventory without a host, and the host that becomes a controller in its place.
 
-    There are three controllers as long as there are enough hosts. The ids of the removed host are not used again: if it
-    comes back, it must not be mistaken for another one. Raises Failure: it is the only host.
+    There are three controllers as long as there are enough hosts. The ids of the removed host are not reused: if it
+    comes back, it must not be mistaken for another host. Raises Failure if it is the only host.
     """
     hosts = dict(document["hosts"])
     removed = hosts.pop(name)
-    controllers = [other for other, host in hosts.items() if CONTROLLER in _roles(host)]
+    controllers = [host_name for host_name, host in hosts.items() if CONTROLLER in _roles(host)]
     successor = None
     if CONTROLLER in _roles(removed) and len(controllers) < MAX_CONTROLLERS:
-        successor = next((other for other in hosts if other not in controllers), None)
+        successor = next((host_name for host_name in hosts if host_name not in controllers), None)
         if successor is not None:
             hosts[successor] = hosts[successor] | {"roles": [*_roles(hosts[successor]), CONTROLLER]}
         elif not controllers:
@@ -56,7 +56,7 @@ def _last_id(document: Document) -> int:
 
 
 def _with_hosts(document: Document, hosts: Document) -> Document:
-    """The description with other hosts. If the controllers change, the metadata log has to store their list."""
+    """Return the inventory with these hosts. If the controllers change, the quorum becomes dynamic."""
 
     def controllers(hosts: Mapping[str, Any]) -> set[str]:
         return {name for name, host in hosts.items() if CONTROLLER in _roles(host)}

@@ -1,4 +1,4 @@
-"""Brokers in the cluster that are not in its description, e.g. of a removed host that is back."""
+"""Brokers in the cluster that are not in its inventory, such as those of a removed host that came back."""
 
 from collections import Counter
 from collections.abc import Collection, Sequence
@@ -10,7 +10,7 @@ from kcli.commands.hosts.model import HostsCluster, UnknownBroker
 def find_unknown_brokers(
     cluster: HostsCluster, alive: Sequence[Broker], topics: Sequence[Topic], leaving: Collection[int]
 ) -> tuple[UnknownBroker, ...]:
-    """The unknown brokers that are alive, or have replicas. Those that are `leaving` do not count."""
+    """Return the brokers outside the inventory that are alive or have replicas, except brokers that are `leaving`."""
     known = {*leaving, *(node.id for node in cluster.nodes)}
     addresses = {broker.id: f"{broker.host}:{broker.port}" for broker in alive}
     replicas = Counter(broker for topic in topics for partition in topic.partitions for broker in partition.replicas)

@@ -1,7 +1,7 @@
-"""The controllers: the first ones of a new cluster, and changes of a running one.
+"""The voters of the controller quorum: the initial voters of a new cluster, and changes in a running cluster.
 
-With `quorum: dynamic` the metadata log contains the list of voters, so that they can change; else the settings of every
-node name them, and they stay the same. Source: KIP-853.
+With `quorum: dynamic` the metadata log contains the list of voters, so that they can change; otherwise every node's
+configs list them, and they stay the same. Source: KIP-853.
 """
 
 import base64

@@ -22,7 +22,7 @@ class Platform(NamedTuple):
 
 
 def parse_platform(text: str) -> Platform | None:
-    """None: no packages are published for such a host."""
+    """Parse a platform string. Returns None if no wheels are published for such a host."""
     match = PLATFORM.match(text)
     return match and Platform(int(match[1]), match[2], match[3], (int(match[4]), int(match[5])))
 
@@ -34,7 +34,7 @@ def can_use(host: str, this_machine: str) -> bool:
 
 
 def pip_options(text: str) -> list[str]:
-    """The options with which `pip download` chooses wheels for a platform. Raises Failure: there can be none."""
+    """Return the `pip download` options that select wheels for a platform. Raises Failure if it is unsupported."""
     platform = parse_platform(text)
     if platform is None:
         raise Failure(f"There are no packages for {text}.", "Hosts need Linux and CPython.")

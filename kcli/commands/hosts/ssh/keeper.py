@@ -1,8 +1,8 @@
 """keeper.py nodes.json: run all nodes of a host as one service. `kcli hosts up` copies this file to the host.
 
-nodes.json has for each node: its command; port; environment, in addition to ours; log, a folder; core, the processor
-core that it is pinned to, or null. A node that fails is started again; one that was stopped is not.
-SIGHUP starts the nodes that do not run. SIGTERM stops all, the first one last: it may be the controller of the others.
+nodes.json has for each node: its command; port; environment, in addition to the keeper's; log, a directory; core, the
+CPU core that it is pinned to, or null. A node that fails is restarted; a node that was stopped is not. SIGHUP starts
+the nodes that are not running. SIGTERM stops all nodes, the first last: it may be their controller.
 
 Source: signal(7); sched_setaffinity(2).
 """
@@ -36,14 +36,14 @@ def rotate(path: str) -> None:
     if os.path.getsize(path) > MAX_LOG_BYTES:
         try:
             shutil.copyfile(path, f"{path}.1")
-        except OSError:  # the disk is full: new lines are more important than old ones
+        except OSError:  # the disk is full: new lines are more important than old lines
             with contextlib.suppress(FileNotFoundError):
                 os.remove(f"{path}.1")
         os.truncate(path, 0)
 
 
 class Keeper:
-    """The running nodes, and when the others are to be started; both by the folder of the log."""
+    """Supervises a host's nodes. `running` and `start_at` (scheduled starts) are keyed by the node's log directory."""
 
     def __init__(self, path: str) -> None:
         self._path = path
@@ -87,7 +87,7 @@ class Keeper:
                 self.start_at[name] = time.monotonic() + RESTART_DELAY_S
 
     def stop(self) -> None:
-        """Ask the nodes to stop; the first one only when the others have ended."""
+        """Send SIGTERM to the nodes; to the first node only after the others have exited."""
         self.start_at.clear()
         for name, process in self.running.items():
             if name not in self._stopping and (name != next(iter(self._nodes)) or len(self.running) == 1):
@@ -96,7 +96,7 @@ class Keeper:
 
 
 def _append_line(path: str, line: str) -> None:
-    """On a full disk the line is lost, but the keeper continues."""
+    """Append a line to a log. On a full disk the line is lost, but the keeper continues."""
     with contextlib.suppress(OSError), open(path, "a", encoding="utf-8") as log:
         log.write(line)
 

@@ -102,7 +102,7 @@ class Process:
         return self._errors.read().decode(errors="replace")
 
     def _failure(self) -> SshFailure:
-        """The message of ssh, and what to do."""
+        """Build the failure from ssh's error output, with advice for the user."""
         default_advice = f"Try it manually: ssh {self.host}"
         if self._timed_out_s is not None:
             return SshFailure(f"no response over SSH within {self._timed_out_s:.0f} s", default_advice)

@@ -14,7 +14,7 @@ Result = TypeVar("Result")
 def on_each_host(
     hosts: Sequence[str], work: Callable[[str], Result], activity: str | None = None
 ) -> dict[str, Result | Failure]:
-    """What `work` returns for each host, or its Failure, in the order of `hosts`.
+    """Run `work` for all hosts in parallel, and return each host's result or Failure, in the order of `hosts`.
 
     activity  what the progress line shows, together with the remaining hosts, e.g. "Querying"; None: no progress line
     """

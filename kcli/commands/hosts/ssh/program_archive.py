@@ -1,7 +1,7 @@
 """The program to copy to hosts: kcli with all packages that it needs, or an archive of Apache Kafka.
 
-Hosts need no package index: kcli runs from any folder there, by PYTHONPATH. Hosts like this machine get the packages
-that are installed here. For another Python, processor or C library, pip downloads the same versions as wheels.
+Hosts need no package index: kcli runs from any directory there, through PYTHONPATH. Hosts with this machine's platform
+get the locally installed packages. For another Python, CPU or C library, pip downloads the same versions as wheels.
 """
 
 import hashlib
@@ -26,20 +26,20 @@ from kcli.errors import Failure, Setup
 
 DISTRIBUTION = "kcli-kafka"
 OWN_PACKAGES = ("kcli", "kcli_protocol", "kcli_schemas", "kcli_security", "kcli_server")
-EXCLUDED = frozenset({"__pycache__", "bin", "..", "tests", "test"})  # folders of packages that hosts do not need
+EXCLUDED = frozenset({"__pycache__", "bin", "..", "tests", "test"})  # directories of packages that hosts do not need
 OPTIONAL_PACKAGES = ("numpy",)  # brokers use them if they are installed
 REQUIREMENT = re.compile(r"[A-Za-z0-9._-]+")
 COMPRESSION_LEVEL = 1  # a quarter of the size within a second
 
 
 class Program(NamedTuple):
-    """Our own program.
+    """kcli and its dependencies, to be packed for the hosts of one platform.
 
     name       contains the version, and a digest of the sources and packages
     made_for   the platform, as `kcli.commands.hosts.ssh.remote.host_state.own_platform` returns it
-    own_files  the files of our packages: path in the archive, path here
-    needed     the other packages
-    below      the folder in the archive that contains everything
+    own_files  the files of kcli's packages: path in the archive, local path
+    needed     the packages that kcli depends on
+    below      the directory in the archive that contains everything
     """
 
     name: str
@@ -53,7 +53,8 @@ class Program(NamedTuple):
         is_like_this_machine = host_packages.can_use(self.made_for, own_platform())
         with tarfile.open(fileobj=file, mode="w:gz", compresslevel=COMPRESSION_LEVEL) as archive:
             for name, path in self.own_files:
-                if is_like_this_machine or not name.endswith(".so"):  # others run the source of compiled modules
+                # Other platforms run the source of compiled modules.
+                if is_like_this_machine or not name.endswith(".so"):
                     archive.add(os.path.realpath(path), name, recursive=False)
             if is_like_this_machine:
                 for name, path in _installed_files(self.needed):
@@ -65,7 +66,7 @@ class Program(NamedTuple):
 
 
 class Archive(NamedTuple):
-    """An archive of Apache Kafka, and the name of the folder in it."""
+    """An archive of Apache Kafka, and the name of the directory in it."""
 
     name: str
     path: str
@@ -80,7 +81,7 @@ class Archive(NamedTuple):
 
 
 def open_archive(path: str) -> Archive:
-    """Find the folder in an archive of Apache Kafka. Raises Failure for any other file."""
+    """Find the directory in an archive of Apache Kafka. Raises Failure for any other file."""
     try:
         with tarfile.open(path, "r:gz") as archive:
             first = next(iter(archive))
@@ -118,7 +119,7 @@ def _installed_files(packages: Sequence[metadata.Distribution]) -> Iterator[tupl
 
 
 def _download(packages: Sequence[metadata.Distribution], platform: str, folder: str) -> None:
-    """Download packages for another platform, and unpack them into a folder. Raises Failure."""
+    """Download packages for another platform, and unpack them into a directory. Raises Failure."""
     options = host_packages.pip_options(platform)
     versions = [f"{package.name}=={package.version}" for package in packages]
     pip = [sys.executable, "-m", "pip", "download", "--quiet", "--disable-pip-version-check", "--dest", folder]
@@ -151,7 +152,7 @@ def _source_files(package: str) -> Iterator[tuple[str, str]]:
 
 
 def _needed_packages() -> list[metadata.Distribution]:
-    """The packages that ours depends on, directly or not, and the optional ones, if they are installed here."""
+    """Return the installed packages that kcli depends on, directly or indirectly, including optional packages."""
     packages: dict[str, metadata.Distribution] = {}
     queue = [DISTRIBUTION, *OPTIONAL_PACKAGES]
     while queue:

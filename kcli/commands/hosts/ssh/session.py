@@ -16,11 +16,11 @@ from kcli.commands.hosts.ssh.remote.messages import MARK
 from kcli.errors import Failure
 
 RESPONSE_S = 30.0
-NO_PYTHON = 97  # an exit code that no other program has
+NO_PYTHON = 97  # an exit code that no other program uses
 CHUNK = 1 << 18
-# The actions that leave a host as it is. The ports are those of a test of the network.
+# The actions that do not change a host. The port actions belong to the connectivity test.
 READING = ("ping", "describe", "failure", "open-ports", "close-ports", "reach")
-# The minor version of this Python comes first: hosts with it can use our compiled packages.
+# The local Python's minor version comes first: hosts that have it can use our compiled packages.
 PYTHONS = tuple(
     dict.fromkeys((f"python3.{sys.version_info.minor}", "python3", *(f"python3.{n}" for n in range(16, 10, -1))))
 )
@@ -50,7 +50,7 @@ module.main()
 
 
 def agent() -> bytes:
-    """The source of the agent: a program that defines its modules, and then runs it."""
+    """Return the agent's source: a program that defines the agent's modules and then runs its main loop."""
     sources = dict.fromkeys(
         ("kcli", "kcli.commands", "kcli.commands.hosts", "kcli.commands.hosts.ssh", "kcli.commands.hosts.ssh.remote"),
         "",
@@ -63,7 +63,10 @@ def agent() -> bytes:
 
 
 class Session:
-    """`approve_change` is called before each request that does more than read, and raises to prevent it."""
+    """An ssh session with the agent on one host.
+
+    `approve_change` is called before each request that changes the host, and raises to prevent it.
+    """
 
     def __init__(self, host: str, approve_change: Callable[[], None]) -> None:
         self._approve_change = approve_change
@@ -81,13 +84,13 @@ class Session:
         self.close()
 
     def close(self) -> None:
-        """End the session; the agent still finishes the present request."""
+        """End the session. The agent still finishes its current request."""
         self._ssh.close()
 
     def request(
         self, action: str, *, timeout_s: float = RESPONSE_S, attachment: BinaryIO | None = None, **fields: Any
     ) -> Any:
-        """Send a request to the agent, and return its response. Raises SshFailure, Failure: the agent refuses.
+        """Send a request to the agent, and return its response. Raises SshFailure, or Failure if the agent rejects it.
 
         attachment  a file that is sent after the request
         """
@@ -114,7 +117,7 @@ class Session:
         return response
 
     def _read_response(self) -> Any:
-        """None: the agent has ended."""
+        """Return the agent's next response, or None if the agent has exited."""
         for line in self._ssh.stdout:
             _, mark, response = line.partition(MARK.encode())
             if mark:
@@ -122,7 +125,7 @@ class Session:
         return None
 
     def _failure(self) -> Failure:
-        """Why there is no response."""
+        """Return a Failure that explains why the agent exited without responding."""
         code = self._ssh.wait()
         if code == NO_PYTHON:
             return Failure("there is no Python 3.11 or newer", "Install one, e.g. apt-get install python3.")

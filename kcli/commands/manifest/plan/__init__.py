@@ -1,1 +1,1 @@
-"""Decisions of `kcli manifest`, as pure functions: what an export says, and what the files of other tools mean."""
+"""Pure functions of `kcli manifest`: building an export, and converting the files of other tools."""

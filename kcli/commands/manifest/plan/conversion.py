@@ -1,7 +1,7 @@
-"""What the converters share: reading the documents of another tool, and collecting the manifest.
+"""Shared code of the converters: reading another tool's documents, and building the manifest.
 
-A `Source` remembers which of its values a converter has looked at. All others are listed at the end, so that nothing
-can be dropped silently, whatever a file contains.
+A `Source` tracks which of its values a converter has read. Unread values are listed at the end, so that nothing in a
+file is dropped silently.
 """
 
 import re
@@ -16,13 +16,16 @@ from kcli.manifests.model import ACLS, GRANTED, QUOTAS, TOPICS, UNSPECIFIED, USE
 from kcli.manifests.notation import acl_sentences
 from kcli.manifests.notation.acl_sentences import ALLOW, DENY, LITERAL, PREFIXED
 
-# As a number of partitions or replicas, this asks for the brokers' default.
+# As a partition count or replication factor, this value selects the brokers' default.
 BROKERS_DEFAULT = "-1"
 TEMPLATE = re.compile(r"\{\{|\{%|\$\{")
 
 
 class Source:
-    """A value of a document, which may be missing: `topic["spec"]["partitions"].text()`."""
+    """A possibly missing value in another tool's YAML document, which tracks whether a converter has read it.
+
+    Example: `topic["spec"]["partitions"].text()`.
+    """
 
     def __init__(self, node: Node, path: str = "") -> None:
         self.node = node
@@ -60,11 +63,11 @@ class Source:
         return [*self.children.values()] if isinstance(self.node.value, tuple) else []
 
     def texts(self) -> list[str]:
-        """The items of a list, or a single value."""
+        """Return the items of a list as strings; a scalar counts as a list of one item."""
         return [text for source in self.rows() or [self] if (text := source.text())]
 
     def ignore(self, *keys: str) -> None:
-        """Mark values that say nothing about a cluster, such as labels."""
+        """Mark the values at `keys` as used because they do not affect a cluster, such as labels."""
         for key in keys:
             self[key].is_used = True
 
@@ -72,7 +75,7 @@ class Source:
         return self.is_used or any(child.is_touched() for child in self.children.values())
 
     def unused(self) -> Iterator["Source"]:
-        """The largest parts of which nothing was used, unless they are empty."""
+        """Yield the largest non-empty subtrees in which no value was used."""
         if self.is_used:
             return
         if self.is_touched():
@@ -83,7 +86,7 @@ class Source:
 
 
 class Grant(NamedTuple):
-    """Some ACLs, in the spelling of another tool."""
+    """ACLs for several operations on one resource, as another tool spells them."""
 
     operations: Iterable[str]
     kind: str
@@ -94,7 +97,7 @@ class Grant(NamedTuple):
 
 
 class Conversion:
-    """Collects the state of a manifest, and what cannot become a part of it."""
+    """Collects the resources of a converted manifest, and the values that cannot be converted."""
 
     def __init__(self, catalog: Catalog) -> None:
         self._catalog = catalog
@@ -116,7 +119,7 @@ class Conversion:
         return sorted({*self._problems, *others})
 
     def topic(self, source: Source, name: str, fields: Mapping[str, Source]) -> None:
-        """Add a topic, whose `fields` are its partitions, replicas and settings."""
+        """Add a topic, whose `fields` are its partitions, replicas and configs."""
         kind = Topics()
         resource = Resource(TOPICS, name)
         if kind.name_problem(name):
@@ -149,7 +152,7 @@ class Conversion:
         self.state.setdefault(Resource(USERS, name), {})[mechanism.upper()] = UNSPECIFIED
 
     def quotas(self, entity: Entity, quotas: Mapping[str, Source]) -> None:
-        """Add the quotas that have their names in Kafka, also in camel case. Others stay unused."""
+        """Add the quotas that have a Kafka quota name, in snake case or camel case. Other keys stay unused."""
         for key, source in quotas.items():
             name = re.sub("[A-Z]", lambda capital: f"_{capital[0].lower()}", key)
             try:
@@ -183,14 +186,17 @@ def _acls(principal: str, grant: Grant) -> list[Acl]:
 
 
 def overriding(earlier: Mapping[str, Source], later: Mapping[str, Source]) -> dict[str, Source]:
-    """The values of both. Those that are overridden have no effect in the other tool either, and are not listed."""
+    """Merge two mappings, with `later` taking precedence.
+
+    Overridden values are not reported as unconverted, since they have no effect in the other tool either.
+    """
     for key in earlier.keys() & later.keys():
         earlier[key].is_used = True
     return {**earlier, **later}
 
 
 def flatten(documents: Iterable[Source]) -> Iterator[tuple[str, Source]]:
-    """Resources in the style of Kubernetes, each with its kind; also the items of lists, such as KafkaTopicList."""
+    """Yield each Kubernetes-style resource with its kind, including the items of lists such as KafkaTopicList."""
     for document in documents:
         kind = document["kind"].text()
         document.ignore("apiVersion")

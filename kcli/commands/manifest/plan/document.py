@@ -1,4 +1,4 @@
-"""A state as the document of a manifest, with short forms: for a new file, or for one that is brought up to date."""
+"""Converts a cluster's state to a manifest document with short forms, for a new file or an updated file."""
 
 import re
 from collections import Counter
@@ -31,13 +31,13 @@ PLAIN_INTEGER = re.compile("0|-?[1-9][0-9]*")
 
 
 class OneLine(dict[str, Value]):
-    """A mapping that is written in braces however long it is: YAML that ends inside of braces is invalid."""
+    """A mapping that is always written in braces, so that a file that is truncated inside it is invalid YAML."""
 
 
 class Writer:
-    """Writes the resources of a state.
+    """Converts the resources of a cluster's state to manifest values.
 
-    defaults  what topics need not repeat
+    defaults  the manifest's topic defaults, which topics need not repeat
     releases  the level of metadata.version for each release name
     """
 
@@ -61,9 +61,9 @@ class Writer:
         }
 
     def exact(self, resource: Resource, field: str) -> str | None:
-        """The value of a field, or None if it is not set.
+        """Return the value of a resource's field, or None if it is not set.
 
-        Replicas whose number differs between partitions count as not set, because a manifest leaves them alone.
+        A replication factor that differs between partitions counts as not set, because a manifest leaves it unchanged.
         """
         value = self._state.get(resource, {}).get(field)
         return None if resource.section == TOPICS and field == REPLICAS and RANGE in (value or "") else value
@@ -82,7 +82,7 @@ class Writer:
 
 
 def _typed(text: str) -> Value:
-    """Numbers and booleans need no quotes."""
+    """Convert a string to a number or boolean where possible, so that YAML writes it without quotes."""
     if PLAIN_INTEGER.fullmatch(text) and values.INTEGER.fullmatch(text):
         return int(text)
     if re.fullmatch(r"[0-9]+\.[0-9]+", text) and repr(float(text)) == text:
@@ -91,7 +91,7 @@ def _typed(text: str) -> Value:
 
 
 def password_variables(users: Sequence[str]) -> dict[str, str]:
-    """A variable for each user, such as BILLING_PASSWORD; `a-b` and `a.b` get different ones."""
+    """Return a distinct password variable for each user, such as BILLING_PASSWORD, even for `a-b` and `a.b`."""
     variables, counts = dict[str, str](), Counter[str]()
     for user in users:
         stem = re.sub("^(?=[0-9])|[^A-Z0-9]", "_", user.upper())
@@ -101,7 +101,7 @@ def password_variables(users: Sequence[str]) -> dict[str, str]:
 
 
 def common_defaults(state: State) -> dict[str, str]:
-    """The numbers of partitions and replicas that most topics have, if several do."""
+    """Return the partition count and replication factor that a majority of topics (at least two) share, if any."""
     topics = [fields for resource, fields in state.items() if resource.section == TOPICS]
     defaults = {}
     for field in (PARTITIONS, REPLICAS):
@@ -112,7 +112,7 @@ def common_defaults(state: State) -> dict[str, str]:
 
 
 def document_of(state: State, scope: Scope | None, releases: Mapping[str, int]) -> Document:
-    """The whole document, sorted. `manages` comes last, so that a file that is cut off cannot prune."""
+    """Build the sorted manifest document. `manages` comes last, so that a truncated file cannot be used to prune."""
     defaults = common_defaults(state)
     writer = Writer(state, defaults, releases)
     document = Document()
@@ -124,7 +124,8 @@ def document_of(state: State, scope: Scope | None, releases: Mapping[str, int]) 
             entries = {writer.key(resource): writer.resource(resource) for resource in resources}
             document[section] = entries[""] if section == FEATURES else entries
         elif section != TOPICS and kind.is_covered(scope or {}):
-            # A prune refuses to empty a section that is only missing. Topics may be hidden from the user.
+            # --prune rejects a missing section, so write an empty one. Not for topics, which ACLs may hide from the
+            # user.
             document[section] = {}
     if scope is not None:
         document["manages"] = OneLine({key: [*map(escape, patterns)] for key, patterns in scope.items()})

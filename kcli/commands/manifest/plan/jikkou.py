@@ -1,4 +1,4 @@
-"""Jikkou's resources for topics, ACLs with their roles, users and quotas."""
+"""Converts Jikkou's resources for topics, ACLs and roles, users and quotas to a manifest."""
 
 from collections.abc import Mapping, Sequence
 
@@ -12,7 +12,7 @@ MARKS = {
     "jikkou.io/delete": "deletion; a manifest leaves it out, and --prune deletes it",
     "jikkou.io/ignore": "ignoring",
 }
-# The parts of the entity of each type of quota, with the field that names each; None: the default.
+# The entity parts of each quota type, with the field that holds each part's name; None: the default entity.
 QUOTA_ENTITIES: Mapping[str, Mapping[str, str | None]] = {
     "USERS_DEFAULT": {USER: None},
     "USER": {USER: "user"},

@@ -1,5 +1,7 @@
-"""The topologies of JulieOps and their plans, with its default settings: names such as context.project.topic, and ACLs
-for each topic."""
+"""Converts JulieOps topologies and plans to a manifest.
+
+Assumes JulieOps' default configs: names such as context.project.topic, and separate ACLs for each topic.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 

@@ -1,4 +1,4 @@
-"""The state file of kafka-gitops. Services and roles become the ACLs that this tool gives them."""
+"""Converts a kafka-gitops state file. Services and roles become the ACLs that kafka-gitops would grant them."""
 
 from collections.abc import Iterator, Mapping, Sequence
 
@@ -22,7 +22,7 @@ CUSTOM_ACLS = {"customServiceAcls": "services", "customUserAcls": "users"}
 
 
 def included_files(documents: Sequence[Node]) -> list[str]:
-    """The files that a state file refers to, relative to its folder."""
+    """The files that a state file refers to, relative to its directory."""
     return [name.text() for document in documents for name in Source(document)["settings"]["files"].fields().values()]
 
 

@@ -1,4 +1,4 @@
-"""Strimzi's resources KafkaTopic and KafkaUser."""
+"""Converts Strimzi's KafkaTopic and KafkaUser resources to a manifest."""
 
 from collections.abc import Sequence
 
@@ -24,7 +24,7 @@ def convert(conversion: Conversion, documents: Sequence[Source]) -> None:
 
 
 def _user(conversion: Conversion, name: str, spec: Source) -> None:
-    """Users with certificates are known to brokers by the certificate's subject."""
+    """Add a KafkaUser's credential, quotas and ACLs. Brokers identify a TLS user by its certificate's subject."""
     authentication = spec["authentication"]["type"].text()
     user = f"CN={name}" if authentication in ("tls", "tls-external") else name
     if authentication == "scram-sha-512":

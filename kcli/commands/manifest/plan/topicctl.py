@@ -1,4 +1,4 @@
-"""topicctl's files of topics and of ACLs."""
+"""Converts topicctl's topic and ACL files to a manifest."""
 
 from collections.abc import Sequence
 

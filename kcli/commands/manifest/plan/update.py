@@ -1,4 +1,4 @@
-"""The document of a manifest after `export --update`: what equals the cluster keeps its spelling and its place."""
+"""Updates a manifest for `export --update`. Values that match the cluster keep their spelling and position."""
 
 from collections.abc import Mapping
 
@@ -13,7 +13,7 @@ from kcli.manifests.plan import layers
 
 
 class Update:
-    """Brings a manifest up to date. After `document`, `notes` says what was left as it is."""
+    """Updates a manifest to match the cluster. After `document` is called, `notes` lists what was not updated."""
 
     def __init__(
         self, manifest: Manifest, state: State, environment: Mapping[str, str], releases: Mapping[str, int]
@@ -25,7 +25,7 @@ class Update:
         self.notes = list[str]()
 
     def document(self, written: Mapping[str, Value]) -> Document:
-        """The new content of a file that says `written` now."""
+        """Return the updated document for a manifest file whose current content is `written`."""
         document = dict(written)
         for section in KINDS:
             old = _mapping(written.get(section))

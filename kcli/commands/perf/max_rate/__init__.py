@@ -1,4 +1,4 @@
-"""kcli perf max: the highest rate at which a cluster keeps a latency."""
+"""kcli perf max: find the highest throughput at which a cluster stays within a latency limit."""
 
 import secrets
 from math import inf
@@ -19,7 +19,7 @@ from kcli.commands.perf.max_rate.clients import Workload
 from kcli.commands.perf.max_rate.curve import draw_curve
 from kcli.commands.perf.max_rate.model import Goal
 from kcli.commands.perf.max_rate.plan.search import Search
-from kcli.commands.perf.max_rate.probes import processor_count
+from kcli.commands.perf.max_rate.probes import cpu_count
 from kcli.commands.perf.max_rate.steps import StepRunner
 from kcli.commands.perf.max_rate.topic import PARTITIONS_PER_BROKER, SearchTopic
 from kcli.commands.perf.stored_results import MAX_TOOL
@@ -36,7 +36,7 @@ from kcli.text.units import count_of
 
 CLIENT_ID = "perf-producer-client"
 RECORD_BYTES = 1000
-HEADER_FRAME_BYTES = 4  # the lengths of its name and its value, at most
+HEADER_FRAME_BYTES = 4  # at most this many bytes encode the lengths of a header's name and value
 MAX_PRODUCERS = 64
 MAX_GROUPS = 16
 MAX_PARTITIONS = 10_000
@@ -44,7 +44,7 @@ MAX_REPLICAS = 100
 # The search begins with the lower of these rates, in records and in bytes per second.
 FIRST_RECORDS = 1000
 FIRST_BYTES = 10**6
-# Producers that wait for distant brokers leave their processors idle.
+# Producers that wait for distant brokers leave their CPUs idle.
 PRODUCERS_PER_PROCESSOR = 4
 QUOTA_WINDOWS = 11
 QUOTA_WINDOW_S = 1
@@ -135,7 +135,7 @@ def command(connection: Connection, request: MaxRequest) -> Report:
         raise Usage("--max-rate is less than one record per second.")
     workload = _workload(connection, request, values)
     if request.png is not None:
-        plot.check_possible(request.png)
+        plot.check_can_plot(request.png)
     guard.approve_change(connection)
     stopped: BaseException | None = None
     with stop_on_signals(), options.open_admin(connection) as admin, ProgressBar(0) as line:
@@ -199,7 +199,7 @@ def _values(connection: Connection, request: MaxRequest) -> Payloads:
 
 
 def _workload(connection: Connection, request: MaxRequest, values: Payloads) -> Workload:
-    """Check the client's settings. Raises Failure."""
+    """Validate the client configs, and return the workload that each step of the search runs. Raises Failure."""
     settings = dict(connection.settings)
     if request.transactional_id is not None:
         settings["transactional.id"] = request.transactional_id
@@ -226,7 +226,10 @@ def _workload(connection: Connection, request: MaxRequest, values: Payloads) -> 
 
 
 def _confirm_loss(topic: SearchTopic) -> None:
-    """Ask before a search pushes records out of the user's topic. Raises Failure."""
+    """Prompt for confirmation if the search could push records out of the user's topic by retention.bytes.
+
+    Raises Failure.
+    """
     if topic.would_lose_records():
         confirmation.require_confirmation(
             [f"Topic {topic.name} has retention.bytes, so new records can cause existing ones to be deleted."],
@@ -245,7 +248,7 @@ def _goal(admin: Admin, request: MaxRequest, topic: SearchTopic, record_bytes: i
         confirm_ms=request.duration,
         first_rate=max(min(FIRST_RECORDS, FIRST_BYTES // request.record_size), 1),
         min_producers=request.producers or 1,
-        max_producers=request.producers or min(PRODUCERS_PER_PROCESSOR * processor_count(), MAX_PRODUCERS),
+        max_producers=request.producers or min(PRODUCERS_PER_PROCESSOR * cpu_count(), MAX_PRODUCERS),
         quota_window_ms=1000 * windows * window_s,
         max_rate=request.max_rate.records_per_s(request.record_size) if request.max_rate else inf,
         max_records=inf if room_bytes is None else room_bytes / record_bytes,
@@ -264,7 +267,7 @@ def _introduction(request: MaxRequest, topic: SearchTopic, workload: Workload) -
 
 
 def _record_data(request: MaxRequest) -> dict[str, object]:
-    """The options for records and transactions that a search has used."""
+    """Return the record and transaction options that the search used, for its JSON result."""
     data = {
         "payload_file": request.payload_file,
         "keys": request.keys,

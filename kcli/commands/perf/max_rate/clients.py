@@ -1,4 +1,7 @@
-"""The producers and consumers of a step. Each runs in a process of its own, and ends early at a signal."""
+"""The producers and consumers of a `kcli perf max` step.
+
+Each runs in a separate process, and ends early on a signal.
+"""
 
 import time
 from collections.abc import Callable
@@ -16,7 +19,7 @@ from kcli.client.producer.sender import FailedRecords
 from kcli.client.producer.txn.periodic_transactions import PeriodicTransactions
 from kcli.commands.perf.max_rate.model import StepPlan
 from kcli.commands.perf.max_rate.plan.timeline import Arrivals, ConsumerReport, ProducerReport, Timeline, add_end_to_end
-from kcli.commands.perf.max_rate.probes import ConnectionProbe, ProcessorProbe
+from kcli.commands.perf.max_rate.probes import ConnectionProbe, CpuProbe
 from kcli.errors import Failure
 from kcli.perf.model import Latencies
 from kcli.perf.payloads import Payloads
@@ -25,21 +28,21 @@ from kcli_protocol.records.batch import APPEND_TIME
 from kcli_protocol.special_timestamps import LATEST
 
 LOOK_MS = 50.0
-# A producer that wakes up later by less than this has not paused.
+# A producer that wakes up late by less than this does not count as paused.
 MIN_PAUSE_MS = 1.0
 # How long a producer waits for the responses to its first records, and to its last ones after it has given up.
 GREETING_MS = 3000.0
 DRAIN_MS = 2000.0
 
-# It says that a client is ready, and returns the time at which the step has started.
+# A callback that signals that a client is ready, waits, and returns the step's start time.
 WaitForStart = Callable[[], float]
 
 
 class Workload(NamedTuple):
-    """What is the same in all steps.
+    """The parts of the load that are the same in all steps of the search.
 
     record_bytes       the average size of a record's key, value and headers
-    limits_end_to_end  whether the search cannot do without the end-to-end latency
+    limits_end_to_end  whether the search has a limit on the end-to-end latency, and so must measure it
     """
 
     connection: Connection
@@ -54,7 +57,7 @@ class Workload(NamedTuple):
 
 
 class _StepProducer:
-    """Writes its part of a step's rate. A record that finds no room in the buffer waits, and its latency grows."""
+    """Produces its share of a step's rate. When the buffer is full, a record waits, and its latency grows."""
 
     def __init__(self, network: Network, workload: Workload, topic: str, plan: StepPlan, number: int) -> None:
         self._network = network
@@ -93,10 +96,13 @@ class _StepProducer:
         self._pauses_ms: list[float] = []
 
     def run(self, wait_for_start: WaitForStart, stop: DeferredStop) -> ProducerReport:
-        """Write until the step is over, hopeless or throttled. Raises Failure if the brokers refuse a record."""
-        self._greet_leaders()
+        """Produce until the step ends, falls too far behind, or is throttled.
+
+        Raises Failure if a record is rejected.
+        """
+        self._warm_up_connections()
         self._start_ms = wait_for_start()
-        processors = ProcessorProbe()
+        processors = CpuProbe()
         self._producer.hold = stop
         is_complete = False
         with suppress(Stopped):
@@ -126,8 +132,8 @@ class _StepProducer:
     def _elapsed_ms(self) -> float:
         return self._network.now_ms() - self._start_ms
 
-    def _greet_leaders(self) -> None:
-        """Send a record to each leader, so that connecting and logging in are not measured."""
+    def _warm_up_connections(self) -> None:
+        """Send a record to each leader, so that connecting and authenticating are not measured."""
         self._transactions.before_send(self._network.now_ms())
         for partition in self._partition_by_leader.values():
             value = self._payloads.values(0, 1)[0]
@@ -159,16 +165,16 @@ class _StepProducer:
         producer = self._producer
         sent = 0
         send_ms = 0.0
-        look_ms = 0.0
+        next_probe_ms = 0.0
         while timeline.arrivals.records < timeline.planned and not self._network.throttled:
             elapsed_ms = self._elapsed_ms()
             if timeline.overdue_ms(elapsed_ms) > self._plan.patience_ms:
                 return
-            if elapsed_ms >= look_ms:
+            if elapsed_ms >= next_probe_ms:
                 self._connections.look(
                     filter(None, map(self._network.connection_to, self._partition_by_leader)), elapsed_ms
                 )
-                look_ms = elapsed_ms + LOOK_MS
+                next_probe_ms = elapsed_ms + LOOK_MS
             count = min(timeline.pace.due(elapsed_ms), timeline.planned, sent + self._chunk) - sent
             may_send = sent < timeline.planned and producer.held_bytes <= self._room_bytes
             if may_send and count > 0 and (count == self._chunk or elapsed_ms >= send_ms):
@@ -176,7 +182,7 @@ class _StepProducer:
                 sent += count
                 send_ms = timeline.pace.next_ms(elapsed_ms, sent)
             else:
-                wait_ms = max((min(send_ms, look_ms) if may_send else look_ms) - elapsed_ms, 0.0)
+                wait_ms = max((min(send_ms, next_probe_ms) if may_send else next_probe_ms) - elapsed_ms, 0.0)
                 producer.poll(wait_ms)
                 pause_ms = self._elapsed_ms() - max(elapsed_ms + wait_ms, self._plan.warmup_ms)
                 if pause_ms >= MIN_PAUSE_MS:
@@ -228,13 +234,18 @@ def consume(
     """
     fetcher = Fetcher(network, workload.fetch)
     arrivals = Arrivals(plan)
-    keys = [
+    partitions = [
         TopicPartition(topic, index)
         for index in sorted(network.topology.topics[topic].leaders)[member :: plan.producers]
     ]
-    fetcher.assign({key: row.offset for key, row in fetcher.look_up_offsets(dict.fromkeys(keys, LATEST)).items()})
+    fetcher.assign(
+        {
+            partition: listed.offset
+            for partition, listed in fetcher.look_up_offsets(dict.fromkeys(partitions, LATEST)).items()
+        }
+    )
     start_ms = wait_for_start()
-    processors = ProcessorProbe()
+    processors = CpuProbe()
     end_to_end = Latencies()
     with suppress(Stopped):
         while (remaining_ms := start_ms + plan.writing_ms - network.now_ms()) > 0 and not network.throttled:
@@ -261,7 +272,7 @@ def consume(
 
 
 def _check_append_time(workload: Workload, topic: str) -> None:
-    """A broker's timestamp does not say when a record was sent. Raises Failure if the search needs that."""
+    """Raise Failure if the search limits the end-to-end latency, which LogAppendTime timestamps cannot measure."""
     if workload.limits_end_to_end:
         raise Failure(
             f"Topic {topic} has message.timestamp.type=LogAppendTime, so the end-to-end latency is unknown",

@@ -19,20 +19,20 @@ MARKERS = {
 
 
 def draw_curve(result: render.Row, path: str) -> None:
-    """Write a PNG. Its lines join only the rates that were met, up to the highest. Raises Setup."""
+    """Plot latency over rate as a PNG. The lines join only the rates that were met, up to the highest. Raises Setup."""
     figure = plot.new_figure(SIZE_INCHES)
     axes = figure.subplots()
-    rows = [row for row in render.curve_rows(result) if row["latency_ms"]["p99"]]
-    if met_rows := [row for row in rows if render.remark(row, result) not in MARKERS]:
-        rates = [row["records_per_second"] for row in met_rows]
+    steps = [step for step in render.curve_steps(result) if step["latency_ms"]["p99"]]
+    if met_steps := [step for step in steps if render.remark(step, result) not in MARKERS]:
+        rates = [step["records_per_second"] for step in met_steps]
         for percentile in ("p99", "p50"):
-            axes.plot(rates, [row["latency_ms"][percentile] for row in met_rows], marker=".", label=percentile)
-        if any(end_to_end_ms := [render.end_to_end_p99(row) for row in met_rows]):
+            axes.plot(rates, [step["latency_ms"][percentile] for step in met_steps], marker=".", label=percentile)
+        if any(end_to_end_ms := [render.end_to_end_p99(step) for step in met_steps]):
             axes.plot(rates, end_to_end_ms, marker=".", color="purple", label="p99, end to end")
     for remark, (marker, color) in MARKERS.items():
-        if marked_rows := [row for row in rows if render.remark(row, result) == remark]:
-            rates = [row["records_per_second"] for row in marked_rows]
-            latencies_ms = [row["latency_ms"]["p99"] for row in marked_rows]
+        if marked_steps := [step for step in steps if render.remark(step, result) == remark]:
+            rates = [step["records_per_second"] for step in marked_steps]
+            latencies_ms = [step["latency_ms"]["p99"] for step in marked_steps]
             axes.scatter(rates, latencies_ms, color=color, marker=marker, label=f"p99: {remark}", zorder=3)
     axes.axhline(result["p99_limit_ms"], color="gray", linestyle="--", label="limit")
     if limit_ms := result.get("end_to_end_p99_limit_ms"):

@@ -1,4 +1,4 @@
-"""The values of a search for the highest rate. It runs in steps, each of which writes at one fixed rate."""
+"""The data types of the search for the highest rate. It runs in steps, each of which produces at one fixed rate."""
 
 from collections.abc import Sequence
 from enum import StrEnum
@@ -17,9 +17,9 @@ class Goal(NamedTuple):
     """What to search for, and within which bounds. Rates are in records per second.
 
     step_ms          the measured time of a step
-    confirm_ms       that of the step which confirms the result
+    confirm_ms       the measured time of the step that confirms the result
     quota_window_ms  the time over which brokers average a rate for their quotas
-    max_records      the most that one step may write, for the sake of the brokers' disks
+    max_records      the most records that one step may write, to protect the brokers' disks
     end_to_end_ms    the limit for the 99th percentile of the end-to-end latency, if there is one
     """
 
@@ -43,9 +43,9 @@ class Phase(StrEnum):
 
 
 class StepPlan(NamedTuple):
-    """A step rests, then writes for `warmup_ms`, and goes on for `measured_ms`.
+    """The plan of one step: rest for `rest_ms`, then produce for `warmup_ms`, and continue for `measured_ms`.
 
-    patience_ms  it gives up when its records are overdue by this time
+    patience_ms  the step is abandoned when its records are overdue by this long
     """
 
     phase: Phase
@@ -66,13 +66,13 @@ class StepPlan(NamedTuple):
 
 
 class Evidence(NamedTuple):
-    """What this machine saw of itself and of its connections during a step. None is unknown.
+    """The CPU and connection statistics of this machine during a step. None means unknown.
 
-    machine_busy   the share of the time of all processors that was used, by any program
-    process_busy   the share of one processor that the busiest producer or consumer used
+    machine_busy   the utilization of all CPUs, by any program
+    process_busy   the share of one CPU that the busiest producer or consumer used
     delayed_here   the share of the records that waited half of the 99th percentile for their producer to wake up
-    congested      how often requests waited in this machine for the network, as a share of the looks at them
-    at_brokers     how often they had arrived, or waited for a broker to read them
+    congested      the share of the probes at which requests were waiting in this machine for the network
+    at_brokers     the share of the probes at which requests had arrived, or waited for a broker to read them
     round_trip_ms  the shortest round trip to the most distant broker
     """
 
@@ -88,12 +88,12 @@ class Measurement(NamedTuple):
     """The result of a step. Latencies count from the time at which a record was due.
 
     latencies   of the measured time; also of the warm-up if the step ended early
-    unanswered  the records among them that were never acknowledged: each has the time that it had waited by then
+    unanswered  how many of those records were never acknowledged; each counts with the time that it had waited
     slices_ms   the average latency in each slice in which records were due
     lags        how many records the slowest group was behind, at even intervals; empty without consumers
     written     the records that were acknowledged in `elapsed_ms`
     read_per_s  the rate of the slowest group
-    end_to_end  its latencies, until it has read a record
+    end_to_end  the end-to-end latencies of the slowest group
     """
 
     latencies: Latencies
@@ -110,7 +110,7 @@ class Measurement(NamedTuple):
 
     @property
     def end_to_end_p99_ms(self) -> float | None:
-        """None without consumers, or if a group has read nothing."""
+        """The 99th percentile of the end-to-end latency; None without consumers, or if a group has read nothing."""
         return self.end_to_end.p99_ms if self.end_to_end else None
 
     @property

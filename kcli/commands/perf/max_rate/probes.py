@@ -1,4 +1,4 @@
-"""What Linux says about this machine's processors and about connections. On other systems, these are unknown."""
+"""Probes of this machine's CPU usage and TCP connections on Linux. On other systems, the values are unknown."""
 
 import os
 import socket
@@ -14,27 +14,27 @@ from kcli.commands.perf.max_rate.plan.timeline import AT_BROKER, CONGESTED, ON_T
 
 # The fields unacked, rtt, notsent_bytes, min_rtt and rwnd_limited of struct tcp_info (Linux 4.10).
 TCP_INFO = struct.Struct("=24xI40xI72xII24xQ")
-# A receiver may delay its acknowledgement of so many segments.
+# A receiver may delay its acknowledgement of up to this many segments.
 DELAYED_SEGMENTS = 2
 # A round trip that takes this much longer than the shortest one has waited in a queue of the network.
 QUEUED_US = 20_000
-# The columns of a processor in /proc/stat; later ones count the same time again.
+# The columns of a CPU in /proc/stat; later columns count the same time again.
 TIME_COLUMNS, IDLE_COLUMNS = slice(0, 8), slice(3, 5)
 
 
-class ProcessorProbe:
-    """Measures from its creation on."""
+class CpuProbe:
+    """Measures the CPU usage of this process and this machine since the probe was created."""
 
     def __init__(self) -> None:
         self._start_s, self._used_s = time.monotonic(), time.process_time()
         self._counters = _machine_counters()
 
     def process_busy(self) -> float:
-        """The share of one processor that this process has used."""
+        """Return the share of one CPU that this process has used."""
         return (time.process_time() - self._used_s) / max(time.monotonic() - self._start_s, 0.001)
 
     def machine_busy(self) -> float | None:
-        """The share of the time in which the processors were busy, or a container had used up its part of them."""
+        """Return the share of the time in which the CPUs were busy, or the container was throttled by its CPU quota."""
         shares = [
             (busy - self._counters[source][0]) / (total - self._counters[source][1])
             for source, (busy, total) in _machine_counters().items()
@@ -43,26 +43,26 @@ class ProcessorProbe:
         return max(shares, default=None)
 
 
-def processor_count() -> int:
-    """The number of processors on which this process may run."""
+def cpu_count() -> int:
+    """Return the number of CPUs on which this process may run."""
     return len(os.sched_getaffinity(0)) if sys.platform == "linux" else os.cpu_count() or 1
 
 
 def _machine_counters() -> dict[str, tuple[int, int]]:
-    """The busy time and all time so far, by their source."""
+    """Return the cumulative (busy, total) CPU counters of the machine and of the container."""
     counters = {}
     if sys.platform == "linux":
         own = {f"cpu{number}" for number in os.sched_getaffinity(0)}
-        rows = [[*map(int, values)] for name, *values in _read_rows("/proc/stat") if name in own]
-        total = sum(sum(row[TIME_COLUMNS]) for row in rows)
-        counters["processors"] = total - sum(sum(row[IDLE_COLUMNS]) for row in rows), total
-        container = {name: int(value) for name, value, *_ in _read_rows("/sys/fs/cgroup/cpu.stat")}
+        cpus = [[*map(int, values)] for name, *values in _read_fields("/proc/stat") if name in own]
+        total = sum(sum(cpu_times[TIME_COLUMNS]) for cpu_times in cpus)
+        counters["processors"] = total - sum(sum(cpu_times[IDLE_COLUMNS]) for cpu_times in cpus), total
+        container = {name: int(value) for name, value, *_ in _read_fields("/sys/fs/cgroup/cpu.stat")}
         counters["container"] = container.get("nr_throttled", 0), container.get("nr_periods", 0)
     return counters
 
 
-def _read_rows(path: str) -> list[list[str]]:
-    """The words of each line; nothing if this system has no such file."""
+def _read_fields(path: str) -> list[list[str]]:
+    """Return the fields of each line of a file; empty if this system has no such file."""
     try:
         return [line.split() for line in Path(path).read_text().splitlines() if line]
     except OSError:
@@ -70,7 +70,10 @@ def _read_rows(path: str) -> list[list[str]]:
 
 
 class TcpState(NamedTuple):
-    """`blocked_us` is the time so far in which the broker has accepted no data, since it did not read its socket."""
+    """Fields of a connection's TCP_INFO.
+
+    `blocked_us` is the total time for which the broker's receive window was full.
+    """
 
     unacknowledged_segments: int
     round_trip_us: int
@@ -80,7 +83,9 @@ class TcpState(NamedTuple):
 
     @property
     def place(self) -> str:
-        """Where the requests are, if the broker accepts data."""
+        """Where the in-flight requests are (CONGESTED, ON_THE_WAY or AT_BROKER), provided that the broker accepts
+        data.
+        """
         if self.unsent_bytes:
             return CONGESTED
         if self.unacknowledged_segments <= DELAYED_SEGMENTS:
@@ -89,12 +94,12 @@ class TcpState(NamedTuple):
 
 
 class ConnectionProbe:
-    """Notes where the requests in flight are at each look."""
+    """Samples the TCP state of broker connections, to record where their in-flight requests are waiting."""
 
     def __init__(self) -> None:
         self.places: list[str] = []
         self.round_trip_ms: float | None = None
-        # For each connection, the time of the last look, and `blocked_us` at that time.
+        # For each connection, the time of the last sample, and `blocked_us` at that time.
         self._former: dict[BrokerConnection, tuple[float, int]] = {}
 
     def look(self, connections: Iterable[BrokerConnection], now_ms: float) -> None:

@@ -136,7 +136,7 @@ def _run_child(
         return float(pipe.recv())
 
     def notice(text: str) -> None:
-        # The step's own line says that it was throttled.
+        # The step's result line already reports throttling.
         if not network.throttled:
             pipe.send(("notice", text))
 

@@ -1,4 +1,4 @@
-"""The result of a search as data, and the texts that are made from the data."""
+"""The result of a search as data, and the text that is rendered from the data."""
 
 from collections.abc import Collection, Mapping, Sequence
 from math import log
@@ -16,7 +16,7 @@ from kcli.text.wrapping import wrap_sentence
 Row = Mapping[str, Any]
 
 BAR_WIDTH = 20
-# If more than this share of its records is unanswered, the latencies of a step are only lower bounds.
+# If more than this share of its records is unacknowledged, the latencies of a step are only lower bounds.
 UNANSWERED_SHARE = 0.01
 # A result below this share of the lowest rate that was missed is called uncertain.
 STEADY_SHARE = 0.85
@@ -61,15 +61,15 @@ def step_data(step: Step) -> dict[str, Any]:
 
 
 def _end_to_end_data(step: Step | None) -> dict[str, Any]:
-    """Nothing without consumers."""
+    """Return the `end_to_end_ms` field of a step's data; empty if the step had no consumers."""
     if step is None or step.measurement.end_to_end is None:
         return {}
     return {"end_to_end_ms": json_results.latency_data(step.measurement.end_to_end)}
 
 
-def end_to_end_p99(row: Row) -> float | None:
-    """The 99th percentile of a step or of a whole result, in ms, if it is known."""
-    p99_ms: float | None = row.get("end_to_end_ms", {}).get("p99")
+def end_to_end_p99(step_or_result: Row) -> float | None:
+    """Return the end-to-end 99th percentile of a step or of a whole result, in ms; None if it is unknown."""
+    p99_ms: float | None = step_or_result.get("end_to_end_ms", {}).get("p99")
     return p99_ms
 
 
@@ -80,7 +80,10 @@ def _rounded(value: float | None, places: int) -> float | None:
 def search_data(
     search: Search, record_size: int, *, runs_here: bool, lost_brokers: Collection[int] = ()
 ) -> dict[str, Any]:
-    """`runs_here` says whether the brokers are on this machine; `lost_brokers` have left during the search."""
+    """Return the result of a search as data.
+
+    `runs_here` says whether the brokers are on this machine; `lost_brokers` have left during the search.
+    """
     result = search.confirmed
     bottleneck = _bottleneck(search, runs_here) if search.is_finished else None
     return {
@@ -144,24 +147,24 @@ def _cautions(search: Search) -> list[str]:
 
 
 def plan_text(plan: StepPlan) -> str:
-    """What a step tries."""
+    """Describe a step's phase, rate and number of producers."""
     producers = f" with {plan.producers} producers" if plan.producers > 1 else ""
     return f"{PHASES[plan.phase]}: {_rate(plan.rate)}{producers}"
 
 
 def step_line(step: Step) -> str:
-    """The line after a step."""
-    row = step_data(step)
+    """Return the line that reports a step's outcome and latency."""
+    data = step_data(step)
     achieved = ""
     if step.outcome in (Outcome.BEHIND, Outcome.LAGGING):
         achieved = f" at {step.measurement.achieved_per_s:,.0f}/s"
-    end_to_end = "" if end_to_end_p99(row) is None else f", end to end {_end_to_end(row)} ms"
-    return f"{plan_text(step.plan)}: {OUTCOMES[step.outcome]}{achieved}, p99 {_latency(row, 'p99')} ms{end_to_end}"
+    end_to_end = "" if end_to_end_p99(data) is None else f", end to end {_end_to_end(data)} ms"
+    return f"{plan_text(step.plan)}: {OUTCOMES[step.outcome]}{achieved}, p99 {_latency(data, 'p99')} ms{end_to_end}"
 
 
 def search_text(result: Row, columns: int | None) -> str:
-    """The curve of the latency over the rate, and the answer below it."""
-    sentences = [_answer(result), *_end_to_end_answer(result)]
+    """Return the table of latency by rate, followed by the search's conclusion."""
+    sentences = [_conclusion(result), *_end_to_end_conclusion(result)]
     if result["limited_by"]:
         sentences.append(f"{CAUSES[result['limited_by']]} {result['reason']}")
     lines = [line for sentence in (*sentences, *result["cautions"]) for line in wrap_sentence(sentence, columns)]
@@ -169,7 +172,7 @@ def search_text(result: Row, columns: int | None) -> str:
     return curve + "".join(f"{line}\n" for line in lines)
 
 
-def _answer(result: Row) -> str:
+def _conclusion(result: Row) -> str:
     limit = f"the limit of {format_amount(result['p99_limit_ms'], 'ms')}"
     if rate := result["records_per_second"]:
         return (
@@ -183,12 +186,12 @@ def _answer(result: Row) -> str:
     unconfirmed = f" A short step met it at {_rate(rate)}." if rate else ""
     if not result["finished"]:
         return f"The search has ended early, without a result for {limit}.{unconfirmed}"
-    if any(row["phase"] == Phase.CONFIRM for row in result["steps"]):
+    if any(step["phase"] == Phase.CONFIRM for step in result["steps"]):
         return f"No rate meets {limit} for the 99th percentile in a longer run, although short steps did."
     return f"No rate meets {limit} for the 99th percentile."
 
 
-def _end_to_end_answer(result: Row) -> list[str]:
+def _end_to_end_conclusion(result: Row) -> list[str]:
     if end_to_end_p99(result) is None:
         return []
     limit_ms = result.get("end_to_end_p99_limit_ms")
@@ -196,13 +199,13 @@ def _end_to_end_answer(result: Row) -> list[str]:
     return [f"From end to end, it was {_end_to_end(result)} ms{limit}."]
 
 
-def curve_rows(result: Row) -> list[Row]:
-    """The last step of each rate, by rate."""
-    return [row for _, row in sorted({row["records_per_second"]: row for row in result["steps"]}.items())]
+def curve_steps(result: Row) -> list[Row]:
+    """Return the last step at each rate, sorted by rate."""
+    return [step for _, step in sorted({step["records_per_second"]: step for step in result["steps"]}.items())]
 
 
 def _curve(result: Row) -> str:
-    rows = curve_rows(result)
+    rows = curve_steps(result)
     limit_ms = result["p99_limit_ms"]
     latencies_ms = [limit_ms, *(row["latency_ms"]["p99"] or limit_ms for row in rows)]
     scale = min(latencies_ms) / 2, max(latencies_ms)
@@ -223,17 +226,17 @@ def _curve(result: Row) -> str:
     return table_text((*numbers, "p99, log scale", ""), body, right=range(len(numbers)))
 
 
-def remark(row: Row, result: Row) -> str:
+def remark(step: Row, result: Row) -> str:
     highest = result["records_per_second"] or 0
-    if row["records_per_second"] == highest:
+    if step["records_per_second"] == highest:
         return "highest"
-    if row["outcome"] == Outcome.MET and row["records_per_second"] > highest:
+    if step["outcome"] == Outcome.MET and step["records_per_second"] > highest:
         return OK_BRIEFLY
-    return OUTCOMES[row["outcome"]]
+    return OUTCOMES[step["outcome"]]
 
 
 def _bar(latency_ms: float | None, limit_ms: float, scale: Sequence[float]) -> str:
-    """A bar with a mark at the limit, which only a longer latency passes."""
+    """Return a log-scale latency bar with a mark at the limit, which only a latency above the limit passes."""
 
     def length(value_ms: float) -> int:
         return round(BAR_WIDTH * log(value_ms / scale[0]) / log(scale[1] / scale[0]))
@@ -244,20 +247,20 @@ def _bar(latency_ms: float | None, limit_ms: float, scale: Sequence[float]) -> s
     return f"{'█' * min(filled, mark):·<{mark}}|{'█' * beyond}"
 
 
-def _latency(row: Row, percentile: str) -> str:
-    latency_ms = row["latency_ms"][percentile]
+def _latency(step: Row, percentile: str) -> str:
+    latency_ms = step["latency_ms"][percentile]
     if latency_ms is None:
         return "-"
-    return f"{'>' * is_lower_bound(row)}{latency_ms:,.1f}"
+    return f"{'>' * is_lower_bound(step)}{latency_ms:,.1f}"
 
 
-def is_lower_bound(row: Row) -> bool:
+def is_lower_bound(step: Row) -> bool:
     """Whether the latencies of a step are only lower bounds."""
-    return bool(row["unanswered"] > UNANSWERED_SHARE * row["records"])
+    return bool(step["unanswered"] > UNANSWERED_SHARE * step["records"])
 
 
-def _end_to_end(row: Row) -> str:
-    p99_ms = end_to_end_p99(row)
+def _end_to_end(step: Row) -> str:
+    p99_ms = end_to_end_p99(step)
     return "-" if p99_ms is None else f"{p99_ms:,.1f}"
 
 

@@ -1,4 +1,4 @@
-"""Carries out the steps of a search, and shows how far it is."""
+"""Runs the steps of a search, and shows its progress."""
 
 import time
 
@@ -12,12 +12,12 @@ from kcli.printing import print_message
 from kcli.text.units import format_bar, format_size
 
 BAR_WIDTH = 20
-# About so many steps of a search write at nearly the highest rate.
+# Roughly this many steps of a search write at nearly the highest rate.
 FAST_STEPS = 10
 
 
 class StepRunner:
-    """`line` shows the progress and the notices."""
+    """Runs the steps of a search for the highest rate. `line` shows the progress and the notices."""
 
     def __init__(self, workload: Workload, topic: SearchTopic, line: ProgressBar) -> None:
         self._workload = workload

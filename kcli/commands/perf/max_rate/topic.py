@@ -1,4 +1,4 @@
-"""The topic of a search, and the room that it takes on the brokers' disks.
+"""The topic of a search, and the space that it takes on the brokers' disks.
 
 Retention alone cannot keep a fast run small: brokers apply it only every five minutes. So the search replaces its own
 topic by an empty one between two steps, and no step may take more than half of the free space of any disk. The short
@@ -44,7 +44,7 @@ DELETION_MS = 15_000
 
 
 class SearchTopic:
-    """The user's topic if there is a `name`; else one of its own, which the end of a `with` block deletes.
+    """The topic of a search: the user's topic `name`, or else a temporary topic, deleted at the end of a `with` block.
 
     lost_brokers  the ids of the brokers that have left the cluster since the start, even if only for a while
     """
@@ -93,10 +93,11 @@ class SearchTopic:
         return self
 
     def __exit__(self, *exception: object) -> None:
-        """Delete the own topics, and say how to delete those that remain."""
+        """Delete the temporary topics, and print how to delete any that remain."""
         try:
             if self._own_names:
-                # A signal may have interrupted the other connection in a request. The next signal waits for this one.
+                # A signal may have interrupted the other connection in a request. Further signals wait for the
+                # deletion.
                 with (
                     DeferredStop(lambda: None),
                     options.open_admin(self._connection) as admin,
@@ -122,11 +123,13 @@ class SearchTopic:
         """Whether the user's topic holds records that new ones push out, because its size is limited."""
         if self.is_own or all(storage.retention_bytes < 0 for storage in topic_storage(self._admin, [self.name])):
             return False
-        keys = [TopicPartition(self.name, partition) for partition in range(self.partitions)]
-        starts, ends = (self._admin.list_offsets(dict.fromkeys(keys, place)) for place in (EARLIEST, LATEST))
+        partitions = [TopicPartition(self.name, partition) for partition in range(self.partitions)]
+        starts, ends = (
+            self._admin.list_offsets(dict.fromkeys(partitions, timestamp)) for timestamp in (EARLIEST, LATEST)
+        )
         return any(
             isinstance(start, Refused) or isinstance(end, Refused) or start.offset < end.offset
-            for start, end in ((starts[key], ends[key]) for key in keys)
+            for start, end in ((starts[tp], ends[tp]) for tp in partitions)
         )
 
     def refresh_brokers(self) -> None:
@@ -136,7 +139,7 @@ class SearchTopic:
         self.lost_brokers |= {broker.id for broker in former} - {broker.id for broker in self.brokers}
 
     def room_bytes(self) -> float | None:
-        """How much a step may write now, before replication; None if the brokers do not say.
+        """Return how many bytes a step may write now, before replication; None if the brokers do not report disk space.
 
         Keys may send all records to one partition, and the replicas of a new topic may be placed on any disk.
         """
@@ -183,11 +186,11 @@ class SearchTopic:
         self.replication_factor = created if created > 0 else len(self.brokers)
 
     def _request_creation(self) -> int:
-        """Returns the replication factor, or -1 if the brokers do not say it. Raises Refused."""
+        """Create the topic; return its replication factor, or -1 if the brokers do not report it. Raises Refused."""
         (result,) = self._admin.create_topics([self._template._replace(name=self.name)])
         if not isinstance(result, Refused):
             return result.replication_factor
-        # Hosted clusters allow only some settings.
+        # Hosted clusters allow only some configs.
         is_about_settings = result.code in (ErrorCode.POLICY_VIOLATION, ErrorCode.INVALID_CONFIG)
         if is_about_settings and self._template.configs != SHORT_RETENTION:
             self._template = self._template._replace(configs=SHORT_RETENTION)
@@ -197,7 +200,7 @@ class SearchTopic:
         raise result
 
     def _delete(self, admin: Admin) -> None:
-        """Delete the own topics. Raises Failure if one remains."""
+        """Delete the temporary topics. Raises Failure if a topic cannot be deleted."""
         for name, refusal in admin.delete_topics(self._own_names).items():
             if refusal and refusal.code != ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
                 raise refusal

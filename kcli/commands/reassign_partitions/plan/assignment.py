@@ -1,12 +1,13 @@
 """The placement of Kafka's own generator, for `--generate`.
 
-Each partition begins one rack after the previous one. Within a rack, it begins one broker after the one where the last
-partition in this rack began. The first replica is in the rack where the partition begins, the others follow rack by
-rack; racks without a free broker are skipped. The first rack, and the first broker of each rack, are random. After as
-many partitions as there are brokers, racks and brokers are shuffled, so that the same replica lists do not recur.
+Each partition begins one rack after the previous partition. Within a rack, it begins one broker after the broker where
+the last partition in this rack began. The first replica is in the rack where the partition begins, and the others
+follow rack by rack; racks without a free broker are skipped. The first rack, and the first broker of each rack, are
+random. After as many partitions as there are brokers, racks and brokers are shuffled, so that the same replica lists do
+not recur.
 
-Without racks all brokers are in one. Random numbers come from an argument, so that a seed repeats a plan; they are
-drawn in the same order as in Kafka.
+Without rack information, all brokers are in one rack. The random number source is an argument, so that a seed
+reproduces a plan; numbers are drawn in the same order as in Kafka.
 
 Source: KIP-36 (racks), KIP-455; the striped placement of Kafka's controller, which its tool uses, too.
 """
@@ -33,10 +34,10 @@ def propose(
     """
     targets = []
     for topic in sorted(topics, key=lambda topic: topic.name):
-        rows = place(brokers, len(topic.partitions), len(topic.partitions[0].replicas), random_below)
+        assignments = place(brokers, len(topic.partitions), len(topic.partitions[0].replicas), random_below)
         targets += [
             TargetReplicas(topic.name, partition.id, replicas, (ANY,) * len(replicas))
-            for partition, replicas in zip(topic.partitions, rows, strict=True)
+            for partition, replicas in zip(topic.partitions, assignments, strict=True)
         ]
     return tuple(targets)
 
@@ -55,13 +56,13 @@ def place(brokers: Collection[Broker], count: int, factor: int, random_below: Ra
 
 
 def usable_brokers(
-    brokers: Collection[Broker], chosen: Collection[int] | None, *, rack_aware: bool
+    brokers: Collection[Broker], selected: Collection[int] | None, *, rack_aware: bool
 ) -> tuple[Broker, ...]:
-    """The brokers that may get replicas; without their racks if `rack_aware` is False.
+    """Return the brokers that may get replicas, with their racks removed if `rack_aware` is False.
 
-    If `chosen` is None, all brokers may. Raises Failure if some of them have a rack and some have not.
+    If `selected` is None, all brokers may. Raises Failure if only some of them have a rack.
     """
-    usable = tuple(broker for broker in brokers if chosen is None or broker.id in chosen)
+    usable = tuple(broker for broker in brokers if selected is None or broker.id in selected)
     if not rack_aware:
         return tuple(broker._replace(rack=None) for broker in usable)
     if len({broker.rack is None for broker in usable}) > 1:
@@ -82,11 +83,13 @@ class _Rack:
         self._round = 0
 
     def restart_rounds(self) -> None:
-        """Prepare for rounds that count from 0 again."""
+        """Prepare for the round numbers to restart at 0."""
         self._round = -1
 
     def next(self, round_: int, max_count: int = 1) -> list[int]:
-        """The next brokers for the partition of this round; empty if it has all of them."""
+        """Return this rack's next brokers for the partition being placed in `round_`; empty if it already has them
+        all.
+        """
         if self._round != round_:
             self._round = round_
             self._index = 0
@@ -136,12 +139,12 @@ class _Racks:
 def shuffle(items: MutableSequence[Any], random_below: RandomBelow) -> None:
     """Shuffle like java.util.Collections: from the last item to the second, swap each with a random one up to it."""
     for last in range(len(items) - 1, 0, -1):
-        other = random_below(last + 1)
-        items[last], items[other] = items[other], items[last]
+        index = random_below(last + 1)
+        items[last], items[index] = items[index], items[last]
 
 
 def parse_broker_list(text: str) -> tuple[int, ...]:
-    """Read `0,1,2`. Raises Failure: the text has another form, or repeats a broker."""
+    """Parse a broker list such as `0,1,2`. Raises Failure if it is malformed, or repeats a broker."""
     words = text.split(",")
     while len(words) > 1 and not words[-1]:
         words.pop()

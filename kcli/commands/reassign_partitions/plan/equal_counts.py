@@ -1,11 +1,12 @@
 """`kcli reassign balance --by replicas`: equal numbers of replicas and leaders on all brokers, give or take one.
 
 *Replicas.* Each broker has a quota: the average, rounded up for those that have most replicas, and down for the others.
-A replica moves from a broker above its quota to one below it. The first has more partitions than the second, so it has
-at least one that the second lacks: without racks all quotas are reached, with as many moves as there are replicas above
-quotas, which is the minimum. With racks, a move may not spread a partition less evenly over them. If no such
-move exists, a replica is moved by way of a third broker; if that is not possible either, the brokers stay unbalanced.
-Of all partitions that could move, the one is chosen whose size best evens out the bytes of the two brokers.
+A replica moves from a broker above its quota to a broker below its quota. The source has more partitions than the
+destination, so it has at least one that the destination lacks: without racks, all quotas are reached with as many moves
+as there are replicas above quota, which is the minimum. With racks, a move may not spread a partition less evenly over
+the racks. If no such move exists, a replica is moved by way of a third broker; if that is not possible either, the
+brokers stay unbalanced. Of all partitions that could move, the one whose size best evens out the two brokers' bytes is
+chosen.
 
 *Leaders.* The first replica of a list becomes the leader, so a change of leaders copies nothing. While a broker leads
 at least two partitions more than another, leadership moves along the shortest chain of brokers from the first to the
@@ -47,30 +48,33 @@ def balance_leaders(layout: ReplicaLayout) -> Moves:
                 if follower in transferable:
                     transferable[replicas[0]].setdefault(follower, {})[key] = None
 
-    def remove(key: TopicPartition, replicas: Replicas) -> None:
+    def remove(partition: TopicPartition, replicas: Replicas) -> None:
         for follower in replicas[1:]:
             if follower in transferable:
-                del transferable[replicas[0]][follower][key]
+                del transferable[replicas[0]][follower][partition]
 
-    for key, replicas in assignment.items():
-        if key in reorderable and key.topic not in ruled_topics:
-            add(key, replicas)
+    for partition, replicas in assignment.items():
+        if partition in reorderable and partition.topic not in ruled_topics:
+            add(partition, replicas)
     while (chain := _transfer_chain(transferable, {broker: loads.leaders[broker] for broker in leaders})) is not None:
         for old_leader, new_leader in pairwise(chain):
-            key = next(iter(transferable[old_leader][new_leader]))
-            before = assignment[key]
+            partition = next(iter(transferable[old_leader][new_leader]))
+            before = assignment[partition]
             after = (new_leader, *(broker for broker in before if broker != new_leader))
-            remove(key, before)
-            add(key, after)
-            loads.change(key, before, after)
-            assignment[key] = after
-    return {key: replicas for key, replicas in assignment.items() if replicas != layout.partitions[key]}
+            remove(partition, before)
+            add(partition, after)
+            loads.change(partition, before, after)
+            assignment[partition] = after
+    return {
+        partition: replicas for partition, replicas in assignment.items() if replicas != layout.partitions[partition]
+    }
 
 
 def _transfer_chain(
     transferable: dict[int, dict[int, dict[TopicPartition, None]]], leaders: dict[int, int]
 ) -> list[int] | None:
-    """The shortest chain along which leadership can move to a broker that leads at least two partitions less.
+    """Return the shortest chain of brokers that can pass one leadership to a broker leading at least two partitions
+    fewer.
 
     leaders  broker -> how many partitions it leads
     """
@@ -84,7 +88,7 @@ def _transfer_chain(
                 while (before := previous[chain[-1]]) is not None:
                     chain.append(before)
                 return chain[::-1]
-            for follower in sorted(transferable[broker], key=lambda other: (leaders[other], other)):
+            for follower in sorted(transferable[broker], key=lambda candidate: (leaders[candidate], candidate)):
                 if follower not in previous and transferable[broker][follower]:
                     previous[follower] = broker
                     queue.append(follower)
@@ -102,20 +106,23 @@ class _ReplicaBalancer:
         self._copyable = copyable_partitions(layout, reorderable_partitions(layout))
         self._quotas = self._compute_quotas()
         # Whether a partition can move from one broker to another depends only on its replicas. So each pair of brokers
-        # examines it once, and again whenever its replicas have changed: then it is appended to these lists again.
+        # examines a partition once, and again only after its replicas change, when it is appended to these lists again.
         self._partitions: dict[int, list[TopicPartition]] = {broker: [] for broker in layout.brokers}
         self._searches: dict[tuple[int, int], _Search] = {}
-        for key in self._assignment:
-            if key in self._copyable:
-                self._append(key)
+        for partition in self._assignment:
+            if partition in self._copyable:
+                self._append(partition)
 
-    def _append(self, key: TopicPartition) -> None:
-        for broker in self._assignment[key]:
+    def _append(self, partition: TopicPartition) -> None:
+        for broker in self._assignment[partition]:
             if broker in self._partitions:
-                self._partitions[broker].append(key)
+                self._partitions[broker].append(partition)
 
     def _compute_quotas(self) -> dict[int, int]:
-        """A cordoned or excluded broker has no quota: it neither gets nor loses replicas."""
+        """Return each broker's target replica count.
+
+        Cordoned and excluded brokers have none: they neither gain nor lose replicas.
+        """
         open_brokers = self._layout.open_brokers
         counts = {broker: count for broker, count in self._loads.replicas.items() if broker in open_brokers}
         average, remainder = divmod(sum(counts.values()), max(len(counts), 1))
@@ -126,20 +133,24 @@ class _ReplicaBalancer:
         while self._improve():
             while self._improve():
                 pass
-            # Racks may have kept a broker above its quota: then it is one of those whose quota is rounded up.
+            # Racks may have kept a broker above its quota; recomputing gives that broker a rounded-up quota.
             self._quotas = self._compute_quotas()
-        return {key: replicas for key, replicas in self._assignment.items() if replicas != self._layout.partitions[key]}
+        return {
+            partition: replicas
+            for partition, replicas in self._assignment.items()
+            if replicas != self._layout.partitions[partition]
+        }
 
     def _improve(self) -> bool:
-        """Move one replica to a broker below its quota; False if no move helps."""
+        """Move one replica to a broker below its quota. Return False if no move helps."""
         excess = {broker: self._loads.replicas[broker] - quota for broker, quota in self._quotas.items()}
         full = sorted((broker for broker in excess if excess[broker] > 0), key=lambda b: (-excess[b], b))
         empty = sorted((broker for broker in excess if excess[broker] < 0), key=lambda b: (excess[b], b))
         for source in full:
             for destination in empty:
-                key = self._best_partition(source, destination)
-                if key is not None:
-                    self._move(key, source, destination)
+                partition = self._best_partition(source, destination)
+                if partition is not None:
+                    self._move(partition, source, destination)
                     return True
         return any(
             self._move_by_way_of(between, source, destination)
@@ -168,30 +179,34 @@ class _ReplicaBalancer:
     def _best_partition(
         self, source: int, destination: int, exclude: TopicPartition | None = None
     ) -> TopicPartition | None:
-        """The partition that can move from one broker to the other, and whose size evens out their bytes best."""
+        """Return the partition that can move from `source` to `destination` and best evens out their bytes, or None."""
         search = self._searches.setdefault((source, destination), _Search())
         partitions = self._partitions[source]
-        search.candidates = [key for key in search.candidates if self._can_move(key, source, destination)]
+        search.candidates = [
+            partition for partition in search.candidates if self._can_move(partition, source, destination)
+        ]
         present = {*search.candidates}
         while search.position < len(partitions) and len(search.candidates) < MAX_CANDIDATES:
-            key = partitions[search.position]
+            partition = partitions[search.position]
             search.position += 1
-            if key not in present and self._can_move(key, source, destination):
-                search.candidates.append(key)
-                present.add(key)
+            if partition not in present and self._can_move(partition, source, destination):
+                search.candidates.append(partition)
+                present.add(partition)
         sizes = self._layout.sizes
         loads = self._loads
         ideal_size = max(0, (loads.bytes[source] - loads.bytes[destination]) / 2)
-        candidates = (key for key in search.candidates if key != exclude)
-        return min(candidates, key=lambda key: (abs(sizes.get(key, 0) - ideal_size), key), default=None)
+        candidates = (partition for partition in search.candidates if partition != exclude)
+        return min(
+            candidates, key=lambda partition: (abs(sizes.get(partition, 0) - ideal_size), partition), default=None
+        )
 
-    def _can_move(self, key: TopicPartition, source: int, destination: int) -> bool:
+    def _can_move(self, partition: TopicPartition, source: int, destination: int) -> bool:
         """Whether a replica can move between these brokers within the policy, and with racks as even as before."""
-        replicas = self._assignment[key]
+        replicas = self._assignment[partition]
         if source not in replicas or destination in replicas:
             return False
         policy = self._layout.policy
-        rule = policy.rules.get(key.topic)
+        rule = policy.rules.get(partition.topic)
         if rule and (destination not in rule.brokers or source in rule.leaders):
             return False
         if destination in policy.demoted and source in replicas[:1]:
@@ -199,16 +214,18 @@ class _ReplicaBalancer:
         other_racks = [self._racks[broker] for broker in replicas if broker != source]
         return other_racks.count(self._racks[destination]) <= other_racks.count(self._racks[source])
 
-    def _move(self, key: TopicPartition, source: int, destination: int) -> None:
-        before = self._assignment[key]
+    def _move(self, partition: TopicPartition, source: int, destination: int) -> None:
+        before = self._assignment[partition]
         after = tuple(destination if broker == source else broker for broker in before)
-        self._loads.change(key, before, after)
-        self._assignment[key] = after
-        self._append(key)
+        self._loads.change(partition, before, after)
+        self._assignment[partition] = after
+        self._append(partition)
 
 
 class _Search:
-    """For a pair of brokers: the position in the partitions of the first, and those found that can move."""
+    """The state of the search for partitions that can move between two brokers: the scan position, and the candidates
+    so far.
+    """
 
     __slots__ = ("candidates", "position")
 

@@ -23,7 +23,10 @@ Row = dict[str, Any]
 
 
 def snapshot_document(cluster: ClusterLayout, min_isr: Mapping[str, int]) -> dict[str, Any]:
-    """What is unknown is null. Optional fields are left out where they have their usual value."""
+    """Return a cluster's snapshot document.
+
+    Unknown values are null, and optional fields with default values are omitted.
+    """
     layout = cluster.layout
     paths = {
         ReplicaKey(stored.topic, stored.partition, broker): directory.path
@@ -37,13 +40,13 @@ def snapshot_document(cluster: ClusterLayout, min_isr: Mapping[str, int]) -> dic
     return {
         "version": VERSION,
         "clusterId": cluster.cluster_id,
-        "brokers": [_broker_row(cluster, broker) for broker in broker_ids],
+        "brokers": [_broker_entry(cluster, broker) for broker in broker_ids],
         "minInsyncReplicas": dict(min_isr),
-        "partitions": [_partition_row(cluster, key, paths) for key in sorted(layout.partitions)],
+        "partitions": [_partition_entry(cluster, tp, paths) for tp in sorted(layout.partitions)],
     }
 
 
-def _broker_row(cluster: ClusterLayout, broker: int) -> Row:
+def _broker_entry(cluster: ClusterLayout, broker: int) -> Row:
     layout = cluster.layout
     if broker not in layout.brokers:
         return {"id": broker, "rack": None, "capacityBytes": None, "alive": False}
@@ -71,25 +74,25 @@ def _broker_row(cluster: ClusterLayout, broker: int) -> Row:
     }
 
 
-def _partition_row(cluster: ClusterLayout, key: TopicPartition, paths: Mapping[ReplicaKey, str]) -> Row:
+def _partition_entry(cluster: ClusterLayout, tp: TopicPartition, paths: Mapping[ReplicaKey, str]) -> Row:
     layout = cluster.layout
-    replicas = cluster.layout.partitions[key]
-    row: Row = {
-        "topic": key.topic,
-        "partition": key.partition,
+    replicas = cluster.layout.partitions[tp]
+    entry: Row = {
+        "topic": tp.topic,
+        "partition": tp.partition,
         "replicas": list(replicas),
-        "bytes": layout.sizes.get(key),
-        "writeBytesPerSecond": layout.rates.get(key),
+        "bytes": layout.sizes.get(tp),
+        "writeBytesPerSecond": layout.rates.get(tp),
     }
-    if key in layout.sampled:
-        row["sampled"] = True
-    if {*layout.isr.get(key, replicas)} != {*replicas}:
-        row["isr"] = list(layout.isr[key])
-    if key in cluster.leaderless:
-        row["offline"] = True
-    if any(directories := [paths.get(ReplicaKey(*key, broker)) for broker in replicas]):
-        row["directories"] = directories
-    return row
+    if tp in layout.sampled:
+        entry["sampled"] = True
+    if {*layout.isr.get(tp, replicas)} != {*replicas}:
+        entry["isr"] = list(layout.isr[tp])
+    if tp in cluster.leaderless:
+        entry["offline"] = True
+    if any(directories := [paths.get(ReplicaKey(*tp, broker)) for broker in replicas]):
+        entry["directories"] = directories
+    return entry
 
 
 def snapshot_text(document: Mapping[str, Any]) -> str:
@@ -105,32 +108,36 @@ def snapshot_text(document: Mapping[str, Any]) -> str:
 
 
 def quick_check(document: Any) -> Callable[[Any], bool]:
-    """A test that is true for the valid partitions of this document, for which the schema would take seconds."""
-    rows = document.get("partitions") if isinstance(document, dict) else None
-    identities = {id(row) for row in rows if _is_valid_partition(row)} if isinstance(rows, list) else set()
+    """Return a fast predicate for this document's valid partition entries, for which schema validation would take
+    seconds.
+    """
+    entries = document.get("partitions") if isinstance(document, dict) else None
+    identities = {id(entry) for entry in entries if _is_valid_partition(entry)} if isinstance(entries, list) else set()
     return lambda item: id(item) in identities
 
 
-def _is_valid_partition(row: Any) -> bool:
+def _is_valid_partition(entry: Any) -> bool:
     return (
-        type(row) is dict
-        and type(row.get("topic")) is str
-        and row["topic"] != ""
-        and _is_count(row.get("partition"), MAX_INT)
-        and _are_broker_ids(row.get("replicas"))
-        and row["replicas"] != []
-        and (row.get("bytes") is None or _is_count(row["bytes"], MAX_LONG))
-        and ((rate := row.get("writeBytesPerSecond")) is None or (type(rate) in (int, float) and 0 <= rate <= MAX_LONG))
-        and ("isr" not in row or _are_broker_ids(row["isr"]))
-        and type(row.get("offline", False)) is bool
-        and type(row.get("sampled", False)) is bool
-        and type(paths := row.get("directories", [])) is list
+        type(entry) is dict
+        and type(entry.get("topic")) is str
+        and entry["topic"] != ""
+        and _is_count(entry.get("partition"), MAX_INT)
+        and _are_broker_ids(entry.get("replicas"))
+        and entry["replicas"] != []
+        and (entry.get("bytes") is None or _is_count(entry["bytes"], MAX_LONG))
+        and (
+            (rate := entry.get("writeBytesPerSecond")) is None or (type(rate) in (int, float) and 0 <= rate <= MAX_LONG)
+        )
+        and ("isr" not in entry or _are_broker_ids(entry["isr"]))
+        and type(entry.get("offline", False)) is bool
+        and type(entry.get("sampled", False)) is bool
+        and type(paths := entry.get("directories", [])) is list
         and all(path is None or type(path) is str for path in paths)
     )
 
 
-def _is_count(value: Any, most: int) -> bool:
-    return type(value) is int and 0 <= value <= most
+def _is_count(value: Any, maximum: int) -> bool:
+    return type(value) is int and 0 <= value <= maximum
 
 
 def _are_broker_ids(value: Any) -> bool:
@@ -138,67 +145,79 @@ def _are_broker_ids(value: Any) -> bool:
 
 
 def parse_snapshot(document: Mapping[str, Any], name: str) -> ClusterLayout:
-    """The cluster of a document that matches the schema. It fails if the document contradicts itself."""
+    """Parse a schema-valid snapshot document into a ClusterLayout. Raises Setup if the document contradicts itself."""
     _check_brokers(document["brokers"], name)
     _check_partitions(document, name)
-    rows = {TopicPartition(row["topic"], row["partition"]): row for row in document["partitions"]}
-    alive = {row["id"]: row for row in document["brokers"] if row.get("alive", True)}
-    sizes = {key: row["bytes"] for key, row in rows.items() if row.get("bytes") is not None}
+    partitions = {TopicPartition(entry["topic"], entry["partition"]): entry for entry in document["partitions"]}
+    alive = {entry["id"]: entry for entry in document["brokers"] if entry.get("alive", True)}
+    sizes = {tp: entry["bytes"] for tp, entry in partitions.items() if entry.get("bytes") is not None}
     used = Counter[int]()
-    for key, size in sizes.items():
-        for broker in rows[key]["replicas"]:
+    for tp, size in sizes.items():
+        for broker in partitions[tp]["replicas"]:
             used[broker] += size
-    lagging = _refilling_brokers(alive, rows)
-    log_dirs = _log_dirs(alive, rows, used, lagging)
-    # The sizes of a whole broker count, so that editing them is enough for a broker with one directory.
+    lagging = _refilling_brokers(alive, partitions)
+    log_dirs = _log_dirs(alive, partitions, used, lagging)
+    # A broker's own sizes take precedence, so that editing them is enough for a broker with one directory.
     disks = broker_disks(log_dirs) | {
         broker: Disk(
-            capacity, _free_bytes(capacity, _known(row, "freeBytes", -1), used[broker], is_lagging=broker in lagging)
+            capacity, _free_bytes(capacity, _known(entry, "freeBytes", -1), used[broker], is_lagging=broker in lagging)
         )
-        for broker, row in alive.items()
-        if (capacity := row.get("capacityBytes"))
+        for broker, entry in alive.items()
+        if (capacity := entry.get("capacityBytes"))
     }
     layout = ReplicaLayout(
-        brokers={broker: Broker(broker, "", 0, row.get("rack") or None) for broker, row in alive.items()},
-        partitions={key: tuple(row["replicas"]) for key, row in rows.items()},
+        brokers={broker: Broker(broker, "", 0, entry.get("rack") or None) for broker, entry in alive.items()},
+        partitions={tp: tuple(entry["replicas"]) for tp, entry in partitions.items()},
         sizes=sizes,
-        isr={key: tuple(row["isr"]) for key, row in rows.items() if "isr" in row},
-        rates={key: round(rate) for key, row in rows.items() if (rate := row.get("writeBytesPerSecond")) is not None},
+        isr={tp: tuple(entry["isr"]) for tp, entry in partitions.items() if "isr" in entry},
+        rates={
+            tp: round(rate)
+            for tp, entry in partitions.items()
+            if (rate := entry.get("writeBytesPerSecond")) is not None
+        },
         disks=disks,
-        cordoned=cordoned_brokers(log_dirs) | {broker for broker, row in alive.items() if row.get("cordoned")},
+        cordoned=cordoned_brokers(log_dirs) | {broker for broker, entry in alive.items() if entry.get("cordoned")},
         log_dirs=log_dirs,
         policy=Policy(
-            demoted=frozenset(row["id"] for row in document["brokers"] if row.get("demoted")),
-            drained=frozenset(row["id"] for row in document["brokers"] if row.get("drained")),
+            demoted=frozenset(entry["id"] for entry in document["brokers"] if entry.get("demoted")),
+            drained=frozenset(entry["id"] for entry in document["brokers"] if entry.get("drained")),
         ),
     )
-    with_unlisted_replicas = {broker for broker, row in alive.items() if row.get("unlistedReplicas")}
+    with_unlisted_replicas = {broker for broker, entry in alive.items() if entry.get("unlistedReplicas")}
     layout = layout._replace(
-        sampled=frozenset(key for key in layout.rates if rows[key].get("sampled")),
+        sampled=frozenset(tp for tp in layout.rates if partitions[tp].get("sampled")),
         unhealthy=unhealthy_brokers(layout, with_unlisted_replicas),
     )
-    leaderless = frozenset(key for key, row in rows.items() if row.get("offline"))
+    leaderless = frozenset(tp for tp, entry in partitions.items() if entry.get("offline"))
     return ClusterLayout(document.get("clusterId"), layout, leaderless)
 
 
 def capacity_warnings(document: Mapping[str, Any]) -> Iterator[str]:
-    """Warn where somebody has raised the capacity of a broker, and not the numbers that go with it."""
-    for row in document["brokers"]:
-        capacities = [entry.get("capacityBytes") for entry in row.get("directories", ())]
-        if capacities and None not in capacities and (row.get("capacityBytes") or 0) > sum(capacities):
+    """Yield a warning for each broker whose capacityBytes was raised above the total of its directories."""
+    for broker in document["brokers"]:
+        capacities = [entry.get("capacityBytes") for entry in broker.get("directories", ())]
+        if capacities and None not in capacities and (broker.get("capacityBytes") or 0) > sum(capacities):
             yield (
-                f"Warning: capacityBytes of broker {row['id']} exceeds the total of its directories. To simulate "
+                f"Warning: capacityBytes of broker {broker['id']} exceeds the total of its directories. To simulate "
                 "larger disks, raise capacityBytes and freeBytes for both the broker and its directories."
             )
 
 
-def _known(row: Row, field: str, default: int) -> int:
-    return default if row.get(field) is None else int(row[field])
+def _known(entry: Row, field: str, default: int) -> int:
+    return default if entry.get(field) is None else int(entry[field])
 
 
 def _refilling_brokers(brokers: Mapping[int, Row], partitions: Mapping[TopicPartition, Row]) -> set[int]:
-    """The brokers with replicas that are out of sync. Beside an offline directory, these are lost and need no space."""
-    lagging = {broker for row in partitions.values() if "isr" in row for broker in {*row["replicas"]} - {*row["isr"]}}
+    """Return the brokers with out-of-sync replicas to refill.
+
+    On a broker with an offline directory they are lost, and ignored.
+    """
+    lagging = {
+        broker
+        for partition in partitions.values()
+        if "isr" in partition
+        for broker in {*partition["replicas"]} - {*partition["isr"]}
+    }
     return {
         broker
         for broker in lagging & brokers.keys()
@@ -207,9 +226,10 @@ def _refilling_brokers(brokers: Mapping[int, Row], partitions: Mapping[TopicPart
 
 
 def _free_bytes(capacity: int, reported: int, replica_bytes: int, *, is_lagging: bool) -> int:
-    """The free space, if it is not reported (-1), is what the replicas leave.
+    """Return a disk's free space. If it is not reported (-1), it is the capacity minus the replicas' size.
 
-    That also limits the space beside lagging replicas, which snapshots of kcli 0.5 and earlier did not reserve.
+    That figure also caps the free space on a lagging broker, for which snapshots of kcli 0.5 and earlier reserved
+    nothing.
     """
     remaining = max(0, capacity - replica_bytes)
     if reported < 0:
@@ -223,16 +243,20 @@ def _log_dirs(
     used: Mapping[int, int],
     lagging: Collection[int],
 ) -> dict[int, tuple[LogDirectory, ...] | None]:
-    """A replica for which the snapshot names no directory is in the only one of its broker, or in none."""
+    """Return each broker's log directories with their replicas.
+
+    A replica without a directory in the snapshot is placed in its broker's only directory, or in none if there are
+    several.
+    """
     listed = {
-        broker: [*filter(is_disk, map(_directory, row.get("directories", ())))] for broker, row in brokers.items()
+        broker: [*filter(is_disk, map(_directory, entry.get("directories", ())))] for broker, entry in brokers.items()
     }
     only_paths = {broker: directories[0].path for broker, directories in listed.items() if len(directories) == 1}
     stored = {broker: defaultdict[str, list[StoredReplica]](list) for broker in brokers}
-    for key, row in sorted(partitions.items()) if any(listed.values()) else ():
-        replica = StoredReplica(*key, row.get("bytes") or 0, 0, False)
-        named_paths = dict(zip(row["replicas"], row.get("directories", ()), strict=False))
-        for broker in stored.keys() & row["replicas"]:
+    for tp, entry in sorted(partitions.items()) if any(listed.values()) else ():
+        replica = StoredReplica(*tp, entry.get("bytes") or 0, 0, False)
+        named_paths = dict(zip(entry["replicas"], entry.get("directories", ()), strict=False))
+        for broker in stored.keys() & entry["replicas"]:
             if path := named_paths.get(broker) or only_paths.get(broker):
                 stored[broker][path].append(replica)
     return {
@@ -259,10 +283,10 @@ def _filled(
     *,
     is_lagging: bool,
 ) -> tuple[LogDirectory, ...]:
-    """The directories with their replicas.
+    """Return a broker's log directories with their replicas and free space filled in.
 
-    Where the free space is not given, it is the capacity less these replicas, and less a share by capacity of the
-    broker's replicas whose directory is unknown.
+    If the free space is not specified, it is the capacity minus the directory's replicas, and minus a share (by
+    capacity) of the broker's replicas whose directory is unknown.
     """
     unplaced_bytes = broker_bytes - sum(replica.size for replicas in stored.values() for replica in replicas)
     capacity = sum(directory.total_bytes for directory in directories if directory.total_bytes > 0)
@@ -283,12 +307,12 @@ def _invalid(name: str, place: str, problem: str) -> Setup:
 
 def _check_brokers(brokers: Sequence[Row], name: str) -> None:
     places = dict[int, int]()
-    for index, row in enumerate(brokers):
-        if (first := places.setdefault(row["id"], index)) != index:
-            raise _invalid(name, f"brokers[{index}].id", f"broker {row['id']} is already listed at brokers[{first}]")
-        if repeated := [path for path, count in Counter(_paths(row)).items() if count > 1]:
+    for index, entry in enumerate(brokers):
+        if (first := places.setdefault(entry["id"], index)) != index:
+            raise _invalid(name, f"brokers[{index}].id", f"broker {entry['id']} is already listed at brokers[{first}]")
+        if repeated := [path for path, count in Counter(_paths(entry)).items() if count > 1]:
             raise _invalid(name, f"brokers[{index}].directories", f"{repeated[0]} is listed twice")
-    if not any(row.get("alive", True) for row in brokers):
+    if not any(entry.get("alive", True) for entry in brokers):
         raise _invalid(name, "brokers", "none of them is alive")
 
 
@@ -298,27 +322,27 @@ def _paths(broker: Row) -> list[str]:
 
 def _check_partitions(document: Mapping[str, Any], name: str) -> None:
     invalid = partial(_invalid, name)
-    paths = {row["id"]: _paths(row) for row in document["brokers"]}
+    paths = {entry["id"]: _paths(entry) for entry in document["brokers"]}
     partition_places = dict[TopicPartition, int]()
-    for index, row in enumerate(document["partitions"]):
-        key = TopicPartition(row["topic"], row["partition"])
-        replicas = row["replicas"]
-        if (first := partition_places.setdefault(key, index)) != index:
-            raise invalid(f"partitions[{index}]", f"{key} is already listed at partitions[{first}]")
+    for index, entry in enumerate(document["partitions"]):
+        tp = TopicPartition(entry["topic"], entry["partition"])
+        replicas = entry["replicas"]
+        if (first := partition_places.setdefault(tp, index)) != index:
+            raise invalid(f"partitions[{index}]", f"{tp} is already listed at partitions[{first}]")
         if unknown := [broker for broker in replicas if broker not in paths]:
-            problem = f"{key} is on broker {unknown[0]}, which is not among the brokers"
+            problem = f"{tp} is on broker {unknown[0]}, which is not among the brokers"
             raise invalid(f"partitions[{index}].replicas", problem)
-        if "isr" in row and (strangers := [broker for broker in row["isr"] if broker not in replicas]):
-            raise invalid(f"partitions[{index}].isr", f"broker {strangers[0]} has no replica of {key}")
-        if len(row.get("directories", replicas)) != len(replicas):
-            raise invalid(f"partitions[{index}].directories", f"{key} needs one for each replica")
-        for broker, path in zip(replicas, row.get("directories", ()), strict=False):
+        if "isr" in entry and (strangers := [broker for broker in entry["isr"] if broker not in replicas]):
+            raise invalid(f"partitions[{index}].isr", f"broker {strangers[0]} has no replica of {tp}")
+        if len(entry.get("directories", replicas)) != len(replicas):
+            raise invalid(f"partitions[{index}].directories", f"{tp} needs one for each replica")
+        for broker, path in zip(replicas, entry.get("directories", ()), strict=False):
             if path and paths[broker] and path not in paths[broker]:
                 raise invalid(f"partitions[{index}].directories", f"broker {broker} has no directory {path}")
 
 
 def with_added_brokers(layout: ReplicaLayout, count: int) -> ReplicaLayout:
-    """The layout with more brokers, which are empty. Each joins the smallest rack, and has the median capacity."""
+    """Return the layout with `count` more empty brokers. Each joins the smallest rack, and has the median capacity."""
     brokers = dict(layout.brokers)
     disks = dict(layout.disks)
     rack_sizes = Counter(broker.rack for broker in brokers.values() if broker.rack)

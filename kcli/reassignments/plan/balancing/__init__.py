@@ -1,8 +1,9 @@
-"""The planner of `kcli reassign balance`, `drain`, `set-rf` and `place`. docs/internals/planner.md has its method.
+"""The planner of `kcli reassign balance`, `drain`, `set-rf` and `place`. docs/internals/planner.md describes its
+method.
 
-Hard rules come first: racks, cordons, the room on disks, and placement rules. Then the planner evens out, in this order
-of importance: disks by their capacity, incoming traffic, the traffic of leaders, each topic's replicas and leaders, and
-the counts of all. It is deterministic.
+Hard rules come first: racks, cordons, free disk space, and placement rules. Then the planner evens out, in this order
+of importance: disk usage relative to capacity, incoming traffic, leader traffic, each topic's replicas and leaders, and
+the total replica and leader counts. It is deterministic.
 
     numbered  the layout as lists              assignment    the state of a search, and the price of a move
     shares    each broker's fair share         search        the rounds of the search; swaps: ways out of dead ends
@@ -34,19 +35,19 @@ from kcli.reassignments.plan.broker_health import lagging_replicas
 from kcli.reassignments.plan.controller_rules import controller_of, find_obstacle
 from kcli.reassignments.plan.directories import layout_after, order_moves
 
-# How often replicas are spread further, if their brokers cannot lead equal parts of their topics.
+# The most times that replicas are spread further, when their brokers cannot lead equal shares of their topics.
 _MAX_SPREADS_FOR_LEADERS = 4
-# How often a plan is made cheaper, if each time a search from its result finds a clearly better one.
+# The most times that a plan is made cheaper, when each search from its result finds a clearly better plan.
 _MAX_ECONOMY_ROUNDS = 3
-# A plan that has to repair hard rules may copy as much again for the balance, however small that gain is.
+# A plan that has to repair hard rules may copy as many bytes again for balance, however small that gain is.
 _WORTH_OF_REPAIRS = 2
 
 
 class _Scope(NamedTuple):
     """What a balance may change.
 
-    reorderable          the partitions that may get another order of their replicas
-    copyable             those that may also get other replicas
+    reorderable          the partitions whose replicas may be reordered
+    copyable             the partitions that may also move to other brokers
     reuses_space         see `Room`
     copies_only_repairs  whether partitions with a size or a rate move only for a hard rule
     """
@@ -60,7 +61,9 @@ class _Scope(NamedTuple):
 
 
 class _Pass(NamedTuple):
-    """The moves of one search, where it started after repairing the hard rules, and the bytes of these repairs."""
+    """The result of one search: its moves, its starting point after repairing the hard rules, and the bytes of those
+    repairs.
+    """
 
     moves: Moves
     start: Standing
@@ -68,7 +71,7 @@ class _Pass(NamedTuple):
 
 
 class _Plan(NamedTuple):
-    """Moves, and how many bytes their result is worth copying."""
+    """A plan's moves, and the most bytes that its improvement is worth copying."""
 
     moves: Moves
     worth: float
@@ -82,14 +85,14 @@ def balance(
     leaders_only: bool = False,
     report: Callable[[str], None] = lambda _: None,
 ) -> Moves:
-    """The changes that balance a cluster, the most useful ones first. They have a safe order.
+    """Return the moves that balance a cluster, the most useful first. They can be carried out in a safe order.
 
-    Planning again after them copies nothing, also if sizes and rates have drifted a little, unless `max_bytes` or full
-    disks have cut the plan short.
+    Planning again afterwards copies nothing, even if sizes and rates have drifted a little, unless `max_bytes` or full
+    disks cut the plan short.
 
-    topics     only these may change; None: all
-    max_bytes  the plan copies no more than this, and so no partition whose size is unknown
-    report     gets a few words about the progress, many times during a long search
+    topics     the topics that may change; None for all
+    max_bytes  the most bytes that the plan may copy; partitions of unknown size then do not move
+    report     called with a short progress message, many times during a long search
     """
     if not layout.open_brokers:
         return {}
@@ -101,7 +104,7 @@ def balance(
         copyable = copyable.intersection(layout.sizes)
     scope = _Scope(reorderable, copyable, math.inf if max_bytes is None else max_bytes, report)
     moves, worth = _search(layout, scope)
-    if not any(_has_weight(layout, key) and {*moves[key]} != {*layout.partitions[key]} for key in moves):
+    if not any(_has_weight(layout, tp) and {*moves[tp]} != {*layout.partitions[tp]} for tp in moves):
         return moves
     if worth and len(layout.partitions) <= MAX_PARTITIONS:
         moves = _economical_plan(layout, moves, scope)
@@ -110,37 +113,41 @@ def balance(
     return _search(layout, scope._replace(copies_only_repairs=True)).moves
 
 
-def _has_weight(layout: ReplicaLayout, key: TopicPartition) -> bool:
-    return bool(layout.sizes.get(key) or layout.rates.get(key))
+def _has_weight(layout: ReplicaLayout, tp: TopicPartition) -> bool:
+    return bool(layout.sizes.get(tp) or layout.rates.get(tp))
 
 
 def reorderable_partitions(layout: ReplicaLayout, topics: Collection[str] | None = None) -> frozenset[TopicPartition]:
-    """The partitions of these topics for whose replicas the controller accepts another order."""
+    """Return the partitions of `topics` (None: all) whose replicas the controller allows to be reordered."""
     controller = controller_of(layout)
     harmless = layout.brokers.keys() - layout.cordoned
     return frozenset(
-        key
-        for key, replicas in layout.partitions.items()
-        if (topics is None or key.topic in topics)
+        tp
+        for tp, replicas in layout.partitions.items()
+        if (topics is None or tp.topic in topics)
         and (harmless.issuperset(replicas) or not find_obstacle(controller, replicas, replicas))
     )
 
 
 def copyable_partitions(layout: ReplicaLayout, reorderable: Collection[TopicPartition]) -> frozenset[TopicPartition]:
-    """A partition with a dead or lagging replica stays: most releases would wait for that replica to end its move."""
+    """Return the reorderable partitions that may move: those without a dead or lagging replica.
+
+    Most Kafka releases would wait for such a replica before completing the reassignment.
+    """
     alive = {*layout.brokers}
     lagging = {replica.key for replica in lagging_replicas(layout)}
-    return frozenset(key for key in reorderable if alive.issuperset(layout.partitions[key])) - lagging
+    return frozenset(tp for tp in reorderable if alive.issuperset(layout.partitions[tp])) - lagging
 
 
 def copied_bytes(layout: ReplicaLayout, moves: Moves) -> int:
-    return sum(layout.sizes.get(key, 0) * len({*after} - {*layout.partitions[key]}) for key, after in moves.items())
+    return sum(layout.sizes.get(tp, 0) * len({*after} - {*layout.partitions[tp]}) for tp, after in moves.items())
 
 
 def _search(layout: ReplicaLayout, scope: _Scope, first_moves: Moves | None = None) -> _Plan:
-    """A search can end short of its goals where a new one gets further. So the plan grows until a new one is empty.
+    """Run searches, each from the previous result, until one finds no moves: a new search can get further than the
+    last.
 
-    first_moves  the plan so far. Its worth is not counted
+    first_moves  the plan so far, whose worth is not counted
     """
     moves = first_moves or Moves()
     planned_layout = layout_after(layout, order_moves(layout, moves)) if moves else layout
@@ -164,15 +171,19 @@ def _search(layout: ReplicaLayout, scope: _Scope, first_moves: Moves | None = No
 
 
 def _changes(layout: ReplicaLayout, targets: Mapping[TopicPartition, Replicas]) -> Moves:
-    return {key: replicas for key, replicas in targets.items() if replicas != layout.partitions[key]}
+    return {tp: replicas for tp, replicas in targets.items() if replicas != layout.partitions[tp]}
 
 
 def _remaining_scope(layout: ReplicaLayout, moves: Moves, scope: _Scope) -> _Scope:
-    """Where room is short, each search uses only what the earlier ones have freed. So their copies must be final."""
+    """Return the scope for the next search, after `moves`.
+
+    When disk space is short, a search uses only the space that earlier searches have freed, so their copies must be
+    final.
+    """
     scope = scope._replace(max_bytes=scope.max_bytes - copied_bytes(layout, moves))
     if scope.reuses_space:
         return scope
-    copied = {key for key, replicas in moves.items() if {*replicas} != {*layout.partitions[key]}}
+    copied = {tp for tp, replicas in moves.items() if {*replicas} != {*layout.partitions[tp]}}
     return scope._replace(copyable=scope.copyable - copied)
 
 
@@ -207,7 +218,7 @@ def _search_once(layout: ReplicaLayout, scope: _Scope) -> _Pass:
 def _new_leaders(
     layout: ReplicaLayout, reorderable: Collection[TopicPartition], report: Callable[[str], None]
 ) -> Moves:
-    """The changes of leaders alone, until a new search finds no more."""
+    """Return moves that change only leaders, repeating the search until it finds no more."""
     moves = Moves()
     while True:
         numbered = NumberedLayout(layout.after(moves), layout.open_brokers)
@@ -229,7 +240,9 @@ def _balanced_leaders(
 def _make_room_for_leaders(
     search: Search, balance_leaders: Callable[[Sequence[Sequence[int]]], Assignment]
 ) -> Assignment:
-    """Balance the leaders. A broker can lead only what it holds, so this may spread some topics' replicas further."""
+    """Balance the leaders. A broker can lead only partitions that it hosts, so this may spread some topics' replicas
+    further.
+    """
     replicas = search.assignment
     leaders = balance_leaders(replicas.assigned)
     log_length = len(replicas.log)
@@ -247,7 +260,9 @@ def _make_room_for_leaders(
 
 
 def _economical_plan(layout: ReplicaLayout, moves: Moves, scope: _Scope) -> Moves:
-    """The plan with fewer copies. If a search from its result gets clearly further, that belongs in this plan."""
+    """Return an equally good plan with fewer copies, extended by any further search that clearly improves its
+    result.
+    """
     for _ in range(_MAX_ECONOMY_ROUNDS):
         cheaper_moves = _with_fewer_copies(layout, moves, scope)
         if cheaper_moves == moves:
@@ -259,7 +274,7 @@ def _economical_plan(layout: ReplicaLayout, moves: Moves, scope: _Scope) -> Move
 
 
 def _with_fewer_copies(layout: ReplicaLayout, moves: Moves, scope: _Scope) -> Moves:
-    """A plan that is as good as `moves` and copies less, if one is found that has a safe order."""
+    """Return a plan that is as good as `moves`, copies less and has a safe order, or `moves` if none is found."""
     numbered = NumberedLayout(layout, layout.open_brokers)
     replicas = ReplicaAssignment(numbered)
     replicas.move_to(moves)
@@ -279,20 +294,20 @@ def _with_fewer_copies(layout: ReplicaLayout, moves: Moves, scope: _Scope) -> Mo
 
 
 def place(layout: ReplicaLayout, placements: Mapping[TopicPartition, Placement]) -> Moves:
-    """The changes that give partitions their placements with the fewest copies, the largest partitions first.
+    """Return the moves that satisfy `placements` with the fewest copies, the largest partitions first.
 
-    Every replica that may stay does. The new ones go where they balance the cluster best, and to an unhealthy broker
-    only if racks or disks leave no choice. A placement must allow enough brokers that hold its partition already, or
-    are eligible.
+    Every replica that is allowed to stay does. New replicas go where they balance the cluster best, and to an unhealthy
+    broker only if racks or disks leave no choice. Each placement must allow enough brokers that are eligible or already
+    host the partition.
     """
     if not placements:
         return {}
     allowed_sets = {placement.brokers for placement in placements.values()}
-    unplaced = (replicas for key, replicas in layout.partitions.items() if key not in placements)
+    unplaced = (replicas for tp, replicas in layout.partitions.items() if tp not in placements)
     # A broker that has to give up all its replicas has no share in the balance.
     staying = frozenset[int]().union(*allowed_sets, *unplaced)
     numbered = NumberedLayout(layout, layout.eligible_brokers & staying)
-    placed = {partition: placements[key] for partition, key in enumerate(numbered.keys) if key in placements}
+    placed = {partition: placements[tp] for partition, tp in enumerate(numbered.keys) if tp in placements}
     numbers = {brokers: frozenset(numbered.numbers(brokers)) for brokers in allowed_sets}
     replicas = ReplicaAssignment(
         numbered,
@@ -300,8 +315,8 @@ def place(layout: ReplicaLayout, placements: Mapping[TopicPartition, Placement])
         factors={partition: placement.factor for partition, placement in placed.items()},
     )
     for partition, placement in placed.items():
-        key = numbered.keys[partition]
-        replicas.shrink(partition, placement.factor, numbered.numbers(layout.isr.get(key, layout.partitions[key])))
+        tp = numbered.keys[partition]
+        replicas.shrink(partition, placement.factor, numbered.numbers(layout.isr.get(tp, layout.partitions[tp])))
     for partition, placement in placed.items():
         replicas.grow(partition, placement.factor)
     Search(replicas, [*placed], new_only=True).improve()
@@ -314,7 +329,9 @@ def place(layout: ReplicaLayout, placements: Mapping[TopicPartition, Placement])
 
 
 def _in_former_order(before: Sequence[int], after: list[int]) -> list[int]:
-    """The replicas that stay in their former order, and new ones in the places of those that go, or at the end."""
+    """Order the brokers in `after`: remaining ones keep their order, and new ones take the departed ones' positions, or
+    go last.
+    """
     if after == before:
         return after
     new_brokers = iter([broker for broker in after if broker not in before])
@@ -329,7 +346,9 @@ def _moves(
     first_partitions: Sequence[int],
     movable: Collection[int],
 ) -> Moves:
-    """The partitions whose replicas or their order have changed, beginning with `first_partitions`."""
+    """Return the new replica lists of all partitions whose replicas or order changed, beginning with
+    `first_partitions`.
+    """
     replicas = [[*brokers] for brokers in assigned]
     changed = set[int]()
     for partition, (brokers, leader) in enumerate(zip(replicas, leaders.assigned, strict=True)):

@@ -1,7 +1,7 @@
-"""The state of a search: which brokers each partition is assigned to, and what it would gain to change that.
+"""The state of a search: the brokers that each partition is assigned to, and the gain from changing them.
 
-One assignment balances replicas, and another one leaders: there each partition has one broker, and weighs no bytes.
-The methods that price a move are called millions of times for a large cluster, so their arithmetic is written out.
+One assignment balances replicas, and another balances leaders, where each partition has one broker and no size. The
+methods that price a move are called millions of times for a large cluster, so their arithmetic is inlined.
 """
 
 import math
@@ -14,7 +14,7 @@ from kcli.reassignments.plan.balancing.numbered import NumberedLayout
 from kcli.reassignments.plan.balancing.room import Room
 from kcli.reassignments.plan.balancing.shares import fair_shares, shares_of_groups
 
-# So much more than its share never makes a broker overloaded: a test cluster with a few records is balanced.
+# An excess this small never counts as overload, so that a test cluster with a few records is balanced.
 NEGLIGIBLE_BYTES = 64 * 1024
 _NEGLIGIBLE_RATE = 1024
 
@@ -39,15 +39,15 @@ class Move(NamedTuple):
 
 
 class Problem(NamedTuple):
-    """What an assignment balances.
+    """The input of an Assignment: what to balance, and within which constraints.
 
-    original       the brokers of each partition before the plan; a move to one of them copies nothing
-    assigned       its brokers at the start of the search
-    factors        how many brokers it has in the end
+    original       each partition's brokers before the plan; a move back to one of them copies nothing
+    assigned       each partition's brokers at the start of the search
+    factors        each partition's final number of brokers
     open           the brokers that share the load
-    destinations   the brokers to which a partition may move from one of its brokers
+    destinations   returns the brokers to which a partition may move from one of its brokers
     topic_brokers  the brokers that may hold a topic, where these are not all open ones
-    room           on the disks; None for leaders, which weigh no bytes and may be in any rack
+    room           the free disk space; None for leaders, which have no size and may be in any rack
     """
 
     original: Sequence[Sequence[int]]
@@ -61,9 +61,11 @@ class Problem(NamedTuple):
 
 
 class Assignment:
-    """`log` has all moves so far, and `spare_bytes` is how much more may be copied.
+    """The assignment of partitions to brokers during a search, with the prices of changing it.
 
-    `move_costs` is what it costs to copy each partition, in the data of one average broker.
+    `log` has all moves so far, and `spare_bytes` is how much more may be copied.
+
+    `move_costs` is the cost of copying each partition, in units of an average broker's data.
     """
 
     def __init__(self, layout: NumberedLayout, problem: Problem, max_bytes: float = math.inf) -> None:
@@ -80,7 +82,7 @@ class Assignment:
         self.spare_bytes = max_bytes
         self.log: list[Move] = []
 
-        # Replicas that stay on brokers that are not open are no part of what the open ones share.
+        # Replicas that stay on brokers that are not open do not count toward the load that the open brokers share.
         factors = [
             factor if self.open.issuperset(brokers) else max(0, factor - len({*brokers} - self.open))
             for factor, brokers in zip(problem.factors, self.assigned, strict=True)
@@ -126,7 +128,7 @@ class Assignment:
         )
 
     def removal_gain(self, partition: int, source: int) -> float:
-        """What it gains to take a partition away from one of its brokers."""
+        """Return the gain from removing a partition's replica from the broker `source`."""
         topic = self.topic_counts[self.topics[partition]]
         gain = -self.count.price * self.count.removing[source] - topic.price * topic.removing[source]
         if (before := self.disk.excess[source]) > 0:
@@ -138,7 +140,7 @@ class Assignment:
         return gain if source in self.original[partition] else gain + self.move_costs[partition]
 
     def least_cost(self, partition: int) -> float:
-        """No destination takes the partition for less."""
+        """Return a lower bound for the cost of adding a partition's replica to any broker."""
         topic = self.topic_counts[self.topics[partition]]
         cost = self.count.price * self.count.best_adding + topic.price * topic.best_adding
         if self.assigned[partition] != self.original[partition]:
@@ -146,7 +148,7 @@ class Assignment:
         return cost + self.move_costs[partition] if self.sizes[partition] <= self.spare_bytes else math.inf
 
     def cheapest(self, partition: int, brokers: Iterable[int], limit: float = math.inf) -> tuple[float, int | None]:
-        """The lowest cost below `limit` at which one of the brokers takes a partition, and that broker, or None.
+        """Return (cost, broker) for the cheapest of `brokers` to take a partition, or (`limit`, None) if all cost more.
 
         Of brokers with equal costs, the one with the least load is chosen.
         """
@@ -236,7 +238,9 @@ class Assignment:
         return Measures(self.disk.peak(), self.traffic.peak(), self._count_spread(), max(unevenness), mean)
 
     def violation(self) -> float:
-        """How far it is beyond its limits, with each goal weighted by its importance; 0 if it is balanced."""
+        """Return how far the assignment exceeds its limits, with each goal weighted by its importance; 0 if it is
+        balanced.
+        """
         measures = self.measures()
         limits = self.limits
         excess = Measures(
@@ -262,7 +266,7 @@ def _topic_ranges(
     capacities: Sequence[int],
     racks: Sequence[int] | None,
 ) -> list[FairRange]:
-    """For each topic, the counts between an equal share of it and a share by capacity."""
+    """Return each topic's fair range of counts per broker: between an equal share and a share by disk capacity."""
     shapes = defaultdict[int, Counter[int]](Counter)
     for topic, factor in zip(layout.topics, factors, strict=True):
         shapes[topic][factor] += 1

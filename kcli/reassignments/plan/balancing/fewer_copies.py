@@ -1,9 +1,9 @@
-"""A cheaper way to an equally good result, for small clusters.
+"""Finds an equally balanced plan that copies less data, for small clusters.
 
-The local search takes the best move first. With few large partitions it then needs further moves to make up for that
-one, and copies up to three times what is necessary. So its result only sets the bounds here: simulated annealing moves
-and swaps replicas, and keeps the assignment within these bounds that copies least. It may leave them on its way, for a
-penalty that rises while it is outside.
+The local search takes the best move first. With few large partitions, it then needs further moves to compensate, and
+copies up to three times what is necessary. So here its result only sets the bounds: simulated annealing moves and swaps
+replicas, and keeps the assignment within these bounds that copies least. The annealing may leave the bounds
+temporarily, for a penalty that rises while it is outside.
 """
 
 import math
@@ -15,14 +15,14 @@ from kcli.reassignments.plan.balancing.replicas import ReplicaAssignment
 
 # In larger clusters single partitions are small, and the local search is close to the optimum.
 MAX_PARTITIONS = 200
-# The steps for each replica that may move, and in all. Three times as many save another 2% of the bytes.
+# The steps per movable replica, and in total. Three times as many save another 2% of the bytes.
 _STEPS_PER_REPLICA = 1_000
 _MAX_STEPS = 60_000
-# The steps are divided among so many attempts. The first starts from the plan, the others from the original replicas.
+# The steps are divided among this many attempts. The first starts from the plan, the others from the original replicas.
 _ATTEMPTS = 3
 # Two of three steps are swaps: within narrow bounds few single moves fit.
 _STEPS_PER_SINGLE_MOVE = 3
-# The temperature at the start and at the end, in average copies of the plan. It is adjusted every so many steps.
+# The temperature at the start and at the end, in units of the plan's average copy, and the steps between adjustments.
 _FIRST_TEMPERATURE = 0.3
 _LAST_TEMPERATURE = 0.18
 _STEPS_PER_ADJUSTMENT = 100
@@ -35,9 +35,9 @@ _LEAST_PENALTY = 0.5
 _HIGHEST_PENALTY = 15.0
 _PENALTY_RISE = 1.1
 _PENALTY_FALL = 2.0
-# A count beyond its bound weighs as much as this part of an average copy.
+# A count beyond its bound costs this fraction of an average copy.
 _COUNT_WEIGHT = 0.5
-# A peak that misses its limit anyway may rise by this part of the noise.
+# A peak that misses its limit anyway may rise by this fraction of the noise.
 _PEAK_SLACK = 0.25
 _ROUNDING = 1e-9
 # Park and Miller's generator. A plan must not depend on chance, so it always begins with the same number.
@@ -46,7 +46,10 @@ _MODULUS = 2**31 - 1
 
 
 class _LoadBounds:
-    """No broker may be above the present peak, and all together no further above the aim and its noise than now."""
+    """Bounds on the brokers' loads during annealing.
+
+    No broker may exceed the current peak, and the total excess over the aim plus noise may not grow.
+    """
 
     def __init__(self, load: Load, amounts: Sequence[int], aim: float, noise: float) -> None:
         peak = max(aim, load.peak())
@@ -60,7 +63,7 @@ class _LoadBounds:
         self._spare_height = _ROUNDING
 
     def move(self, partition: int, source: int, destination: int) -> float:
-        """Count a move, and return how much further beyond the bounds it leads."""
+        """Account for a move, and return how much it increases the violation of the load bounds."""
         amount = self._amounts[partition]
         return self._add(source, -amount) + self._add(destination, amount)
 
@@ -76,7 +79,9 @@ class _LoadBounds:
 
 
 class _CountBounds:
-    """No broker may be further above or below its fair range than one is now."""
+    """Bounds on replica counts during annealing: no broker may be further outside its fair range than the worst is
+    now.
+    """
 
     def __init__(self, counts: Counts) -> None:
         lows, highs = counts.fair_range
@@ -87,7 +92,7 @@ class _CountBounds:
         self._highs = [high + surplus for high in highs]
 
     def move(self, source: int, destination: int) -> int:
-        """Count a move, and return how much further beyond the bounds it leads."""
+        """Account for a move, and return how much it increases the violation of the count bounds."""
         counts = self._counts
         lows = self._lows
         highs = self._highs
@@ -101,9 +106,10 @@ class _CountBounds:
 def cheaper_replicas(
     replicas: ReplicaAssignment, movable: Sequence[int], pinned: Mapping[int, int]
 ) -> list[list[int]] | None:
-    """The brokers of each partition in a plan that copies less than the moves in the log; None if none is found.
+    """Return each partition's brokers in a plan that copies less than the moves in `replicas.log`, or None if none is
+    found.
 
-    The assignment is of no further use afterwards.
+    `replicas` is modified, and cannot be used afterwards.
     """
     slots = [
         (partition, position)
@@ -115,7 +121,10 @@ def cheaper_replicas(
 
 
 class _Annealing:
-    """A *slot* is a partition and a position in its list of brokers. The hard rules are those of the assignment."""
+    """Simulated annealing over a replica assignment, within its hard rules.
+
+    A *slot* is a partition and a position in its list of brokers.
+    """
 
     def __init__(self, replicas: ReplicaAssignment, slots: Sequence[tuple[int, int]]) -> None:
         aims = replicas.limits.aims()
@@ -167,7 +176,7 @@ class _Annealing:
                         self._best_cost = self._cost
 
     def _single_move(self) -> list[tuple[int, int, int]]:
-        """A slot with another broker; nothing if the choice breaks a hard rule."""
+        """Pick a random move of one replica to another broker. Return no moves if it would break a hard rule."""
         partition, position = self._slots[self._next_number() % len(self._slots)]
         brokers = self._replicas.assigned[partition]
         destinations = self._replicas.destinations(partition, brokers[position])
@@ -176,7 +185,7 @@ class _Annealing:
         return [(partition, position, destination)]
 
     def _swap(self) -> list[tuple[int, int, int]]:
-        """Two slots, each with the broker of the other; nothing if the choice breaks a hard rule."""
+        """Pick a random swap of two replicas' brokers. Return no moves if it would break a hard rule."""
         assigned = self._replicas.assigned
         destinations = self._replicas.destinations
         first, first_position = self._slots[self._next_number() % len(self._slots)]
@@ -192,7 +201,7 @@ class _Annealing:
         return [(first, first_position, second_broker), (second, second_position, first_broker)]
 
     def _try(self, moves: Sequence[tuple[int, int, int]], penalty: float, tolerated_loss: float) -> None:
-        """Make moves, unless they lose more than is tolerated."""
+        """Apply `moves`, unless their cost plus penalty exceeds `tolerated_loss`."""
         replicas = self._replicas
         added_cost = 0.0
         reverse_moves = []
@@ -211,7 +220,7 @@ class _Annealing:
             self._excess += added_excess
 
     def _make(self, moves: Sequence[tuple[int, int, int]]) -> float:
-        """Returns how much further beyond the bounds the moves lead."""
+        """Apply `moves`, and return how much they increase the violation of the bounds."""
         loads = 0.0
         counts = 0
         for partition, position, destination in moves:

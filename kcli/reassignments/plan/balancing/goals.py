@@ -13,11 +13,11 @@ from typing import NamedTuple
 
 from kcli.reassignments.model import TOLERANCE
 
-# The search stops this far below the limit of a load. Each further percent would copy about a percent of all bytes.
+# The search stops this far below a load's limit. Each further percent would copy about a percent of all bytes.
 _AIM_MARGIN = 0.01
-# A load costs nothing until it is this close to the limit. It lies below the aim, so that the aim is worth reaching.
+# A load costs nothing until it is this close to the limit. That is below the aim, so that the aim is worth reaching.
 _FREE_MARGIN = 0.025
-# The search stops at this part of the limit of the spread of counts.
+# The search stops at this fraction of the limit for the spread of counts.
 _AIM_SHARE = 0.9
 _ROUNDING = 1e-6
 _ANY_COUNT = 2**29
@@ -26,11 +26,11 @@ _ANY_COUNT = 2**29
 class Measures(NamedTuple):
     """How unevenly replicas, or leaders, are spread. The same type holds the limits and the weights of these measures.
 
-    disk          the bytes on the fullest broker, over its fair share
-    traffic       the bytes per second that the busiest broker takes in, over its fair share
-    count_spread  the highest count on a broker less the lowest, over the mean; 0 if it cannot be smaller
-    worst_topic   the highest count of one topic on a broker less its lowest, beyond what is unavoidable
-    mean_topic    the mean of that difference over all topics
+    disk          the bytes on the fullest broker, divided by its fair share
+    traffic       the incoming bytes per second of the busiest broker, divided by its fair share
+    count_spread  the highest count on a broker minus the lowest, divided by the mean; 0 if it cannot be smaller
+    worst_topic   the largest spread of one topic's counts across brokers, beyond what is unavoidable
+    mean_topic    the mean of that spread over all topics
     """
 
     disk: float
@@ -40,7 +40,7 @@ class Measures(NamedTuple):
     mean_topic: float
 
     def aims(self) -> "Measures":
-        """Where the search stops, if these are the limits."""
+        """Return the stricter values at which the search stops, for these limits."""
         return self._replace(
             disk=_below(self.disk, _AIM_MARGIN),
             traffic=_below(self.traffic, _AIM_MARGIN),
@@ -48,7 +48,10 @@ class Measures(NamedTuple):
         )
 
     def for_tolerance(self, tolerance: float) -> "Measures":
-        """These limits for another tolerance than the default. Counts are whole, so their limits only grow."""
+        """Return these limits adjusted to a non-default tolerance.
+
+        Counts are integers, so their limits never shrink.
+        """
         shift = tolerance - TOLERANCE
         factor = max(1.0, tolerance / TOLERANCE)
         return Measures(
@@ -68,7 +71,10 @@ class Measures(NamedTuple):
 
 
 def _below(limit: float, margin: float) -> float:
-    """A ratio below a limit. The margin shrinks with a tolerance below the default, so the ratio stays above 1."""
+    """Return `limit` minus `margin`.
+
+    The margin shrinks with a tolerance below the default, so the result stays above 1.
+    """
     return limit - margin * min(1.0, (limit - 1) / TOLERANCE)
 
 
@@ -86,13 +92,14 @@ VIOLATION_WEIGHTS = Measures(disk=8, traffic=4, count_spread=0.25, worst_topic=0
 
 
 class Load:
-    """The bytes, or the bytes per second, of each broker.
+    """The load of each broker during a search: its bytes, or its bytes per second.
 
     shares      the fair share of each broker; 0 for a broker that is left out of the balance
     negligible  an excess over the share that is always within the limit, however small the share is
 
-    `excess` is how far each broker is above the load that costs nothing. Its square costs `prices`. `scales` are the
-    amounts that ratios refer to: the shares, unless these are so small that the tolerance would be negligible.
+    `excess` is how far each broker is above the load that costs nothing, and `prices` is the cost of its square.
+    `scales` are the denominators of the ratios: the shares, unless these are so small that the tolerance would be
+    negligible.
     """
 
     def __init__(self, shares: Sequence[float], *, limit: float, negligible: float, price: float) -> None:
@@ -108,7 +115,7 @@ class Load:
         self.prices = [price * factor for price in self.prices]
 
     def ratios(self) -> list[float]:
-        """The load of each broker over its share; 0 if it has no share."""
+        """Return each broker's load divided by its fair share; 0 for a broker without a share."""
         return [scale and self._free + excess / scale for excess, scale in zip(self.excess, self.scales, strict=True)]
 
     def peak(self) -> float:
@@ -126,22 +133,24 @@ class FairRange(NamedTuple):
 
 
 def range_around(*shares: Sequence[float], tolerance: float = 0.0) -> FairRange:
-    """The whole numbers around and between each broker's shares. A broker without a share may have any count."""
+    """Return the integer range that encloses each broker's shares. A broker without a share may have any count."""
     lows = []
     highs = []
     for own_shares in zip(*shares, strict=True):
-        least = min(own_shares)
-        most = max(own_shares)
-        lows.append(min(math.floor(least + _ROUNDING), math.ceil(least * (1 - tolerance))))
-        highs.append(max(math.ceil(most - _ROUNDING), math.floor(most * (1 + tolerance))) if most else _ANY_COUNT)
+        lowest = min(own_shares)
+        highest = max(own_shares)
+        lows.append(min(math.floor(lowest + _ROUNDING), math.ceil(lowest * (1 - tolerance))))
+        highs.append(
+            max(math.ceil(highest - _ROUNDING), math.floor(highest * (1 + tolerance))) if highest else _ANY_COUNT
+        )
     return FairRange(lows, highs)
 
 
 class Counts:
     """The number of replicas or leaders on each broker, of one topic or of all.
 
-    The violation at a broker is the square of its distance from the fair range. `adding` and `removing` say how one
-    more and one less changes it, and `best_adding` is the lowest of `adding`.
+    A broker's violation is the square of its distance from the fair range. `adding` and `removing` are the changes in
+    that violation from one more and one fewer, and `best_adding` is the lowest of `adding`.
     """
 
     __slots__ = ("adding", "best_adding", "counts", "fair_range", "price", "removing")
@@ -166,7 +175,10 @@ class Counts:
             self.best_adding = min(self.adding)
 
     def _update(self, broker: int) -> None:
-        """From a distance d to d + 1 the square grows by 2d + 1; from d to d - 1 it changes by 1 - 2d."""
+        """Recompute a broker's `adding` and `removing`.
+
+        From a distance d to d + 1 the square grows by 2d + 1; from d to d - 1 it changes by 1 - 2d.
+        """
         count = self.counts[broker]
         above = count - self.fair_range.highs[broker]
         below = self.fair_range.lows[broker] - count
@@ -174,7 +186,7 @@ class Counts:
         self.removing[broker] = 2 * below + 1 if below >= 0 else 1 - 2 * above if above > 0 else 0
 
     def unevenness(self) -> int:
-        """How far the fullest broker is above its fair range, plus how far the emptiest one is below."""
+        """Return how far the fullest broker is above its fair range, plus how far the emptiest is below its range."""
         # The best step towards the range changes the square by 1 - 2d, which gives the distance d.
         surplus = (1 - min(0, *self.removing)) // 2
         shortage = (1 - min(0, self.best_adding)) // 2

@@ -1,4 +1,4 @@
-"""The order of each partition's replicas: who leads, and who takes over when the leader fails. It copies nothing."""
+"""Orders each partition's replicas: which leads, and which takes over when the leader fails. This copies no data."""
 
 import heapq
 import math
@@ -10,10 +10,10 @@ from kcli.reassignments.plan.balancing.assignment import Assignment, Problem
 from kcli.reassignments.plan.balancing.goals import LEADER_LIMITS, MIXED_DISKS_LEADER_LIMITS
 from kcli.reassignments.plan.balancing.numbered import NumberedLayout
 
-# A broker may take over this much more than an equal part of what a failed one has led, plus one partition.
+# A broker may take over this multiple of an equal share of a failed broker's leaderships, plus one partition.
 _MAX_TAKEOVER = 1.25
-# While disks of different sizes are balanced, a broker may lose so many leaders of each of this part of the topics.
-# More would break the limits of `MIXED_DISKS_LEADER_LIMITS`.
+# While disks of different sizes are balanced, a broker may lose this many leaders per topic, in this fraction of
+# topics. More would break the limits of `MIXED_DISKS_LEADER_LIMITS`.
 _UNPINNED_LEADERS = 2
 _UNPINNED_TOPICS = 0.08
 
@@ -21,9 +21,10 @@ _UNPINNED_TOPICS = 0.08
 def leader_assignment(
     layout: NumberedLayout, replicas: Sequence[Sequence[int]], movable: Iterable[int] = ()
 ) -> Assignment:
-    """An assignment of the leaders among `replicas`.
+    """Return an Assignment for balancing leaders, in which each partition chooses among its `replicas`.
 
-    A partition keeps its leader at first, if that is still a replica. A movable one keeps only a leader that may lead.
+    A partition starts with its current leader if that is still a replica and, for a movable partition, is allowed to
+    lead.
     """
     original = [before[:1] for before in layout.replicas]
 
@@ -57,7 +58,7 @@ def leader_assignment(
 
 
 def leaders_by_rule(layout: NumberedLayout, replicas: Sequence[Sequence[int]]) -> dict[int, int]:
-    """The leaders that placement rules name. They keep their replicas."""
+    """Return the leader that placement rules specify for each partition. These brokers must keep their replicas."""
     if not layout.rule_leaders:
         return {}
     return {
@@ -72,8 +73,8 @@ def leaders_to_pin(layout: NumberedLayout, leaders: Assignment) -> dict[int, int
     """The leaders that should keep their replicas while disks of different sizes are balanced.
 
     Large disks fill up with no more traffic than small ones only if they get the topics that keep much and are written
-    little. The search would hand them such topics whole, and the other brokers could then lead no part of them.
-    So only the few topics that help most have leaders that are not pinned.
+    The search would give them such topics entirely, and the other brokers could then lead no part of those topics. So
+    only the few topics that help most have leaders that are not pinned.
     """
     all_bytes = max(1, sum(layout.sizes))
     all_rates = max(1, sum(layout.rates))
@@ -93,7 +94,10 @@ def leaders_to_pin(layout: NumberedLayout, leaders: Assignment) -> dict[int, int
 
 
 def in_order(replicas: Sequence[int], leader: Sequence[int], demoted: Collection[int]) -> list[int]:
-    """The replicas with the leader first, and demoted brokers last. A partition without replicas has no leader."""
+    """Return the replicas with the leader first and demoted brokers last.
+
+    `leader` is empty if there are no replicas.
+    """
     followers = [broker for broker in replicas if broker not in leader]
     return [*leader, *(sorted(followers, key=demoted.__contains__) if demoted else followers)]
 
@@ -103,8 +107,8 @@ def spread_takeovers(
 ) -> None:
     """Order the followers so that the partitions of a failed broker get many different leaders.
 
-    Kafka elects the first replica that is in sync, which is the second one if the leader fails. Partitions that change
-    anyway are always ordered; other movable ones only where one broker would take over too much.
+    Kafka elects the first in-sync replica, which is the second in the list if the leader fails. Partitions that change
+    anyway are always reordered; other movable partitions only where one broker would take over too many.
     """
     led_by = defaultdict[int, list[int]](list)
     for partition, brokers in enumerate(replicas):
@@ -125,10 +129,10 @@ def _even_out(replica_lists: Sequence[list[int]], takeovers: Counter[int], open_
         for replicas in replica_lists:
             for position in range(2, len(replicas)):
                 second = replicas[1]
-                other = replicas[position]
-                if other in open_brokers and takeovers[second] > takeovers[other] + 1:
-                    replicas[1] = other
+                candidate = replicas[position]
+                if candidate in open_brokers and takeovers[second] > takeovers[candidate] + 1:
+                    replicas[1] = candidate
                     replicas[position] = second
                     takeovers[second] -= 1
-                    takeovers[other] += 1
+                    takeovers[candidate] += 1
                     improved = True

@@ -2,8 +2,8 @@
 
 Tomorrow's measurements differ a little from today's, and the search then always finds a layout that fits them a little
 better. Copying data for that would never end. So a gain counts only as far as it exceeds what noise can cause, and a
-loss counts together with the noise that may hide more of it. Otherwise plans would alternate between two compromises of
-disks and traffic that are about equally good. What is left has to pay for the bytes.
+loss counts together with the noise that may hide more of it. Otherwise plans would alternate between two about equally
+good compromises of disk usage and traffic. The remaining gain has to justify the copied bytes.
 """
 
 import math
@@ -14,10 +14,11 @@ from kcli.reassignments.plan.balancing.assignment import Assignment
 from kcli.reassignments.plan.balancing.goals import VIOLATION_WEIGHTS, Load, Measures
 from kcli.reassignments.plan.balancing.numbered import NumberedLayout
 
-# How far the size and the write rate of a partition may be from those at the last plan.
+# The fractions by which a partition's size and write rate may differ from those at the last plan.
 SIZE_NOISE = 0.02
 RATE_NOISE = 0.10
-# The errors of a broker's partitions partly cancel out. Their sum rarely exceeds so many times the root of its squares.
+# The errors of a broker's partitions partly cancel out. Their sum rarely exceeds this many times their root sum of
+# squares.
 _DEVIATIONS = 2.5
 # Where a load is near its limit, noise can make room for a move or two that even out counts.
 _COUNT_NOISE = 2
@@ -26,17 +27,17 @@ _PRICE_OF_COPIES = 0.1
 
 
 class _BrokerLoad(NamedTuple):
-    """A broker's load over its share, and how much of that may be noise."""
+    """A broker's load divided by its fair share, and how much of that ratio may be noise."""
 
     ratio: float
     noise: float
 
 
 class Standing(NamedTuple):
-    """How good an assignment is. The loads are ranked, because it is no gain if brokers only trade places.
+    """How well balanced an assignment is. The loads are sorted, because nothing is gained if brokers only trade places.
 
     mean_count  the replicas of an average broker
-    mean_bytes  its data
+    mean_bytes  the bytes of an average broker
     """
 
     disks: Sequence[_BrokerLoad]
@@ -49,7 +50,11 @@ class Standing(NamedTuple):
 
 
 def standing(layout: NumberedLayout, assignment: Assignment) -> Standing:
-    """The assignment ignores sampled rates. That traffic may be just what the idle brokers carry, so it is noise."""
+    """Measure how well balanced an assignment is.
+
+    The assignment ignores sampled rates. That traffic may be exactly what the idle brokers carry, so it counts as
+    noise.
+    """
     sampled_share = (sum(layout.leader_rates) - sum(layout.rates)) / max(1, sum(layout.rates))
     traffic = _ranked(assignment, assignment.traffic, assignment.rates, RATE_NOISE)
     return Standing(
@@ -64,7 +69,7 @@ def standing(layout: NumberedLayout, assignment: Assignment) -> Standing:
 
 
 def worth_in_bytes(before: Standing, after: Standing) -> float:
-    """How many bytes it is worth copying to get from one to the other; 0 if the gain may be noise."""
+    """Return how many bytes it is worth copying to get from `before` to `after`; 0 if the gain may be noise."""
     limits = after.limits
     aims = limits.aims()
     is_tight = _may_exceed(after.disks, limits.disk) or _may_exceed(after.traffic, limits.traffic)

@@ -10,17 +10,19 @@ _MIXED_DISKS = 1.1
 
 
 class NumberedLayout:
-    """A broker is *open* if it may get replicas. The others keep theirs, and are left out of the balance.
+    """A replica layout with everything numbered from 0, for the search.
 
-    The heaviest partition has the number 0, so names decide nothing but ties.
+    A broker is *open* if it may get replicas. The other brokers keep theirs, and are left out of the balance.
+
+    The heaviest partition has the number 0, so names only break ties.
 
     capacities    of each broker; 0 if it is not open, and 1 for the open ones unless all of them report their disks
     rates         of each partition; 0 if it is only a sample, which must not decide where replicas go
-    leader_rates  the same with the samples, because a change of leaders copies nothing
+    leader_rates  the rates including samples, because a change of leaders copies nothing
     unchanged     the brokers that a balance takes nothing from, not even to repair a hard rule
     replicas      of each partition, the preferred leader first
     rule_brokers  for each topic with a placement rule, the brokers that may hold it
-    rule_leaders  for each topic whose rule names leaders, these in the order of preference
+    rule_leaders  for each topic whose rule specifies leaders, those brokers in order of preference
     """
 
     def __init__(self, layout: ReplicaLayout, open_brokers: Collection[int]) -> None:
@@ -35,13 +37,13 @@ class NumberedLayout:
 
         sizes = layout.sizes
         rates = {**layout.rates, **dict.fromkeys(layout.sampled, 0)}
-        self.keys = sorted(layout.partitions, key=lambda key: (-sizes.get(key, 0), -rates.get(key, 0), key))
-        self.sizes = [sizes.get(key, 0) for key in self.keys]
-        self.rates = [rates.get(key, 0) for key in self.keys]
-        self.leader_rates = [layout.rates.get(key, 0) for key in self.keys]
+        self.keys = sorted(layout.partitions, key=lambda tp: (-sizes.get(tp, 0), -rates.get(tp, 0), tp))
+        self.sizes = [sizes.get(tp, 0) for tp in self.keys]
+        self.rates = [rates.get(tp, 0) for tp in self.keys]
+        self.leader_rates = [layout.rates.get(tp, 0) for tp in self.keys]
         self.topics = _numbered(topic for topic, _ in self.keys)
         self.topic_names = [*dict.fromkeys(topic for topic, _ in self.keys)]
-        self.replicas = [[self._broker_numbers[broker] for broker in layout.partitions[key]] for key in self.keys]
+        self.replicas = [[self._broker_numbers[broker] for broker in layout.partitions[tp]] for tp in self.keys]
 
         rules = layout.policy.rules
         ruled_topics = {topic: rules[name] for topic, name in enumerate(self.topic_names) if name in rules}
@@ -59,7 +61,9 @@ class NumberedLayout:
         return bool(capacities) and max(capacities) > _MIXED_DISKS * min(capacities)
 
     def possible_leaders(self, partition: int, replicas: Sequence[int]) -> Sequence[int]:
-        """The replicas that may lead: not demoted ones, unless all are, and of those that a rule names the first."""
+        """Return the replicas that may lead: those not demoted (all, if all are), or only the first that a placement
+        rule prefers.
+        """
         if self.demoted:
             replicas = [broker for broker in replicas if broker not in self.demoted] or replicas
         for broker in self.rule_leaders.get(self.topics[partition], ()):
@@ -67,12 +71,12 @@ class NumberedLayout:
                 return [broker]
         return replicas
 
-    def partitions(self, keys: Collection[TopicPartition]) -> list[int]:
+    def partitions(self, tps: Collection[TopicPartition]) -> list[int]:
         """The numbers of these partitions, the heaviest first."""
-        return [partition for partition, key in enumerate(self.keys) if key in keys]
+        return [partition for partition, tp in enumerate(self.keys) if tp in tps]
 
     def numbers(self, broker_ids: Iterable[int]) -> list[int]:
-        """The numbers of those of the brokers that are alive or have replicas."""
+        """Return the numbers for these broker ids, skipping brokers that are neither alive nor host replicas."""
         return [self._broker_numbers[broker_id] for broker_id in broker_ids if broker_id in self._broker_numbers]
 
     def ids(self, brokers: Iterable[int]) -> Replicas:
@@ -80,6 +84,6 @@ class NumberedLayout:
 
 
 def _numbered(values: Iterable[object]) -> list[int]:
-    """A number for each value, the same for equal ones, in the order in which they first appear."""
+    """Number the distinct values in order of first appearance, and return each value's number."""
     numbers = dict[object, int]()
     return [numbers.setdefault(value, len(numbers)) for value in values]

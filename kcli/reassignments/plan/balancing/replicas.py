@@ -1,4 +1,4 @@
-"""The assignment of replicas, and its hard rules: racks, the brokers that may hold a partition, and its factor."""
+"""The assignment of replicas, and its hard rules: racks, allowed brokers, and the replication factor."""
 
 import math
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -15,11 +15,11 @@ from kcli.text.units import format_size
 
 
 class ReplicaAssignment(Assignment):
-    """No move makes the racks of a partition less even, or takes it to a broker that its rule does not allow.
+    """An Assignment of replicas. No move makes a partition's racks less even, or breaks its placement rule.
 
     placements  for the partitions that are being placed, the brokers that may hold them. Replicas on other brokers are
                 removed at once; `shrink` and `grow` then restore the factor
-    factors     the number of replicas that a partition shall have, where it may change
+    factors     the target replication factor of each partition whose factor may change
     """
 
     def __init__(
@@ -65,7 +65,7 @@ class ReplicaAssignment(Assignment):
         super().__init__(layout, problem, max_bytes)
 
     def _topic_brokers(self) -> dict[int, frozenset[int]]:
-        """For the topics of which every partition is restricted to some brokers, all these brokers."""
+        """Return the allowed brokers of each topic whose partitions are all restricted to some brokers."""
         topics = self._layout.topics
         free_topics = {topic for partition, topic in enumerate(topics) if partition not in self._allowed}
         topic_brokers = dict[int, frozenset[int]]()
@@ -75,7 +75,9 @@ class ReplicaAssignment(Assignment):
         return topic_brokers
 
     def _destinations(self, partition: int, source: int) -> Sequence[int]:
-        """A replica may go to any rack that has no more of the other replicas than its own."""
+        """Return the brokers that a replica may move to: those in racks with no more of the partition's other replicas
+        than its own.
+        """
         rack_bits = self._rack_bits
         other_racks = 0
         for broker in self.assigned[partition]:
@@ -93,7 +95,7 @@ class ReplicaAssignment(Assignment):
         return [broker for broker in brokers if broker not in self._last_resorts]
 
     def _brokers_outside(self, racks: int, partition: int) -> list[int]:
-        """The brokers that may get a partition, without those of some racks, which are given as a set of bits."""
+        """Return the brokers that may get a partition, excluding the racks in the bit mask `racks`."""
         allowed = self._allowed.get(partition, self.open)
         if (brokers := self._known_destinations.get((racks, allowed))) is None:
             brokers = sorted(broker for broker in allowed & self.open if not self._possible_racks[broker] & racks)
@@ -101,14 +103,18 @@ class ReplicaAssignment(Assignment):
         return brokers
 
     def _keeping_a_leader(self, partition: int, brokers: list[int], source: int | None = None) -> list[int]:
-        """The brokers without the demoted ones, if these would have to lead the partition."""
+        """Return `brokers`, without the demoted ones if the partition would otherwise be left with only demoted
+        replicas.
+        """
         demoted = self._layout.demoted
         if demoted.issuperset(broker for broker in self.assigned[partition] if broker != source):
             return [broker for broker in brokers if broker not in demoted]
         return brokers
 
     def _brokers_in_emptiest_racks(self, partition: int, source: int | None = None) -> list[int]:
-        """The brokers that may get a partition in the racks with its fewest replicas, not counting `source`."""
+        """Return the brokers that may get a partition in the racks with the fewest of its replicas, not counting
+        `source`.
+        """
         assigned = self.assigned[partition]
         racks = [self._rack_bits[broker] for broker in assigned if broker != source]
         for count in range(len(racks) + 1):
@@ -121,14 +127,16 @@ class ReplicaAssignment(Assignment):
 
     def _replicas_in_rack(self, partition: int, broker: int) -> int:
         racks = self._layout.racks
-        return sum(racks[other] == racks[broker] for other in self.assigned[partition])
+        return sum(racks[replica] == racks[broker] for replica in self.assigned[partition])
 
     def _in_fullest_racks(self, partition: int, brokers: Sequence[int]) -> list[int]:
         counts = [self._replicas_in_rack(partition, broker) for broker in brokers]
         return [broker for broker, count in zip(brokers, counts, strict=True) if count == max(counts)]
 
     def crowded_replicas(self, partition: int) -> list[int]:
-        """The replicas in the fullest racks, if one of them could go to a rack that has at least two less."""
+        """Return a partition's replicas in its fullest racks, if one could move to a rack that has at least two
+        fewer.
+        """
         assigned = self.assigned[partition]
         racks = self._layout.racks
         if len({racks[broker] for broker in assigned}) == len(assigned):
@@ -148,14 +156,18 @@ class ReplicaAssignment(Assignment):
         return [] if allowed is None else [broker for broker in self.assigned[partition] if broker not in allowed]
 
     def faulty_replicas(self, partition: int) -> list[int]:
-        """The replicas of which one has to move for a hard rule. Those on excluded or unhealthy brokers stay."""
+        """Return the replicas of which one must move to satisfy a hard rule.
+
+        Replicas on excluded or unhealthy brokers stay.
+        """
         brokers = self.misplaced_replicas(partition) or self.crowded_replicas(partition)
         return brokers and [broker for broker in brokers if broker not in self._layout.unchanged]
 
     def repair(self, partitions: Iterable[int]) -> None:
         """Move the replicas that break a hard rule, as far as disks and the limit of bytes allow."""
         faulty = [partition for partition in partitions if self.faulty_replicas(partition)]
-        # The largest partitions are placed while there is the most choice. But a limit repairs more of the smallest.
+        # The largest partitions go first, while there is the most choice. Under a byte limit, smallest first repairs
+        # more.
         if sum(self.sizes[partition] for partition in faulty) > self.spare_bytes:
             faulty.reverse()
         for partition in faulty:
@@ -167,7 +179,7 @@ class ReplicaAssignment(Assignment):
                 self.move(partition, source, destination)
 
     def move_to(self, moves: Moves) -> None:
-        """Make the moves of a plan. Where it can, a replica is replaced by one in its own rack."""
+        """Apply a plan's moves. Where possible, a replica is replaced by one in the same rack."""
         layout = self._layout
         racks = self._layout.racks
         for partition in layout.partitions(moves):
@@ -195,7 +207,7 @@ class ReplicaAssignment(Assignment):
         )
 
     def grow(self, partition: int, factor: int) -> None:
-        """Add replicas up to `factor`, each in a rack with the fewest. It fails if no disk there has room for one."""
+        """Add replicas up to `factor`, each in a rack with the fewest. Raises Failure if no disk there has room."""
         while len(self.assigned[partition]) < factor:
             destinations = self._brokers_in_emptiest_racks(partition)
             _, destination = self.cheapest(partition, self._healthy(destinations))

@@ -1,4 +1,4 @@
-"""The room in the log directories while a plan is made."""
+"""Tracks the free space in log directories while a plan is made."""
 
 import math
 
@@ -9,7 +9,8 @@ from kcli.reassignments.plan.disk_order import disk_spaces, open_paths, replica_
 
 
 class Room:
-    """`largest` is the size of the largest replica that each broker can take: a replica lies in one directory.
+    """Each broker's free disk space. `largest` is the largest replica that a broker can take, since a replica needs one
+    directory.
 
     reuses_space  whether the space of a replica that leaves may be given to another one. Without that, the moves are
                   safe in every order
@@ -34,7 +35,7 @@ class Room:
         self._paths = {replica: path for replica, (path, _) in places.items()}
 
     def change(self, partition: int, broker: int, size: int) -> None:
-        """Add a replica of this size; a negative size removes it."""
+        """Account for adding a replica of this size to a broker; a negative size removes it."""
         is_original = broker in self._layout.replicas[partition]
         if is_original and not self._reuses_space:
             return

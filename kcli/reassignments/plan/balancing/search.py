@@ -1,8 +1,8 @@
 """A local search that brings an assignment within its limits, with few copies.
 
-A move is made if it gains more than it costs (`goals`). The search goes in rounds. Each makes the moves with the most
-gain per byte first, and then raises the prices of the goals that are not reached. So a plan copies only as much as its
-goals need, and a move that a later one has made needless is undone, since that saves its copy.
+A move is made if it gains more than it costs (see `goals`). The search runs in rounds. Each round makes the moves with
+the most gain per byte first, and then raises the prices of the goals that are not reached. So a plan copies only as
+much as its goals need, and a move that a later move has made needless is undone, which saves its copy.
 
 The constants trade planning time for copies. `python -m tests.perf.score_plans` shows what a change of one does.
 """
@@ -20,7 +20,7 @@ from kcli.reassignments.plan.balancing.swaps import MIN_GAIN, by_broker, make_ch
 
 
 class _PriceSteps(NamedTuple):
-    """By which factor the price of a goal rises in a round that misses it, and how often."""
+    """The factor by which a goal's price rises in each round that misses it, and the most times that it rises."""
 
     factor: float
     times: int
@@ -40,7 +40,7 @@ _MAX_ROUNDS = 24
 _PATIENCE = 6
 # In the unit of `Assignment.violation`: a fortieth of a percent of one disk, or one percent in counts.
 _NOTICEABLE = 0.002
-# A move is made although others seemed better, if it has this part of their gain per byte. That saves most sorting.
+# A move is made ahead of better-looking ones if it has this fraction of their gain per byte. That saves most sorting.
 _GOOD_ENOUGH = 0.5
 # A large cluster offers far more good moves than it needs, and most time would go into pricing those that lose. So a
 # round takes its partitions in batches. More batches leave each too little choice, and the plan then copies more.
@@ -50,7 +50,7 @@ _MAX_BATCHES = 8
 _FIRST_ROUND_WITH_SWAPS = 3
 _BROKERS_WITH_SWAPS = 3
 _PARTITIONS_WITH_ROTATIONS = 40
-# A replica is large if it has this part of the data of an average broker: twice the default tolerance.
+# A replica is large if it has this fraction of an average broker's data: twice the default tolerance.
 _LARGE_REPLICA = 0.1
 _MOVES_PER_REPORT = 500
 
@@ -85,12 +85,15 @@ class Search:
         self._raises = Counter[tuple[str, int]]()
 
     def balance(self) -> None:
-        """Reach the aims, or come as close as noticeable improvements lead. Within the limits, nothing moves."""
+        """Search until the aims are reached or improvements become negligible.
+
+        If within the limits already, move nothing.
+        """
         if present_violation := self.assignment.violation():
             self._run_rounds(present_violation)
 
     def improve(self, topics: Iterable[int] = ()) -> None:
-        """The same, but even a balanced assignment is improved, and `topics` are spread more evenly than before."""
+        """Search even if the assignment is within its limits, and spread `topics` more evenly than before."""
         for topic in topics:
             self.assignment.topic_counts[topic].price *= _PRICE_STEPS["worst_topic"].factor
         self._run_rounds(math.inf)
@@ -144,7 +147,7 @@ class Search:
                         counts.price *= next_factor(topic)
 
     def _movable(self, partitions: Iterable[int]) -> Iterator[tuple[int, int]]:
-        """Each partition with each of its brokers that it may leave. A broker that is not open keeps what it has."""
+        """Yield (partition, broker) for each replica that may move. Brokers that are not open keep their replicas."""
         assigned = self.assignment.assigned
         original = self.assignment.original
         sources = frozenset() if self._new_only else self.assignment.open
@@ -169,7 +172,10 @@ class Search:
                 assignment.move(partition, source, destination)
 
     def _batches(self) -> list[Sequence[int]]:
-        """Each batch has partitions of all sizes. A limit of bytes must go to the best moves of all, so it gets one."""
+        """Split the partitions into batches with all sizes in each.
+
+        A byte limit must go to the best moves, so it uses one batch.
+        """
         if self.assignment.spare_bytes < math.inf:
             return [self._partitions]
         count = min(_MAX_BATCHES, math.ceil(len(self._partitions) / _PARTITIONS_PER_BATCH))
@@ -178,7 +184,7 @@ class Search:
     def _make_best_moves(self, partitions: Sequence[int]) -> None:
         """Make the moves that gain something, those with the most gain per byte first.
 
-        A move mostly lowers the gain of others. So the queue keeps old estimates, and only its head is priced again.
+        A move mostly lowers the gain of other moves. So the queue keeps old estimates, and only its head is repriced.
         """
         assignment = self.assignment
         removal_gain_of = assignment.removal_gain
@@ -243,5 +249,5 @@ class Search:
         assignment = self.assignment
         for partition in heapq.nlargest(_PARTITIONS_WITH_ROTATIONS, movable, key=assignment.rates.__getitem__):
             if broker in assignment.assigned[partition]:
-                others = (other for other in self._by_topic[assignment.topics[partition]] if other != partition)
+                others = (sibling for sibling in self._by_topic[assignment.topics[partition]] if sibling != partition)
                 make_rotation(assignment, partition, broker, by_broker(self._movable(others)))

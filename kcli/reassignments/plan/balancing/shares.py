@@ -1,8 +1,8 @@
 """The fair share of each broker in a load, as far as racks and placement rules allow it.
 
 A partition's replicas are spread evenly over the racks. So with three racks and three replicas each rack stores
-everything once, and the brokers of a small rack must carry more than those of a large one. That is no skew. Nor is it
-one that brokers which are reserved for a small topic carry little.
+everything once, and the brokers of a small rack must carry more than those of a large rack. That does not count as
+skew. Nor does a low load on brokers that are reserved for a small topic.
 """
 
 import math
@@ -12,16 +12,16 @@ from collections.abc import Mapping, Sequence
 from kcli.reassignments.plan.racks import even_counts
 
 _BISECTION_STEPS = 60
-# After so many steps, the shares of overlapping groups of brokers change by less than a thousandth.
+# After this many steps, the shares of overlapping groups of brokers change by less than a thousandth.
 _LEVELLING_STEPS = 40
-# No broker's weight falls below this part of its capacity, which keeps the bisection exact.
+# No broker's weight falls below this fraction of its capacity, which keeps the bisection exact.
 _LEAST_WEIGHT = 1e-6
 
 
 def shares_of_groups(
     loads: Mapping[frozenset[int], Mapping[int, float]], capacities: Sequence[float], racks: Sequence[int] | None
 ) -> list[float]:
-    """Divide loads of which each is restricted to a group of brokers, so that all brokers are as even as possible.
+    """Return each broker's share of loads that are each restricted to a group of brokers, as evenly as possible.
 
     Each group divides its load by weights. A broker that ends up fuller than the others weighs less in the next step.
     """
@@ -45,8 +45,8 @@ def fair_shares(
     """Divide a load among brokers in proportion to their capacities.
 
     load_by_factor  for each replication factor, the load of one replica of all such partitions
-    capacities      of each broker; one with 0 gets no share
-    racks           of each broker; None if the load may be in any rack, as leadership may
+    capacities      the capacity of each broker; a broker with 0 gets no share
+    racks           the rack of each broker; None if the load may be in any rack, as leadership may
     """
     total = sum(factor * load for factor, load in load_by_factor.items())
     members = defaultdict[int, list[int]](list)
@@ -65,12 +65,12 @@ def fair_shares(
 
 
 def _rack_bounds(load_by_factor: Mapping[int, float], rack_sizes: Sequence[int]) -> list[tuple[float, float]]:
-    """The least and the most that each rack can hold if every partition is spread evenly."""
+    """Return the minimum and maximum load of each rack if every partition is spread evenly over the racks."""
     bounds = [(0.0, 0.0)] * len(rack_sizes)
     for factor, load in load_by_factor.items():
         bounds = [
-            (least + load * fewest_replicas, most + load * most_replicas)
-            for (least, most), (fewest_replicas, most_replicas) in zip(
+            (min_load + load * fewest_replicas, max_load + load * most_replicas)
+            for (min_load, max_load), (fewest_replicas, most_replicas) in zip(
                 bounds, even_counts(factor, rack_sizes), strict=True
             )
         ]
@@ -81,7 +81,10 @@ def _fill(total: float, capacities: Sequence[float], bounds: Sequence[tuple[floa
     """Fill all racks to the same level until they hold `total`, but each within its bounds."""
 
     def loads_at(level: float) -> list[float]:
-        return [min(max(level * size, least), most) for size, (least, most) in zip(capacities, bounds, strict=True)]
+        return [
+            min(max(level * size, min_load), max_load)
+            for size, (min_load, max_load) in zip(capacities, bounds, strict=True)
+        ]
 
     even_loads = loads_at(total / (sum(capacities) or 1))
     if math.isclose(sum(even_loads), total):

@@ -1,4 +1,4 @@
-"""How well a cluster is balanced, by the measures of the planner, and which partitions keep it from being better."""
+"""How well a cluster is balanced, by the planner's metrics, and which partitions prevent a better balance."""
 
 from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
@@ -17,10 +17,10 @@ class Overload(NamedTuple):
 
     load          "disk" in bytes; "traffic" or "leader traffic" in bytes per second
     share         the broker's fair share of that load
-    ratio         what it has, over its share
+    ratio         the broker's load divided by its share
     limit         the highest ratio of a balanced cluster
-    amount        what the partition weighs
-    without_room  the brokers that lack more of their share than any of their directories has room for
+    amount        the partition's load
+    without_room  the brokers that are further below their share than any of their directories has room for
     """
 
     load: str
@@ -39,10 +39,10 @@ class Overload(NamedTuple):
 
 
 class UnevenLeaders(NamedTuple):
-    """The topics whose leaders are not spread evenly, if they are beyond the limits.
+    """The topics whose leaders are spread more unevenly than the limits allow.
 
-    partition  the busiest one of those brokers that lead too little of these topics; None if they lead nothing
-    share      its leader's fair share of the traffic of leaders, in bytes per second like `rate`
+    partition  the busiest partition of the brokers that lead too little of these topics; None if they lead nothing
+    share      that partition's leader's fair share of leader traffic, in bytes per second like `rate`
     """
 
     topics: tuple[str, ...]
@@ -52,12 +52,12 @@ class UnevenLeaders(NamedTuple):
 
 
 class Skew(NamedTuple):
-    """The measures of replicas and of preferred leaders, each with its limits.
+    """The balance metrics of replicas and of preferred leaders, each with its limits.
 
     Brokers that are unhealthy, cordoned or excluded are left out. Unknown sizes and rates count as 0.
 
     in_uneven_racks  the partitions that could be spread more evenly over the racks
-    misplaced        those with a replica on a broker that their placement rule does not allow
+    misplaced        the partitions with a replica on a broker that their placement rule does not allow
     """
 
     replicas: Measures
@@ -71,13 +71,13 @@ class Skew(NamedTuple):
 
 
 def measure_skew(layout: ReplicaLayout) -> Skew:
-    """Measure a layout that has at least one broker."""
+    """Measure the skew of a layout that has at least one broker."""
     numbered = NumberedLayout(layout, layout.open_brokers)
     replicas = ReplicaAssignment(numbered)
     leaders = leader_assignment(numbered, numbered.replicas)
 
     def partitions_with(find_faults: Callable[[int], Sequence[int]]) -> tuple[TopicPartition, ...]:
-        return tuple(sorted(key for partition, key in enumerate(numbered.keys) if find_faults(partition)))
+        return tuple(sorted(tp for partition, tp in enumerate(numbered.keys) if find_faults(partition)))
 
     return Skew(
         replicas=replicas.measures(),
@@ -96,10 +96,10 @@ def measure_skew(layout: ReplicaLayout) -> Skew:
 
 
 def in_uneven_racks(layout: ReplicaLayout) -> set[TopicPartition]:
-    """`Skew.in_uneven_racks` without the other measures."""
+    """Return the partitions that could be spread more evenly over the racks, without computing the full Skew."""
     numbered = NumberedLayout(layout, layout.open_brokers)
     replicas = ReplicaAssignment(numbered)
-    return {key for partition, key in enumerate(numbered.keys) if replicas.crowded_replicas(partition)}
+    return {tp for partition, tp in enumerate(numbered.keys) if replicas.crowded_replicas(partition)}
 
 
 def _uneven_leaders(layout: NumberedLayout, leaders: Assignment) -> UnevenLeaders | None:
@@ -137,7 +137,9 @@ def _overload(
 
 
 def _without_room(replicas: Assignment, size: int) -> list[int]:
-    """The brokers below their shares that can take neither what they lack, nor a replica of this size."""
+    """Return the brokers below their disk shares that have room neither for their shortfall nor for a replica of
+    `size`.
+    """
     lacking = [(1 - ratio) * share for ratio, share in zip(replicas.disk.ratios(), replicas.disk.shares, strict=True)]
     room = replicas.room.largest if replicas.room else []
     return [broker for broker, largest in enumerate(room) if max(0, largest) < min(size, lacking[broker])]

@@ -1,4 +1,6 @@
-"""Several moves that gain something together, though the first one alone loses: for a search that has got stuck."""
+"""Compound moves for a search that is stuck: together they improve the balance, though the first move alone worsens
+it.
+"""
 
 import heapq
 import math
@@ -9,14 +11,14 @@ from kcli.reassignments.plan.balancing.assignment import Assignment, Move
 
 # A smaller gain is a rounding error.
 MIN_GAIN = 1e-9
-# A swap tries so many partitions of a broker at so many destinations, from each of which so many others may leave.
+# How many of a broker's partitions a swap tries, at how many destinations, and how many may move out in return.
 _SWAP_PARTITIONS = 12
 _SWAP_DESTINATIONS = 3
 _SWAP_RETURNS = 3
-# Of the partitions at a destination, it looks at no more than this.
+# How many of a destination's partitions a swap examines at most.
 _SWAP_SAMPLE = 300
 
-# The partitions that may leave each broker. Some may have left it since.
+# The partitions that may leave each broker. Some may have left it already.
 Movable = Mapping[int, Sequence[int]]
 
 
@@ -28,7 +30,9 @@ def by_broker(replicas: Iterable[tuple[int, int]]) -> Movable:
 
 
 def make_chain(assignment: Assignment, topic: int, movable: Movable) -> bool:
-    """Pass a partition from a broker with too much of a topic to one with too little, by way of other brokers."""
+    """Try a chain of moves from a broker with too much of a topic to a broker with too little; return whether it
+    helped.
+    """
     counts = assignment.topic_counts[topic]
     for removing in sorted({counts.removing[broker] for broker in movable}):
         if removing + counts.best_adding >= 0:
@@ -44,7 +48,9 @@ def make_chain(assignment: Assignment, topic: int, movable: Movable) -> bool:
 
 
 def make_rotation(assignment: Assignment, partition: int, source: int, movable: Movable) -> bool:
-    """Relieve a broker of a partition, and pass on the others of its topic, `movable`, to keep the topic as even."""
+    """Try moving a partition off a broker, plus others of its topic (`movable`) to keep it even; return whether it
+    helped.
+    """
     counts = assignment.topic_counts[assignment.topics[partition]]
     log_length = len(assignment.log)
     for destination in assignment.affordable_destinations(partition, source):
@@ -59,7 +65,7 @@ def make_rotation(assignment: Assignment, partition: int, source: int, movable: 
 
 
 def _shortest_chains(assignment: Assignment, sources: Sequence[int], movable: Movable) -> Iterator[list[Move]]:
-    """For each broker that can be reached from `sources`, a shortest chain of moves of different partitions."""
+    """Yield, for each broker reachable from `sources`, a shortest chain of moves of distinct partitions."""
     chains = {broker: list[Move]() for broker in sources}
     queue = list(sources)
     for source in queue:
@@ -74,7 +80,10 @@ def _shortest_chains(assignment: Assignment, sources: Sequence[int], movable: Mo
 
 
 def make_swap(assignment: Assignment, source: int, movable: Movable) -> bool:
-    """Relieve a broker of a partition that is too heavy for every destination, which then gives up lighter ones."""
+    """Try moving a partition that is too heavy for every destination, which then gives up lighter partitions.
+
+    Returns whether a swap was made.
+    """
     partitions = [
         partition
         for partition in movable.get(source, ())
@@ -122,7 +131,7 @@ def _best_move(assignment: Assignment, source: int, partitions: Iterable[int]) -
 
 
 def _try_move(assignment: Assignment, move: Move) -> float:
-    """Make a move, and return what it has gained. A move that is not allowed is not made, and loses infinitely."""
+    """Make a move and return its gain; if the move is not allowed, do not make it, and return -inf."""
     partition, source, destination = move
     cost, accepted = assignment.cheapest(partition, [destination])
     if accepted is None or destination not in assignment.affordable_destinations(partition, source):

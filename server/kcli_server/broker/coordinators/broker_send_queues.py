@@ -1,4 +1,4 @@
-"""Queues of items for other brokers: one request at a time for each, with everything queued until then."""
+"""Send queues for other brokers: each broker has one request in flight, which carries all items queued so far."""
 
 import asyncio
 import logging

@@ -2,7 +2,7 @@
 leader.
 
 It reads all records that may be committed. This node's replica is used only while it is in sync, and so has all of
-them.
+these records.
 """
 
 import asyncio
@@ -63,7 +63,7 @@ class CoordinatorLogReader:
     ) -> None:
         """`find` returns this node's replica, or raises Rejected.
 
-        The `connections` must be used for nothing else, since much is transferred.
+        `connections` must be dedicated to this reader, as it transfers a lot of data.
         """
         self._node_id = node_id
         self._topic = topic
@@ -74,7 +74,9 @@ class CoordinatorLogReader:
         self._load_bytes = load_bytes
 
     async def read(self, index: int, offset: int, take: TakeBatch) -> None:
-        """Read from `offset` to the present end. `take` may get a batch twice, also after a failure.
+        """Pass each batch from `offset` to the current end of partition `index` to `take`.
+
+        `take` may get a batch twice, even after a failure.
 
         Raises Rejected, Unreachable: the partition cannot be read now, or not completely.
         """
@@ -108,18 +110,23 @@ class LeaderReader(NamedTuple):
     partition: int
 
     async def offset(self, timestamp: int) -> int:
-        """EARLIEST, or LATEST: the high watermark, which a new leader tells once it knows the former one (KIP-207)."""
+        """Return the EARLIEST offset, or the LATEST: the high watermark, once a new leader has established it
+        (KIP-207).
+        """
         requested = ListOffsetsTopic(self.topic.name, [ListOffsetsPartition(self.partition, timestamp=timestamp)])
         response = await self.connections.request(
             self.leader, ApiKey.LIST_OFFSETS, ListOffsetsRequest(CONSUMER, 0, [requested]), ATTEMPT_MS
         )
-        row = response.topics[0].partitions[0]
-        _raise_error(row.error_code)
-        offset: int = row.offset
+        partition = response.topics[0].partitions[0]
+        _raise_error(partition.error_code)
+        offset: int = partition.offset
         return offset
 
     async def read(self, offset: int, end: int, fetch_bytes: int, take: TakeBatch) -> None:
-        """The first batch may begin before `offset`, and the last ones after `end`."""
+        """Fetch the batches from `offset` to `end` for `take`.
+
+        The first and last batches may extend beyond this range.
+        """
         while offset < end:
             requested = FetchPartition(self.partition, fetch_offset=offset, partition_max_bytes=fetch_bytes)
             request = FetchRequest(
@@ -127,11 +134,11 @@ class LeaderReader(NamedTuple):
             )
             response = await self.connections.request(self.leader, ApiKey.FETCH, request, ATTEMPT_MS)
             _raise_error(response.error_code)
-            row = response.responses[0].partitions[0]
-            _raise_error(row.error_code)
-            assert not isinstance(row.records, list)
+            partition = response.responses[0].partitions[0]
+            _raise_error(partition.error_code)
+            assert not isinstance(partition.records, list)
             previous_offset = offset
-            data = row.records or b""
+            data = partition.records or b""
             for position, header in batch.headers(data):
                 take(data, position, header)
                 offset = header.next_offset

@@ -47,7 +47,7 @@ class CoordinatorRuntime(Generic[C]):
     ) -> None:
         """Create the runtime for the shards of one coordinator's topic.
 
-        make_core   creates the core for a partition, which decides
+        make_core   creates a partition's core: the state machine that makes the coordinator's decisions
         partitions  how many partitions the topic gets when it is created
         perform     see `CoordinatorShard`
         counts      counters of all cores since the start
@@ -85,13 +85,13 @@ class CoordinatorRuntime(Generic[C]):
         return index in self._shards
 
     def __iter__(self) -> Iterator[CoordinatorShard[C]]:
-        """All shards of this broker by partition, also those that are still loading."""
+        """Iterate over this broker's shards in partition order, including shards that are still loading."""
         return iter([self._shards[index] for index in sorted(self._shards)])
 
     # changes that the broker reports
 
     def topic_changed(self, topic: Topic | None) -> None:
-        """The coordinator's topic was created, changed or deleted.
+        """Handle the creation, change or deletion of the coordinator's topic.
 
         Partitions added while this broker runs are ignored until it restarts, as with Apache Kafka: with another number
         of partitions most keys would belong to other shards, which do not have their state.
@@ -107,7 +107,7 @@ class CoordinatorRuntime(Generic[C]):
             logger.warning(PARTITIONS_ADDED, self.topic, len(topic.partitions), self._partitions)
 
     def role_changed(self, partition: Partition) -> None:
-        """The role of this partition may have changed: start or end its shard."""
+        """Start or close a partition's shard after the partition's leadership may have changed."""
         shard = self._shards.get(partition.index)
         leads = partition.leader is not None and not partition.log.failed
         if shard is not None and (

@@ -6,7 +6,7 @@
 `decide` lets the core decide, appends the resulting records as one batch, replays them into the core, and returns the
 response once everything that the decision may have read is committed. A shard lasts while this broker leads its
 partition in one leader epoch, which is the coordinator's epoch. It is loaded from the log (`shard_loading`), serves,
-and is closed; then all waiting requests are refused. If records are never committed, the core is dropped with its
+and is closed; then all waiting requests are rejected. If records are never committed, the core is dropped with its
 shard, so nothing has to be undone.
 
 `group_coordinator`, `txn_coordinator` and `share_coordinator` have the cores and the requests of each coordinator.
@@ -36,7 +36,7 @@ from kcli_server.broker.partitions.log_flush import wait_until_flushed
 from kcli_server.broker.partitions.partition import Partition
 from kcli_server.log.batch_examination import ExamineBatch
 from kcli_server.log.partition_log import Appended, AppendOrigin, StorageFailed
-from kcli_server.model.coordination import Answer, Cancel, Core, Decision, Entry, Now, Producer, Timer
+from kcli_server.model.coordination import Cancel, Core, Decision, Entry, Now, Producer, Respond, Timer
 from kcli_server.net.service import AfterWrite
 from kcli_server.ports import Clock
 
@@ -49,9 +49,9 @@ Append = Callable[..., Appended | ExamineBatch]  # Partition.append, or Partitio
 FREE_PART = 64  # a new segment is begun when less than 1/64 of the present one is free
 RETRY_MS = 500  # for timers whose records could not be appended
 LOAD_TIMEOUT_MS = 5_000  # how long a request waits for the log to be loaded
-ANSWERS_PER_TURN = 50  # of the event loop, to requests that have waited for others
+RESPONSES_PER_TURN = 50  # responses to parked requests in one turn of the event loop
 MAX_PARKED = 100_000  # waiting requests of one shard
-# Errors of an append, and those that clients of a coordinator get instead.
+# Maps the errors of an append to the errors that a coordinator's clients get.
 CLIENT_ERRORS = {
     ErrorCode.NOT_ENOUGH_REPLICAS: ErrorCode.COORDINATOR_NOT_AVAILABLE,
     ErrorCode.UNKNOWN_TOPIC_OR_PARTITION: ErrorCode.COORDINATOR_NOT_AVAILABLE,
@@ -66,7 +66,7 @@ TOO_LARGE = (ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE)
 
 @value_class
 class CoordinatorSettings:
-    """The settings of a coordinator's shards.
+    """The configs of a coordinator's shards.
 
     load_bytes         how much to read at a time while loading
     commit_timeout_ms  how long a response waits for replicas before it is COORDINATOR_NOT_AVAILABLE
@@ -79,7 +79,10 @@ class CoordinatorSettings:
 
 
 class ShardState(Enum):
-    """REPLAYED: the log is replayed, but a migration still runs; only ends of transactions are accepted."""
+    """A shard's lifecycle.
+
+    In REPLAYED, the log is loaded but a migration runs: only transaction markers are accepted.
+    """
 
     LOADING = "loading"
     REPLAYED = "replayed"
@@ -90,7 +93,7 @@ class ShardState(Enum):
 class CoordinatorShard(Generic[C]):
     """The state of a coordinator for one partition of its topic, and the writes to that partition.
 
-    core   decides; used only by decisions and by replay
+    core   the coordinator's state machine; used only by decisions and by replay
     epoch  the leader epoch of the partition, which is the epoch of the coordinator
     """
 
@@ -136,8 +139,8 @@ class CoordinatorShard(Generic[C]):
     async def decide(self, decide: Callable[[C, Now], Decision[R]]) -> R:
         """Run a decision, and return its response once its records are committed.
 
-        Raises Rejected: the decision's refusal (after a commit, too, since it may have read uncommitted state), and the
-        errors of this module.
+        Raises Rejected: the decision's rejection (after a commit, too, since it may have read uncommitted state), and
+        the errors of this module.
         """
         if self.state is not ShardState.ACTIVE:
             await self.wait_until_loaded()
@@ -151,7 +154,9 @@ class CoordinatorShard(Generic[C]):
         return decision.response
 
     def apply(self, decide: Callable[[C, Now], Decision[None]]) -> None:
-        """Run a decision without waiting; `wait_until_committed` does that. Later decisions are committed after it.
+        """Run a decision without waiting for its records to be committed (see `wait_until_committed`).
+
+        Later decisions are committed after this one.
 
         Raises Rejected, as `decide`.
         """
@@ -161,7 +166,7 @@ class CoordinatorShard(Generic[C]):
     def stage(self, decide: Callable[[C, Now], Decision[R]]) -> "StagedDecision[C, R]":
         """As `decide`, but the records are written together with those of the other requests of this socket read.
 
-        Raises Rejected: the errors of this module. The decision's own refusal is raised by the result.
+        Raises Rejected: the errors of this module. The decision's own rejection is raised by the result.
         """
         self.check_active()
         try:
@@ -184,9 +189,9 @@ class CoordinatorShard(Generic[C]):
                 logger.info("%s: %s", self.partition, refused)
 
     async def decide_or_park(self, decide: Callable[[C, Now, int], Decision[R | None]]) -> R:
-        """As `decide`, for requests that may have to wait for other members.
+        """Run a decision like `decide`, for a request that may have to wait for other group members.
 
-        The decision then returns None, and a later decision answers its token with an `Answer` effect.
+        Such a decision returns None, and a later decision supplies the response with an `Answer` effect for its token.
         """
         await self.wait_until_loaded()
         if len(self._parked) >= MAX_PARKED:
@@ -201,7 +206,7 @@ class CoordinatorShard(Generic[C]):
         finally:
             self._parked.pop(token, None)
             if future.done() and not future.cancelled():
-                future.exception()  # mark the exception as seen if the decision itself was refused
+                future.exception()  # mark the exception as seen if the decision itself was rejected
         return response
 
     async def end_transaction(self, producer: Producer, coordinator_epoch: int, *, commit: bool) -> None:
@@ -223,7 +228,7 @@ class CoordinatorShard(Generic[C]):
         await self.wait_until_committed()
 
     async def wait_until_loaded(self) -> None:
-        """Wait a while for the log to be loaded: most take a moment only, and not all clients retry.
+        """Wait briefly for the shard's log to load, as loading is usually quick and not all clients retry.
 
         Raises Rejected, as `check_active`.
         """
@@ -289,7 +294,9 @@ class CoordinatorShard(Generic[C]):
         return log.roll_needs_sync(log.settings.segment_bytes // FREE_PART)
 
     async def _roll(self) -> None:
-        """Begin the next segment a little early, once this one is on disk; otherwise requests would wait for that."""
+        """Roll the log slightly early, once the active segment is flushed, so that requests need not wait for the
+        flush.
+        """
         try:
             log = self.partition.log
             await wait_until_flushed(log)
@@ -320,17 +327,19 @@ class CoordinatorShard(Generic[C]):
             self._call_when_committed(lambda error: self._deliver(after_commit, error))
 
     def _deliver(self, effects: Sequence[Any], refused: Rejected | None) -> None:
-        answers = []
+        responses = []
         for effect in effects:
-            if isinstance(effect, Answer):
-                answers.append(effect)
+            if isinstance(effect, Respond):
+                responses.append(effect)
             elif refused is None:
                 self._perform_own(self, effect)
-        self._answer_parked(answers, 0, refused)
+        self._respond_to_parked(responses, 0, refused)
 
-    def _answer_parked(self, answers: Sequence[Answer], start: int, refused: Rejected | None) -> None:
-        """Give the answers from `start` on, some in each turn of the loop: a rebalance answers all members at once."""
-        stop = start + ANSWERS_PER_TURN
+    def _respond_to_parked(self, answers: Sequence[Respond], start: int, refused: Rejected | None) -> None:
+        """Complete parked requests from index `start` on, a few per loop turn, as a rebalance releases all members at
+        once.
+        """
+        stop = start + RESPONSES_PER_TURN
         for answer in answers[start:stop]:
             future = self._parked.get(answer.token)
             if future is None or future.done():
@@ -340,7 +349,7 @@ class CoordinatorShard(Generic[C]):
             else:
                 future.set_exception(Rejected(refused.code, refused.message))
         if stop < len(answers):
-            asyncio.get_running_loop().call_soon(self._answer_parked, answers, stop, refused)
+            asyncio.get_running_loop().call_soon(self._respond_to_parked, answers, stop, refused)
 
     def _on_timer(self, key: Hashable) -> None:
         try:
@@ -436,7 +445,7 @@ class CoordinatorShard(Generic[C]):
             self.core.replay(Entry(record.key, record.value), offset, batch.NO_PRODUCER_ID)
 
     def close(self) -> None:
-        """End the shard, and refuse all waiting requests: this broker does not lead the partition any more."""
+        """Close the shard and reject all waiting requests, as this broker no longer leads the partition."""
         if self.state is ShardState.CLOSED:
             return
         self.state = ShardState.CLOSED

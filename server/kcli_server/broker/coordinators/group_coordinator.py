@@ -37,9 +37,9 @@ ASSIGNMENT_INTERVAL = "group.consumer.assignment.interval.ms"
 SHARE_ASSIGNMENT_INTERVAL = "group.share.assignment.interval.ms"
 STREAMS_ASSIGNMENT_INTERVAL = "group.streams.assignment.interval.ms"
 DESCRIPTION_PLUGIN = "group.streams.topology.description.plugin.class"
-# The consumers of an application start at about the same time. If the first one got its assignment at once, the next
-# one would cause another rebalance, of which the first learns only by its next heartbeat. So the first rebalance always
-# waits.
+# An application's consumers start at about the same time. If the first got its assignment at once, the second would
+# cause another rebalance, which the first would notice only at its next heartbeat. So the first rebalance is always
+# delayed.
 MIN_INITIAL_DELAY_MS = 50
 
 
@@ -104,8 +104,8 @@ def _assignors(config: NodeConfig) -> tuple[str, ...]:
 def consumer_group_settings(
     defaults: ConsumerSettings, broker: BrokerSettings, group_config: Mapping[str, str]
 ) -> ConsumerSettings:
-    """The settings of a consumer group: its own configuration, otherwise the broker's."""
-    assignment_ms = broker.value(ASSIGNMENT_INTERVAL)  # the only one that can change while the broker runs
+    """Return a consumer group's effective configs: its group configs, with the broker's values as defaults."""
+    assignment_ms = broker.value(ASSIGNMENT_INTERVAL)  # the only one of these configs that is dynamic
     assert isinstance(assignment_ms, int)
     if assignment_ms != defaults.assignment_ms:
         defaults = replace(defaults, assignment_ms=assignment_ms)
@@ -122,7 +122,7 @@ def consumer_group_settings(
 def share_group_settings(
     defaults: ShareSettings, broker: BrokerSettings, group_config: Mapping[str, str]
 ) -> ShareSettings:
-    """The settings of a share group: its own configuration, otherwise the broker's."""
+    """Return a share group's effective configs: its group configs, with the broker's values as defaults."""
     assignment_ms = broker.value(SHARE_ASSIGNMENT_INTERVAL)
     assert isinstance(assignment_ms, int)
     return replace(
@@ -136,10 +136,10 @@ def share_group_settings(
 def streams_group_settings(
     defaults: StreamsSettings, broker: BrokerSettings, group_config: Mapping[str, str]
 ) -> StreamsSettings:
-    """The settings of a streams group: its own configuration, otherwise the broker's."""
-    assignment_ms = broker.value(STREAMS_ASSIGNMENT_INTERVAL)  # the only one that can change while the broker runs
+    """Return a streams group's effective configs: its group configs, with the broker's values as defaults."""
+    assignment_ms = broker.value(STREAMS_ASSIGNMENT_INTERVAL)  # the only one of these configs that is dynamic
     assert isinstance(assignment_ms, int)
-    rack_tags = _words(group_config, "streams.rack.aware.assignment.tags")
+    rack_tags = _list_config(group_config, "streams.rack.aware.assignment.tags")
     return replace(
         defaults,
         session_ms=int(group_config.get("streams.session.timeout.ms", defaults.session_ms)),
@@ -153,8 +153,8 @@ def streams_group_settings(
     )
 
 
-def _words(group_config: Mapping[str, str], name: str) -> tuple[str, ...] | None:
-    """A list of words in the configuration of a group; None if it does not set this."""
+def _list_config(group_config: Mapping[str, str], name: str) -> tuple[str, ...] | None:
+    """Return the value of a list-typed group config, or None if the group does not set it."""
     value = parse(GROUP[name], group_config[name]) if name in group_config else None
     assert value is None or isinstance(value, tuple)
     return value

@@ -2,14 +2,14 @@
 
 When a shard of __consumer_offsets has replayed its log, it searches the partition in which version 0.1 would have
 stored its groups (model/coordinator_partitions). The records found are written to the shard's log, with a record of how
-far the search went (groups/misplaced_groups.py). They keep their timestamps: if both logs have an offset, the one
-committed last counts.
+far the search went (groups/misplaced_groups.py). They keep their timestamps: if both logs have a committed offset for a
+partition, the later commit wins.
 
-A process searches each log once, so that failovers stay fast. During the search the shard answers
+A process searches each log once, so that failovers stay fast. During the search the shard returns
 COORDINATOR_LOAD_IN_PROGRESS: without its offsets, a group would start from the beginning. After SEARCH_TIMEOUT_MS the
 shard serves without them, and the search is repeated when the partition is next loaded.
 
-Meanwhile the shard accepts ends of transactions, because the search in the other partition may wait for one of them.
+Meanwhile the shard accepts transaction markers, because the search in the other partition may be waiting for one.
 """
 
 import asyncio
@@ -49,12 +49,12 @@ class LegacyGroupMigration:
         self.done: set[tuple[UUID, int]] = set()
 
     def of_shard(self, partition: Partition, partitions: int) -> "ShardMigration":
-        """The migration for one partition of a topic that has so many `partitions`."""
+        """Create the migration for one partition of __consumer_offsets, which has `partitions` partitions in total."""
         return ShardMigration(self, partition, partitions)
 
 
 class ShardMigration:
-    """The migration to one shard, while it is loaded."""
+    """Migrates misplaced groups into one group coordinator shard while the shard loads."""
 
     def __init__(self, shared: LegacyGroupMigration, partition: Partition, partitions: int) -> None:
         self._shared, self._partition = shared, partition
@@ -66,15 +66,15 @@ class ShardMigration:
         """Whether a record of the shard's log belongs to one of its own groups."""
         if not entry.key.startswith(TAKEOVER_KEY_PREFIX):
             return entry.key not in self._misplaced
-        found = TAKEOVER_RECORDS.read(entry)
-        if found is not None and found[1] is not None and found[0].partition == self._source.index:
-            self._searched_to = found[1].next_offset
+        takeover = TAKEOVER_RECORDS.read(entry)
+        if takeover is not None and takeover[1] is not None and takeover[0].partition == self._source.index:
+            self._searched_to = takeover[1].next_offset
         return False
 
     async def run(self, add: AddRecords) -> None:
         """Find this shard's groups in the other partition, and add their records."""
-        key = self._partition.topic_id, self._partition.index
-        if self._source.index == self._partition.index or key in self._shared.done:
+        tp = self._partition.topic_id, self._partition.index
+        if self._source.index == self._partition.index or tp in self._shared.done:
             return
         until_ms = self._shared.clock.now_ms() + SEARCH_TIMEOUT_MS
         scan = MisplacedRecordScan(self._source, self._searched_to)
@@ -86,7 +86,7 @@ class ShardMigration:
                 scan.records_missing_in(own), scan.takeover_record(self._source.index), until_ms, add
             )
         if complete:
-            self._shared.done.add(key)
+            self._shared.done.add(tp)
 
     async def _search(self, scan: MisplacedRecordScan, until_ms: int) -> bool:
         """Search the other partition; return whether the search is complete."""
@@ -110,8 +110,9 @@ class ShardMigration:
             await asyncio.sleep(RETRY_MS / 1000)
 
     async def _write(self, records: Sequence[Record], takeover_record: Entry, until_ms: int, add: AddRecords) -> bool:
-        """Write the records; return whether all are in the log. While there are too few replicas, they
-        are in memory.
+        """Append the migrated records, and return whether all reached the log.
+
+        Records that cannot be appended in time, as with too few replicas, are only replayed into memory.
         """
         logger.info("%s takes over %d records from partition %d", self._partition, len(records), self._source.index)
         all_written = True

@@ -20,7 +20,7 @@ class ProducerIdManager:
         self._lock = asyncio.Lock()
 
     async def next(self) -> ProducerId:
-        """A producer id that was never used. Raises Rejected: the controller gives no block."""
+        """Return an unused producer id. Raises Rejected if the controller does not allocate a block."""
         async with self._lock:  # concurrent callers wait for the same block
             if self._next == self._end:
                 first, count = await self._allocate()

@@ -15,9 +15,9 @@ from kcli_server.background.jobs import ProcessQueue
 from kcli_server.model.regex_match import RegexMatch
 from kcli_server.ports import Clock
 
-FIRST_NAMES = 10  # how many names are matched first
-TARGET_MS = 50  # how long matching the next names should take
-GROWTH = 20  # the largest factor by which the number of names grows
+FIRST_NAMES = 10  # names matched in the first chunk
+TARGET_MS = 50  # how long matching one chunk of names should take
+GROWTH = 20  # the largest factor by which the chunk size grows
 MAX_CACHE_SIZE = 5_000_000  # characters of expressions, plus topics that they match
 
 
@@ -66,7 +66,7 @@ class RegexMatcher:
         return matches
 
     async def matching_topics(self, regex: str, is_needed: Callable[[], bool] = lambda: True) -> frozenset[str]:
-        """The existing topics that an expression matches. Arguments and errors as for `matching_names`."""
+        """Return the existing topics that `regex` matches. Raises Rejected(INVALID_REGULAR_EXPRESSION)."""
         self._update_names()
         topics, names = self._topics, self._names
         cached, end = self._cache.get(regex, KnownMatches(0, frozenset())), len(names)

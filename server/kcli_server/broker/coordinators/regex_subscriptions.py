@@ -20,8 +20,8 @@ logger = logging.getLogger(__name__)
 
 
 class RegexSubscriptions:
-    def __init__(self, regexes: RegexMatcher, lane: LoopTurns) -> None:
-        self._regexes, self._lane = regexes, lane
+    def __init__(self, regexes: RegexMatcher, loop_turns: LoopTurns) -> None:
+        self._regexes, self._lane = regexes, loop_turns
         self._tasks: dict[str, asyncio.Task[None]] = {}  # by group
 
     def resolve(self, shard: CoordinatorShard[GroupCoordinatorShard], request: ResolveRegexes) -> None:

@@ -3,7 +3,7 @@
 Uncommitted records count, too. Since this broker leads, they will be committed, or it will lose the partition;
 responses wait until one of the two happens.
 
-Source: KIP-98 (what an open or aborted transaction wrote counts only at its end).
+Source: KIP-98 (a transaction's records take effect only when it commits).
 """
 
 from collections.abc import Callable

@@ -13,14 +13,17 @@ from kcli_server.ports import Clock
 
 
 class ShardTurns:
-    """Wakes shards one at a time: when a topic is deleted, all of them have something to clean up at once."""
+    """Wakes coordinator shards one at a time, as deleting a topic gives all shards cleanup work at once."""
 
     def __init__(self) -> None:
         self._waiting: deque[Callable[[], None]] = deque()
         self._busy = False
 
     def take(self, wake: Callable[[], None]) -> None:
-        """Call `wake` now, or after the shards that wait already. Between two of them, other work runs."""
+        """Call `wake` now, or after the shards that are already waiting.
+
+        The event loop runs other work between calls.
+        """
         self._waiting.append(wake)
         if not self._busy:
             self._busy = True
@@ -45,7 +48,7 @@ class ShardTimers:
         self._wake_ms = 0
 
     def set(self, key: Hashable, at_ms: int, *, stay: bool = False) -> None:
-        """Set a timer. With `stay`, one that is set already keeps its time."""
+        """Set the timer for `key`. With `stay`, an existing timer keeps its deadline."""
         if stay and key in self._due:
             return
         self._due[key] = at_ms

@@ -48,13 +48,13 @@ from kcli_server.shares.share_coordinator_shard import (
 )
 from kcli_server.shares.state_batches import StateBatch
 
-Rows = Sequence[tuple[SharePartitionKey, Any]]  # each share partition with its row of a request
+Rows = Sequence[tuple[SharePartitionKey, Any]]  # each share partition with its entry in a request
 Decide = Callable[[ShareCoordinatorShard, Rows, Now], Decision[Any]]
 
 
-def shard_key(key: SharePartitionKey) -> str:
+def shard_key(share_partition: SharePartitionKey) -> str:
     """The key that assigns a share partition to a shard, as in FindCoordinator."""
-    return f"{key.group_id}:{uuid_text(key.topic_id)}:{key.partition}"
+    return f"{share_partition.group_id}:{uuid_text(share_partition.topic_id)}:{share_partition.partition}"
 
 
 class ShareCoordinator:
@@ -86,16 +86,18 @@ class ShareCoordinator:
             shard.decide_unawaited(lambda core, _: core.on_topics_deleted(deleted))
 
     async def initialize(self, request: InitializeShareGroupStateRequest) -> InitializeShareGroupStateResponse:
-        def decide(core: ShareCoordinatorShard, rows: Rows, now: Now) -> Decision[Any]:
-            return core.initialize_states([(place, row.state_epoch, row.start_offset) for place, row in rows], now)
+        def decide(core: ShareCoordinatorShard, entries: Rows, now: Now) -> Decision[Any]:
+            return core.initialize_states(
+                [(share_partition, entry.state_epoch, entry.start_offset) for share_partition, entry in entries], now
+            )
 
         m = initialize_share_group_state
         results = await self._decide(request, decide, m.InitializeStateResult, m.PartitionResult)
         return InitializeShareGroupStateResponse(results)
 
     async def write(self, request: WriteShareGroupStateRequest) -> WriteShareGroupStateResponse:
-        def decide(core: ShareCoordinatorShard, rows: Rows, now: Now) -> Decision[Any]:
-            return core.write_states([_write(place, row) for place, row in rows], now)
+        def decide(core: ShareCoordinatorShard, entries: Rows, now: Now) -> Decision[Any]:
+            return core.write_states([_write(share_partition, entry) for share_partition, entry in entries], now)
 
         m = write_share_group_state
         return WriteShareGroupStateResponse(await self._decide(request, decide, m.WriteStateResult, m.PartitionResult))
@@ -103,36 +105,36 @@ class ShareCoordinator:
     async def read(self, request: ReadShareGroupStateRequest) -> ReadShareGroupStateResponse:
         m = read_share_group_state
 
-        def decide(core: ShareCoordinatorShard, rows: Rows, now: Now) -> Decision[Any]:
-            return core.read_states([(place, row.leader_epoch) for place, row in rows], now)
+        def decide(core: ShareCoordinatorShard, entries: Rows, now: Now) -> Decision[Any]:
+            return core.read_states([(share_partition, entry.leader_epoch) for share_partition, entry in entries], now)
 
-        def make_row(index: int, state: Any) -> Any:
+        def make_result(index: int, state: Any) -> Any:
             batches = [m.StateBatch(*batch) for batch in state.state_batches]
             return m.PartitionResult(index, 0, None, state.state_epoch, state.start_offset, batches)
 
         return ReadShareGroupStateResponse(
-            await self._decide(request, decide, m.ReadStateResult, m.PartitionResult, make_row)
+            await self._decide(request, decide, m.ReadStateResult, m.PartitionResult, make_result)
         )
 
     async def summary(self, request: ReadShareGroupStateSummaryRequest) -> ReadShareGroupStateSummaryResponse:
         m = read_share_group_state_summary
 
-        def decide(core: ShareCoordinatorShard, rows: Rows, now: Now) -> Decision[Any]:
-            return core.read_summaries(place for place, _ in rows)
+        def decide(core: ShareCoordinatorShard, entries: Rows, now: Now) -> Decision[Any]:
+            return core.read_summaries(share_partition for share_partition, _ in entries)
 
-        def make_row(index: int, state: Any) -> Any:
+        def make_result(index: int, state: Any) -> Any:
             if state is None:
                 return m.PartitionResult(index, 0, None, 0, 0, -1, -1)
             epochs = state.state_epoch, state.leader_epoch
             return m.PartitionResult(index, 0, None, *epochs, state.start_offset, state.delivery_complete_count)
 
         return ReadShareGroupStateSummaryResponse(
-            await self._decide(request, decide, m.ReadStateSummaryResult, m.PartitionResult, make_row)
+            await self._decide(request, decide, m.ReadStateSummaryResult, m.PartitionResult, make_result)
         )
 
     async def delete(self, request: DeleteShareGroupStateRequest) -> DeleteShareGroupStateResponse:
-        def decide(core: ShareCoordinatorShard, rows: Rows, now: Now) -> Decision[Any]:
-            return core.delete_states(place for place, _ in rows)
+        def decide(core: ShareCoordinatorShard, entries: Rows, now: Now) -> Decision[Any]:
+            return core.delete_states(share_partition for share_partition, _ in entries)
 
         m = delete_share_group_state
         return DeleteShareGroupStateResponse(
@@ -145,54 +147,67 @@ class ShareCoordinator:
         decide: Decide,
         topic_result: Any,
         result: Any,
-        make_row: Callable[[int, Any], Any] | None = None,
+        make_result: Callable[[int, Any], Any] | None = None,
     ) -> list[Any]:
-        """Run one decision for each shard, and return the results by topic. `make_row` makes a row of the response."""
+        """Run one decision per shard, and return the results by topic. `make_result` builds a partition's result."""
         if not request.group_id:
             return []
         shards: dict[int, list[tuple[SharePartitionKey, Any]]] = {}
         for topic in request.topics:
-            for row in topic.partitions:
-                key = SharePartitionKey(request.group_id, topic.topic_id, row.partition)
-                shards.setdefault(self.shards.partition_for(shard_key(key)), []).append((key, row))
-        answers: dict[SharePartitionKey, Any] = {}
+            for entry in topic.partitions:
+                share_partition = SharePartitionKey(request.group_id, topic.topic_id, entry.partition)
+                shards.setdefault(self.shards.partition_for(shard_key(share_partition)), []).append(
+                    (share_partition, entry)
+                )
+        outcomes: dict[SharePartitionKey, Any] = {}
 
         async def run(index: int, rows: Rows) -> None:
             try:
-                answered = await self.shards.shard_at(index).decide(lambda core, now: decide(core, rows, now))
+                shard_outcomes = await self.shards.shard_at(index).decide(lambda core, now: decide(core, rows, now))
             except Rejected as refused:
-                answered = [refused] * len(rows)
-            answers.update(zip((key for key, _ in rows), answered, strict=True))
+                shard_outcomes = [refused] * len(rows)
+            outcomes.update(zip((share_partition for share_partition, _ in rows), shard_outcomes, strict=True))
 
         if len(shards) == 1:
             await run(*next(iter(shards.items())))
         else:
-            await asyncio.gather(*(run(index, rows) for index, rows in shards.items()))
+            await asyncio.gather(*(run(index, entries) for index, entries in shards.items()))
 
-        def result_row(key: SharePartitionKey) -> Any:
-            answer = answers[key]
-            if isinstance(answer, Rejected):
-                return result(key.partition, answer.code, answer.message or ErrorCode(answer.code).words)
-            return result(key.partition) if make_row is None else make_row(key.partition, answer)
+        def partition_result(share_partition: SharePartitionKey) -> Any:
+            outcome = outcomes[share_partition]
+            if isinstance(outcome, Rejected):
+                return result(share_partition.partition, outcome.code, outcome.message or ErrorCode(outcome.code).words)
+            return (
+                result(share_partition.partition)
+                if make_result is None
+                else make_result(share_partition.partition, outcome)
+            )
 
         return [
             topic_result(
                 topic.topic_id,
                 [
-                    result_row(SharePartitionKey(request.group_id, topic.topic_id, row.partition))
-                    for row in topic.partitions
+                    partition_result(SharePartitionKey(request.group_id, topic.topic_id, entry.partition))
+                    for entry in topic.partitions
                 ],
             )
             for topic in request.topics
         ]
 
 
-def _write(place: SharePartitionKey, row: write_share_group_state.PartitionData) -> StateWrite:
+def _write(share_partition: SharePartitionKey, entry: write_share_group_state.PartitionData) -> StateWrite:
     batches = [
         StateBatch(batch.first_offset, batch.last_offset, batch.delivery_state, batch.delivery_count)
-        for batch in row.state_batches
+        for batch in entry.state_batches
     ]
-    return StateWrite(place, row.state_epoch, row.leader_epoch, row.start_offset, row.delivery_complete_count, batches)
+    return StateWrite(
+        share_partition,
+        entry.state_epoch,
+        entry.leader_epoch,
+        entry.start_offset,
+        entry.delivery_complete_count,
+        batches,
+    )
 
 
 def _delete_before(shard: CoordinatorShard[ShareCoordinatorShard], effect: Any) -> None:

@@ -1,7 +1,7 @@
 """ShareStateClient: reads and writes the states of share partitions at the share coordinator, on this broker or
 another.
 
-While the coordinator is not available, requests are repeated for a while.
+While the coordinator is unavailable, requests are retried for a limited time.
 Source: KIP-932 (the persister).
 """
 
@@ -39,7 +39,7 @@ RETRIABLE = (
 
 
 class _Api(NamedTuple):
-    """One of the requests about share states. `answer` is the method of ShareCoordinator that handles it."""
+    """A share group state API. `answer` is the ShareCoordinator method that handles its requests."""
 
     key: int
     request: Any
@@ -92,18 +92,20 @@ class ShareStateClient:
     async def initialize(self, states: Mapping[SharePartitionKey, tuple[int, int]]) -> None:
         """Give share partitions their state epochs and start offsets.
 
-        With the offset -1, the group's settings decide where it begins to read. Raises Rejected with the first error.
-
-        Raises Rejected: the first error.
+        With the start offset -1, the group's configs decide where it begins to read. Raises Rejected with the first
+        error.
         """
-        rows = {key: _I.PartitionData(key.partition, *state) for key, state in states.items()}
-        _raise_first_error(await self._request(INITIALIZE, rows))
+        entries = {
+            share_partition: _I.PartitionData(share_partition.partition, *state)
+            for share_partition, state in states.items()
+        }
+        _raise_first_error(await self._request(INITIALIZE, entries))
 
     async def read(self, key: SharePartitionKey, leader_epoch: int) -> _R.PartitionResult:
-        """The state, for the leader of the partition in this epoch. Raises Rejected."""
-        answers = await self._request(READ, {key: _R.PartitionData(key.partition, leader_epoch)})
-        _raise_first_error(answers)
-        result: _R.PartitionResult = answers[key]
+        """Read a share partition's state on behalf of its leader in `leader_epoch`. Raises Rejected."""
+        results = await self._request(READ, {key: _R.PartitionData(key.partition, leader_epoch)})
+        _raise_first_error(results)
+        result: _R.PartitionResult = results[key]
         return result
 
     async def write(self, key: SharePartitionKey, row: _W.PartitionData) -> None:
@@ -111,48 +113,63 @@ class ShareStateClient:
         _raise_first_error(await self._request(WRITE, {key: row}))
 
     async def delete(self, keys: Iterable[SharePartitionKey]) -> Mapping[SharePartitionKey, _D.PartitionResult]:
-        """Delete states; return the result for each."""
-        return await self._request(DELETE, {key: _D.PartitionData(key.partition) for key in keys})
+        """Delete the state of the given share partitions, and return the result for each."""
+        return await self._request(
+            DELETE, {share_partition: _D.PartitionData(share_partition.partition) for share_partition in keys}
+        )
 
     async def summaries(self, keys: Iterable[SharePartitionKey]) -> Mapping[SharePartitionKey, _S.PartitionResult]:
-        """The progress of each share partition, or its error."""
-        return await self._request(SUMMARY, {key: _S.PartitionData(key.partition, -1) for key in keys})
+        """Return the state summary of each share partition, or its error."""
+        return await self._request(
+            SUMMARY, {share_partition: _S.PartitionData(share_partition.partition, -1) for share_partition in keys}
+        )
 
-    async def _request(self, api: _Api, rows: Mapping[SharePartitionKey, Any]) -> dict[SharePartitionKey, Any]:
-        """Send rows of one group until all are answered; return the last result for each."""
-        answers = dict[SharePartitionKey, Any]()
-        remaining = dict(rows)
+    async def _request(self, api: _Api, entries: Mapping[SharePartitionKey, Any]) -> dict[SharePartitionKey, Any]:
+        """Send a request for one group's share partitions, retrying retriable errors.
+
+        Returns each one's last result.
+        """
+        results = dict[SharePartitionKey, Any]()
+        remaining = dict(entries)
         pause_ms = FIRST_PAUSE_MS
         until_ms = self._clock.now_ms() + RETRY_FOR_MS
         while True:
-            answers.update(await self._attempt(api, remaining))
-            remaining = {key: row for key, row in remaining.items() if answers[key].error_code in RETRIABLE}
+            results.update(await self._attempt(api, remaining))
+            remaining = {
+                share_partition: entry
+                for share_partition, entry in remaining.items()
+                if results[share_partition].error_code in RETRIABLE
+            }
             if not remaining or self._clock.now_ms() >= until_ms:
-                return answers
+                return results
             await asyncio.sleep(pause_ms / 1000)
             pause_ms = min(2 * pause_ms, LONGEST_PAUSE_MS)
 
-    async def _attempt(self, api: _Api, rows: Mapping[SharePartitionKey, Any]) -> Mapping[SharePartitionKey, Any]:
+    async def _attempt(self, api: _Api, entries: Mapping[SharePartitionKey, Any]) -> Mapping[SharePartitionKey, Any]:
         topic = self._image().topics.get(SHARE_STATE_TOPIC)
         if topic is None:
             await self._create_topic()
         by_leader: dict[NodeId, list[SharePartitionKey]] = {}
-        for key in rows:
-            index = self._coordinator.shards.partition_for(shard_key(key))
+        for share_partition in entries:
+            index = self._coordinator.shards.partition_for(shard_key(share_partition))
             registration = None if topic is None else topic.partitions.get(index)
-            by_leader.setdefault(NO_LEADER if registration is None else registration.leader, []).append(key)
+            by_leader.setdefault(NO_LEADER if registration is None else registration.leader, []).append(share_partition)
         results: dict[SharePartitionKey, Any] = {}
-        for leader, places in by_leader.items():
-            results.update(await self._send(leader, api, {key: rows[key] for key in places}))
+        for leader, share_partitions in by_leader.items():
+            results.update(
+                await self._send(
+                    leader, api, {share_partition: entries[share_partition] for share_partition in share_partitions}
+                )
+            )
         return results
 
     async def _send(
-        self, leader: NodeId, api: _Api, rows: Mapping[SharePartitionKey, Any]
+        self, leader: NodeId, api: _Api, entries: Mapping[SharePartitionKey, Any]
     ) -> Mapping[SharePartitionKey, Any]:
         topics: dict[Any, list[Any]] = {}
-        for key, row in rows.items():
-            topics.setdefault(key.topic_id, []).append(row)
-        group_id = next(iter(rows)).group_id
+        for share_partition, entry in entries.items():
+            topics.setdefault(share_partition.topic_id, []).append(entry)
+        group_id = next(iter(entries)).group_id
         request = api.request(group_id, [api.topic(topic_id, partitions) for topic_id, partitions in topics.items()])
         code = ErrorCode.COORDINATOR_NOT_AVAILABLE
         try:
@@ -168,17 +185,20 @@ class ShareStateClient:
             code = refused.code
         else:
             code = ErrorCode.UNKNOWN_SERVER_ERROR  # for partitions that the response lacks
-            answers = {
-                SharePartitionKey(group_id, topic.topic_id, row.partition): row
+            results = {
+                SharePartitionKey(group_id, topic.topic_id, entry.partition): entry
                 for topic in response.results
-                for row in topic.partitions
+                for entry in topic.partitions
             }
-            return {key: answers.get(key) or _D.PartitionResult(key.partition, code) for key in rows}
-        return {key: _D.PartitionResult(key.partition, code) for key in rows}
+            return {
+                share_partition: results.get(share_partition) or _D.PartitionResult(share_partition.partition, code)
+                for share_partition in entries
+            }
+        return {share_partition: _D.PartitionResult(share_partition.partition, code) for share_partition in entries}
 
 
-def _raise_first_error(answers: Mapping[SharePartitionKey, Any]) -> None:
-    """Raise the error of the first row that has one, as Rejected."""
-    for row in answers.values():
-        if row.error_code:
-            raise Rejected(ErrorCode(row.error_code), row.error_message)
+def _raise_first_error(results: Mapping[SharePartitionKey, Any]) -> None:
+    """Raise Rejected with the error of the first partition result that has one."""
+    for entry in results.values():
+        if entry.error_code:
+            raise Rejected(ErrorCode(entry.error_code), entry.error_message)

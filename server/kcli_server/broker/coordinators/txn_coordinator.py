@@ -45,9 +45,9 @@ class TxnCoordinator:
         producer_ids: ProducerIdManager,
         clock: Clock,
     ) -> None:
-        """`markers` writes the markers of partitions that this broker leads.
+        """Create the transaction coordinator.
 
-        Other brokers get theirs through `peers`.
+        `markers` writes the markers of partitions that this broker leads; `peers` carries those for other brokers.
         """
         number = config.number
         self._image, self._producer_ids, self._clock = image, producer_ids, clock
@@ -85,31 +85,31 @@ class TxnCoordinator:
 
     # requests
 
-    async def init_producer_id(self, wanted: init_producer_id.ProducerInit) -> Producer:
+    async def init_producer_id(self, request: init_producer_id.ProducerInit) -> Producer:
         """Give a transactional id its producer id and a new epoch.
 
         Raises Rejected like init_producer_id.init_producer_id, or if there is no new producer id.
         """
-        id_ = wanted.transactional_id
+        id_ = request.transactional_id
 
-        async def ask() -> Producer:
-            answer: init_producer_id.InitResult = await self._with_new_id(
-                id_, lambda core, now, new_id: init_producer_id.init_producer_id(core, now, wanted, new_id)
+        async def attempt() -> Producer:
+            result: init_producer_id.InitResult = await self._with_new_id(
+                id_, lambda core, now, new_id: init_producer_id.init_producer_id(core, now, request, new_id)
             )
-            if isinstance(answer, Producer):
-                return answer
-            raise Rejected(answer)
+            if isinstance(result, Producer):
+                return result
+            raise Rejected(result)
 
-        return await self._patiently(id_, ask, PATIENCE_MS)
+        return await self._retry_concurrent_transactions(id_, attempt, PATIENCE_MS)
 
-    async def end(self, wanted: end_transaction.TransactionEnd) -> Producer:
+    async def end(self, request: end_transaction.TransactionEnd) -> Producer:
         """Commit or abort a transaction.
 
         Raises Rejected like the functions of `end_transaction`, or if there is no new producer id.
         """
         return await self._with_new_id(
-            wanted.transactional_id,
-            lambda core, now, new_id: end_transaction.end_transaction(core, now, wanted, new_id),
+            request.transactional_id,
+            lambda core, now, new_id: end_transaction.end_transaction(core, now, request, new_id),
         )
 
     async def _with_new_id(
@@ -117,15 +117,15 @@ class TxnCoordinator:
         transactional_id: str,
         decide: Callable[[TransactionCoordinatorShard, Now, int | None], Decision[R | None]],
     ) -> R:
-        """Make a decision. If it returns None, it needs a new producer id: get one and decide again."""
+        """Run `decide` on the id's shard. If it returns None, allocate a new producer id and run it again."""
         shard, new_id = self._shard(transactional_id), None
 
         def once(core: TransactionCoordinatorShard, now: Now) -> Decision[R | None]:
             return decide(core, now, new_id)
 
-        while (answer := await shard.decide(once)) is None:
+        while (result := await shard.decide(once)) is None:
             new_id = await self._producer_ids.next()
-        return answer
+        return result
 
     def _shard(self, transactional_id: str) -> CoordinatorShard[TransactionCoordinatorShard]:
         if not transactional_id:
@@ -140,26 +140,31 @@ class TxnCoordinator:
         version: int,
         patience_ms: int = PATIENCE_MS,
     ) -> None:
-        """Add partitions to a transaction, waiting up to `patience_ms` for the end of the last one.
+        """Add partitions to a transaction, waiting up to `patience_ms` for the previous transaction to complete.
 
         Raises Rejected like `add_partitions`.
         """
 
-        async def ask() -> None:
+        async def attempt() -> None:
             await self._shard(transactional_id).decide(
                 lambda core, now: add_partitions.add_partitions(
                     core, now, transactional_id, producer, partitions, version
                 )
             )
 
-        await self._patiently(transactional_id, ask, patience_ms)
+        await self._retry_concurrent_transactions(transactional_id, attempt, patience_ms)
 
-    async def _patiently(self, transactional_id: str, ask: Callable[[], Awaitable[R]], patience_ms: int) -> R:
-        """If the id's last transaction is still ending, wait for that and try again."""
+    async def _retry_concurrent_transactions(
+        self, transactional_id: str, attempt: Callable[[], Awaitable[R]], patience_ms: int
+    ) -> R:
+        """Run `attempt`.
+
+        On CONCURRENT_TRANSACTIONS, wait up to `patience_ms` for the previous transaction, and retry.
+        """
         until_ms = self._clock.now_ms() + patience_ms
         while True:
             try:
-                return await ask()
+                return await attempt()
             except Rejected as refused:
                 left_ms = until_ms - self._clock.now_ms()
                 waits = refused.code == ErrorCode.CONCURRENT_TRANSACTIONS and left_ms > 0
@@ -182,14 +187,14 @@ class TxnCoordinator:
 
     async def describe(self, transactional_id: str) -> TransactionMetadata:
         """The state of a transactional id. Raises Rejected: INVALID_REQUEST, TRANSACTIONAL_ID_NOT_FOUND."""
-        found = await self._shard(transactional_id).decide(
+        metadata = await self._shard(transactional_id).decide(
             lambda core, now: Decision((), core.transactions.get(transactional_id))
         )
-        if found is None:
+        if metadata is None:
             raise Rejected(ErrorCode.TRANSACTIONAL_ID_NOT_FOUND)
-        return found
+        return metadata
 
-    # adding, as requests and leaders ask for it
+    # adding partitions, for clients and partition leaders
 
     async def add_or_verify(
         self,

@@ -1,8 +1,8 @@
 """Sends the markers of committed and aborted transactions to the partition leaders, then completes the transactions.
 
-Markers for the same broker are sent in one request. If a leader changes, is missing or does not answer, the markers are
-sent again for as long as this broker coordinates the transaction. After that, the next coordinator sends all markers
-again. This is harmless, because a second marker changes nothing.
+Markers for the same broker are sent in one request. If a leader changes, is missing or does not respond, the markers
+are sent again for as long as this broker coordinates the transaction. After that, the next coordinator sends all
+markers again. This is harmless, because a second marker changes nothing.
 Source: KIP-98.
 """
 
@@ -34,7 +34,7 @@ from kcli_server.txn.transaction_state_manager import SendMarkers
 logger = logging.getLogger(__name__)
 
 RETRY_MS = 100
-ATTEMPT_MS = 10_000  # one leader's time to answer
+ATTEMPT_MS = 10_000  # timeout of one WriteTxnMarkers request
 # The log has seen a later epoch of the producer or of the coordinator. The owner of that epoch ends the transaction.
 SUPERSEDED = (ErrorCode.INVALID_PRODUCER_EPOCH, ErrorCode.TRANSACTION_COORDINATOR_FENCED)
 # The partition cannot contain records of the transaction.
@@ -104,7 +104,7 @@ class TxnMarkerSender:
         self._route(ending, ending.remaining)
 
     async def wait_until_complete(self, transactional_id: str, patience_ms: int) -> bool:
-        """Wait until this broker has finished ending the id's transaction. False if that takes too long."""
+        """Wait for the id's transaction to finish ending. Returns False on timeout, or if no transaction is ending."""
         ending = self._ending.get(transactional_id)
         if ending is None:
             return False
@@ -162,10 +162,10 @@ class TxnMarkerSender:
                 self._retry_later(ending, partitions)
             return
         codes = {
-            (marker.producer_id, TopicPartition(topic.name, row.partition_index)): row.error_code
+            (marker.producer_id, TopicPartition(topic.name, partition.partition_index)): partition.error_code
             for marker in response.markers
             for topic in marker.topics
-            for row in topic.partitions
+            for partition in topic.partitions
         }
         for ending, partitions in items:
             producer_id = ending.effect.txn.producer_id
@@ -174,7 +174,7 @@ class TxnMarkerSender:
             )
 
     def _handle_results(self, ending: EndingTransaction, codes: dict[TopicPartition, int]) -> None:
-        again = []
+        to_retry = []
         for partition, code in codes.items():
             if code == ErrorCode.NONE or code in NO_DATA:
                 ending.remaining.discard(partition)
@@ -182,10 +182,10 @@ class TxnMarkerSender:
                 logger.warning("abandoning %s: %s returned %s", ending, partition, ErrorCode(code).name)
                 ending.dropped = True
             else:
-                again.append(partition)
+                to_retry.append(partition)
                 if code not in RETRIABLE:
                     logger.error("the marker for %s of %s failed with error %d", partition, ending, code)
-        self._retry_later(ending, again)
+        self._retry_later(ending, to_retry)
         self._complete_if_all_written(ending)
 
     def _complete_if_all_written(self, ending: EndingTransaction) -> None:
@@ -212,7 +212,7 @@ class TxnMarkerSender:
         self._finish(ended)
 
     def _is_active(self, ending: EndingTransaction) -> bool:
-        """Whether this broker still has to end the transaction. If not, wake up everybody who waits for it."""
+        """Return whether this broker must still end the transaction. If not, wake the requests that wait for it."""
         if not ending.is_active:
             self._finish(ending)
         return ending.is_active

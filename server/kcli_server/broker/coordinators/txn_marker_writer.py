@@ -35,7 +35,7 @@ from kcli_server.ports import Clock
 
 TV2 = 2
 MARKERS_PER_TURN = 50  # each marker is written to another file
-# The transaction coordinator does not expect these codes. It gets one that makes it look for the leader again.
+# The transaction coordinator does not expect these codes. It gets NOT_LEADER_OR_FOLLOWER instead, and retries.
 NOT_READY = (
     ErrorCode.COORDINATOR_NOT_AVAILABLE,
     ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
@@ -75,22 +75,26 @@ class TxnMarkerWriter:
         for marker in request.markers:
             topics = results.setdefault(marker.producer_id, {})
             for topic in marker.topics:
-                rows = topics.setdefault(topic.name, [])
+                partition_results = topics.setdefault(topic.name, [])
                 for index in topic.partition_indexes:
-                    row = WritableTxnMarkerPartitionResult(index, ErrorCode.NONE)
-                    rows.append(row)
+                    result = WritableTxnMarkerPartitionResult(index, ErrorCode.NONE)
+                    partition_results.append(result)
                     if topic.name == OFFSETS_TOPIC:
-                        offset_tasks.append(asyncio.ensure_future(self._end_offsets(row, marker)))
+                        offset_tasks.append(asyncio.ensure_future(self._end_offsets(result, marker)))
                     else:
                         await self._loop_turns.next_turn(ROWS_PER_TURN // MARKERS_PER_TURN)
-                        self._write(topic.name, row, marker, written)
+                        self._write(topic.name, result, marker, written)
         await self._wait_for_replication(written)
         if offset_tasks:
             await asyncio.gather(*offset_tasks)
         return WriteTxnMarkersResponse(
             [
                 WritableTxnMarkerResult(
-                    producer_id, [WritableTxnMarkerTopicResult(name, rows) for name, rows in topics.items()]
+                    producer_id,
+                    [
+                        WritableTxnMarkerTopicResult(name, partition_results)
+                        for name, partition_results in topics.items()
+                    ],
                 )
                 for producer_id, topics in results.items()
             ]
@@ -99,12 +103,12 @@ class TxnMarkerWriter:
     def _write(
         self,
         topic: str,
-        row: WritableTxnMarkerPartitionResult,
+        result: WritableTxnMarkerPartitionResult,
         marker: WritableTxnMarker,
         written: list[WrittenMarker],
     ) -> None:
         try:
-            partition = self._find_replica(topic, row.partition_index)
+            partition = self._find_replica(topic, result.partition_index)
             partition.require_leader()
             if marker.transaction_version >= TV2:
                 partition.log.producers.check_new_epoch(marker.producer_id, marker.producer_epoch)
@@ -117,9 +121,9 @@ class TxnMarkerWriter:
             )
             appended = partition.append(data, all_replicas=True, origin=AppendOrigin.COORDINATOR)
         except Rejected as e:
-            row.error_code = e.code
+            result.error_code = e.code
             return
-        written.append(WrittenMarker(row, partition, partition.leader_epoch, appended.last_offset + 1))
+        written.append(WrittenMarker(result, partition, partition.leader_epoch, appended.last_offset + 1))
 
     def _find_replica(self, topic: str, index: int) -> Partition:
         """This broker's replica of a partition.
@@ -135,23 +139,23 @@ class TxnMarkerWriter:
 
     async def _wait_for_replication(self, written: list[WrittenMarker]) -> None:
         waits = [
-            (each.partition.high_watermark_waiters, each.next_offset)
-            for each in written
-            if each.partition.hw < each.next_offset
+            (marker.partition.high_watermark_waiters, marker.next_offset)
+            for marker in written
+            if marker.partition.hw < marker.next_offset
         ]
         if waits:
             await ReplicationWait(waits, self._patience_ms).wait()
-        for row, partition, leader_epoch, next_offset in written:
+        for result, partition, leader_epoch, next_offset in written:
             code = replication_error(partition, leader_epoch, next_offset)
             if code is not ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND:  # the marker is committed nevertheless
-                row.error_code = code
+                result.error_code = code
 
-    async def _end_offsets(self, row: WritableTxnMarkerPartitionResult, marker: WritableTxnMarker) -> None:
+    async def _end_offsets(self, result: WritableTxnMarkerPartitionResult, marker: WritableTxnMarker) -> None:
         producer = Producer(marker.producer_id, marker.producer_epoch)
         try:
-            shard = self._groups.shard_at(row.partition_index)
+            shard = self._groups.shard_at(result.partition_index)
             if marker.transaction_version >= TV2:
                 shard.partition.log.producers.check_new_epoch(*producer)
             await shard.end_transaction(producer, marker.coordinator_epoch, commit=marker.transaction_result)
         except Rejected as e:
-            row.error_code = ErrorCode.NOT_LEADER_OR_FOLLOWER if e.code in NOT_READY else e.code
+            result.error_code = ErrorCode.NOT_LEADER_OR_FOLLOWER if e.code in NOT_READY else e.code

@@ -1,7 +1,7 @@
 """Checks with the transaction coordinator that a partition belongs to a transaction, before its first batch is written.
 
-A delayed batch that arrives after the end of its transaction would open a transaction that nobody ends. So the leader
-asks the coordinator first. For clients with transactions v2, it adds the partition to the transaction instead. If the
+A delayed batch that arrives after the end of its transaction would open a hanging transaction. So the leader checks
+with the coordinator first. For clients with transactions v2, it adds the partition to the transaction instead. If the
 transaction is already open in the partition, no check is necessary.
 
 Source: KIP-890. The error codes are translated to those that Kafka's clients expect.
@@ -36,7 +36,7 @@ ATTEMPT_MS = 5_000
 
 
 class TxnSupport(Enum):
-    """What the client supports, according to the version of its request."""
+    """The KIP-890 transaction features that a client supports, according to the version of its request."""
 
     NOTHING = "nothing"
     ABORTABLE = "that a transaction may have to be aborted"  # TRANSACTION_ABORTABLE
@@ -83,7 +83,7 @@ class TxnVerification:
     def begin(
         self, partition: Partition, producer: Producer, sequence: int, support: TxnSupport
     ) -> PendingVerification | None:
-        """Start the verification of a batch. None if its transaction is already open, so that none is necessary.
+        """Start verifying a transactional batch. Returns None if its transaction is already open in the partition.
 
         Raises Rejected(INVALID_PRODUCER_EPOCH).
         """
@@ -95,18 +95,21 @@ class TxnVerification:
     async def ask(
         self, transactional_id: str, producer: Producer, partitions: Collection[TopicPartition], support: TxnSupport
     ) -> Mapping[TopicPartition, ErrorCode]:
-        """Ask the coordinator, or let it add the partitions. Returns the errors of partitions that are refused."""
+        """Have the coordinator verify the partitions, or add them (transactions v2).
+
+        Returns the rejected ones' errors.
+        """
         waited_ms = 0
         while True:
-            codes = await self._ask(transactional_id, producer, partitions, support)
+            codes = await self._query_coordinator(transactional_id, producer, partitions, support)
             ending = ErrorCode.CONCURRENT_TRANSACTIONS in codes.values()
             if not ending or support is not TxnSupport.ADDS or waited_ms >= self._patience_ms:
                 break
             await asyncio.sleep(self._backoff_ms / 1000)
             waited_ms += self._backoff_ms
-        return {each: _client_error(code, support) for each, code in codes.items() if code != ErrorCode.NONE}
+        return {partition: _client_error(code, support) for partition, code in codes.items() if code != ErrorCode.NONE}
 
-    async def _ask(
+    async def _query_coordinator(
         self, transactional_id: str, producer: Producer, partitions: Collection[TopicPartition], support: TxnSupport
     ) -> Mapping[TopicPartition, ErrorCode]:
         index = self._coordinator.shards.partition_for(transactional_id)
@@ -119,54 +122,56 @@ class TxnVerification:
             return await self._coordinator.add_or_verify(
                 transactional_id, producer, partitions, verify_only=not adds, version=TV2
             )
-        answer: asyncio.Future[Mapping[TopicPartition, ErrorCode]] = asyncio.get_running_loop().create_future()
-        question = VerificationRequest(transactional_id, producer, partitions, support, answer)
-        self._send_queues.put(registration.leader, question)
-        return await answer
+        future: asyncio.Future[Mapping[TopicPartition, ErrorCode]] = asyncio.get_running_loop().create_future()
+        verification = VerificationRequest(transactional_id, producer, partitions, support, future)
+        self._send_queues.put(registration.leader, verification)
+        return await future
 
-    async def _deliver(self, node: NodeId, questions: Collection[VerificationRequest]) -> None:
+    async def _deliver(self, node: NodeId, verifications: Collection[VerificationRequest]) -> None:
         taken: dict[str, VerificationRequest] = {}
-        for question in questions:
-            if question.transactional_id in taken:  # one per request, so a retry has to wait
-                self._send_queues.put(node, question)
+        for verification in verifications:
+            if verification.transactional_id in taken:  # one per request, so a retry has to wait
+                self._send_queues.put(node, verification)
             else:
-                taken[question.transactional_id] = question
-        request = AddPartitionsToTxnRequest(transactions=[_row(question) for question in taken.values()])
+                taken[verification.transactional_id] = verification
+        request = AddPartitionsToTxnRequest(
+            transactions=[_transaction_entry(verification) for verification in taken.values()]
+        )
         try:
             response: AddPartitionsToTxnResponse = await self._peers.request(
                 node, ApiKey.ADD_PARTITIONS_TO_TXN, request, ATTEMPT_MS
             )
         except (Unreachable, Rejected):
-            for question in taken.values():
-                question.fail(ErrorCode.NETWORK_EXCEPTION)
+            for verification in taken.values():
+                verification.fail(ErrorCode.NETWORK_EXCEPTION)
             return
         for result in response.results_by_transaction:
             taken.pop(result.transactional_id).tell(
                 {
-                    TopicPartition(topic.name, row.partition_index): ErrorCode(row.partition_error_code)
+                    TopicPartition(topic.name, partition.partition_index): ErrorCode(partition.partition_error_code)
                     for topic in result.topic_results
-                    for row in topic.results_by_partition
+                    for partition in topic.results_by_partition
                 }
             )
-        for question in taken.values():
-            question.fail(ErrorCode(response.error_code or ErrorCode.UNKNOWN_SERVER_ERROR))
+        for verification in taken.values():
+            verification.fail(ErrorCode(response.error_code or ErrorCode.UNKNOWN_SERVER_ERROR))
 
 
-def _row(question: VerificationRequest) -> AddPartitionsToTxnTransaction:
+def _transaction_entry(verification: VerificationRequest) -> AddPartitionsToTxnTransaction:
     return AddPartitionsToTxnTransaction(
-        question.transactional_id,
-        question.producer.id,
-        question.producer.epoch,
-        question.support is not TxnSupport.ADDS,
+        verification.transactional_id,
+        verification.producer.id,
+        verification.producer.epoch,
+        verification.support is not TxnSupport.ADDS,
         [
             AddPartitionsToTxnTopic(topic, indexes)
-            for topic, indexes in partitions_by_topic(question.partitions).items()
+            for topic, indexes in partitions_by_topic(verification.partitions).items()
         ],
     )
 
 
 def _client_error(code: ErrorCode, support: TxnSupport) -> ErrorCode:
-    """The error code that a producer expects."""
+    """Translate a transaction coordinator's error code to the code that the producer expects."""
     if code == ErrorCode.PRODUCER_FENCED:
         return ErrorCode.INVALID_PRODUCER_EPOCH
     if code == ErrorCode.TRANSACTION_ABORTABLE and support is TxnSupport.NOTHING:

@@ -6,9 +6,9 @@ The controller chooses the directory only for brokers that have one. A broker wi
 disk was replaced creates its logs elsewhere. While the controller has wrong directories, it does not know which
 replicas a failed directory affects, or it takes an existing replica for lost, which then would never lead again.
 
-Only directories that the controller does not know are reported. Those reported while a request is in flight go with the
-next one, the latest for each replica. A request without an answer is repeated. A refused row is not: it is reported
-again when the metadata of its replica changes.
+Only directories that the controller does not know are reported. Assignments made while a request is in flight go with
+the next request, the latest for each replica. A request without a response is retried. A rejected assignment is not: it
+is reported again when the metadata of its replica changes.
 
 Source: KIP-858.
 """
@@ -32,7 +32,7 @@ logger = logging.getLogger(__name__)
 
 RETRY_MS = 50
 RETRY_MAX_MS = 5_000
-REPLICAS_A_REQUEST = 1_000
+REPLICAS_PER_REQUEST = 1_000
 Send = Callable[[AssignReplicasToDirsRequest], Awaitable[AssignReplicasToDirsResponse]]
 
 
@@ -56,7 +56,9 @@ class AssignmentsManager:
             self._task = asyncio.get_running_loop().create_task(self._run())
 
     def forget(self, topic_id: UUID, index: int) -> None:
-        """The controller knows the directory, or the replica was removed."""
+        """Drop a replica's pending assignment, because the controller knows its directory or the replica was
+        removed.
+        """
         self._pending.pop((topic_id, index), None)
 
     def close(self) -> None:
@@ -76,41 +78,41 @@ class AssignmentsManager:
             self._task = None
 
     async def _send(self) -> bool:
-        """Send one request; return whether it was answered."""
-        sent = dict(list(self._pending.items())[:REPLICAS_A_REQUEST])
+        """Send one AssignReplicasToDirs request, and return whether it got a response."""
+        sent = dict(list(self._pending.items())[:REPLICAS_PER_REQUEST])
         if not sent:
             return True
         try:
             response = await self._send_request(
-                AssignReplicasToDirsRequest(self._node_id, self._broker_epoch(), _rows(sent))
+                AssignReplicasToDirsRequest(self._node_id, self._broker_epoch(), _group_by_directory(sent))
             )
         except Rejected as e:
             logger.info("the directories of %d replicas are not reported yet: %s", len(sent), e)
             return False
-        for key, directory in sent.items():
-            if self._pending.get(key) == directory:
-                del self._pending[key]
-        for directory_row in response.directories:
-            for topic in directory_row.topics:
-                for row in topic.partitions:
-                    if row.error_code:
-                        code_name = ErrorCode(row.error_code).name
+        for tp, directory in sent.items():
+            if self._pending.get(tp) == directory:
+                del self._pending[tp]
+        for directory_result in response.directories:
+            for topic in directory_result.topics:
+                for partition in topic.partitions:
+                    if partition.error_code:
+                        code_name = ErrorCode(partition.error_code).name
                         logger.info(
                             "the controller rejected the directory of replica %s-%d: %s",
                             topic.topic_id,
-                            row.partition_index,
+                            partition.partition_index,
                             code_name,
                         )
         return True
 
 
-def _rows(assignments: dict[TopicIdPartition, DirectoryId]) -> list[RequestDirectoryData]:
-    rows: dict[DirectoryId, dict[UUID, list[RequestPartitionData]]] = {}
+def _group_by_directory(assignments: dict[TopicIdPartition, DirectoryId]) -> list[RequestDirectoryData]:
+    by_directory: dict[DirectoryId, dict[UUID, list[RequestPartitionData]]] = {}
     for (topic_id, index), directory in assignments.items():
-        rows.setdefault(directory, {}).setdefault(topic_id, []).append(RequestPartitionData(index))
+        by_directory.setdefault(directory, {}).setdefault(topic_id, []).append(RequestPartitionData(index))
     return [
         RequestDirectoryData(
             directory, [RequestTopicData(topic_id, partitions) for topic_id, partitions in topics.items()]
         )
-        for directory, topics in rows.items()
+        for directory, topics in by_directory.items()
     ]

@@ -55,7 +55,7 @@ class FutureReplica:
         return size
 
     def _fetch(self, position: Position, max_bytes: int) -> PartitionData:
-        """What a leader with this log would answer to a fetch from `position`."""
+        """Build the response that a leader with the source log would give to a fetch from `position`."""
         log = self.partition.log
         response = PartitionData(self.partition.index, aborted_transactions=None, records=b"")
         response.high_watermark, response.log_start_offset = self.partition.hw, log.log_start_offset

@@ -52,21 +52,21 @@ class ReplicaDirectories:
         self._assignments.close()
 
     def drop(self, partition: Partition) -> None:
-        """The replica was removed from this node."""
+        """Discard the move and the pending assignment of a replica that was removed from this node."""
         self.moves.drop(partition)
         self._assignments.forget(partition.topic_id, partition.index)
 
     def is_missing(self, directory: DirectoryId) -> bool:
-        """Whether `directory`, as the metadata names it, is none of this node's log directories."""
+        """Return whether the metadata assigns a replica to a `directory` that this node does not have."""
         is_named = directory.int >= RESERVED_UUIDS or directory == LOST_DIR
         return is_named and all(log_dir.directory_id != directory for log_dir in self._logs.dirs)
 
     def report_if_changed(
         self, topic_id: UUID, index: int, registration: Registration, partition: Partition | None
     ) -> None:
-        """Report a replica's directory to the controller unless it knows.
+        """Report a replica's log directory to the controller, unless the controller already knows it.
 
-        `partition` is None if it could not be opened.
+        `partition` is None if the replica could not be opened.
         """
         if partition is not None and self._is_known(registration, partition):
             return
@@ -96,7 +96,7 @@ class ReplicaDirectories:
         return topic is not None and self._logs.future_logs.get(topic.name, index) is not None
 
     def _is_known(self, registration: Registration, partition: Partition) -> bool:
-        """A quick check, for thousands of partitions at a time: False if a closer look is necessary."""
+        """Check quickly that the controller has the replica's correct directory. False means a full check is needed."""
         if (
             partition.log.failed
             or self.moves.has_claims
@@ -113,7 +113,7 @@ class ReplicaDirectories:
                 self._directory_changed(partition)
 
     def _directory_changed(self, partition: Partition) -> None:
-        """The directory to report for this replica may have changed."""
+        """Report a replica's log directory to the controller again, as it may have changed."""
         registration = self._image().partition(TopicId(partition.topic_id), partition.index)
         if registration is not None and self._node_id in registration.replicas:
             self.report_if_changed(partition.topic_id, partition.index, registration, partition)

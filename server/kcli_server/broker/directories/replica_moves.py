@@ -61,14 +61,14 @@ class ReplicaMoves:
     # Requests of users
 
     def set_preferred_directory(self, topic: str, index: int, path: str) -> None:
-        """Choose the directory of a replica that does not exist yet. Raises Rejected, as `move`."""
+        """Choose the log directory of a replica that does not exist yet. Raises Rejected like `move`."""
         self._check_directory(topic, index, path)
         if len(self._preferred) >= MAX_PREFERRED:
             del self._preferred[next(iter(self._preferred))]
         self._preferred[topic, index] = path
 
     def take_preferred_directory(self, topic: str, index: int) -> DirectoryId | None:
-        """The directory that a user has chosen for a new replica; it is forgotten, since the replica is created now."""
+        """Return and forget the log directory that a user chose for a new replica. Return None if unset or cordoned."""
         path = self._preferred.pop((topic, index), None)
         if path in self._logs.cordoned:
             return None
@@ -77,27 +77,27 @@ class ReplicaMoves:
     def move(self, partition: Partition, path: str) -> None:
         """Move a replica to this directory. If it is there already, cancel its move to another one.
 
-        Raises Rejected: INVALID_TOPIC_EXCEPTION (the name of the copy's folder would be too long), KAFKA_STORAGE_ERROR
-        (any directory is offline: the replica may have another log in there), LOG_DIR_NOT_FOUND,
+        Raises Rejected: INVALID_TOPIC_EXCEPTION (the name of the copy's directory would be too long),
+        KAFKA_STORAGE_ERROR (any directory is offline: the replica may have another log in there), LOG_DIR_NOT_FOUND,
         INVALID_REPLICA_ASSIGNMENT (the directory is cordoned).
         """
         directory = self._check_directory(partition.topic, partition.index, path)
         if partition.log.failed:
             raise Rejected(ErrorCode.KAFKA_STORAGE_ERROR)
         future_logs = self._logs.future_logs
-        key = (partition.topic, partition.index)
-        copy = future_logs.get(*key)
+        tp = (partition.topic, partition.index)
+        copy = future_logs.get(*tp)
         if copy is not None:
             if self._logs.dir_of(copy) is directory:
                 return
             self.drop(partition)
-            future_logs.discard(*key)
+            future_logs.discard(*tp)
             self._claim_changed(partition)
         if self._logs.dir_of(partition.log) is directory:
             return
         if any(log_dir.offline is not None for log_dir in self._logs.dirs):
             raise Rejected(ErrorCode.KAFKA_STORAGE_ERROR)
-        future_logs.create(*key, TopicId(partition.topic_id), partition.log.settings, directory)
+        future_logs.create(*tp, TopicId(partition.topic_id), partition.log.settings, directory)
         self.resume(partition)
 
     def _check_directory(self, topic: str, index: int, path: str) -> LogDir:
@@ -118,16 +118,16 @@ class ReplicaMoves:
         """Continue the move of a replica, if it has a copy."""
         log = self._logs.future_logs.get(partition.topic, partition.index)
         if log is not None:
-            key = partition.topic_id, partition.index
+            tp = partition.topic_id, partition.index
             future = FutureReplica(partition, log, self._clock)
-            self._tasks[key] = task = asyncio.get_running_loop().create_task(self._run(future))
-            task.add_done_callback(lambda done: self._ended(key, done))
+            self._tasks[tp] = task = asyncio.get_running_loop().create_task(self._run(future))
+            task.add_done_callback(lambda done: self._on_move_done(tp, done))
 
     def drop(self, partition: Partition) -> None:
         """Stop the move of a replica; its copy stays."""
-        key = partition.topic_id, partition.index
-        self._claims.pop(key, None)
-        task = self._tasks.pop(key, None)
+        tp = partition.topic_id, partition.index
+        self._claims.pop(tp, None)
+        task = self._tasks.pop(tp, None)
         if task is not None:
             task.cancel()
 
@@ -136,11 +136,11 @@ class ReplicaMoves:
             task.cancel()
         self._tasks.clear()
 
-    def _ended(self, key: TopicIdPartition, task: "asyncio.Task[None]") -> None:
-        if self._tasks.get(key) is task:
-            del self._tasks[key]
+    def _on_move_done(self, tp: TopicIdPartition, task: "asyncio.Task[None]") -> None:
+        if self._tasks.get(tp) is task:
+            del self._tasks[tp]
         if not task.cancelled() and (error := task.exception()) is not None:
-            logger.error("moving partition %d of topic %s failed", key[1], key[0], exc_info=error)
+            logger.error("moving partition %d of topic %s failed", tp[1], tp[0], exc_info=error)
 
     async def _run(self, future: FutureReplica) -> None:
         partition = future.partition
@@ -156,20 +156,22 @@ class ReplicaMoves:
             if self._claims.pop((partition.topic_id, partition.index), None):
                 self._claim_changed(partition)
 
-    # Directories that the controller has to know
+    # Reporting new directories to the controller
 
     @property
     def has_claims(self) -> bool:
-        """Whether a new directory is reported for any replica that is not there yet."""
+        """Whether any moving replica has reported its target directory to the controller, but is not there yet."""
         return bool(self._claims)
 
     def claimed_directory(self, topic_id: UUID, index: int) -> DirectoryId | None:
-        """The directory to report for a replica that will be there as soon as the controller knows."""
+        """Return the target directory to report to the controller for a moving replica, or None if there is none
+        yet.
+        """
         claim = self._claims.get((topic_id, index))
         return None if claim is None else claim[0]
 
     def claim_confirmed(self, topic_id: UUID, index: int) -> None:
-        """The controller knows the reported directory."""
+        """Let a replica's move finish, because the controller now knows its target directory."""
         claim = self._claims.get((topic_id, index))
         if claim is not None and not claim[1].done():
             claim[1].set_result(None)
@@ -183,7 +185,7 @@ class ReplicaMoves:
         await confirmed
 
     async def _copy(self, future: FutureReplica, target: LogDir) -> None:
-        """Copy the log, then replace it by the copy. Raises Rejected."""
+        """Copy a replica's log to the target directory, then replace the log with the copy. Raises Rejected."""
         partition = future.partition
         confirmed = False
         while True:

@@ -1,6 +1,6 @@
 """Connections to the other brokers of the cluster, one to each, opened for its first request.
 
-They are for short requests. Those that wait long or transfer much have connections of their own.
+They are for short requests. Requests that wait long or transfer much data use dedicated connections.
 """
 
 from collections.abc import Callable

@@ -30,12 +30,12 @@ logger = logging.getLogger(__name__)
 
 UNREGISTERED = BrokerEpoch(-1)
 RETRY_MS = 50
-CATCH_UP_MS = 10_000  # how long a node that is refused reads the metadata, to find out why
-SHUTDOWN_SEARCH_MS = 1_000  # how long a node that stops looks for an active controller
-SHUTDOWN_ANSWER_MS = 10_000  # the controller's time to answer: it may elect thousands of leaders first
-SHUTDOWN_MS = 60_000  # how long a node that stops waits until others lead its partitions
+CATCH_UP_MS = 10_000  # how long a rejected node reads the metadata to find the reason
+SHUTDOWN_SEARCH_MS = 1_000  # how long a stopping node searches for an active controller
+SHUTDOWN_RESPONSE_MS = 10_000  # response timeout: the controller may first elect thousands of leaders
+SHUTDOWN_MS = 60_000  # how long a stopping node waits until other brokers lead its partitions
 HEARTBEAT_MS = 3_000  # timeout of one heartbeat
-# How long the answer to a change of cordons waits until the controller knows them.
+# How long the response to a change of cordoned.log.dirs waits until the controller knows the directories.
 CORDON_MS = 5_000
 NOT_REGISTERED = (ErrorCode.STALE_BROKER_EPOCH, ErrorCode.BROKER_ID_NOT_REGISTERED)
 RETRIABLE = (ErrorCode.NOT_CONTROLLER, ErrorCode.DUPLICATE_BROKER_REGISTRATION, ErrorCode.REQUEST_TIMED_OUT)
@@ -64,13 +64,13 @@ class BrokerLifecycle:
         self._channel = channel
         self._applied_offset = applied_offset
         self._incarnation = incarnation
-        self._end_points: Mapping[str, EndPoint] = {}  # those that this node registered, by listener name
+        self._end_points: Mapping[str, EndPoint] = {}  # the endpoints that this node registered, by listener name
         self._new_metadata = asyncio.Event()
         self._heartbeat_due = asyncio.Event()  # set: send the next heartbeat at once
         self._heartbeats: asyncio.Task[None] | None = None
         self.broker_epoch = UNREGISTERED
         self._reported_offline: frozenset[UUID] = frozenset()  # failed directories that the controller knows
-        self._warnings: set[str] = set()  # those logged since the last accepted heartbeat
+        self._warnings: set[str] = set()  # warnings logged since the last accepted heartbeat
 
     # Start
 
@@ -79,7 +79,7 @@ class BrokerLifecycle:
 
         end_points: where this node can be reached, by listener name.
 
-        Raises Rejected: the controller refuses this broker, or initial.broker.registration.timeout.ms is over.
+        Raises Rejected: the controller rejects this broker, or initial.broker.registration.timeout.ms is over.
         """
         self._end_points = end_points
         last_warning = ""
@@ -103,7 +103,10 @@ class BrokerLifecycle:
         await self._wait_for_image(lambda image: image.offset >= self.broker_epoch)
 
     async def _describe_unsupported_level(self) -> str:
-        """The controller's refusal has no message. The metadata that this node fetches meanwhile has the reason."""
+        """Explain why the controller rejected this node's registration with UNSUPPORTED_VERSION.
+
+        The rejection has no message, so the reason is taken from the metadata that this node fetches meanwhile.
+        """
         with suppress(TimeoutError):
             async with asyncio.timeout(CATCH_UP_MS / 1000):
                 await self._wait_for_image(lambda image: unsupported_level(image.features) is not None)
@@ -130,7 +133,7 @@ class BrokerLifecycle:
     async def _register(self, previous_epoch: int) -> None:
         """Register this broker with the active controller.
 
-        `previous_epoch` is the registration since which no record can have been lost, or -1. Raises Rejected.
+        `previous_epoch` is the broker epoch since which no record can have been lost, or -1. Raises Rejected.
         """
         names = [listener.name for listener in self._config.advertised_listeners]
         request = broker_registration.BrokerRegistrationRequest(
@@ -154,7 +157,7 @@ class BrokerLifecycle:
     async def unfence(self) -> None:
         """Send heartbeats until the controller unfences this broker, and this node has that metadata.
 
-        Raises Rejected: the controller refuses this broker. While no controller is active, it retries.
+        Raises Rejected: the controller rejects this broker. While no controller is active, it retries.
         """
         while await self._is_fenced():
             with suppress(TimeoutError):  # the broker may have to replay more metadata first
@@ -175,29 +178,29 @@ class BrokerLifecycle:
             return True
 
     async def _wait_for_image(self, condition: Callable[[Image], bool]) -> None:
-        """Wait until the metadata fulfils a condition."""
+        """Wait until the metadata image satisfies a condition."""
         while not condition(self._metadata.image):
             await self._new_metadata.wait()
 
     def metadata_changed(self, delta: Delta) -> None:
-        """The image has changed.
+        """Wake tasks that wait for metadata, and send a heartbeat early if the change requires one.
 
-        Where a broker has begun a controlled shutdown, report at once that this node knows: that broker waits for it.
-        Cordons are reported at once, too: until the controller knows them, it places new replicas there.
+        A broker in controlled shutdown waits until this node reports the new metadata offset. Newly cordoned
+        directories are also reported at once, because the controller places new replicas there until it knows.
         """
         self._new_metadata.set()
         self._new_metadata = asyncio.Event()
         if delta.brokers_changed:
-            self._hurry_for_shutdowns(delta.brokers_changed)
+            self._heartbeat_if_broker_is_stopping(delta.brokers_changed)
         if (delta.configs_changed or delta.features_changed) and self._has_unreported_cordons(self._metadata.image):
             self.heartbeat_now()
 
     def metadata_applied(self) -> None:
-        """This node has applied the image: brokers that shut down need not wait for its next heartbeat."""
+        """After applying the image, send a heartbeat at once if a broker in controlled shutdown is waiting for it."""
         brokers = self._metadata.image.brokers
-        self._hurry_for_shutdowns([node for node in brokers if not brokers[node].fenced])
+        self._heartbeat_if_broker_is_stopping([node for node in brokers if not brokers[node].fenced])
 
-    def _hurry_for_shutdowns(self, changed: Iterable[NodeId]) -> None:
+    def _heartbeat_if_broker_is_stopping(self, changed: Iterable[NodeId]) -> None:
         brokers = self._metadata.image.brokers
         if any(node in brokers and brokers[node].in_controlled_shutdown for node in changed):
             self.heartbeat_now()
@@ -205,7 +208,7 @@ class BrokerLifecycle:
     # Heartbeats
 
     def heartbeat_now(self) -> None:
-        """There is something to report, such as a failed directory, or a new controller to report to."""
+        """Send the next heartbeat at once, for example to report a failed directory or to contact a new controller."""
         self._heartbeat_due.set()
 
     async def _send_heartbeats(self) -> None:
@@ -228,7 +231,7 @@ class BrokerLifecycle:
                     await self._register_again()
 
     async def _register_again(self) -> None:
-        """Register again: the controller knows another registration of this broker, or none since it was unregistered.
+        """Register again, because the controller has a different registration for this broker id, or none.
 
         The incarnation stays the same, and no record was lost: this process has run all the time. The next heartbeats
         unfence the broker.
@@ -236,7 +239,7 @@ class BrokerLifecycle:
         try:
             await self._register(self.broker_epoch)
         except Rejected as e:
-            # Another process has this id, and keeps it. This one retries, in case the other one was started by mistake.
+            # Another process holds this broker id. Keep retrying, in case that process was started by mistake.
             self._warn_once(f"broker {self._node_id} cannot register again", e)
         else:
             logger.warning("broker %d registered again, in epoch %d", self._node_id, self.broker_epoch)
@@ -252,7 +255,7 @@ class BrokerLifecycle:
     # Shutdown
 
     async def shut_down(self) -> None:
-        """Let other brokers lead this one's partitions before it stops, so that clients need no timeout to notice."""
+        """Run a controlled shutdown: move partition leaderships to other brokers, so that clients need no timeout."""
         self.close()
         if not self._config.flag("controlled.shutdown.enable"):
             return
@@ -288,7 +291,7 @@ class BrokerLifecycle:
             ApiKey.BROKER_HEARTBEAT,
             request,
             timeout_ms=timeout_ms,
-            answer_ms=SHUTDOWN_ANSWER_MS if want_shut_down else None,
+            answer_ms=SHUTDOWN_RESPONSE_MS if want_shut_down else None,
         )
         self._reported_offline = frozenset(request.offline_log_dirs)
         return response
@@ -308,7 +311,7 @@ class BrokerLifecycle:
     async def wait_for_cordons(self, value: str | None) -> None:
         """Wait until this broker has the new value of cordoned.log.dirs, and the controller knows these directories.
 
-        After CORDON_MS the wait ends all the same: the value is stored, and later heartbeats report it.
+        The wait ends after CORDON_MS in any case: the value is stored, and later heartbeats report it.
         """
 
         def is_in_effect(image: Image) -> bool:

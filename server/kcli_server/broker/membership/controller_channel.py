@@ -3,14 +3,14 @@
     response = await broker.controller_channel.request(BROKER_HEARTBEAT, message)
     response = await broker.controller_channel.forward(context, api_key, message)
 
-`request` sends this node's own requests, `forward` those of a client, in an Envelope that names the client (KIP-590).
-Where this node's controller is active, it answers directly. While no controller is known, or the known one does not
-answer, both retry until their timeout: an election takes a moment. A request whose connection broke may have been
-carried out, and is sent again all the same, as Kafka does; `repeated_requests` keeps a client from being refused
-because of its own first attempt.
+`request` sends this node's own requests; `forward` sends a client's, in an Envelope that identifies the client
+(KIP-590). If this node's controller is active, it handles them directly. While no controller is known, or the known
+controller does not respond, both methods retry until their timeout, since an election takes a moment. A request whose
+connection broke may have taken effect, but is resent anyway, as in Kafka; `repeated_requests` keeps a client from being
+rejected because of its own first attempt.
 
-Heartbeats have a connection of their own, this node's other requests share one, and forwarded requests have several: a
-large CreateTopics takes long, and a broker whose heartbeats had to wait for it would be fenced.
+Heartbeats have a dedicated connection, this node's other requests share one, and forwarded requests have several: a
+large CreateTopics is slow, and a broker whose heartbeats had to wait for it would be fenced.
 """
 
 import asyncio
@@ -46,7 +46,7 @@ FORWARD_CONNECTIONS = tuple(f"forwarding-{number}" for number in range(4))
 NO_CONTROLLER = (ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.BROKER_NOT_AVAILABLE)
 
 Local = Mapping[int, Callable[[Any], Any]]
-AnswerForwarded = Callable[[ClientConnection, memoryview], Awaitable[bytes]]
+HandleForwarded = Callable[[ClientConnection, memoryview], Awaitable[bytes]]
 
 
 class ControllerChannel:
@@ -54,7 +54,7 @@ class ControllerChannel:
         self,
         controller: ActiveController,
         local: Local,
-        answer_forwarded: AnswerForwarded,
+        handle_forwarded: HandleForwarded,
         network: Network,
         clock: Clock,
         node_id: int,
@@ -62,11 +62,11 @@ class ControllerChannel:
         """Create the channel to the active controller, which may be on this node.
 
         local             the handlers of this node's controller, by API key
-        answer_forwarded  answers a client's request, given as header and body, by this node's controller
+        handle_forwarded  handles a client's request, given as header and body, with this node's controller
         """
         self._controller = controller
         self._local = local
-        self._answer_forwarded = answer_forwarded
+        self._handle_forwarded = handle_forwarded
         self._network = network
         self._clock = clock
         self._node_id = node_id
@@ -76,7 +76,7 @@ class ControllerChannel:
         self._closed = False
 
     def leader_changed(self) -> None:
-        """Another controller is active, or none: stop waiting for the old one."""
+        """Close connections to the previous controller, and wake requests that wait for a new active controller."""
         leader = self._controller.leader_peer
         for name, connection in list(self._connections.items()):
             if leader is None or (leader.host, leader.port) != (connection.host, connection.port):
@@ -100,10 +100,10 @@ class ControllerChannel:
     ) -> Any:
         """Send a request to the active controller.
 
-        timeout_ms  how long to retry, the answer included
-        answer_ms   how long a controller may take to answer, even beyond `timeout_ms`
+        timeout_ms  how long to retry, the response included
+        response_ms  how long a controller may take to respond, even beyond `timeout_ms`
         local       the handler of this node's controller, for an API that nodes do not usually send
-        raises      Rejected: the controller's refusal, or NOT_CONTROLLER: none was active in time
+        raises      Rejected: the controller's rejection, or NOT_CONTROLLER: none was active in time
         """
 
         async def attempt(left_ms: int) -> Any:
@@ -114,13 +114,13 @@ class ControllerChannel:
                 raise Rejected(_error_code(response.error_code), getattr(response, "error_message", None))
             return response
 
-        return await self._until_answered(attempt, timeout_ms)
+        return await self._retry_until_response(attempt, timeout_ms)
 
     async def forward(self, ctx: RequestContext, api_key: int, message: Any, *, repeated: bool = False) -> Any:
         """Forward a client's request to the active controller, which may be this node's own by then.
 
         The controller may take as long as the client's request allows. `repeated` says that an earlier attempt may have
-        been carried out. Raises Rejected if the controller refuses the envelope, as with CLUSTER_AUTHORIZATION_FAILED,
+        been carried out. Raises Rejected if the controller rejects the envelope, as with CLUSTER_AUTHORIZATION_FAILED,
         or with NOT_CONTROLLER if none was active in time.
         """
         version = ctx.api_version
@@ -134,7 +134,7 @@ class ControllerChannel:
             nonlocal repeated
             if self._controller.active:
                 try:
-                    data = await self._answer_forwarded(ctx.client, memoryview(client_request))
+                    data = await self._handle_forwarded(ctx.client, memoryview(client_request))
                 except Rejected as e:
                     repeated |= e.code == ErrorCode.NOT_CONTROLLER  # this node was the controller until then
                     raise
@@ -150,11 +150,11 @@ class ControllerChannel:
             _, position = decode_response_header(data, wire.header_versions(api_key, version)[1])
             return wire.decode_response(api_key, version, data, position)
 
-        response = await self._until_answered(attempt, RETRY_FOR_MS)
+        response = await self._retry_until_response(attempt, RETRY_FOR_MS)
         return mark_uncertain(api_key, response) if repeated else response
 
     async def _send(self, api_key: int, message: Any, timeout_ms: int) -> Any:
-        """One attempt. Raises Unreachable, Rejected."""
+        """Send a request to the active controller once, without retrying. Raises Unreachable, Rejected."""
         leader = self._controller.leader_peer
         if leader is None or leader.id == self._node_id:
             raise Unreachable("this node knows of no active controller")
@@ -171,7 +171,7 @@ class ControllerChannel:
         finally:
             self._in_flight[name] -= 1
 
-    async def _until_answered(self, attempt: Callable[[int], Any], timeout_ms: int) -> Any:
+    async def _retry_until_response(self, attempt: Callable[[int], Any], timeout_ms: int) -> Any:
         deadline = self._clock.now_ms() + timeout_ms
         reason = ""
         while True:
@@ -180,7 +180,7 @@ class ControllerChannel:
             try:
                 return await attempt(left_ms)
             except Unreachable as e:
-                if left_ms > RETRY_MS or not reason:  # a timeout of almost nothing is no reason
+                if left_ms > RETRY_MS or not reason:  # keep the earlier reason if this attempt had almost no time
                     reason = str(e)
             except Rejected as e:
                 if e.code not in NO_CONTROLLER:

@@ -1,4 +1,4 @@
-"""ControllerRegistration: keeps this node's controller registered at the active one.
+"""ControllerRegistration: keeps this node's controller registered with the active controller.
 
 Source: KIP-919.
 """
@@ -75,7 +75,7 @@ class ControllerRegistration:
             logger.info("controller %d registered again", request.controller_id)
 
     async def _send(self, request: ControllerRegistrationRequest) -> None:
-        """Retry until a controller is active. Raises Rejected."""
+        """Send the ControllerRegistration request, retrying until a controller is active. Raises Rejected."""
         last_warning = ""
         while True:
             try:

@@ -1,4 +1,4 @@
-"""Principals as bytes: how a broker names a client to the controller when it forwards a request.
+"""Serializes the principal with which a broker identifies a client to the controller in a forwarded request.
 
 An int16 version, then DefaultPrincipalData. Source: KIP-590; the schema of Kafka 4.3.
 """
@@ -28,7 +28,7 @@ SCHEMA: Schema = parse(
 
 
 def encode(principal: str) -> bytes:
-    """`Type:name` as bytes."""
+    """Serialize a principal of the form `Type:name`."""
     kind, _, name = principal.partition(":")
     out = bytearray(VERSION.pack(0))
     encoder(SCHEMA)(Principal(kind, name), out)
@@ -36,6 +36,6 @@ def encode(principal: str) -> bytes:
 
 
 def decode(data: Buffer) -> str:
-    """Bytes as `Type:name`. Raises Malformed."""
-    found, _ = decoder(SCHEMA)(data, VERSION.size)
-    return f"{found.type}:{found.name}"
+    """Deserialize a principal to the form `Type:name`. Raises Malformed."""
+    principal, _ = decoder(SCHEMA)(data, VERSION.size)
+    return f"{principal.type}:{principal.name}"

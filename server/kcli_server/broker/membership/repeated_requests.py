@@ -1,8 +1,8 @@
-"""Answers to requests that were sent again because the controller was lost, and may have been carried out before.
+"""Adjusts the responses to requests that were resent after the controller was lost, and may already have taken effect.
 
-A repeated CreateTopics gets TOPIC_ALREADY_EXISTS for the topic that its own first attempt created. Apache Kafka's
-broker returns that, and the user believes that somebody else created the topic. Here such a row says REQUEST_TIMED_OUT,
-because all that is known is that the request may have been carried out. Other answers stay as they are.
+A resent CreateTopics gets TOPIC_ALREADY_EXISTS for the topic that its own first attempt created. Apache Kafka's broker
+returns that error, and the user believes that another client created the topic. Here the topic gets REQUEST_TIMED_OUT,
+because all that is known is that the request may have taken effect. Other results are unchanged.
 """
 
 from collections.abc import Iterator, Mapping
@@ -20,19 +20,19 @@ POSSIBLE_OWN_EFFECTS: Mapping[int, tuple[ErrorCode, ...]] = {
     ApiKey.ADD_RAFT_VOTER: (ErrorCode.DUPLICATE_VOTER,),
     ApiKey.REMOVE_RAFT_VOTER: (ErrorCode.VOTER_NOT_FOUND,),
 }
-ROWS = ("topics", "responses", "results")
+RESULT_ARRAYS = ("topics", "responses", "results")
 WHY = "The controller was lost while it processed this request, which may have taken effect. Check before you retry."
 
 
 def _with_error_codes(response: Any) -> Iterator[Any]:
-    """The response and its rows, if they have an error code."""
-    for part in (response, *(row for name in ROWS for row in getattr(response, name, None) or ())):
+    """Yield the response and each of its result entries, if they have an error code field."""
+    for part in (response, *(entry for name in RESULT_ARRAYS for entry in getattr(response, name, None) or ())):
         if hasattr(part, "error_code"):
             yield part
 
 
 def lost_controller(response: Any) -> bool:
-    """Whether the node that answered is not the active controller any more, so that the new one has to be asked."""
+    """Return whether a response has NOT_CONTROLLER, so that the request must be resent to the new controller."""
     return any(part.error_code == ErrorCode.NOT_CONTROLLER for part in _with_error_codes(response))
 
 

@@ -1,4 +1,4 @@
-"""Lets a request wait until a thread has loaded what it is about to read: see `log/uncached_reads`."""
+"""Lets a request wait while a thread loads the log data it needs into the page cache. See `log/uncached_reads`."""
 
 import asyncio
 import math
@@ -11,7 +11,7 @@ from kcli_server.ports import READS
 
 
 async def load_into_cache(logs: LogManager, parts: Sequence[UncachedPart], enough_bytes: float = math.inf) -> None:
-    """Read parts of logs into the page cache in a thread, except those that begin beyond `enough_bytes` in total."""
+    """Read log ranges into the page cache in a thread, skipping ranges that begin after `enough_bytes` in total."""
     sizes_before = accumulate((part.size for part in parts), initial=0)
     parts = [part for part, size in zip(parts, sizes_before, strict=False) if size < enough_bytes]
     loaded = asyncio.Event()

@@ -12,13 +12,13 @@ from kcli_server.net.service import AfterWrite
 
 ALL: Final = -1
 RECORDS_PER_TURN: Final = 20_000  # checking them takes about 5 ms; further batches wait for the loop's next turn
-# A row of the response, which is valid once the batch is written or replicated; the batch's partition, its leader epoch
-# and the offset after the batch.
+# The partition's response, which is valid once the batch is written or replicated; the batch's partition, its leader
+# epoch, and the offset after the batch.
 StagedBatch = tuple[PartitionProduceResponse, Partition, LeaderEpoch, int]
 
 
 class DelayedProduce(AfterWrite[ProduceResponse | Awaitable[ProduceResponse]]):
-    """The response, once the batches are written."""
+    """A Produce response that is completed after its batches are written and, with acks=all, replicated."""
 
     __slots__ = ("acks", "response", "staged", "timeout_ms")
 
@@ -30,15 +30,15 @@ class DelayedProduce(AfterWrite[ProduceResponse | Awaitable[ProduceResponse]]):
 
     def settle(self) -> ProduceResponse | Awaitable[ProduceResponse]:
         waits: list[tuple[OffsetWaiters, int]] = []
-        for row, partition, leader_epoch, next_offset in self.staged:
+        for result, partition, leader_epoch, next_offset in self.staged:
             leader = partition.leader
             if partition.log.failed:
-                _fail(row, ErrorCode.KAFKA_STORAGE_ERROR)
+                _fail(result, ErrorCode.KAFKA_STORAGE_ERROR)
             elif self.acks != ALL:
                 continue
             elif leader is None or leader.epoch != leader_epoch:
                 # Another leader may have overwritten the records.
-                _fail(row, ErrorCode.NOT_LEADER_OR_FOLLOWER)
+                _fail(result, ErrorCode.NOT_LEADER_OR_FOLLOWER)
             elif leader.hw < next_offset:
                 waits.append((partition.high_watermark_waiters, next_offset))
         if not waits:
@@ -50,18 +50,18 @@ async def _when_replicated(
     replication: ReplicationWait, response: ProduceResponse, staged: list[StagedBatch]
 ) -> ProduceResponse:
     await replication.wait()
-    for row, partition, leader_epoch, next_offset in staged:
-        if not row.error_code:
+    for result, partition, leader_epoch, next_offset in staged:
+        if not result.error_code:
             code = replication_error(partition, leader_epoch, next_offset)
             if code is not ErrorCode.NONE:
-                _fail(row, code)
+                _fail(result, code)
     return response
 
 
 def replication_error(partition: Partition, leader_epoch: LeaderEpoch, next_offset: int) -> ErrorCode:
     """The error for batches that have waited for their replicas, or NONE if they are committed.
 
-    leader_epoch  in which they were appended
+    leader_epoch  the leader epoch in which the batches were appended
     next_offset   the offset after the last batch
     """
     leader = partition.leader
@@ -74,7 +74,7 @@ def replication_error(partition: Partition, leader_epoch: LeaderEpoch, next_offs
     return ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND if leader.below_min_isr else ErrorCode.NONE
 
 
-def _fail(row: PartitionProduceResponse, code: ErrorCode) -> None:
-    row.error_code = code
-    row.base_offset = -1
-    row.log_start_offset = -1
+def _fail(result: PartitionProduceResponse, code: ErrorCode) -> None:
+    result.error_code = code
+    result.base_offset = -1
+    result.log_start_offset = -1

@@ -1,4 +1,4 @@
-"""Partitions that have nothing new for a client rest: its fetches leave them out until something happens there.
+"""Skips idle partitions in a fetch session's fetches until something changes in those partitions.
 
 A consumer or a follower may fetch thousands of partitions in one session, and most of them are idle. Whatever could
 change the result of a read calls `Partition.wake_idle`: the session reads the partition again, and its waiting fetches
@@ -11,7 +11,7 @@ from kcli_server.replication.fetch_sessions import FetchSession, SessionPartitio
 
 
 class IdleReader:
-    """The rest of one partition in one session. `replica` is the follower; None for a consumer."""
+    """Marks one partition as idle in one fetch session. `replica` is the follower's id, or None for a consumer."""
 
     __slots__ = ("_leader", "_partition", "_replica", "_session", "_tracked")
 
@@ -37,15 +37,17 @@ class IdleReader:
             poll.watch_also(self._partition)
 
 
-def rest_consumer(partition: Partition, session: FetchSession, tracked: SessionPartition) -> None:
-    """Let a partition rest whose consumer has all records that it may read."""
+def mark_idle_for_consumer(partition: Partition, session: FetchSession, tracked: SessionPartition) -> None:
+    """Skip a partition in a session's fetches, because its consumer has all records that it may read."""
     idle_reader = IdleReader(partition, session, tracked, None)
     partition.idle_readers[tracked] = idle_reader
     session.rest(tracked, idle_reader)
 
 
-def rest_follower(partition: Partition, session: FetchSession, tracked: SessionPartition, replica: NodeId) -> bool:
-    """Let a partition rest whose follower has just fetched and got nothing new; return whether that is possible."""
+def mark_idle_for_follower(
+    partition: Partition, session: FetchSession, tracked: SessionPartition, replica: NodeId
+) -> bool:
+    """Try to skip a partition in a session's fetches after its follower got nothing new. Return whether that worked."""
     in_former_session = partition.idle_readers.get(replica)
     if in_former_session is not None:
         in_former_session.end()

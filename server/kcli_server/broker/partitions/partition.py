@@ -49,7 +49,7 @@ class PartitionHost:
 
     propose_isr  sends AlterPartition; the result comes as metadata through `become`, or through `proposal_refused`
     log_failed   called when a log fails; the broker takes its directory offline
-    is_alive     whether a broker is up; deleting records does not wait for replicas on others
+    is_alive     whether a broker is up; DeleteRecords does not wait for replicas on brokers that are down
     ticking      partitions whose `tick` has to be called every second; they add and remove themselves
     """
 
@@ -62,7 +62,7 @@ class PartitionHost:
 
 
 class Partition:
-    """Created when this broker gets a replica; `become` gives it its role."""
+    """A replica of one partition on this broker. `become` makes it a leader or a follower."""
 
     def __init__(
         self,
@@ -123,7 +123,7 @@ class Partition:
     # roles
 
     def become(self, registration: Registration, node: NodeId, min_isr: int, max_lag_ms: int) -> None:
-        """Take the role that the metadata gives to `node`. Metadata older than the present one is ignored."""
+        """Become leader or follower, as the metadata specifies for `node`. Outdated metadata is ignored."""
         if registration.partition_epoch < self.partition_epoch or registration.leader_epoch < self.leader_epoch:
             return
         new_epoch = registration.leader_epoch > self.leader_epoch
@@ -179,7 +179,7 @@ class Partition:
             self.follower = PartitionFollower(registration.leader_epoch, self.log, self._hw)
 
     def wake_idle(self) -> None:
-        """Something happens here: include the partition in the fetches of idle readers again, and in `tick`."""
+        """Mark the partition as active: include it again in the fetches of idle readers, and in `tick`."""
         self._host.ticking[self] = None
         if self.idle_readers:
             for idle_reader in list(self.idle_readers.values()):
@@ -192,7 +192,7 @@ class Partition:
         self._wake_all()
 
     def replace_log(self, log: PartitionLog) -> None:
-        """Continue with a log in another directory, which holds everything that the former one held."""
+        """Switch to a log in another directory, which holds everything that the previous log held."""
         hw = self.hw
         assert log.leo >= hw
         self.log.on_change = None
@@ -218,14 +218,20 @@ class Partition:
             poll.wake()
 
     def require_leader(self, current_leader_epoch: int = ANY_EPOCH) -> PartitionLeader:
-        """The leader's state, if this node leads in the epoch that the client names."""
+        """Return the leader state.
+
+        Raises Rejected unless this node leads the partition in the client's leader epoch.
+        """
         self._check_epoch(current_leader_epoch)
         if self.leader is None:
             raise Rejected(ErrorCode.NOT_LEADER_OR_FOLLOWER)
         return self.leader
 
     def require_replica(self, current_leader_epoch: int = ANY_EPOCH) -> PartitionLeader | None:
-        """The leader's state; None if this node follows, where consumers may read, too (KIP-392)."""
+        """Return the leader state, or None on a follower, from which consumers may also read (KIP-392).
+
+        Raises Rejected.
+        """
         self._check_epoch(current_leader_epoch)
         if self.leader is None and self.follower is None:
             raise Rejected(ErrorCode.NOT_LEADER_OR_FOLLOWER)
@@ -252,8 +258,8 @@ class Partition:
     ) -> Appended | ExamineBatch:
         """Check and accept a batch. It is in the log after the next `write`; until then its buffer must not change.
 
-        timestamp_ms      the present time, if the caller has read it for many batches
-        zstd              whether the client's version of Produce allows this compression
+        timestamp_ms      the current time, if the caller has read it once for many batches
+        zstd              whether the client's Produce version allows zstd compression
         examined          the result of the job that an earlier call has returned
         counts_rejection  False if a rejected batch is staged once more, for its response
         returns           a job instead, if a worker process must examine a client's batch first
@@ -304,7 +310,7 @@ class Partition:
                 poll.data_added(size)
 
     def append(self, data: Buffer, *, all_replicas: bool, origin: AppendOrigin) -> Appended:
-        """Stage and write at once, for coordinators. Raises Rejected, also if the write failed."""
+        """Stage and write a coordinator's batch at once. Raises Rejected, including when the write fails."""
         appended = self.stage(data, all_replicas=all_replicas, origin=origin)
         assert isinstance(appended, Appended)
         self._host.staged_writes.flush()
@@ -316,7 +322,7 @@ class Partition:
     def follower_fetched(
         self, replica: NodeId, offset: int, log_start_offset: int = -1, broker_epoch: int = -1, eligible: bool = True
     ) -> None:
-        """A follower holds every record in [log_start_offset, offset)."""
+        """Record a follower's fetch, which shows that it has every record in [log_start_offset, offset)."""
         leader = self.require_leader()
         effects = leader.fetched(replica, offset, self._clock.now_ms(), log_start_offset, broker_epoch, eligible)
         if effects:
@@ -327,7 +333,10 @@ class Partition:
             self.log_start_waiters.advance(self.low_watermark)
 
     def tick(self, now_ms: int) -> None:
-        """Called every second while the partition is in `ticking`."""
+        """Check for lagging followers and pending DeleteRecords.
+
+        Called every second while the partition is in `ticking`.
+        """
         if not self.log_start_waiters and (self.leader is None or self.leader.followers_have_all):
             self._host.ticking.pop(self, None)
         elif self.leader is not None:
@@ -336,7 +345,7 @@ class Partition:
                 self.log_start_waiters.advance(self.low_watermark)
 
     def isr_committed(self, isr: frozenset[NodeId], partition_epoch: int) -> None:
-        """The controller has answered that it committed this ISR, before the metadata says so."""
+        """Apply an ISR that the controller confirmed in its AlterPartition response, before the metadata has it."""
         if self.leader is not None:
             replicas = (self.leader.node, *self.leader.log_starts)
             self._apply_leader_effects(self.leader.registered(replicas, isr, partition_epoch, self._clock.now_ms()))
@@ -356,7 +365,7 @@ class Partition:
     # replication as a follower
 
     def handle_fetch_response(self, position: Position, response: PartitionData) -> Locate | BackOff | None:
-        """Handle the leader's answer to a fetch from `position`; return an effect that is left to the fetcher.
+        """Handle the leader's response to a fetch from `position`; return an effect that is left to the fetcher.
 
         Raises Rejected: the records cannot be appended; StorageFailed.
         """
@@ -388,7 +397,7 @@ class Partition:
                 case partition_follower.LogStartAdvanced(offset):
                     self.log.advance_log_start(offset)
                 case partition_follower.Truncate(offset):
-                    self.log.truncate_to(offset, in_background=True)  # who fetches waits for it
+                    self.log.truncate_to(offset, in_background=True)  # the fetcher waits for it
                     core.truncated()
                 case partition_follower.StartAt(offset):
                     self.log.truncate_fully_and_start_at(offset, self._clock.timestamp_ms(), in_background=True)
@@ -417,7 +426,8 @@ class Partition:
     # reads
 
     def read(self, offset: int, max_bytes: int, end_offset: int, *, minimum_one: bool) -> LogSlice[Buffer]:
-        """Whole batches from `offset` up to `end_offset`; nothing when the offset lies between that and LEO.
+        """Read whole batches from `offset` up to `end_offset`. The result is empty if `offset` is from there to the
+        LEO.
 
         Raises Rejected(OFFSET_OUT_OF_RANGE): below log start or above LEO.
         """
@@ -427,7 +437,7 @@ class Partition:
     def find(
         self, offset: int, max_bytes: int, end_offset: int, *, minimum_one: bool = True, at_once: int
     ) -> LogSlice[Piece]:
-        """As `read`, for sending. If there are more bytes than `at_once`, they stay in the file until they are sent."""
+        """Like `read`, but for sending: if the batches exceed `at_once` bytes, they stay in the file until sent."""
         try:
             return self.log.find_batches(offset, max_bytes, end_offset, minimum_one=minimum_one, at_once=at_once)
         except Rejected as e:

@@ -22,11 +22,11 @@ class ReadReplicaSelector:
         self._select = SELECTORS[selector] if isinstance(selector, str) else None
 
     def may_select(self, rack: str) -> bool:
-        """Whether `select` may ever name another replica for a consumer in this rack."""
+        """Return whether `select` could ever choose another replica for a consumer in this rack."""
         return self._select not in (None, leader_only) and bool(rack) and rack != self._rack_of(self._node_id)
 
     def select(self, partition: Partition, rack: str, offset: int) -> NodeId | None:
-        """The replica from which a consumer in this rack should read `offset`, or None for this one."""
+        """Return the replica from which a consumer in this rack should read `offset`, or None for the local replica."""
         if partition.leader is None or self._select is None:
             return None
         readable = partition.leader.readable_followers(offset, self._clock.now_ms())

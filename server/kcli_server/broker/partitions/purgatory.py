@@ -1,7 +1,7 @@
 """Requests that wait for a partition: fetches for more records, produce requests for the high watermark.
 
 A waiter registers with each partition that could end its wait, and removes itself when it ends. A partition that stops
-leading, or is removed, wakes all its waiters: each request then looks again, and finds the reason.
+leading, or is removed, wakes all its waiters: each request then checks again, and finds the reason.
 """
 
 import asyncio
@@ -13,7 +13,7 @@ from typing import Protocol
 class FetchWaiter(Protocol):
     """A waiting fetch, as a partition sees it.
 
-    One that `follows` is a replica's, and waits for appends, not for commits.
+    If `follows` is true, the fetch is from a follower, and waits for appends instead of committed records.
     """
 
     @property
@@ -35,7 +35,7 @@ class WatchedPartition(Protocol):
 
 
 class DelayedFetch:
-    """A fetch that waits for many partitions: until `missing_bytes` were added, something changed, or its time is over.
+    """A fetch that waits on many partitions until `missing_bytes` were added, something changed, or it times out.
 
     The count of bytes is an estimate: the request reads again, and may have to wait again.
     """
@@ -83,25 +83,25 @@ class DelayedFetch:
         self._end(True)
 
     def expire(self) -> None:
-        """End the wait as if its time were over."""
+        """End the wait as if it had timed out."""
         self._end(False)
 
     async def wait(self) -> bool:
-        """Return whether to look again; False if the time is over."""
+        """Wait, then return True if the fetch should read again, or False if it timed out."""
         try:
             return await self._future
         except asyncio.CancelledError:
             self._end(False)
             raise
 
-    def _end(self, look_again: bool) -> None:
+    def _end(self, read_again: bool) -> None:
         self._timer.cancel()
         for partition in self._partitions:
             partition.polls.pop(self, None)
         self._partitions = []
         self._session.pop(self, None)
         if not self._future.done():
-            self._future.set_result(look_again)
+            self._future.set_result(read_again)
 
 
 class OffsetWaiters:
@@ -121,7 +121,7 @@ class OffsetWaiters:
         heappush(self.waiting, (offset, self._count, wake))
 
     def forget(self, wake: Callable[[], None]) -> None:
-        """Remove a callback whose request was answered when its time was over."""
+        """Remove the callback of a request that timed out."""
         self.waiting = [entry for entry in self.waiting if entry[2] != wake]
         heapify(self.waiting)
 
@@ -140,7 +140,7 @@ class OffsetWaiters:
 
 
 class ReplicationWait:
-    """A produce request that waits for the high watermarks of several partitions, or until its time is over."""
+    """A Produce request that waits for the high watermarks of several partitions, or until it times out."""
 
     def __init__(self, waits: Collection[tuple[OffsetWaiters, int]], timeout_ms: int) -> None:
         """`waits` has the waiters of each partition, and the offset that its high watermark must reach."""

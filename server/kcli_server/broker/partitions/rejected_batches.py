@@ -1,4 +1,4 @@
-"""Batches of idempotent producers that this broker has just rejected: no later batch may be accepted before them.
+"""Recently rejected batches of idempotent producers: no later batch may be accepted before they are retried.
 
 A log that does not know a producer accepts any sequence number from it (KIP-360), so that producers can continue after
 their topic was created again. But a producer has several requests in flight. If the first is rejected because this
@@ -30,7 +30,10 @@ REMEMBERED_MS = 120_000  # delivery.timeout.ms: then its producer gives up
 
 
 class _ProducerPartition(NamedTuple):
-    """A producer in a partition. The topic is an id or a name, as in the request; one producer always uses the same."""
+    """A producer and a partition.
+
+    `topic` is an id or a name, as in the request; a producer always uses the same form.
+    """
 
     topic: str | UUID
     partition: int
@@ -45,11 +48,14 @@ class RejectedBatches:
         self._last_noted_ms = 0
 
     def has_recent(self) -> bool:
-        """Whether `check` may reject anything. A batch that was sent again to another leader stays remembered."""
+        """Return whether `check` may reject any batch. A batch that was retried at another leader stays remembered."""
         return bool(self._lowest) and self._clock.now_ms() - self._last_noted_ms < REMEMBERED_MS
 
     def note(self, topic: str | UUID, index: int, records: Buffer) -> None:
-        """Remember a batch that its producer will send again. Transactions are verified by their coordinator."""
+        """Remember a rejected batch that its producer will retry.
+
+        Transactional batches are verified by the coordinator.
+        """
         if len(records) < HEADER_SIZE:
             return
         header = batch.header(records)
@@ -67,7 +73,7 @@ class RejectedBatches:
             self._lowest[key] = header.base_sequence, remembered[1]
 
     def check(self, topic: str | UUID, index: int, records: Buffer, producers: ProducerStateManager) -> None:
-        """Reject a batch while an earlier one of its producer is missing, unless the log knows the producer.
+        """Reject a batch while an earlier batch of its producer awaits a retry, unless the log knows the producer.
 
         Raises Rejected(OUT_OF_ORDER_SEQUENCE_NUMBER).
         """

@@ -1,4 +1,4 @@
-"""Offsets by time: indexes tell in which batch to look, and a thread decompresses and reads that batch."""
+"""Offset lookup by timestamp: the indexes locate the batch, and a thread decompresses and searches it."""
 
 import sys
 from functools import partial
@@ -11,7 +11,7 @@ from kcli_server.log.partition_log import FoundOffset, PartitionLog
 from kcli_server.log.uncached_reads import LOADS_PER_READ
 from kcli_server.ports import READS
 
-MAX_RECORDS_ON_LOOP = 50  # reading so few takes less time than a thread's start
+MAX_RECORDS_ON_LOOP = 50  # reading this few takes less time than handing off to a thread
 
 
 async def largest_timestamp(logs: LogManager, log: PartitionLog) -> int:
@@ -33,8 +33,8 @@ async def offset_by_timestamp(logs: LogManager, log: PartitionLog, timestamp: in
     while (batch := log.batch_by_timestamp(timestamp, start)) is not None:
         header, data = batch
         search = partial(first_since, header, data, timestamp, start)
-        found = search() if header.count <= MAX_RECORDS_ON_LOOP else await run_in_thread(logs.workers, READS, search)
-        if found is not None:
-            return found
+        match = search() if header.count <= MAX_RECORDS_ON_LOOP else await run_in_thread(logs.workers, READS, search)
+        if match is not None:
+            return match
         start = header.next_offset
     return None

@@ -1,11 +1,11 @@
 """AlterPartitionManager: sends the ISR changes that this node's leaders propose to the active controller.
 
-Changes proposed while a request is in flight go with the next one. A request without an answer may have been carried
-out: it is repeated unchanged, until an answer or the metadata tells the result. If the controller certainly refused a
-change, the leader may propose another one. If it refused because the leader lacks metadata, the change is repeated:
-that metadata is on its way, or will never be committed, since a controller decides by records that it may lose again.
-Refused changes are repeated after a pause, and delay no others: while thousands of partitions move, some are always
-refused.
+Changes proposed while a request is in flight go with the next request. A request without a response may have been
+applied, so it is retried unchanged until a response or the metadata shows the result. If the controller definitely
+rejected a change, the leader may propose another. If it was rejected because the leader lacks metadata, the change is
+retried: that metadata is on its way, or will never be committed, since a controller decides on records that it may
+still lose. Rejected changes are retried after a backoff, and delay no other changes: while thousands of partitions
+move, some are always rejected.
 
 Source: KIP-497.
 """
@@ -47,8 +47,8 @@ class AlterPartitionManager:
         self._broker_epoch = broker_epoch
         self._send_request = send
         self._proposals: dict[TopicIdPartition, Proposal] = {}
-        self._delayed: set[TopicIdPartition] = set()  # refused a moment ago
-        self._refusals = 0  # answers in a row with refused changes
+        self._delayed: set[TopicIdPartition] = set()  # rejected a moment ago
+        self._refusals = 0  # consecutive responses with rejected changes
         self.shrinks = self.expands = self.refused = 0  # since the start
         self._task: asyncio.Task[None] | None = None
 
@@ -67,7 +67,7 @@ class AlterPartitionManager:
             self._task.cancel()
 
     async def _run(self) -> None:
-        """Send proposals until none is left, except delayed ones."""
+        """Send ISR proposals until only delayed proposals are left."""
         failures = 0
         try:
             while True:
@@ -82,40 +82,44 @@ class AlterPartitionManager:
             self._task = None
 
     def _due_proposals(self) -> Iterator[tuple[TopicIdPartition, Proposal]]:
-        """The proposals to send now, oldest first. Those that the metadata has overtaken are removed."""
-        for key, row in list(self._proposals.items()):
-            if not _is_pending(*row):
-                del self._proposals[key]
-            elif key not in self._delayed:
-                yield key, row
+        """Yield the ISR proposals to send now, oldest first. Proposals superseded by the metadata are discarded."""
+        for tp, proposal in list(self._proposals.items()):
+            if not _is_pending(*proposal):
+                del self._proposals[tp]
+            elif tp not in self._delayed:
+                yield tp, proposal
 
     async def _send(self, sent: Mapping[TopicIdPartition, Proposal]) -> bool:
-        """Send one request, and handle its answer; return whether there was one."""
+        """Send one AlterPartition request, and handle its response. Returns whether a response arrived."""
         topics: dict[UUID, list[RequestPartitionData]] = {}
         for (topic_id, index), (_, leader, proposal) in sent.items():
             leader.proposal_sent()
-            topics.setdefault(topic_id, []).append(self._row(index, leader, proposal))
-        rows = [RequestTopicData(topic_id, rows) for topic_id, rows in topics.items()]
+            topics.setdefault(topic_id, []).append(self._partition_data(index, leader, proposal))
+        topic_data = [RequestTopicData(topic_id, topic_data) for topic_id, topic_data in topics.items()]
         try:
-            response = await self._send_request(AlterPartitionRequest(self._node_id, self._broker_epoch(), rows))
+            response = await self._send_request(AlterPartitionRequest(self._node_id, self._broker_epoch(), topic_data))
             if response.error_code:
                 raise Rejected(ErrorCode(response.error_code))
         except (Rejected, Unreachable) as e:
             logger.debug("the controller did not answer an AlterPartition request: %s", e)
             return False
-        answers = {(topic.topic_id, row.partition_index): row for topic in response.topics for row in topic.partitions}
-        refused = {key for key, row in sent.items() if not self._handle_result(key, row, answers.get(key))}
+        results = {
+            (topic.topic_id, partition.partition_index): partition
+            for topic in response.topics
+            for partition in topic.partitions
+        }
+        refused = {tp for tp, proposal in sent.items() if not self._handle_result(tp, proposal, results.get(tp))}
         self._refusals = min(self._refusals + 1, 16) if refused else 0
         if refused:
             self._delayed |= refused
             asyncio.get_running_loop().call_later(_delay_s(self._refusals), self._retry, refused)
         return True
 
-    def _retry(self, keys: set[TopicIdPartition]) -> None:
-        self._delayed -= keys
+    def _retry(self, partitions: set[TopicIdPartition]) -> None:
+        self._delayed -= partitions
         self._start()
 
-    def _row(self, index: int, leader: PartitionLeader, proposal: ProposeIsr) -> RequestPartitionData:
+    def _partition_data(self, index: int, leader: PartitionLeader, proposal: ProposeIsr) -> RequestPartitionData:
         isr = [
             BrokerState(replica, self._broker_epoch() if replica == self._node_id else leader.broker_epoch(replica))
             for replica in sorted(proposal.isr)
@@ -128,29 +132,29 @@ class AlterPartitionManager:
             partition_epoch=proposal.partition_epoch,
         )
 
-    def _handle_result(self, key: TopicIdPartition, sent: Proposal, row: ResponsePartitionData | None) -> bool:
-        """Apply the result of a proposal; return False if it was refused."""
-        if self._proposals.get(key) is not sent:
+    def _handle_result(self, tp: TopicIdPartition, sent: Proposal, result: ResponsePartitionData | None) -> bool:
+        """Apply the result of a proposal; return False if it was rejected."""
+        if self._proposals.get(tp) is not sent:
             return True
-        code = ErrorCode.UNKNOWN_SERVER_ERROR if row is None else ErrorCode(row.error_code)
+        code = ErrorCode.UNKNOWN_SERVER_ERROR if result is None else ErrorCode(result.error_code)
         partition, _, proposal = sent
         if code == ErrorCode.NONE:
-            assert row is not None
-            del self._proposals[key]
-            if row.partition_epoch > proposal.partition_epoch:
-                self.shrinks += len(row.isr) < len(sent[1].isr)
-                self.expands += len(row.isr) > len(sent[1].isr)
-                partition.isr_committed(frozenset(map(NodeId, row.isr)), row.partition_epoch)
+            assert result is not None
+            del self._proposals[tp]
+            if result.partition_epoch > proposal.partition_epoch:
+                self.shrinks += len(result.isr) < len(sent[1].isr)
+                self.expands += len(result.isr) > len(sent[1].isr)
+                partition.isr_committed(frozenset(map(NodeId, result.isr)), result.partition_epoch)
             elif _is_pending(*sent):
                 partition.proposal_refused()  # nothing was changed
             return True
         if code == ErrorCode.NEW_LEADER_ELECTED:  # the change was committed, and its metadata names the new leader
-            del self._proposals[key]
+            del self._proposals[tp]
             return True
         self.refused += 1
         logger.info("the controller rejected the ISR %s of %s: %s", sorted(proposal.isr), partition, code.name)
         if code in REFUSED:
-            del self._proposals[key]
+            del self._proposals[tp]
             if _is_pending(*sent):
                 partition.proposal_refused()
         return False

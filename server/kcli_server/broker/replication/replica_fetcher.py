@@ -1,8 +1,8 @@
 """Replica fetchers: copy new records from the leaders on other nodes to the replicas that follow them here.
 
 There is one fetcher for each leading broker, with one connection, one fetch session, and one request at a time for all
-partitions that this node follows from there. A request names the end of each log, which tells the leader what the
-replica holds. The batches of the answer are appended as views of the receive buffer.
+partitions that this node follows from there. A request carries each log's end offset, from which the leader learns what
+the replica holds. The batches of the response are appended as views of the receive buffer.
 
 After an error a partition is left out for a while. That time doubles with each further error, up to
 replica.fetch.backoff.ms. The same holds for the whole fetcher if its leader cannot be reached. New metadata ends the
@@ -11,7 +11,7 @@ wait.
 If a log is about to roll, and its present segment has to be synced first, the fetched records are appended after the
 sync. A log that is being truncated is fetched again when that is done.
 
-A throttled partition that is not in sync is left out while its throttle allows nothing, and asks for no more than its
+A throttled partition that is not in sync is left out while its throttle allows nothing, and requests no more than its
 share of what the throttle allows.
 
 Source: KIP-73 (throttles), KIP-227 (sessions), KIP-516 (ids), KIP-595 (diverging epochs), KIP-903 (broker epochs).
@@ -43,16 +43,16 @@ logger = logging.getLogger(__name__)
 
 WARN_AFTER_FAILURES = 5  # requests in a row
 FIRST_BACKOFF_MS = 20
-CATCHING_UP_MS = 50  # the leader's longest wait while replicas catch up: its answer tells whether they may join the ISR
+CATCHING_UP_MS = 50  # max wait while replicas catch up, as the response shows whether they may join the ISR
 DISCONNECTED_MS = 2_000  # how long a disconnected leader is hidden from clients; it may just be restarting
-# The buffer holds several answers. One that does not fit is moved to a buffer of its own.
+# The buffer holds several responses. A response that does not fit is moved to a dedicated buffer.
 LIMITS = NodeClientLimits(receive_bytes=256 << 10)
 Address = tuple[str, int]
 
 
 @value_class
 class ReplicaFetcherSettings:
-    """The settings replica.fetch.* and replica.socket.timeout.ms."""
+    """The configs replica.fetch.* and replica.socket.timeout.ms."""
 
     partition_bytes: int
     response_bytes: int
@@ -98,29 +98,29 @@ class ReplicaFetcherManager:
         self._connect = connect
         self._fetchers: dict[NodeId, ReplicaFetcher] = {}
         self._leaders: dict[TopicIdPartition, NodeId] = {}  # of the partitions that are fetched
-        self.leaving = False  # the node is in a controlled shutdown, and begins to follow nothing more
+        self.leaving = False  # during a controlled shutdown, no new partitions are fetched
 
     def assign(self, partition: Partition) -> None:
-        """Fetch a partition from its present leader, if it has another one. Called after each change of its role."""
-        key = partition.topic_id, partition.index
+        """Fetch a partition from its current leader, if that is another broker. Called after each role change."""
+        tp = partition.topic_id, partition.index
         leader = None if partition.follower is None or partition.log.failed else partition.leader_id
-        former_leader = self._leaders.get(key)
+        former_leader = self._leaders.get(tp)
         if former_leader is not None and former_leader != leader:
-            self._stop_fetching(key)
+            self._stop_fetching(tp)
         if leader is None or self.leaving:
             return
         fetcher = self._fetcher(leader)
         if fetcher is not None:
-            self._leaders[key] = leader
+            self._leaders[tp] = leader
             fetcher.follow(partition)
 
     def drop(self, partition: Partition) -> None:
         self._stop_fetching((partition.topic_id, partition.index))
 
     def disconnect_moved(self, brokers: Iterable[NodeId]) -> list[Partition]:
-        """Disconnect from those of these brokers that have a new address.
+        """Disconnect from each of `brokers` whose address has changed.
 
-        Returns the partitions that were fetched from there; the caller assigns them again.
+        Returns the partitions that were fetched from those brokers; the caller assigns them again.
         """
         partitions: list[Partition] = []
         for broker in brokers:
@@ -150,12 +150,12 @@ class ReplicaFetcherManager:
             self._fetchers[leader] = ReplicaFetcher(self._environment, leader, self._connect(*address))
         return self._fetchers[leader]
 
-    def _stop_fetching(self, key: TopicIdPartition) -> None:
-        leader = self._leaders.pop(key, None)
+    def _stop_fetching(self, tp: TopicIdPartition) -> None:
+        leader = self._leaders.pop(tp, None)
         if leader is None:
             return
         fetcher = self._fetchers[leader]
-        fetcher.leave(key)
+        fetcher.leave(tp)
         if not fetcher.partitions:
             fetcher.close()
             del self._fetchers[leader]
@@ -173,14 +173,14 @@ class ReplicaFetcher:
         self._hooks = environment.hooks
         self.partitions: dict[TopicIdPartition, Partition] = {}
         self._catching_up: set[TopicIdPartition] = set()  # partitions that are not in sync
-        self._throttled: set[TopicIdPartition] = set()  # those of them that are fetched under a throttle
+        self._throttled: set[TopicIdPartition] = set()  # catching-up partitions that are fetched under a throttle
         self._session = FetchSessionHandler()
         self._failures: dict[TopicIdPartition, int] = {}
         self._timers: dict[TopicIdPartition, asyncio.TimerHandle] = {}
         self._has_partitions = asyncio.Event()
         self._closed = False
         self._failed_requests = 0  # in a row
-        self._last_answer_ms: int | None = None  # None: the leader has not answered yet
+        self._last_response_ms: int | None = None  # None: the leader has not responded yet
         self._task: asyncio.Task[None] | None = asyncio.get_running_loop().create_task(self._run())
 
     @property
@@ -189,27 +189,27 @@ class ReplicaFetcher:
 
     def follow(self, partition: Partition) -> None:
         """Fetch a partition from the end of its log, at once, even if it was paused."""
-        key = partition.topic_id, partition.index
-        self.partitions[key] = partition
-        (self._catching_up.discard if partition.in_sync else self._catching_up.add)(key)
-        self._failures.pop(key, None)
-        requested = self._session.partitions.get(key) if self._throttles.follower.unlimited else None
+        tp = partition.topic_id, partition.index
+        self.partitions[tp] = partition
+        (self._catching_up.discard if partition.in_sync else self._catching_up.add)(tp)
+        self._failures.pop(tp, None)
+        requested = self._session.partitions.get(tp) if self._throttles.follower.unlimited else None
         position = partition.leader_epoch, partition.log.leo
         if requested is None or (requested.current_leader_epoch, requested.fetch_offset) != position:
-            self._schedule(key, partition)
+            self._schedule(tp, partition)
 
-    def leave(self, key: TopicIdPartition) -> None:
-        self._failures.pop(key, None)
-        self._pause(key)
-        self._catching_up.discard(key)
-        self.partitions.pop(key, None)
+    def leave(self, tp: TopicIdPartition) -> None:
+        self._failures.pop(tp, None)
+        self._pause(tp)
+        self._catching_up.discard(tp)
+        self.partitions.pop(tp, None)
 
     @property
     def disconnected_recently(self) -> bool:
-        """Whether the connection has just broken. If it stays so, the metadata will name another leader."""
-        if self._connection.connected or self._last_answer_ms is None:
+        """Whether the connection to the leader has just broken. If it stays down, another leader will be elected."""
+        if self._connection.connected or self._last_response_ms is None:
             return False
-        return self._clock.now_ms() - self._last_answer_ms < self._settings.wait_ms + DISCONNECTED_MS
+        return self._clock.now_ms() - self._last_response_ms < self._settings.wait_ms + DISCONNECTED_MS
 
     def close(self) -> None:
         self._closed = True
@@ -265,13 +265,16 @@ class ReplicaFetcher:
         return response
 
     def _wait_ms(self) -> int:
-        """How long the leader may wait for records; 0 if the next request has to name more partitions."""
+        """Return how long the leader may wait for records; 0 if more partitions are waiting for the next request."""
         if self._session.has_changes:
             return 0
         return min(self._settings.wait_ms, CATCHING_UP_MS) if self._catching_up else self._settings.wait_ms
 
     def _warn_if_unreachable(self, reason: str) -> None:
-        """Warn once if a leader stays unreachable: after a normal stop, others lead a moment later."""
+        """Warn once if a leader stays unreachable.
+
+        After a normal shutdown, other brokers take over before the warning.
+        """
         if self._failed_requests == WARN_AFTER_FAILURES:
             count = len(self.partitions)
             logger.warning(
@@ -281,13 +284,13 @@ class ReplicaFetcher:
     def _on_response(self) -> None:
         if self._failed_requests > WARN_AFTER_FAILURES:
             logger.info("fetching from broker %d works again", self.leader)
-        self._last_answer_ms = self._clock.now_ms()
+        self._last_response_ms = self._clock.now_ms()
         self._failed_requests = 0
 
     async def _handle_response(self, response: FetchResponse) -> None:
         """Process the leader's response for each partition.
 
-        Raises Rejected if the leader refused the whole request, for a reason other than its session.
+        Raises Rejected if the leader rejected the whole request, for a reason other than its session.
         """
         if not self._session.on_response(response):
             code = ErrorCode(response.error_code)
@@ -296,64 +299,64 @@ class ReplicaFetcher:
             return
         out_of_range: list[tuple[TopicIdPartition, Position]] = []
         for topic in response.responses:
-            for row in topic.partitions:
-                key = topic.topic_id, row.partition_index
-                requested = self._session.requested(key)
-                if requested is not None and self._handle_partition(key, requested, row):
-                    out_of_range.append((key, _position(requested)))
+            for response_data in topic.partitions:
+                tp = topic.topic_id, response_data.partition_index
+                requested = self._session.requested(tp)
+                if requested is not None and self._handle_partition(tp, requested, response_data):
+                    out_of_range.append((tp, _position(requested)))
         if out_of_range:
             await self._find_leader_ranges(out_of_range)
 
     def _handle_partition(
-        self, key: TopicIdPartition, requested: FetchPartition, row: PartitionData, *, synced: bool = False
+        self, tp: TopicIdPartition, requested: FetchPartition, response_data: PartitionData, *, synced: bool = False
     ) -> bool:
-        """Apply the answer for one partition; return whether its log ends outside of the leader's log."""
-        partition = self.partitions.get(key)
+        """Apply the response for one partition; return whether its log ends outside of the leader's log."""
+        partition = self.partitions.get(tp)
         position = _position(requested)
         if partition is None:
             return False
-        if row.records and not synced and partition.log.roll_needs_sync(len(row.records)):
-            self._sync_first(key, partition, requested, row)
+        if response_data.records and not synced and partition.log.roll_needs_sync(len(response_data.records)):
+            self._sync_first(tp, partition, requested, response_data)
             return False
         try:
-            remaining_effect = partition.handle_fetch_response(position, row)
+            remaining_effect = partition.handle_fetch_response(position, response_data)
         except Rejected as e:
             if not partition.log.failed:
                 logger.warning("records of broker %d for %s cannot be appended: %s", self.leader, partition, e)
-            self._back_off(key)
+            self._back_off(tp)
             return False
         if remaining_effect is None:
-            self._fetch_next(key, partition, requested, row)
+            self._fetch_next(tp, partition, requested, response_data)
             return False
         if isinstance(remaining_effect, Locate):
             logger.info("%s ends at %d, outside of the log of its leader %d", partition, position.offset, self.leader)
-            self._pause(key)
+            self._pause(tp)
             return True
-        logger.debug("broker %d responded for %s with error %d", self.leader, partition, row.error_code)
-        self._back_off(key)
+        logger.debug("broker %d responded for %s with error %d", self.leader, partition, response_data.error_code)
+        self._back_off(tp)
         return False
 
     def _fetch_next(
-        self, key: TopicIdPartition, partition: Partition, requested: FetchPartition, row: PartitionData
+        self, tp: TopicIdPartition, partition: Partition, requested: FetchPartition, response_data: PartitionData
     ) -> None:
-        """Continue after an answer that was applied."""
-        self._failures.pop(key, None)
-        if row.records:
-            if self._throttled and key in self._throttled:
-                self._throttles.follower.record_bytes(len(row.records), self._clock.now_ms())
+        """Continue after a response that was applied."""
+        self._failures.pop(tp, None)
+        if response_data.records:
+            if self._throttled and tp in self._throttled:
+                self._throttles.follower.record_bytes(len(response_data.records), self._clock.now_ms())
         elif _is_unchanged(partition, requested):
             return  # only the high watermark has moved, and the session keeps the request
-        self._schedule(key, partition)
+        self._schedule(tp, partition)
 
     def _sync_first(
-        self, key: TopicIdPartition, partition: Partition, requested: FetchPartition, row: PartitionData
+        self, tp: TopicIdPartition, partition: Partition, requested: FetchPartition, response_data: PartitionData
     ) -> None:
-        self._pause(key)
-        row.records = bytes(row.records)  # type: ignore[arg-type]  # the receive buffer is reused
+        self._pause(tp)
+        response_data.records = bytes(response_data.records)  # type: ignore[arg-type]  # the receive buffer is reused
 
         def synced() -> None:
-            if self.partitions.get(key) is partition and not self._closed:
-                self._handle_partition(key, requested, row, synced=True)
+            if self.partitions.get(tp) is partition and not self._closed:
+                self._handle_partition(tp, requested, response_data, synced=True)
 
         partition.log.run_in_thread(partition.log.sync_before_roll(synced))
 
@@ -361,76 +364,78 @@ class ReplicaFetcher:
         """Leave throttled partitions out of requests while their throttle allows nothing."""
         wait_ms = self._throttles.follower.wait_ms(self._clock.now_ms()) if self._throttled else 0
         if wait_ms:
-            for key in list(self._throttled):
-                self._pause(key)
-                self._timers[key] = asyncio.get_running_loop().call_later(wait_ms / 1000, self._resume, key)
+            for tp in list(self._throttled):
+                self._pause(tp)
+                self._timers[tp] = asyncio.get_running_loop().call_later(wait_ms / 1000, self._resume, tp)
 
-    def _max_bytes(self, key: TopicIdPartition, partition: Partition) -> int:
+    def _max_bytes(self, tp: TopicIdPartition, partition: Partition) -> int:
         """How many bytes to request of a partition at a time."""
         if partition.in_sync or not self._throttles.throttles_follower(partition.topic, partition.index):
-            self._throttled.discard(key)
+            self._throttled.discard(tp)
             return self._settings.partition_bytes
-        self._throttled.add(key)
+        self._throttled.add(tp)
         throttle = self._throttles.follower
         share = max(throttle.allowance(self._clock.now_ms()), throttle.least) // len(self._throttled)
         return min(max(share, 1), self._settings.partition_bytes)
 
     async def _find_leader_ranges(self, out_of_range: list[tuple[TopicIdPartition, Position]]) -> None:
-        """Ask where the leader's logs begin and end, and continue there."""
+        """Query the leader's log start and end offsets for out-of-range partitions, and resume fetching in that
+        range.
+        """
         ends = await self._list_offsets(out_of_range, LATEST)
         starts = await self._list_offsets(out_of_range, EARLIEST)
-        for key, position in out_of_range:
-            partition = self.partitions.get(key)
+        for tp, position in out_of_range:
+            partition = self.partitions.get(tp)
             if partition is None:
                 continue
-            if key not in ends or key not in starts:
-                self._back_off(key)
+            if tp not in ends or tp not in starts:
+                self._back_off(tp)
                 continue
             try:
-                remaining_effect = partition.handle_leader_range(position, starts[key], ends[key])
+                remaining_effect = partition.handle_leader_range(position, starts[tp], ends[tp])
             except Rejected:
                 remaining_effect = BackOff()
             if remaining_effect is None:
                 logger.info("%s continues at %d", partition, partition.leo)
-                self._schedule(key, partition)
+                self._schedule(tp, partition)
             else:
-                self._back_off(key)
+                self._back_off(tp)
 
     async def _list_offsets(
         self, out_of_range: list[tuple[TopicIdPartition, Position]], timestamp: int
     ) -> dict[TopicIdPartition, int]:
-        """The first or last offset of these partitions at the leader, for those where it gives one."""
-        rows: dict[str, list[ListOffsetsPartition]] = {}
+        """Query the leader's offsets for `timestamp` (EARLIEST or LATEST). Partitions with an error are omitted."""
+        by_topic: dict[str, list[ListOffsetsPartition]] = {}
         ids: dict[str, UUID] = {}
-        for key, position in out_of_range:
-            partition = self.partitions.get(key)
+        for tp, position in out_of_range:
+            partition = self.partitions.get(tp)
             if partition is not None:
                 ids[partition.topic] = partition.topic_id
                 requested = ListOffsetsPartition(partition.index, position.leader_epoch, timestamp)
-                rows.setdefault(partition.topic, []).append(requested)
+                by_topic.setdefault(partition.topic, []).append(requested)
         request = ListOffsetsRequest(
-            self._node_id, topics=[ListOffsetsTopic(name, partitions) for name, partitions in rows.items()]
+            self._node_id, topics=[ListOffsetsTopic(name, partitions) for name, partitions in by_topic.items()]
         )
         try:
             response = await self._connection.request(ApiKey.LIST_OFFSETS, request, self._settings.timeout_ms)
         except Unreachable:
             return {}
         return {
-            (ids[topic.name], row.partition_index): row.offset
+            (ids[topic.name], response_data.partition_index): response_data.offset
             for topic in response.topics
-            for row in topic.partitions
-            if not row.error_code and topic.name in ids
+            for response_data in topic.partitions
+            if not response_data.error_code and topic.name in ids
         }
 
-    def _schedule(self, key: TopicIdPartition, partition: Partition) -> None:
+    def _schedule(self, tp: TopicIdPartition, partition: Partition) -> None:
         follower = partition.follower
         if follower is None or partition.log.failed:
-            return self._pause(key)
+            return self._pause(tp)
         if partition.log.truncation is not None:
-            partition.log.truncation.on_finished(partial(self._on_truncated, key, partition))
-            return self._pause(key)
+            partition.log.truncation.on_finished(partial(self._on_truncated, tp, partition))
+            return self._pause(tp)
         position = follower.position
-        self._stop_waiting(key)
+        self._stop_waiting(tp)
         self._session.add_partition(
             partition.topic_id,
             FetchPartition(
@@ -439,40 +444,40 @@ class ReplicaFetcher:
                 position.offset,
                 position.last_fetched_epoch,
                 partition.log_start_offset,
-                self._max_bytes(key, partition),
+                self._max_bytes(tp, partition),
             ),
         )
         return self._has_partitions.set()
 
-    def _on_truncated(self, key: TopicIdPartition, partition: Partition) -> None:
-        """The log was truncated to what the leader has: fetch what follows."""
-        if self.partitions.get(key) is partition and not self._closed:
-            self._schedule(key, partition)
+    def _on_truncated(self, tp: TopicIdPartition, partition: Partition) -> None:
+        """Resume fetching a partition after its log was truncated to match the leader's."""
+        if self.partitions.get(tp) is partition and not self._closed:
+            self._schedule(tp, partition)
 
-    def _pause(self, key: TopicIdPartition) -> None:
-        self._stop_waiting(key)
-        self._throttled.discard(key)
-        self._session.forget(key)
+    def _pause(self, tp: TopicIdPartition) -> None:
+        self._stop_waiting(tp)
+        self._throttled.discard(tp)
+        self._session.forget(tp)
 
-    def _back_off(self, key: TopicIdPartition) -> None:
-        self._pause(key)
-        if not self.partitions[key].log.failed:
-            failures = self._failures.get(key, 0)
-            self._failures[key] = failures + 1
+    def _back_off(self, tp: TopicIdPartition) -> None:
+        self._pause(tp)
+        if not self.partitions[tp].log.failed:
+            failures = self._failures.get(tp, 0)
+            self._failures[tp] = failures + 1
             delay_s = self._settings.delay_s(failures)
-            self._timers[key] = asyncio.get_running_loop().call_later(delay_s, self._resume, key)
+            self._timers[tp] = asyncio.get_running_loop().call_later(delay_s, self._resume, tp)
 
-    def _resume(self, key: TopicIdPartition) -> None:
-        self._schedule(key, self.partitions[key])
+    def _resume(self, tp: TopicIdPartition) -> None:
+        self._schedule(tp, self.partitions[tp])
 
-    def _stop_waiting(self, key: TopicIdPartition) -> None:
-        timer = self._timers.pop(key, None)
+    def _stop_waiting(self, tp: TopicIdPartition) -> None:
+        timer = self._timers.pop(tp, None)
         if timer is not None:
             timer.cancel()
 
 
 def _is_unchanged(partition: Partition, requested: FetchPartition) -> bool:
-    """Whether a replica would request the same again. One that is not in sync may have a new share of a throttle."""
+    """Return whether a replica's next fetch would equal `requested`. Never if out of sync: its throttle may change."""
     log = partition.log
     return (
         partition.in_sync

@@ -1,4 +1,4 @@
-"""ReplicationThrottles: limits for this broker's replication, from its settings and its topics' settings.
+"""ReplicationThrottles: limits for this broker's replication, from its configs and its topics' configs.
 
 leader     records sent to followers that are not in sync
 follower   records fetched for replicas that are not in sync
@@ -26,7 +26,7 @@ LEADERS, FOLLOWERS = "leader.replication.throttled.replicas", "follower.replicat
 
 class ReplicationThrottles:
     def __init__(self, node: NodeId, credit_ms: int, moves_credit_ms: int) -> None:
-        """`ReplicationThrottle` explains the credit."""
+        """`credit_ms` and `moves_credit_ms` limit how long unused quota accumulates; see `ReplicationThrottle`."""
         self._node = node
         self.leader = ReplicationThrottle(credit_ms)
         self.follower = ReplicationThrottle(credit_ms)
@@ -35,8 +35,9 @@ class ReplicationThrottles:
 
     @staticmethod
     def of(config: NodeConfig) -> "ReplicationThrottles":
-        """Unused credit lasts for half a window, so that a move of ten windows exceeds its rate by less
-        than a tenth.
+        """Create the throttles from a node's configuration.
+
+        Unused quota accumulates for half a window, so a move of ten windows exceeds its rate by less than a tenth.
         """
         windows = "replication.quota.window.size.seconds", "alter.log.dirs.replication.quota.window.size.seconds"
         return ReplicationThrottles(config.node_id, *(config.number(name) * 1000 // 2 for name in windows))

@@ -1,6 +1,6 @@
-"""Changes of configurations: a node first handles its own settings, and forwards the rest to the active controller.
+"""Changes of configurations: a node first handles its own configs, and forwards the rest to the active controller.
 
-Resources that are refused or finished here are not forwarded. The answers have the order of the request.
+Resources that are rejected or finished here are not forwarded. The responses have the order of the request.
 Source: KIP-226, KIP-412 (loggers), KIP-590 (what is forwarded), KIP-1066 (cordons).
 """
 
@@ -25,7 +25,7 @@ from kcli_server.request_context import RequestContext
 # A request to the controller has at most this many resources, so that other requests are served in between.
 FORWARDED_AT_ONCE = 500
 # The error code and the message for one resource.
-Answer = tuple[int, str | None]
+ResourceResult = tuple[int, str | None]
 Row = TypeVar("Row")
 
 
@@ -47,21 +47,21 @@ class AlterApi(Generic[Row]):
 
 
 async def alter(broker: Broker, ctx: RequestContext, api: AlterApi[Row], request: Any) -> list[Row]:
-    """Carry out a request of either API, and return the response for each of its resources.
+    """Handle AlterConfigs or IncrementalAlterConfigs, and return the response for each resource of the request.
 
-    A change of this broker's cordons is answered when the controller places replicas by it.
+    If this broker's cordoned log directories change, the response waits until the controller honors the change.
     """
     counts = Counter((resource.resource_type, resource.resource_name) for resource in request.resources)
-    answers: dict[tuple[int, str], Answer] = {}
+    results: dict[tuple[int, str], ResourceResult] = {}
     remaining = []
     new_cordons: dict[tuple[int, str], str | None] = {}
     for resource in request.resources:
         key = (resource.resource_type, resource.resource_name)
         try:
-            # The controller refuses duplicates.
+            # The controller rejects duplicates.
             if counts[key] == 1 and api.sets_loggers and resource.resource_type == ResourceType.BROKER_LOGGER:
                 logger_levels.change(broker.config.node_id, resource, validate_only=request.validate_only)
-                answers[key] = ErrorCode.NONE, None
+                results[key] = ErrorCode.NONE, None
                 continue
             if counts[key] == 1 and resource.resource_type == ResourceType.BROKER:
                 changes = _check_broker_resource(broker, ctx, api, resource)
@@ -69,36 +69,36 @@ async def alter(broker: Broker, ctx: RequestContext, api: AlterApi[Row], request
                     new_cordons[key] = changes[CORDONED]
             remaining.append(resource)
         except Rejected as refused:
-            answers[key] = refused.code, refused.message
+            results[key] = refused.code, refused.message
     # The controller has to see duplicates together.
     batch_size = FORWARDED_AT_ONCE if len(counts) == len(request.resources) else len(remaining)
     for start in range(0, len(remaining), batch_size):
         batch = replace(request, resources=remaining[start : start + batch_size])
-        response = await _ask_controller(broker, ctx, api, batch)
-        for row in response.responses:
-            answers[row.resource_type, row.resource_name] = row.error_code, row.error_message
+        response = await _forward_to_controller(broker, ctx, api, batch)
+        for result in response.responses:
+            results[result.resource_type, result.resource_name] = result.error_code, result.error_message
     missing = ErrorCode.UNKNOWN_SERVER_ERROR, None
     for key, value in new_cordons.items():
-        if answers.get(key, missing)[0] == ErrorCode.NONE:
+        if results.get(key, missing)[0] == ErrorCode.NONE:
             await broker.lifecycle.wait_for_cordons(value)
     keys = ((resource.resource_type, resource.resource_name) for resource in request.resources)
-    return [api.row(*answers.get(key, missing), *key) for key in keys]
+    return [api.row(*results.get(key, missing), *key) for key in keys]
 
 
-async def _ask_controller(broker: Broker, ctx: RequestContext, api: AlterApi[Row], request: Any) -> Any:
+async def _forward_to_controller(broker: Broker, ctx: RequestContext, api: AlterApi[Row], request: Any) -> Any:
     if not ctx.controller:
         return await broker.controller_channel.forward(ctx, api.key, request)
-    return await broker.controller.decide_by_rows(
+    return await broker.controller.decide_by_entries(
         lambda image, part: api.decide(image, broker.config.static, part),
         request,
         "resources",
         "responses",
-        key=lambda row: (row.resource_type, row.resource_name),
+        key=lambda resource: (resource.resource_type, resource.resource_name),
     )
 
 
 def _check_broker_resource(broker: Broker, ctx: RequestContext, api: AlterApi[Row], resource: Any) -> Changes:
-    """Check a change of brokers' settings at the node that a client has sent it to; return what it changes there.
+    """Validate a broker config change on the node that received it from a client, and return the changes for this node.
 
     Raises Rejected: INVALID_CONFIG, INVALID_REQUEST.
     """
@@ -115,7 +115,7 @@ def _check_broker_resource(broker: Broker, ctx: RequestContext, api: AlterApi[Ro
 
 
 def _check_own(broker: Broker, name: str, changes: Changes) -> None:
-    """Check that this broker can apply a change of its settings (`name` is its id), or of all brokers' (`name` is "").
+    """Check that this broker can apply a change of its configs (`name` is its id), or of all brokers' (`name` is "").
 
     Raises Rejected(INVALID_REQUEST).
     """
@@ -125,7 +125,7 @@ def _check_own(broker: Broker, name: str, changes: Changes) -> None:
 
 
 def _check_stores(broker: Broker, settings: Changes) -> None:
-    """Check that the listeners can use the changed key and trust stores."""
+    """Check that the listeners can use the changed key and truststores."""
     from kcli_security.security_error import SecurityError
 
     try:

@@ -1,4 +1,4 @@
-"""What requests about delegation tokens share: who may make them, and the settings for them.
+"""Shared code of the delegation token APIs: which clients may use them, and their configs.
 
 Source: KIP-48.
 """

@@ -1,8 +1,8 @@
 """Reads partitions for a Fetch request.
 
-By fetching, followers tell which records they hold. Consumers read committed records only; they may be referred to a
-nearer replica, and may read from a follower. A throttled leader sends a limited amount to followers that are not in
-sync. Partitions of a session that have nothing new for the client begin to rest here (`idle_partitions`).
+A follower's fetch shows which records it holds. Consumers read committed records only; they may be referred to a nearer
+replica, and may read from a follower. A throttled leader sends a limited amount to followers that are not in sync.
+Session partitions that have nothing new for the client are marked idle here (`idle_partitions`).
 
 Source: KIP-74 (limits), KIP-98 (isolation), KIP-595 (diverging epochs), KIP-392 (nearer replicas),
 KIP-73 (throttles).
@@ -25,7 +25,7 @@ from kcli_protocol.messages.fetch import (
 )
 from kcli_protocol.values import value_class
 from kcli_server.broker.broker import Broker
-from kcli_server.broker.partitions.idle_partitions import rest_consumer, rest_follower
+from kcli_server.broker.partitions.idle_partitions import mark_idle_for_consumer, mark_idle_for_follower
 from kcli_server.broker.partitions.partition import ANY_EPOCH, Partition
 from kcli_server.broker.requests.leader_hints import current_leader
 from kcli_server.log.partition_log import LogSlice
@@ -36,8 +36,8 @@ from kcli_server.replication.partition_leader import PartitionLeader
 
 READ_COMMITTED = 1
 UNKNOWN = (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.UNKNOWN_TOPIC_ID)
-# How long a response waits that has only a new high watermark. Without that, more than half of a follower's fetches
-# under load return nothing else.
+# The delay of a response that has only a new high watermark. Without it, more than half of a follower's fetches under
+# load return nothing else.
 WATERMARK_DELAY_MS = 5
 RESPONSE_BYTES = 16 * 1024 * 1024  # the client fetches the rest with its next request
 AT_ONCE_BYTES = PORTION_BYTES  # read into memory for one response; the rest is read while it is sent
@@ -51,7 +51,7 @@ class Follower(NamedTuple):
 
 
 class FetchResult:
-    """One reading of the partitions of a request, with a row for each.
+    """The result of one pass over a Fetch request's partitions, with response data for each.
 
     follower     the follower that fetches; None for consumers, and when the same request is read again
     any_replica  whether the client may read from a follower, and be referred to a nearer replica
@@ -67,72 +67,73 @@ class FetchResult:
         self.replica_id = request.replica_id
         self.follows = request.replica_id >= 0
         self.committed = request.isolation_level == READ_COMMITTED
-        self.rows: list[PartitionData | None] = []  # None: the partition rests now
-        self.partitions: list[Partition] = []  # those with a row and no error, to wait for
+        self.rows: list[PartitionData | None] = []  # None: the partition is now idle
+        self.partitions: list[Partition] = []  # partitions with response data and no error, to wait on
         self.size = 0
         self.must_answer = False
         self.lags = False  # a follower has all records, but not the latest high watermark
         self.throttled_bytes = 0
         self.is_delayed = False  # the throttle delays further records
-        self.uncached: list[UncachedPart] = []  # what was left out, since it is on disk only
+        self.uncached: list[UncachedPart] = []  # data that was left out, as it is not in the page cache
 
     def rows_without_error(self) -> list[tuple[Partition, PartitionData]]:
-        rows = [row for row in self.rows if row is not None and not row.error_code]
-        return list(zip(self.partitions, rows, strict=True))
+        responses = [response for response in self.rows if response is not None and not response.error_code]
+        return list(zip(self.partitions, responses, strict=True))
 
     def count(self) -> None:
-        """Count the result, which is now sent."""
-        for partition, row in self.rows_without_error():
+        """Update the topics' fetch metrics for this result, which is about to be sent."""
+        for partition, response in self.rows_without_error():
             metrics = partition.metrics
             metrics.fetches += 1
             if self.follows:
-                metrics.replicated_out += len(row.records or b"")
+                metrics.replicated_out += len(response.records or b"")
             else:
-                metrics.bytes_out += len(row.records or b"")
+                metrics.bytes_out += len(response.records or b"")
 
     def read_partition(
-        self, partition: Partition, want: FetchPartition, max_bytes: int, minimum_one: bool
+        self, partition: Partition, requested: FetchPartition, max_bytes: int, minimum_one: bool
     ) -> PartitionData:
-        """The row of one partition. Raises Rejected.
+        """Read one partition, and return its data for the Fetch response. Raises Rejected.
 
         minimum_one  the first batch is read even if it is larger than `max_bytes`
         """
-        leader = self._require_role(partition, want.current_leader_epoch)
+        leader = self._require_role(partition, requested.current_leader_epoch)
         log = partition.log
-        offset = want.fetch_offset
+        offset = requested.fetch_offset
         follower = self.follower
-        if want.last_fetched_epoch >= 0:
-            epoch, end = log.epochs.end_offset_for(want.last_fetched_epoch, log.leo)
+        if requested.last_fetched_epoch >= 0:
+            epoch, end = log.epochs.end_offset_for(requested.last_fetched_epoch, log.leo)
             if epoch < 0:
                 raise Rejected(ErrorCode.OFFSET_OUT_OF_RANGE)
-            if epoch < want.last_fetched_epoch or end < want.fetch_offset:
-                row = _row_without_records(partition)
-                row.diverging_epoch = EpochEndOffset(epoch, end)
+            if epoch < requested.last_fetched_epoch or end < requested.fetch_offset:
+                response = _response_without_records(partition)
+                response.diverging_epoch = EpochEndOffset(epoch, end)
                 self.must_answer = True
-                return row
+                return response
         batches = None
         if offset != log.leo:
-            max_bytes = max(min(max_bytes, want.partition_max_bytes), 0)
+            max_bytes = max(min(max_bytes, requested.partition_max_bytes), 0)
             batches = self._find_batches(partition, leader, offset, max_bytes, minimum_one)
         if follower is not None:
             replica, broker_epoch, eligible = follower
-            partition.follower_fetched(replica, offset, want.log_start_offset, broker_epoch, eligible)
-        row = _row_without_records(partition)
+            partition.follower_fetched(replica, offset, requested.log_start_offset, broker_epoch, eligible)
+        response = _response_without_records(partition)
         if batches is not None:
-            row.records = cast(Buffer, batches.data)  # encoders do not change records, also if they are still in a file
+            # Encoders do not change records, even if they are still in a file.
+            response.records = cast(Buffer, batches.data)
         if self.committed:
             aborted = () if batches is None else log.aborted_transactions(offset, batches.next_offset)
-            row.aborted_transactions = [AbortedTransaction(txn.producer_id, txn.first_offset) for txn in aborted]
-        return row
+            response.aborted_transactions = [AbortedTransaction(txn.producer_id, txn.first_offset) for txn in aborted]
+        return response
 
     def _require_role(self, partition: Partition, current_leader_epoch: int) -> PartitionLeader | None:
-        """The leader's state; None if this node follows. Raises Rejected unless it may serve the client."""
+        """Return the leader state, or None on a follower. Raises Rejected unless this replica may serve the client."""
         if self.any_replica:
             return partition.require_replica(current_leader_epoch)
         leader = partition.require_leader(current_leader_epoch)
         follower = self.follower
         if follower is not None and not leader.is_current_replica(follower.replica, follower.broker_epoch):
-            # A replica that names the epoch may have newer metadata than this leader.
+            # A replica that specifies the epoch may have newer metadata than this leader.
             names_epoch = current_leader_epoch != ANY_EPOCH
             raise Rejected(ErrorCode.UNKNOWN_LEADER_EPOCH if names_epoch else ErrorCode.NOT_LEADER_OR_FOLLOWER)
         return leader
@@ -143,7 +144,7 @@ class FetchResult:
         """The batches that the client may read; none if they are not in the page cache. Raises Rejected."""
         log = partition.log
         end_offset = partition.leo if self.follows else partition.lso if self.committed else partition.hw
-        # Records that are not synced yet are in the page cache, if a follower in sync asks for them.
+        # Unsynced records that an in-sync follower requests are in the page cache.
         is_recent = leader is not None and self.replica_id in leader.isr and offset >= log.recovery_point
         if not (minimum_one or max_bytes):
             end_offset = offset  # the response is full: the file is not touched
@@ -159,9 +160,9 @@ class FetchResult:
 class FetchReader:
     """Reads the partitions of one request, repeatedly if it has to wait.
 
-    limit         of the bytes in the response
-    by_id         whether the request names topics by their ids
-    name_leaders  whether errors name the present leader of a partition
+    limit         the maximum bytes in the response
+    by_id         whether the request identifies topics by id
+    name_leaders  whether errors include the partition's current leader
     """
 
     def __init__(self, broker: Broker, request: FetchRequest, limit: int, *, by_id: bool, name_leaders: bool) -> None:
@@ -172,88 +173,104 @@ class FetchReader:
         self._name_leaders = name_leaders
 
     def read(self, result: FetchResult, partitions: Iterable[SessionPartition], session: FetchSession | None) -> None:
-        """Read some or all partitions of a plan, and add them to `result`. Idle ones rest in `session`, if given."""
+        """Read `partitions`, and add them to `result`.
+
+        Partitions with nothing new are marked idle in `session`, if given.
+        """
         broker = self._broker
         throttle = _LeaderThrottle.of(broker, NodeId(result.replica_id)) if result.follows else None
         may_refer = result.any_replica and broker.read_replicas.may_select(self._rack)
         topic: str | UUID | None = None
         replicas: Mapping[int, Partition] = {}
         for tracked in partitions:
-            want = tracked.want
+            requested = tracked.want
             if (requested_topic := tracked.topic_id if self._by_id else tracked.topic) is not topic:
                 topic = requested_topic
                 replicas = broker.replica_manager.replicas_of(requested_topic)
             try:
-                partition = replicas.get(want.partition) or broker.partition(requested_topic, want.partition)
+                partition = replicas.get(requested.partition) or broker.partition(requested_topic, requested.partition)
                 if may_refer and partition.leader is not None:
-                    # It does not rest: the choice of a replica changes with each fetch of a follower.
-                    row = self._refer_or_read(result, partition, want)
-                elif throttle is not None and throttle.applies_to(partition) and want.fetch_offset < partition.leo:
-                    row = self._read_throttled(result, partition, want, throttle.allowance)
+                    # Never marked idle: the preferred replica changes with each follower fetch.
+                    response = self._refer_or_read(result, partition, requested)
+                elif throttle is not None and throttle.applies_to(partition) and requested.fetch_offset < partition.leo:
+                    response = self._read_throttled(result, partition, requested, throttle.allowance)
                 else:
-                    row = result.read_partition(partition, want, self._limit - result.size, result.size == 0)
-                    if session is not None and not tracked.is_new(row) and _rest(result, partition, session, tracked):
+                    response = result.read_partition(partition, requested, self._limit - result.size, result.size == 0)
+                    if (
+                        session is not None
+                        and not tracked.is_new(response)
+                        and _mark_idle(result, partition, session, tracked)
+                    ):
                         result.rows.append(None)
                         continue
             except Rejected as e:
-                row = _refusal(broker, requested_topic, want.partition, e.code, name_leaders=self._name_leaders)
+                response = _refusal(
+                    broker, requested_topic, requested.partition, e.code, name_leaders=self._name_leaders
+                )
                 result.must_answer = True
             else:
                 result.partitions.append(partition)
-                result.size += len(row.records or b"")
-                if result.follower is not None and tracked.needs_update(row.high_watermark, row.log_start_offset):
+                result.size += len(response.records or b"")
+                if result.follower is not None and tracked.needs_update(
+                    response.high_watermark, response.log_start_offset
+                ):
                     result.lags = True
-            result.rows.append(row)
+            result.rows.append(response)
 
-    def _refer_or_read(self, result: FetchResult, partition: Partition, want: FetchPartition) -> PartitionData:
+    def _refer_or_read(self, result: FetchResult, partition: Partition, requested: FetchPartition) -> PartitionData:
         """Refer a consumer to a nearer replica, if there is one. Raises Rejected."""
-        partition.require_replica(want.current_leader_epoch)
-        replica = self._broker.read_replicas.select(partition, self._rack, want.fetch_offset)
+        partition.require_replica(requested.current_leader_epoch)
+        replica = self._broker.read_replicas.select(partition, self._rack, requested.fetch_offset)
         if replica is None:
-            return result.read_partition(partition, want, self._limit - result.size, result.size == 0)
-        row = _row_without_records(partition)
-        row.preferred_read_replica = replica
+            return result.read_partition(partition, requested, self._limit - result.size, result.size == 0)
+        response = _response_without_records(partition)
+        response.preferred_read_replica = replica
         result.must_answer = True
-        return row
+        return response
 
     def _read_throttled(
-        self, result: FetchResult, partition: Partition, want: FetchPartition, allowance: int
+        self, result: FetchResult, partition: Partition, requested: FetchPartition, allowance: int
     ) -> PartitionData:
         """Read no more than the leader's throttle allows for the whole response. Raises Rejected."""
         max_bytes = min(self._limit - result.size, allowance - result.throttled_bytes)
-        row = result.read_partition(partition, want, max_bytes, result.size == 0 and max_bytes > 0)
-        result.throttled_bytes += len(row.records or b"")
+        response = result.read_partition(partition, requested, max_bytes, result.size == 0 and max_bytes > 0)
+        result.throttled_bytes += len(response.records or b"")
         result.is_delayed |= max_bytes <= 0
-        return row
+        return response
 
 
-def _rest(result: FetchResult, partition: Partition, session: FetchSession, tracked: SessionPartition) -> bool:
-    """Let a partition rest that had nothing new, unless records were left out; return whether it rests."""
+def _mark_idle(result: FetchResult, partition: Partition, session: FetchSession, tracked: SessionPartition) -> bool:
+    """Mark a partition without new data as idle in its session, unless records were left out.
+
+    Returns whether it was.
+    """
     if result.follows:
-        return result.follower is not None and rest_follower(partition, session, tracked, result.follower.replica)
+        return result.follower is not None and mark_idle_for_follower(
+            partition, session, tracked, result.follower.replica
+        )
     if tracked.want.fetch_offset < (partition.lso if result.committed else partition.hw):
         return False
-    rest_consumer(partition, session, tracked)
+    mark_idle_for_consumer(partition, session, tracked)
     return True
 
 
-def _row_without_records(partition: Partition) -> PartitionData:
+def _response_without_records(partition: Partition) -> PartitionData:
     hw = partition.hw
     log = partition.log
-    row = PartitionData(partition.index, 0, hw, min(log.lso(hw), hw), log.log_start_offset)
-    row.aborted_transactions = None
-    row.records = b""
-    return row
+    response = PartitionData(partition.index, 0, hw, min(log.lso(hw), hw), log.log_start_offset)
+    response.aborted_transactions = None
+    response.records = b""
+    return response
 
 
 def _refusal(broker: Broker, topic: str | UUID, index: int, code: ErrorCode, *, name_leaders: bool) -> PartitionData:
-    row = PartitionData(index, code, -1, records=b"")
+    response = PartitionData(index, code, -1, records=b"")
     if code not in UNKNOWN:
-        row.aborted_transactions = None
+        response.aborted_transactions = None
     leader = current_leader(broker, topic, index, code) if name_leaders else None
     if leader is not None:
-        row.current_leader = LeaderIdAndEpoch(*leader)
-    return row
+        response.current_leader = LeaderIdAndEpoch(*leader)
+    return response
 
 
 @value_class

@@ -1,4 +1,4 @@
-"""The present leader of a partition, which errors of Produce and Fetch name, so that clients need no Metadata request.
+"""Leader hints in Produce and Fetch errors, which spare clients a Metadata request.
 
 Source: KIP-951.
 """

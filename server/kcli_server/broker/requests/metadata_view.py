@@ -17,7 +17,7 @@ CLUSTER_OPERATIONS = sum(1 << code for code in (5, 7, 8, 9, 10, 11, 12))
 
 
 def reachable(image: Image, listener: str, *, fenced: bool = False) -> Iterable[tuple[Broker, str, int]]:
-    """(broker, host, port) of each broker that has this listener, by id; with `fenced` also the fenced ones."""
+    """Yield (broker, host, port) for brokers with this listener, in id order. `fenced` includes fenced brokers."""
     for broker_id in sorted(image.brokers):
         broker = image.brokers[broker_id]
         end_point = broker.end_point(listener)
@@ -80,6 +80,6 @@ class MetadataView:
 
 
 def _offline(broker: Broker, directory: DirectoryId) -> bool:
-    """Whether the broker has registered its directories without this one. Reserved ids name no directory."""
+    """Return whether `directory` is missing from the broker's registered log directories. False for reserved ids."""
     reserved = directory.int < RESERVED_UUIDS
     return bool(broker.directories) and not reserved and directory not in broker.directories

@@ -3,7 +3,7 @@
     @in_slices("topics", within="partitions")
     def handle(broker, ctx, request): ...
 
-For handlers whose rows are independent: the response to a long request is the responses to its slices, put together.
+For handlers whose entries are independent: the response to a long request is the merged responses to its slices.
 """
 
 from collections.abc import Awaitable, Callable, Iterator, Sequence
@@ -21,32 +21,32 @@ Handler = Callable[[Broker, RequestContext, Any], Any]
 def in_slices(
     rows: str, *, within: str = "", answers: str | None = None, most: int = ROWS_PER_TURN
 ) -> Callable[[Handler], Handler]:
-    """Decorate a handler so that it answers a long request in slices, one in each turn of the event loop.
+    """Decorate a handler so that it processes a long request in slices, one in each turn of the event loop.
 
     rows     the name of the request's list
-    within   the name of the list that each of its rows has
-    answers  the response's list, if it has another name; with `within`, its rows have a list `partitions`
-    most     how many rows are handled in one turn; with `within`, how many rows of the inner lists
+    within   the name of the nested list in each entry of that list
+    answers  the response's list, if it has another name; with `within`, its entries have a list `partitions`
+    most     how many entries are handled in one turn; with `within`, how many entries of the nested lists
     """
 
     def split(request: Any) -> Iterator[Any]:
-        all_rows: Sequence[Any] = getattr(request, rows)
-        slices = (all_rows[start : start + most] for start in range(0, len(all_rows), most))
-        for slice_rows in split_topics(all_rows, most, within) if within else slices:
-            yield replace(request, **{rows: slice_rows})
+        entries: Sequence[Any] = getattr(request, rows)
+        slices = (entries[start : start + most] for start in range(0, len(entries), most))
+        for slice_entries in split_topics(entries, most, within) if within else slices:
+            yield replace(request, **{rows: slice_entries})
 
     def is_long(request: Any) -> bool:
-        all_rows: Sequence[Any] = getattr(request, rows) or ()
-        return len(all_rows) > most or (bool(within) and sum(len(getattr(row, within)) for row in all_rows) > most)
+        entries: Sequence[Any] = getattr(request, rows) or ()
+        return len(entries) > most or (bool(within) and sum(len(getattr(entry, within)) for entry in entries) > most)
 
     def merge(responses: Sequence[Any]) -> Any:
         name, merged = answers or rows, list[Any]()
         for response in responses:
-            slice_rows = getattr(response, name)
-            if within and merged and slice_rows and _is_same_topic(merged[-1], slice_rows[0]):
-                last, slice_rows = merged.pop(), list(slice_rows)
-                slice_rows[0] = replace(last, partitions=[*last.partitions, *slice_rows[0].partitions])
-            merged += slice_rows
+            slice_entries = getattr(response, name)
+            if within and merged and slice_entries and _is_same_topic(merged[-1], slice_entries[0]):
+                last, slice_entries = merged.pop(), list(slice_entries)
+                slice_entries[0] = replace(last, partitions=[*last.partitions, *slice_entries[0].partitions])
+            merged += slice_entries
         return replace(responses[0], **{name: merged})
 
     def decorate(handle: Handler) -> Handler:
@@ -57,7 +57,7 @@ def in_slices(
                         map(partial(_handle, handle, broker, ctx), split(request)), ROWS_PER_TURN
                     )
                 )
-            except ExceptionGroup as failed:  # every slice would be refused in the same way
+            except ExceptionGroup as failed:  # every slice would be rejected in the same way
                 raise failed.exceptions[0] from None
 
         @wraps(handle)
@@ -74,6 +74,6 @@ async def _handle(handle: Handler, broker: Broker, ctx: RequestContext, request:
     return await response if isinstance(response, Awaitable) else response
 
 
-def _is_same_topic(before: Any, row: Any) -> bool:
-    """Whether two rows of responses are about the same topic, which was split between two slices."""
-    return bool(replace(before, partitions=()) == replace(row, partitions=()))
+def _is_same_topic(before: Any, entry: Any) -> bool:
+    """Return whether two response entries are for the same topic, which was split between two slices."""
+    return bool(replace(before, partitions=()) == replace(entry, partitions=()))

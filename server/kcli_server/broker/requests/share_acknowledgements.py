@@ -1,4 +1,4 @@
-"""What ShareFetch and ShareAcknowledge share: checks of the request, and acknowledgements of records.
+"""Shared code of ShareFetch and ShareAcknowledge: request validation, and acknowledgement of records.
 
 Source: KIP-932, KIP-1222 (renewals).
 """
@@ -17,35 +17,38 @@ from kcli_server.request_context import RequestContext
 from kcli_server.shares.record_deliveries import REJECT, RENEW, Acknowledgement
 
 Result = Rejected | Future[Rejected | None] | None  # the error, or a future for it; None: success
-MEMBER_ID_LETTERS = 36
+MAX_MEMBER_ID_LENGTH = 36
 FIRST_RENEWING_VERSION = 2  # of both APIs
 
 
 def check_request(broker: Broker, request: Any) -> tuple[str, str]:
-    """The group and the member. Raises Rejected: INVALID_REQUEST, UNSUPPORTED_VERSION."""
+    """Validate a share request, and return its group id and member id.
+
+    Raises Rejected: INVALID_REQUEST, UNSUPPORTED_VERSION.
+    """
     check_share_protocol(broker.image)
-    if request.group_id is None or not request.member_id or len(request.member_id) > MEMBER_ID_LETTERS:
+    if request.group_id is None or not request.member_id or len(request.member_id) > MAX_MEMBER_ID_LENGTH:
         raise Rejected(ErrorCode.INVALID_REQUEST)
     return request.group_id, request.member_id
 
 
-def find_partition(broker: Broker, ctx: RequestContext, partition_key: TopicIdPartition) -> Partition:
+def find_partition(broker: Broker, ctx: RequestContext, tp: TopicIdPartition) -> Partition:
     """The partition, if this broker has it and the member may read it. Raises Rejected."""
     if broker.authorizer is not None:
-        name = broker.image.topic_names.get(TopicId(partition_key[0]))
+        name = broker.image.topic_names.get(TopicId(tp[0]))
         client = ctx.principal, ctx.client_host, ApiKey.SHARE_FETCH, ctx.api_version, "ShareFetch"
         if name is not None and not broker.authorizer.can_read_topic(*client, name):
             raise Rejected(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
-    return broker.partition(*partition_key)
+    return broker.partition(*tp)
 
 
 def acknowledgements_of(topics: Iterable[Any]) -> dict[TopicIdPartition, Sequence[Any]]:
     """The acknowledgements of a request, for those partitions that have some."""
     return {
-        (topic.topic_id, row.partition_index): row.acknowledgement_batches
+        (topic.topic_id, partition.partition_index): partition.acknowledgement_batches
         for topic in topics
-        for row in topic.partitions
-        if row.acknowledgement_batches
+        for partition in topic.partitions
+        if partition.acknowledgement_batches
     }
 
 
@@ -55,14 +58,14 @@ def acknowledge(
     """Apply a member's acknowledgements. A ShareFetch does so before it fetches."""
     max_type = RENEW if ctx.api_version >= FIRST_RENEWING_VERSION else REJECT
     results: dict[TopicIdPartition, Result] = {}
-    for partition_key, partition_batches in batches.items():
+    for tp, partition_batches in batches.items():
         try:
-            acknowledgements = _checked(partition_batches, max_type, renews=request.is_renew_ack)
-            partition = find_partition(broker, ctx, partition_key)
+            acknowledgements = _parse_acknowledgements(partition_batches, max_type, renews=request.is_renew_ack)
+            partition = find_partition(broker, ctx, tp)
             partition.metrics.share_acknowledgements += 1
-            results[partition_key] = _acknowledge_partition(broker, request, partition, acknowledgements)
+            results[tp] = _acknowledge_partition(broker, request, partition, acknowledgements)
         except Rejected as refused:
-            results[partition_key] = refused
+            results[tp] = refused
     return results
 
 
@@ -85,12 +88,12 @@ def _acknowledge_partition(
 async def wait_until_written(results: Mapping[TopicIdPartition, Result]) -> dict[TopicIdPartition, Rejected | None]:
     """Wait until the acknowledgements are stored; return the error of each partition, or None."""
     errors: dict[TopicIdPartition, Rejected | None] = {}
-    for partition_key, result in results.items():
-        errors[partition_key] = await result if isinstance(result, Future) else result
+    for tp, result in results.items():
+        errors[tp] = await result if isinstance(result, Future) else result
     return errors
 
 
-def _checked(batches: Sequence[Any], max_type: int, *, renews: bool) -> list[Acknowledgement]:
+def _parse_acknowledgements(batches: Sequence[Any], max_type: int, *, renews: bool) -> list[Acknowledgement]:
     """The acknowledgements of a request, whose ranges must be in order and have valid types.
 
     Raises Rejected(INVALID_REQUEST).

@@ -1,8 +1,8 @@
-"""Reads records for a ShareFetch: repeatedly, until there is something to return or the request's time is over.
+"""Reads records for a ShareFetch, repeatedly, until there is something to return or the request times out.
 
 Records are acquired only when there are enough of them. When records are added to a partition, the fetch that has
-waited longest is woken; if it leaves some, it wakes the next one. Records that are not in the page cache are loaded by
-a thread first.
+waited longest is woken; if it leaves records, it wakes the next fetch. Records that are not in the page cache are first
+loaded by a thread.
 
 Source: KIP-932, KIP-1206 (strict limits).
 """
@@ -31,12 +31,12 @@ from kcli_server.shares.in_flight_batches import Range
 from kcli_server.shares.record_deliveries import AcquireLimits
 from kcli_server.shares.share_sessions import ShareSession
 
-READ_BYTES = 64 * 1024  # the least that is read at a time
+READ_BYTES = 64 * 1024  # the minimum size of a read
 STRICT = 1  # share_acquire_mode: never more than max_records, even if a record batch has more
 
 
 class ReadBatches(NamedTuple):
-    """What was read from one partition: slices of the log, and the place and offsets of each record batch in them."""
+    """Log slices read from one partition, with the byte position and offsets of each record batch in the slices."""
 
     offset: int
     slices: Sequence[LogSlice[Buffer]]
@@ -48,7 +48,10 @@ class ReadBatches(NamedTuple):
         return sum(len(log_slice.data) for log_slice in self.slices)
 
     def records(self, log: PartitionLog, first: int, last: int, in_memory: int) -> list[Buffer]:
-        """The record batches with these offsets. Beyond `in_memory` bytes, they stay in their file until sent."""
+        """Return the batches that overlap offsets [first, last].
+
+        Beyond `in_memory` bytes, they stay in the file until sent.
+        """
         slices: dict[int, tuple[int, int]] = {}
         for index, begin, end, low, high in self.batches:
             if high >= first and low <= last:
@@ -79,7 +82,7 @@ class ShareFetchReader:
     rows: dict[TopicIdPartition, PartitionData] = field(default_factory=dict)
     throttle_ms: int = 0
     _shared: dict[TopicIdPartition, SharePartitionLeader] = field(default_factory=dict)
-    _uncached: list[UncachedPart] = field(default_factory=list)  # what the last read has left out
+    _uncached: list[UncachedPart] = field(default_factory=list)  # ranges that the last read skipped as uncached
     _loads: int = 0  # how many reads in a row have waited for the thread
 
     async def run(self) -> dict[TopicIdPartition, PartitionData]:
@@ -100,7 +103,7 @@ class ShareFetchReader:
                 partition.watch()
             try:
                 await fetch.wait()
-            except BaseException:  # the client has disconnected: another one may get the records
+            except BaseException:  # the client has disconnected: another member may get the records
                 for partition in waiting_for:
                     partition.wake_next()
                 raise
@@ -110,16 +113,16 @@ class ShareFetchReader:
         try:
             if self._uncached:
                 await load_into_cache(self.broker.logs, self._uncached, RESPONSE_BYTES)
-        except BaseException:  # the client has disconnected: another one may get the records
+        except BaseException:  # the client has disconnected: another member may get the records
             for partition in self._shared.values():
                 partition.wake_next()
             raise
 
     def _read_all(self, *, last: bool) -> list[SharePartitionLeader] | None:
-        """Acquire available records. Returns the partitions to wait for; an empty list: the request is finished.
+        """Acquire available records. Return the partitions to wait for, or an empty list if the request is finished.
 
-        last  there is no time left to wait
-        None  only invisible records were read, such as aborted ones, or some must be loaded: read again
+        Return None if the caller must read again, because data must be loaded or only invisible records (such as
+        aborted records) were read. `last` means that there is no time left to wait.
         """
         request, partitions = self.request, list[SharePartitionLeader]()
         max_bytes = min(request.max_bytes, self.broker.config.number("fetch.max.bytes"), RESPONSE_BYTES)
@@ -128,11 +131,11 @@ class ShareFetchReader:
             max_bytes = min(max_bytes, meter.max_fetch_bytes)
         read_batches, size, records = list[tuple[TopicIdPartition, SharePartitionLeader, ReadBatches]](), 0, 0
         self._uncached = []
-        for key in self.session.rotated_partitions():
-            if key in self.ctx.client.withheld_partitions:
+        for tp in self.session.rotated_partitions():
+            if tp in self.ctx.client.withheld_partitions:
                 continue
             try:
-                share_partition = self._find(key)
+                share_partition = self._find(tp)
                 partitions.append(share_partition)
                 if size >= max_bytes or records >= request.max_records:
                     continue
@@ -140,10 +143,10 @@ class ShareFetchReader:
                     share_partition, max_bytes - size, request.max_records - records, first=not read_batches
                 )
             except Rejected as refused:
-                self.rows[key] = self._refused(key, refused)
+                self.rows[tp] = self._refused(tp, refused)
                 continue
             if batches is not None:
-                read_batches.append((key, share_partition, batches))
+                read_batches.append((tp, share_partition, batches))
                 size += batches.size
                 records += batches.batches[-1][4] - batches.offset + 1
         if self._uncached and not self.rows:
@@ -158,13 +161,13 @@ class ShareFetchReader:
             return []
         return None if read_batches else [] if last else partitions
 
-    def _find(self, key: TopicIdPartition) -> SharePartitionLeader:
-        """The partition as the group reads it, the same object for the whole request. Raises Rejected."""
-        partition = find_partition(self.broker, self.ctx, key)
-        share_partition = self._shared.get(key)
+    def _find(self, tp: TopicIdPartition) -> SharePartitionLeader:
+        """Return the group's share-partition, which stays the same object for the whole request. Raises Rejected."""
+        partition = find_partition(self.broker, self.ctx, tp)
+        share_partition = self._shared.get(tp)
         if share_partition is None:
             partition.metrics.share_fetches += 1
-            share_partition = self._shared[key] = self.broker.share_partitions.get_or_create(
+            share_partition = self._shared[tp] = self.broker.share_partitions.get_or_create(
                 self.session.group_id, partition
             )
         if share_partition.failure is not None:
@@ -175,7 +178,7 @@ class ShareFetchReader:
     def _read(
         self, share_partition: SharePartitionLeader, max_bytes: int, max_records: int, *, first: bool
     ) -> ReadBatches | None:
-        """Read the records that the member may acquire, and few more. Raises Rejected."""
+        """Read the records that the member may acquire, and as few more as possible. Raises Rejected."""
         deliveries, partition = share_partition.deliveries, share_partition.partition
         if deliveries is None:
             return None
@@ -189,13 +192,13 @@ class ShareFetchReader:
         position, size, slices, batches = offset, 0, list[LogSlice[Buffer]](), list[tuple[int, int, int, int, int]]()
         aborted: list[Range] = []
         while position < end and position - offset < max_records and size < max_bytes:
-            wanted_bytes = min(max(max_records * share_partition.record_bytes * 5 // 4, READ_BYTES), max_bytes - size)
+            read_bytes = min(max(max_records * share_partition.record_bytes * 5 // 4, READ_BYTES), max_bytes - size)
             may_wait_for_disk = not slices and self._loads >= LOADS_PER_READ
-            if not may_wait_for_disk and (uncached := partition.log.uncached_parts(position, wanted_bytes, end)):
+            if not may_wait_for_disk and (uncached := partition.log.uncached_parts(position, read_bytes, end)):
                 if not slices:  # otherwise the member gets what has been read so far
                     self._uncached += uncached
                 break
-            log_slice = partition.read(position, wanted_bytes, end, minimum_one=first and not slices)
+            log_slice = partition.read(position, read_bytes, end, minimum_one=first and not slices)
             if not log_slice.data:
                 break
             aborted_transactions = (
@@ -221,7 +224,7 @@ class ShareFetchReader:
     def _acquire(self, read_batches: Sequence[tuple[TopicIdPartition, SharePartitionLeader, ReadBatches]]) -> None:
         request, now_ms = self.request, self.broker.clock.now_ms()
         remaining, strict, in_memory = request.max_records, request.share_acquire_mode == STRICT, AT_ONCE_BYTES
-        for key, share_partition, batches in read_batches:
+        for tp, share_partition, batches in read_batches:
             deliveries, limits = share_partition.deliveries, share_partition.limits()
             assert deliveries is not None
             fetched = [(low, high) for _, _, _, low, high in batches.batches]
@@ -236,17 +239,17 @@ class ShareFetchReader:
                 records = batches.records(log, acquired[0].first_offset, acquired[-1].last_offset, max(in_memory, 0))
                 in_memory -= sum(map(len, records))
                 share_partition.partition.metrics.bytes_out += sum(map(len, records))
-                self.rows[key] = PartitionData(
-                    key[1],
+                self.rows[tp] = PartitionData(
+                    tp[1],
                     records=records,
                     acquired_records=[AcquiredRecords(*record_range) for record_range in acquired],
                 )
             if deliveries.next_offset() < share_partition.partition.hw and deliveries.can_acquire(limits):
                 share_partition.wake_next()
 
-    def _refused(self, key: TopicIdPartition, refused: Rejected) -> PartitionData:
-        row = PartitionData(key[1], refused.code, refused.message or ErrorCode(refused.code).words)
-        leader = current_leader(self.broker, *key, refused.code)
+    def _refused(self, tp: TopicIdPartition, refused: Rejected) -> PartitionData:
+        result = PartitionData(tp[1], refused.code, refused.message or ErrorCode(refused.code).words)
+        leader = current_leader(self.broker, *tp, refused.code)
         if leader is not None:
-            row.current_leader = LeaderIdAndEpoch(*leader)
-        return row
+            result.current_leader = LeaderIdAndEpoch(*leader)
+        return result

@@ -1,4 +1,4 @@
-"""What requests about the offsets of share groups share.
+"""Helpers for the requests that describe, alter or delete the offsets of share groups.
 
 Source: KIP-932, KIP-1226 (lag).
 """
@@ -20,19 +20,20 @@ ATTEMPT_MS = 5_000
 
 
 async def forget_states(broker: Broker, group_id: str, topic_ids: Collection[UUID] | None) -> dict[UUID, ErrorCode]:
-    """Delete the states of a share group in these topics, or in all; return the result of each topic that has some.
+    """Delete a share group's state in these topics (None: all). Return an error code for each topic that had state.
 
-    Raises Rejected: GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP; for all topics, also the first error.
+    Raises Rejected: GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP; when deleting all topics, also the first topic's error.
     """
     shard = broker.group_coordinator.shard_for(group_id)
     states = await shard.decide(lambda core, now: core.begin_deleting_share_offsets(group_id, topic_ids, now))
-    answers = await broker.share_state_client.delete(
+    results = await broker.share_state_client.delete(
         SharePartitionKey(group_id, topic_id, index) for topic_id, partitions in states.items() for index in partitions
     )
     codes = dict.fromkeys(states, ErrorCode.NONE)
-    for key, row in answers.items():
-        if row.error_code and row.error_code != ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:  # the topic was deleted meanwhile
-            codes[key.topic_id] = ErrorCode(row.error_code)
+    for share_key, result in results.items():
+        # The topic was deleted meanwhile.
+        if result.error_code and result.error_code != ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
+            codes[share_key.topic_id] = ErrorCode(result.error_code)
     deleted = [topic_id for topic_id, code in codes.items() if code is ErrorCode.NONE]
     if deleted:
         await shard.decide(lambda core, now: core.on_share_offsets_deleted(group_id, deleted, now))
@@ -45,7 +46,7 @@ async def forget_states(broker: Broker, group_id: str, topic_ids: Collection[UUI
 async def latest_offsets(
     broker: Broker, keys: Iterable[SharePartitionKey]
 ) -> Mapping[SharePartitionKey, int | ErrorCode]:
-    """The high watermark of each partition, or the error."""
+    """Return the high watermark of each partition, or the error code of the lookup."""
     results: dict[SharePartitionKey, int | ErrorCode] = {}
     by_leader: dict[NodeId, list[tuple[SharePartitionKey, str]]] = {}
     for key in keys:
@@ -68,14 +69,16 @@ async def latest_offsets(
         topics: dict[str, list[ListOffsetsPartition]] = {}
         for key, name in partitions:
             topics.setdefault(name, []).append(ListOffsetsPartition(key.partition, timestamp=LATEST))
-        request = ListOffsetsRequest(CONSUMER, 0, [ListOffsetsTopic(name, rows) for name, rows in topics.items()])
+        request = ListOffsetsRequest(
+            CONSUMER, 0, [ListOffsetsTopic(name, topic_partitions) for name, topic_partitions in topics.items()]
+        )
         offsets: dict[tuple[str, int], int | ErrorCode] = {}
         try:
             response = await broker.broker_connections.request(leader, ApiKey.LIST_OFFSETS, request, ATTEMPT_MS)
-            for topic_row in response.topics:
-                for row in topic_row.partitions:
-                    offsets[topic_row.name, row.partition_index] = (
-                        row.offset if not row.error_code else ErrorCode(row.error_code)
+            for topic_result in response.topics:
+                for result in topic_result.partitions:
+                    offsets[topic_result.name, result.partition_index] = (
+                        result.offset if not result.error_code else ErrorCode(result.error_code)
                     )
         except (Unreachable, Rejected):
             pass  # these partitions get NETWORK_EXCEPTION below

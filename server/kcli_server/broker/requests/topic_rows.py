@@ -1,15 +1,15 @@
-"""Merges rows of a response, if some partitions of a topic were refused here and others answered by a coordinator."""
+"""Merges a response's topic entries when this broker rejected some partitions and a coordinator handled the rest."""
 
 from collections.abc import Iterable
 from typing import Any
 
 
-def merge_topic_rows(refused: Iterable[Any], answered: Iterable[Any]) -> list[Any]:
-    """One row for each topic. Clients that put rows into a map, such as sarama, would lose one of two rows."""
-    rows: dict[str, Any] = {}
-    for row in (*refused, *answered):
-        # The row of an unknown topic id has no name, and there is only one.
-        merged_row = rows.setdefault(row.name or str(row.topic_id), row)
-        if merged_row is not row:
-            merged_row.partitions = [*merged_row.partitions, *row.partitions]
-    return list(rows.values())
+def merge_topic_entries(refused: Iterable[Any], handled: Iterable[Any]) -> list[Any]:
+    """Merge into one entry per topic. Clients that put topics into a map, such as sarama, would lose a duplicate."""
+    by_topic: dict[str, Any] = {}
+    for topic in (*refused, *handled):
+        # The entry of an unknown topic id has no name, and occurs only once.
+        merged = by_topic.setdefault(topic.name or str(topic.topic_id), topic)
+        if merged is not topic:
+            merged.partitions = [*merged.partitions, *topic.partitions]
+    return list(by_topic.values())

@@ -42,7 +42,7 @@ class BatchCheck:
 
 
 class TxnBatchChecks:
-    """The checks of one request. Raises Rejected(INVALID_PRODUCER_ID_MAPPING): it has batches of several producers."""
+    """Verifies one Produce request. Raises Rejected(INVALID_PRODUCER_ID_MAPPING) if it mixes several producers."""
 
     def __init__(self, broker: Broker, request: ProduceRequest, api_version: int) -> None:
         assert request.transactional_id is not None
@@ -54,12 +54,12 @@ class TxnBatchChecks:
         self._producer: Producer | None = None
         for topic in request.topic_data:
             name = topic.topic_id if api_version >= FIRST_ID_VERSION else topic.name
-            for row in topic.partition_data:
-                self._begin(name, row)
+            for partition in topic.partition_data:
+                self._begin(name, partition)
         self.pending = bool(self._checks)
 
-    def _begin(self, topic: str | UUID, row: PartitionProduceData) -> None:
-        records = row.records or b""
+    def _begin(self, topic: str | UUID, produce_data: PartitionProduceData) -> None:
+        records = produce_data.records or b""
         head = batch.header(records) if len(records) >= HEADER_SIZE else None
         if head is None or not head.is_transactional or head.producer_id < 0:
             return
@@ -71,7 +71,7 @@ class TxnBatchChecks:
         if not self._verifies:
             return
         try:
-            partition = self._broker.partition(topic, row.index)
+            partition = self._broker.partition(topic, produce_data.index)
             partition.require_leader()
             verification = self._broker.txn_verification.begin(partition, producer, head.base_sequence, self._support)
         except Rejected:
@@ -80,16 +80,14 @@ class TxnBatchChecks:
             self._checks[partition] = BatchCheck(partition, verification)
 
     async def verify(self) -> None:
-        """Verify or add the partitions at the coordinator, as far as this broker does not know that they are in the
-        transaction.
-        """
+        """Have the coordinator verify or add the partitions that this broker does not know to be in the transaction."""
         assert self._producer is not None
-        places = {TopicPartition(each.topic, each.index): check for each, check in self._checks.items()}
+        checks = {TopicPartition(partition.topic, partition.index): check for partition, check in self._checks.items()}
         refused = await self._broker.txn_verification.ask(
-            self._transactional_id, self._producer, list(places), self._support
+            self._transactional_id, self._producer, list(checks), self._support
         )
-        for place, code in refused.items():
-            places[place].refused = _client_error(code, self._support)
+        for tp, code in refused.items():
+            checks[tp].refused = _client_error(code, self._support)
 
     def check(self, partition: Partition, head: Header) -> None:
         """Check that a transactional batch may be appended now.
@@ -101,16 +99,16 @@ class TxnBatchChecks:
         check = self._checks.get(partition)
         if check is not None and check.refused is not None:
             raise check.refused
-        asked = None if check is None else check.asked
+        verification = None if check is None else check.asked
         producers = partition.log.producers
-        if self._verifies and not producers.is_verified(head.producer_id, head.producer_epoch, asked):
+        if self._verifies and not producers.is_verified(head.producer_id, head.producer_epoch, verification):
             raise Rejected(ErrorCode.INVALID_TXN_STATE, "Record was not part of an ongoing transaction")
 
 
 def _client_error(code: ErrorCode, support: TxnSupport) -> Rejected:
-    """The coordinator's error as producers know it.
+    """Convert a transaction coordinator's error to the error that the producer gets.
 
-    A temporary one becomes NOT_ENOUGH_REPLICAS, which all producers retry without looking for another leader.
+    A temporary error becomes NOT_ENOUGH_REPLICAS, which all producers retry without looking for another leader.
     """
     if code in RETRIABLE or (code == ErrorCode.CONCURRENT_TRANSACTIONS and support is not TxnSupport.ADDS):
         why = f"Unable to verify the partition has been added to the transaction. Underlying error: {code.name}"
@@ -137,8 +135,8 @@ def copy_request(request: ProduceRequest) -> ProduceRequest:
                 topic.name,
                 topic.topic_id,
                 [
-                    PartitionProduceData(row.index, None if row.records is None else bytearray(row.records))
-                    for row in topic.partition_data
+                    PartitionProduceData(data.index, None if data.records is None else bytearray(data.records))
+                    for data in topic.partition_data
                 ],
             )
             for topic in request.topic_data

@@ -1,1 +1,1 @@
-"""This node's settings, and how it applies those that change while it runs."""
+"""This node's configs, and how dynamic config changes are applied."""

@@ -1,4 +1,4 @@
-"""The authorizer that a node's settings configure.
+"""Creates the authorizer from a node's configs.
 
 Source: KIP-11, KIP-801.
 """
@@ -12,7 +12,7 @@ from kcli_server.metadata.image import Image
 
 
 def configured_authorizer(config: NodeConfig, image: Callable[[], Image]) -> RequestAuthorizer | None:
-    """None: no authorizer is configured, and everything is allowed."""
+    """Create the authorizer, or return None if none is configured, so that everything is allowed."""
     if not config.word("authorizer.class.name"):
         return None
     return RequestAuthorizer(

@@ -25,7 +25,7 @@ class QuotaSession(Protocol):
     def client(self) -> ClientConnection: ...
 
     def forget(self) -> None:
-        """Get the client's meter again, because quotas have changed."""
+        """Discard the client's cached quota meter, because quotas have changed."""
         ...
 
 
@@ -56,7 +56,7 @@ class ClientQuotas:
         return [session.client for session in list(self._sessions) if session.client.connected]
 
     def forget_usage(self) -> None:
-        """Let no client be throttled for what it has done so far."""
+        """Reset the recorded usage, so that no client is throttled for its past traffic."""
         self._meters.forget_usage()
         for session in list(self._sessions):
             session.forget()
@@ -66,15 +66,17 @@ class ClientQuotas:
         return self._meters.usage(self._clock.now_ms())
 
     def watch(self, session: QuotaSession) -> None:
-        """Call the session's `forget` when quotas change, as long as it exists."""
+        """Call the session's `forget` whenever quotas change, for as long as the session exists."""
         self._sessions.add(session)
 
     def meter(self, principal: str, client_id: str | None) -> ClientQuotaMeter | None:
-        """None: this client has no quota."""
+        """Return a client's quota meter, or None if the client has no quota."""
         return self._meters.client_meter(principal.partition(":")[2], client_id or "") if self._quotas else None
 
     def seconds_to_hold(self, address: str) -> float:
-        """How long to hold a new connection before closing it, if its address opens too many, or 0 to accept it."""
+        """Return how long to hold a new connection before closing it, if its IP exceeds the rate quota; 0 to accept
+        it.
+        """
         return self._meters.record_connection(address, self._clock.now_ms()) / 1000 if self._quotas else 0.0
 
 
@@ -83,6 +85,6 @@ def limits(quotas: Quotas) -> QuotaLimits:
 
 
 def _part(part: QuotaEntity) -> EntityPart:
-    """An entity of a quota. IP addresses are normalized; an invalid one stays, and matches no client."""
+    """Convert a quota entity, normalizing an IP address. An invalid address is kept, and matches no client."""
     name = part.entity_name
     return part.entity_type, (address(name) or name) if name and part.entity_type == IP else name

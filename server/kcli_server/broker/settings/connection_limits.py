@@ -1,6 +1,6 @@
-"""Connection limits from a node's settings, which may change while it runs.
+"""Connection limits from a node's configs, which may change while it runs.
 
-Source: KIP-402 (max.connections, also of one listener), KIP-612 (rates).
+Source: KIP-402 (max.connections, also per listener), KIP-612 (rates).
 """
 
 from collections.abc import Iterable
@@ -23,7 +23,7 @@ def limits(settings: BrokerSettings, listeners: Iterable[str], max_files: int) -
         assert isinstance(value, int), name
         return value
 
-    def own(name: str) -> dict[str, int]:
+    def per_listener(name: str) -> dict[str, int]:
         texts = (
             (listener, next(settings.layers(f"listener.name.{listener.lower()}.{name}"), None))
             for listener in listeners
@@ -40,7 +40,7 @@ def limits(settings: BrokerSettings, listeners: Iterable[str], max_files: int) -
         connections_max_idle_ms=number("connections.max.idle.ms"),
         queued_max_request_bytes=number("queued.max.request.bytes"),
         max_connections_per_ip_overrides=by_address(overrides(text)),
-        max_connections_of_listener=own(MAX_CONNECTIONS),
+        max_connections_of_listener=per_listener(MAX_CONNECTIONS),
         max_connection_creation_rate=number(MAX_RATE),
-        max_connection_creation_rate_of_listener=own(MAX_RATE),
+        max_connection_creation_rate_of_listener=per_listener(MAX_RATE),
     )

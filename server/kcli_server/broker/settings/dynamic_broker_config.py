@@ -1,6 +1,6 @@
-"""DynamicBrokerConfig: this broker's present settings, which may change while it runs.
+"""DynamicBrokerConfig: this broker's current configs, which may change while it runs.
 
-Most code reads a setting when it needs it. The log directories and the log cleaner keep values, so changes are applied
+Most code reads a config when it needs it. The log directories and the log cleaner keep values, so changes are applied
 here. Source: KIP-226.
 """
 
@@ -29,10 +29,12 @@ class DynamicBrokerConfig:
         self._settings = config.settings
         self._log_defaults = log_defaults(self._settings)
         self._configs: Mapping[Resource, Mapping[str, str]] | None = None  # those of the image that `_settings` is from
-        self._ineffective: dict[str, str] = {}  # warnings about settings without effect, by name
+        self._ineffective: dict[str, str] = {}  # warnings about configs without effect, by name
 
     def current(self, image: Image) -> BrokerSettings:
-        """The settings: static, dynamic for all brokers, dynamic for this one."""
+        """Return the broker's effective configs: static, overridden by cluster-wide and then per-broker dynamic
+        configs.
+        """
         if image.configs is not self._configs:
             self._configs = image.configs
             settings = broker_settings(image, self._static, self._config.node_id)
@@ -42,18 +44,18 @@ class DynamicBrokerConfig:
         return self._settings
 
     def set_static(self, name: str, value: str) -> None:
-        """Replace a static setting by the value that the node chose, such as the port instead of 0."""
+        """Replace a static config by the value that the node chose, such as the port instead of 0."""
         self._static[name] = value
         self._configs = None
 
     def log_settings(self, image: Image, topic: str) -> LogSettings:
-        """The settings of a topic's logs. Topics without settings of their own share one object."""
+        """Return the configs of a topic's logs. Topics without overrides share one object."""
         self.current(image)
         overrides = image.configs.get(Resource(ResourceType.TOPIC, topic))
         return self._log_defaults if overrides is None else overridden(self._log_defaults, overrides)
 
     def apply(self, image: Image) -> None:
-        """Apply the settings to the log directories, and warn about dynamic settings without effect."""
+        """Apply the configs to the log directories, and warn about dynamic configs without effect."""
         settings = self.current(image)
         cordoned = settings.value("cordoned.log.dirs")
         self._logs.cordon(cordoned if isinstance(cordoned, tuple) else ())

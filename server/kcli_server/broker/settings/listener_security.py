@@ -1,7 +1,7 @@
-"""ListenerSecurity: how clients authenticate at this node's listeners, and how this node authenticates at others.
+"""ListenerSecurity: how clients authenticate to this node's listeners, and how this node authenticates to other nodes.
 
-Key and trust stores can change while the node runs. New connections use the new stores, and existing ones keep theirs.
-A store that cannot be used is ignored. Source: KIP-103, KIP-226 (key stores that change).
+Keystores and truststores can change while the node runs. New connections use the new stores, and existing connections
+keep the old. A store that cannot be used is ignored. Source: KIP-103, KIP-226 (dynamic keystores).
 """
 
 import logging
@@ -22,7 +22,7 @@ from kcli_server.security import certificate_renewal
 from kcli_server.security.listener_access import (
     ListenerAccess,
     listener_access,
-    node_login,
+    node_credentials,
     settings_of,
     unverified_claims,
 )
@@ -33,9 +33,9 @@ TO_CONTROLLERS = "sasl.mechanism.controller.protocol"
 
 
 class ListenerSecurity:
-    """The TLS contexts and the rules of access of a node's listeners.
+    """The TLS contexts and authentication configs of a node's listeners.
 
-    Raises SecurityError if a setting, or a store that it names, cannot be used.
+    Raises SecurityError if a config, or a store that it refers to, cannot be used.
     """
 
     def __init__(self, config: NodeConfig, network: Network) -> None:
@@ -75,7 +75,7 @@ class ListenerSecurity:
     def check_token_claims(self, metadata_version: int) -> None:
         """Refuse to start if a listener would not check audience and issuer of signed tokens. Raises SecurityError.
 
-        Older clusters ran with such settings, and must be able to update their nodes: they only get a warning.
+        Older clusters ran with such configs, and must be able to update their nodes: they only get a warning.
         """
         problems = [
             f"Listener {listener.name}: {message}"
@@ -88,15 +88,15 @@ class ListenerSecurity:
             logger.warning("%s This node will not start without that once metadata.version is 4.4.", problem)
 
     def access(self, listener: str) -> ListenerAccess | None:
-        """How clients authenticate at a listener; None if they are all anonymous."""
+        """Return how clients authenticate to a listener, or None if all its clients are anonymous."""
         return self._access.get(listener)
 
     def context(self, listener: str) -> Callable[[], ssl.SSLContext] | None:
-        """Returns the TLS context for the listener's next connection. Returns None if it has no TLS."""
+        """Return a function that supplies the TLS context for the listener's next connection, or None without TLS."""
         return partial(self._contexts.__getitem__, listener) if listener in self._contexts else None
 
     def reload_stores(self, settings: BrokerSettings) -> None:
-        """Read the stores again, also if their paths are the same: a file may have new content."""
+        """Reload the keystores and truststores, even if their paths are unchanged: a file may have new content."""
         changes = {name: text for name, text in settings.dynamic.items() if name.endswith(tuple(KEY_STORES))}
         if not changes and not self._changes:
             return
@@ -109,15 +109,16 @@ class ListenerSecurity:
                     logger.error("Listener %s keeps its certificate: %s", listener.name, error.message)
 
     def check_stores(self, settings: Mapping[str, str]) -> None:
-        """Whether all listeners could go on with these dynamic settings. Raises SecurityError."""
+        """Check that every TLS listener can use these dynamic configs. Raises SecurityError."""
         for listener in self._config.listeners:
             if listener.name in self._contexts:
                 self._new_context(listener, settings)
 
     def _new_context(self, listener: Listener, settings: Mapping[str, str]) -> tls.ServerContext:
-        """A listener's TLS context with changed settings.
+        """Create a listener's TLS context with changed configs.
 
-        Raises SecurityError if a store cannot be read, or the certificate has other names than the present one.
+        Raises SecurityError if a store cannot be read, or if the certificate's names differ from the current
+        certificate's.
         """
         security_settings = settings_of({**self._config.static, **settings}, listener)
         context = tls.server_context(security_settings)
@@ -125,9 +126,7 @@ class ListenerSecurity:
         return context
 
     def _check_controllers(self) -> None:
-        """Controllers cannot use SCRAM: its passwords are in the metadata log, which they can read only after an
-        election.
-        """
+        """Reject SCRAM between controllers: its credentials are in the metadata log, readable only after an election."""
         config = self._config
         mechanism = self._config.word(TO_CONTROLLERS)
         has_peers = max(len(config.voters), len(config.bootstrap_servers)) > 1
@@ -140,7 +139,7 @@ class ListenerSecurity:
             )
 
     def _check_mechanism(self) -> None:
-        """The inter-broker listener must accept the mechanism that brokers use."""
+        """Raise SecurityError unless the inter-broker listener accepts the SASL mechanism that brokers use."""
         listener = self._config.inter_broker_listener_name
         mechanism = self._config.word(BETWEEN_BROKERS)
         access = self._access.get(listener)
@@ -156,5 +155,5 @@ class ListenerSecurity:
         if protocol == "PLAINTEXT":
             return self._network
         return AuthenticatedNetwork(
-            self._network, node_login(self._config.static, Listener(listener, "", 0, protocol), mechanism_setting)
+            self._network, node_credentials(self._config.static, Listener(listener, "", 0, protocol), mechanism_setting)
         )

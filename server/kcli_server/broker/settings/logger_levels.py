@@ -1,8 +1,8 @@
 """The levels of this node's loggers, which can be changed while it runs.
 
-The loggers are Python's, and have the names of modules; a package stands for all its modules, `root` for all loggers.
-The names of Kafka's loggers, and all names in Kafka's log4j2.yaml, work for the same subjects. Levels have Kafka's
-names, and last until the node stops. Source: KIP-412.
+The loggers are Python's, and are named after modules; a package stands for all its modules, and `root` for all loggers.
+The names of Kafka's loggers, including all names in Kafka's log4j2.yaml, are aliases of the equivalent loggers here.
+Levels have Kafka's names, and last until the node stops. Source: KIP-412.
 """
 
 import logging
@@ -75,22 +75,24 @@ def _level(logger: logging.Logger) -> str:
 
 
 def change(node_id: int, resource: AlterConfigsResource, *, validate_only: bool) -> None:
-    """Set levels, or remove them, so that loggers inherit them again: all changes of a request, or none.
+    """Set logger levels, or delete them so that they are inherited again. Either all changes are applied, or none.
 
     Raises Rejected: INVALID_CONFIG, INVALID_REQUEST.
     """
     assert resource.resource_type == ResourceType.BROKER_LOGGER
     _check_node(node_id, resource.resource_name)
-    if len({row.name for row in resource.configs}) < len(resource.configs):
+    if len({config.name for config in resource.configs}) < len(resource.configs):
         raise Rejected(ErrorCode.INVALID_REQUEST, "Error due to duplicate config keys")
-    if missing := [row.name for row in resource.configs if row.value is None and row.config_operation != DELETE]:
+    if missing := [
+        config.name for config in resource.configs if config.value is None and config.config_operation != DELETE
+    ]:
         raise Rejected(ErrorCode.INVALID_REQUEST, f"Null value not supported for : {', '.join(missing)}")
     current_levels = levels()
-    for row in resource.configs:
-        _check(row, current_levels)
-    for row in () if validate_only else resource.configs:
-        level = LEVELS[row.value or ""] if row.config_operation == SET else logging.NOTSET
-        logging.getLogger(None if row.name == ROOT else KAFKA.get(row.name, row.name)).setLevel(level)
+    for config in resource.configs:
+        _check(config, current_levels)
+    for config in () if validate_only else resource.configs:
+        level = LEVELS[config.value or ""] if config.config_operation == SET else logging.NOTSET
+        logging.getLogger(None if config.name == ROOT else KAFKA.get(config.name, config.name)).setLevel(level)
 
 
 def _check_node(node_id: int, name: str) -> None:
@@ -102,22 +104,22 @@ def _check_node(node_id: int, name: str) -> None:
         raise Rejected(ErrorCode.INVALID_REQUEST, f"Unexpected node id. Expected {node_id}, but received {name}")
 
 
-def _check(row: AlterableConfig, current_levels: Mapping[str, str]) -> None:
-    if row.config_operation not in (SET, DELETE):
-        verb = REFUSED.get(row.config_operation)
+def _check(config: AlterableConfig, current_levels: Mapping[str, str]) -> None:
+    if config.config_operation not in (SET, DELETE):
+        verb = REFUSED.get(config.config_operation)
         raise Rejected(
             ErrorCode.INVALID_REQUEST,
             f"{verb} operation is not allowed for the BROKER_LOGGER resource"
             if verb
-            else f"Unknown operations type {row.config_operation}",
+            else f"Unknown operations type {config.config_operation}",
         )
-    if row.name not in current_levels:
-        raise Rejected(ErrorCode.INVALID_CONFIG, f"Logger {row.name} does not exist!")
-    if row.config_operation == SET and row.value not in LEVELS:
+    if config.name not in current_levels:
+        raise Rejected(ErrorCode.INVALID_CONFIG, f"Logger {config.name} does not exist!")
+    if config.config_operation == SET and config.value not in LEVELS:
         raise Rejected(
             ErrorCode.INVALID_CONFIG,
-            f"Cannot set the log level of {row.name} to {row.value} as it is not a supported log level. Valid log "
+            f"Cannot set the log level of {config.name} to {config.value} as it is not a supported log level. Valid log "
             f"levels are {', '.join(LEVELS)}",
         )
-    if row.config_operation == DELETE and row.name == ROOT:
+    if config.config_operation == DELETE and config.name == ROOT:
         raise Rejected(ErrorCode.INVALID_REQUEST, "Removing the log level of the root logger is not allowed")

@@ -1,5 +1,5 @@
-"""Partitions of this broker that share groups read: their records' deliveries, and the members' fetch sessions.
+"""Share-partitions on this broker: the delivery state of their records, and the members' share sessions.
 
-`kcli_server/shares/record_deliveries` decides about deliveries. This package reads their state from the share
-coordinator, writes it there, ends expired locks, and wakes waiting fetches.
+`kcli_server/shares/record_deliveries` decides on deliveries. This package reads and writes the state at the share
+coordinator, expires acquisition locks, and wakes waiting fetches.
 """

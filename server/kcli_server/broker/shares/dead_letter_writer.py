@@ -1,11 +1,12 @@
-"""DeadLetterWriter: writes the dead letters of share groups to their topics, on this broker or another.
+"""DeadLetterWriter: writes the dead-letter records of share groups to their topics, on this broker or another.
 
-`shares.dead_letters` decides what a letter says, and which topics are right. If the topic of a group is not right, its
-letters are lost, as with Apache Kafka: members are not told. The reason is logged once, and lost letters are counted.
+`shares.dead_letters` decides what a dead-letter record contains, and which topics are valid. If a group's topic is
+invalid, its dead-letter records are lost, as in Apache Kafka: members are not notified. The reason is logged once, and
+lost records are counted.
 
-As long as the topic is right, a letter is written until its partition's leader confirms it, however long the partition
-is not available. (Apache Kafka gives up after five attempts.) So a letter may be written twice, but is not lost.
-After five attempts, the reason is logged once. Members go on meanwhile, up to a limit (`shares.record_deliveries`).
+While the topic is valid, a write is retried until the partition's leader confirms it, however long the partition is
+unavailable. (Apache Kafka gives up after five attempts.) So a record may be written twice, but is not lost. After five
+attempts, the reason is logged once. Members continue meanwhile, up to a limit (`shares.record_deliveries`).
 Source: KIP-1191.
 """
 
@@ -33,16 +34,16 @@ from kcli_server.broker.topics.auto_topic_creation import RETRIABLE as RETRIABLE
 from kcli_server.metadata.image import Topic
 from kcli_server.net.node_client import Unreachable
 from kcli_server.ports import READS
-from kcli_server.shares.dead_letters import Source, batches_of, letters_of
+from kcli_server.shares.dead_letters import Source, batches_of, dead_letters_of
 from kcli_server.shares.in_flight_batches import DeadRecords
 
 logger = logging.getLogger(__name__)
 
-LETTERS_AT_ONCE = 200
-COPIED_BYTES = 1 << 20  # read at a time, to copy records into letters
-MAX_DECOMPRESSED_BYTES = 64 << 20  # records of batches with more are not copied
+RECORDS_PER_WRITE = 200
+COPIED_BYTES = 1 << 20  # size of one read of the original records to copy
+MAX_DECOMPRESSED_BYTES = 64 << 20  # records of larger batches are not copied
 REPLICAS_MS = 30_000  # how long the leader waits for its replicas
-ANSWER_MS = 35_000  # how long this broker waits for the leader
+RESPONSE_TIMEOUT_MS = 35_000  # how long this broker waits for the leader
 FIRST_PAUSE_MS = 100
 LONGEST_PAUSE_MS = 5_000
 SILENT_ATTEMPTS = 5
@@ -67,7 +68,7 @@ RETRIABLE = frozenset(
 
 @dataclass(slots=True)
 class DeadLetterCounts:
-    """Counts the requests to the leaders of dead-letter partitions, and the letters that were written or lost."""
+    """Counts the Produce requests to dead-letter topics, and the dead-letter records that were written or lost."""
 
     requests: int = 0
     failed_requests: int = 0
@@ -87,25 +88,25 @@ class DeadLetterWriter:
         self._connections = BrokerConnections(
             environment.network, f"broker-{environment.node_id}-dead-letters", environment.metadata.address_of
         )
-        self._logged: dict[str, str] = {}  # the last reason for waiting or lost letters, by group
-        self.counts: dict[str, DeadLetterCounts] = {}  # by group, the one with the latest letter last
-        self.lost = 0  # letters of all groups
+        self._logged: dict[str, str] = {}  # by group: the last logged reason for delayed or lost records
+        self.counts: dict[str, DeadLetterCounts] = {}  # by group, least recently written first
+        self.lost = 0  # lost dead-letter records of all groups
 
     async def write(self, group_id: str, partition: Partition, dead_records: Sequence[DeadRecords]) -> None:
-        """Return when the letters are written, or lost."""
+        """Write dead-letter records for these offset ranges, and return once each is written or counted as lost."""
         source = Source(group_id, partition.topic, partition.index)
         for dead in dead_records:
             first = dead.first_offset
             while first <= dead.last_offset:
-                offsets = range(first, min(dead.last_offset + 1, first + LETTERS_AT_ONCE))
+                offsets = range(first, min(dead.last_offset + 1, first + RECORDS_PER_WRITE))
                 originals: Mapping[int, Record] = {}
                 if self._settings.copies_dead_records(group_id):
                     offsets, originals = await self._read_originals(partition, offsets)
-                await self._write_letters(source, dead, offsets, originals)
+                await self._write_dead_letters(source, dead, offsets, originals)
                 first = offsets.stop
 
     async def _read_originals(self, partition: Partition, offsets: range) -> tuple[range, Mapping[int, Record]]:
-        """Read the first of these records; return their offsets, too. Deleted and damaged records are missing."""
+        """Read a prefix of these offsets. Return the range read and its records, except deleted and corrupt records."""
         try:
             batches = partition.read(offsets.start, COPIED_BYTES, partition.log.leo, minimum_one=True)
             if not batches.data:
@@ -122,16 +123,16 @@ class DeadLetterWriter:
             )
             return offsets, {}
 
-    async def _write_letters(
+    async def _write_dead_letters(
         self, source: Source, dead: DeadRecords, offsets: range, originals: Mapping[int, Record]
     ) -> None:
-        """Write a letter for each offset, or count it as lost."""
+        """Write a dead-letter record for each offset, or count the record as lost."""
         counts = self.counts[source.group_id] = self.counts.pop(source.group_id, DeadLetterCounts())
         if len(self.counts) > MAX_COUNTED_GROUPS:
             del self.counts[next(iter(self.counts))]
-        letters = letters_of(source, dead, offsets, originals, self._clock.timestamp_ms())
+        records = dead_letters_of(source, dead, offsets, originals, self._clock.timestamp_ms())
         topic = self._settings.dead_letter_topic(source.group_id)
-        for data in batches_of(letters, self._settings.max_message_bytes(topic.name)):
+        for data in batches_of(records, self._settings.max_message_bytes(topic.name)):
             count = batch.header(data).count
             refusal = await self._write_batch(source, data, counts)
             if refusal is None:
@@ -144,7 +145,7 @@ class DeadLetterWriter:
                     logger.error("Failed to write to DLQ, proceeding to ARCHIVED regardless. %s", refusal)
 
     async def _write_batch(self, source: Source, data: bytes, counts: DeadLetterCounts) -> str | None:
-        """Write a batch of letters, again and again while the topic is right. Returns why it cannot be written."""
+        """Write a dead-letter batch, retrying while the topic is valid. Return None, or why it cannot be written."""
         for attempt, pause_ms in enumerate(_pauses(), 1):
             dead_letter_topic = self._settings.dead_letter_topic(source.group_id)
             refusal = dead_letter_topic.refusal(source.group_id)
@@ -177,31 +178,31 @@ class DeadLetterWriter:
         raise AssertionError("there is always a next attempt")
 
     async def _create(self, name: str) -> str | None:
-        """Create a dead-letter topic with the controller's default numbers. Returns why this is impossible."""
+        """Create a dead-letter topic with default partitions and replicas. Return the reason if that is impossible."""
         settings = {"errors.deadletterqueue.group.enable": "true", "message.timestamp.type": "CreateTime"}
         configs = [CreatableTopicConfig(*setting) for setting in settings.items()]
-        row = (await self._topic_creation.create([CreatableTopic(name, -1, -1, configs=configs)])).get(name)
-        if row is None or row.error_code in CREATED or row.error_code in RETRIABLE_CREATION:
+        result = (await self._topic_creation.create([CreatableTopic(name, -1, -1, configs=configs)])).get(name)
+        if result is None or result.error_code in CREATED or result.error_code in RETRIABLE_CREATION:
             return None
-        return f"{name} cannot be created: {row.error_message or ErrorCode(row.error_code).words}"
+        return f"{name} cannot be created: {result.error_message or ErrorCode(result.error_code).words}"
 
     async def _produce(self, topic: Topic, index: int, data: bytes) -> tuple[ErrorCode, str | None]:
         leader = topic.partitions[index].leader
         if leader == NO_LEADER:
             return ErrorCode.LEADER_NOT_AVAILABLE, None
-        rows = [TopicProduceData(topic.name, topic.topic_id, [PartitionProduceData(index, data)])]
-        request = ProduceRequest(acks=-1, timeout_ms=REPLICAS_MS, topic_data=rows)
+        topic_data = [TopicProduceData(topic.name, topic.topic_id, [PartitionProduceData(index, data)])]
+        request = ProduceRequest(acks=-1, timeout_ms=REPLICAS_MS, topic_data=topic_data)
         try:
-            response = await self._connections.request(leader, ApiKey.PRODUCE, request, ANSWER_MS)
+            response = await self._connections.request(leader, ApiKey.PRODUCE, request, RESPONSE_TIMEOUT_MS)
         except Unreachable as error:
             return ErrorCode.NETWORK_EXCEPTION, str(error)
         except Rejected as refused:
             return ErrorCode(refused.code), refused.message
-        row = response.responses[0].partition_responses[0]
-        return ErrorCode(row.error_code), row.error_message
+        result = response.responses[0].partition_responses[0]
+        return ErrorCode(result.error_code), result.error_message
 
     def _is_new_reason(self, group_id: str, reason: str) -> bool:
-        """Whether to log why letters of a group wait or are lost: once, until one is written or the reason changes."""
+        """Return whether a group's reason for delayed or lost records differs from the last reason that was logged."""
         if self._logged.get(group_id) == reason:
             return False
         if len(self._logged) >= MAX_LOGGED_GROUPS:
@@ -214,7 +215,7 @@ class DeadLetterWriter:
 
 
 def _pauses() -> Iterator[int]:
-    """The pauses between attempts, in milliseconds; they never end."""
+    """Yield the backoff delays between attempts in milliseconds, endlessly."""
     pause_ms = FIRST_PAUSE_MS
     while True:
         yield pause_ms
@@ -222,7 +223,7 @@ def _pauses() -> Iterator[int]:
 
 
 def _records_by_offset(data: Buffer, offsets: range) -> dict[int, Record]:
-    """The records with these offsets, without those of damaged batches. Runs in a thread."""
+    """Decode the records with these offsets, skipping corrupt batches. Runs in a thread."""
     records = dict[int, Record]()
     for at, header in batch.headers(data):
         if header.is_control or header.last_offset < offsets.start or header.base_offset >= offsets.stop:

@@ -1,4 +1,4 @@
-"""The settings with which a share group reads partitions and writes dead letters: its own, or the broker's.
+"""A share group's configs for reading and for its dead-letter queue: the group's overrides, or the broker's defaults.
 
 Source: KIP-932, KIP-1222, KIP-1191 (dead letters).
 """
@@ -54,7 +54,9 @@ class ShareGroupSettings:
         )
 
     def dead_letter_topic(self, group_id: str) -> DeadLetterTopic:
-        """Where the dead letters of this group belong at the moment."""
+        """Return the current state of the group's dead-letter topic, and the configs that decide whether it is
+        valid.
+        """
         image, static = self._image(), self._config.static
         name = image.config(ResourceType.GROUP, group_id).get("errors.deadletterqueue.topic.name", "")
         settings = broker_settings(image, static, self._config.node_id)
@@ -67,7 +69,7 @@ class ShareGroupSettings:
         )
 
     def copies_dead_records(self, group_id: str) -> bool:
-        """Whether the dead letters of this group have the keys and values of their records."""
+        """Return whether the group's dead-letter records include the key and value of the original records."""
         group_config = self._image().config(ResourceType.GROUP, group_id)
         return group_config.get("errors.deadletterqueue.copy.record.enable", "").lower() == "true"
 
@@ -83,7 +85,7 @@ class ShareGroupSettings:
         return group_config.get("share.isolation.level", "").lower() == "read_committed"
 
     async def first_offset(self, group_id: str, partition: Partition) -> int:
-        """Where a group begins to read a partition. Raises Rejected."""
+        """Return the offset at which a group starts reading a partition (share.auto.offset.reset). Raises Rejected."""
         group_config = self._image().config(ResourceType.GROUP, group_id)
         reset = group_config.get("share.auto.offset.reset", LATEST)
         if reset.lower() == EARLIEST:
@@ -94,7 +96,7 @@ class ShareGroupSettings:
             if record is not None:
                 return record[1]
         leader = partition.require_leader()
-        if leader.epoch_start > partition.hw:  # a new leader does not know yet what the former one committed
+        if leader.epoch_start > partition.hw:  # a new leader does not know yet what the previous one committed
             high_watermark_known = asyncio.get_running_loop().create_future()
             partition.high_watermark_waiters.wait(
                 leader.epoch_start,
@@ -106,5 +108,5 @@ class ShareGroupSettings:
 
 
 def _ms(duration: str) -> int:
-    """The milliseconds of `BY_DURATION:P1DT2H`, which was validated when it was set."""
+    """Convert a value such as `BY_DURATION:P1DT2H`, which was validated when it was set, to milliseconds."""
     return int(sum(float(number) * _SECONDS[unit] for number, unit in _PARTS.findall(duration)) * 1000)

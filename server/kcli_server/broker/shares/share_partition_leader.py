@@ -1,14 +1,15 @@
-"""SharePartitionLeader: one partition that this broker leads, as one share group reads it.
+"""SharePartitionLeader: the state of one share group in one partition that this broker leads.
 
-`shares.record_deliveries` decides about deliveries. This class reads their state, which the former leader left at the
-share coordinator, ends expired locks, writes changes to the coordinator, and wakes waiting fetches. Changes made during
-a write are in the next one.
+`shares.record_deliveries` decides on deliveries. This class reads the state that the previous leader left at the share
+coordinator, expires acquisition locks, writes changes to the coordinator, and wakes waiting fetches. Changes made
+during a write are included in the next write.
 
-Records that are rejected or given up get dead letters, if the group has a topic for them. The coordinator is told first
-that they are "archiving", so that the next leader writes the letters if this one cannot. After that they are archived.
+Records that are rejected or reach the delivery limit go to the group's dead-letter topic, if it has one. They are first
+stored at the coordinator as "archiving", so that the next leader writes the dead-letter records if this leader cannot.
+After that they are archived.
 
-It lasts while this broker leads the partition in one epoch. If the coordinator refuses its writes, because of a newer
-leader or a reset of the group, it closes, and the next fetch creates a new one.
+An instance lasts for one leader epoch. If the coordinator rejects its writes, because of a newer leader or a reset of
+the group, it closes, and the next fetch creates a new instance.
 
 Source: KIP-932, KIP-1191 (dead letters).
 """
@@ -31,8 +32,7 @@ from kcli_server.shares.state_batches import StateBatch as Known
 
 logger = logging.getLogger(__name__)
 
-# Errors of the share coordinator, and those that members get. After one of FENCED, the state here is not valid any
-# more.
+# Maps errors of the share coordinator to the errors that members get. An error in FENCED invalidates the state here.
 FENCED = {
     ErrorCode.FENCED_LEADER_EPOCH: ErrorCode.NOT_LEADER_OR_FOLLOWER,
     ErrorCode.FENCED_STATE_EPOCH: ErrorCode.NOT_LEADER_OR_FOLLOWER,
@@ -103,7 +103,7 @@ class SharePartitionLeader:
         self._pending_writes: list[PendingWrite] = []
         self._writing: asyncio.Task[None] | None = None
         self._dead_records: list[DeadRecords] = []
-        self._writing_letters: asyncio.Task[None] | None = None
+        self._dead_letter_task: asyncio.Task[None] | None = None
         self._timer: asyncio.TimerHandle | None = None
         self._loading = asyncio.get_running_loop().create_task(self._load())
 
@@ -121,8 +121,8 @@ class SharePartitionLeader:
             if start == NONE_YET:
                 start = await self._first_offset(self.partition)
                 # Store it now: the next leader would start at a later end, and skip the records in between.
-                row = PartitionData(self._key.partition, state.state_epoch, self.epoch, start, 0)
-                await self._states.write(self._key, row)
+                initial_state = PartitionData(self._key.partition, state.state_epoch, self.epoch, start, 0)
+                await self._states.write(self._key, initial_state)
         except Rejected as refused:
             self.close(_member_error(refused))
             return
@@ -134,33 +134,35 @@ class SharePartitionLeader:
             self._state_epoch = state.state_epoch
             batches = (Known(*_fields(batch)) for batch in state.state_batches)
             self.deliveries = RecordDeliveries(start, batches)
-            self._start_letters(self.deliveries.unfinished_dead_records(self.limits()))
+            self._start_dead_letters(self.deliveries.unfinished_dead_records(self.limits()))
             self.wake_next()
 
     # waiting for records
 
     def watch_also(self, source: WatchedPartition) -> None:
-        """Not necessary: this object waits for its own partition only."""
+        """Do nothing, because a share-partition waits only for its own partition."""
 
     def data_added(self, size: int) -> None:
         self.wake_next()
 
     def wake(self) -> None:
-        """The partition's role may have changed, or more records may be read."""
+        """Wake the next fetch, as more records may be readable, or close if this broker no longer leads in this
+        epoch.
+        """
         if self.leads:
             self.wake_next()
         else:
             self.close(Rejected(ErrorCode.NOT_LEADER_OR_FOLLOWER))
 
     def wake_next(self) -> None:
-        """Wake the fetch that has waited longest. If it leaves records, it wakes the next one."""
+        """Wake the fetch that has waited longest. If that fetch leaves records, it wakes the next fetch."""
         for poll in self.polls:
             poll.wake()
             return
         self.partition.polls.pop(self, None)
 
     def watch(self) -> None:
-        """A fetch waits: get notified of new records."""
+        """Register with the partition to be notified of new records, because a fetch is waiting."""
         self.partition.polls[self] = None
 
     # acknowledgements and locks
@@ -182,12 +184,12 @@ class SharePartitionLeader:
         return future
 
     def release(self, member_id: str) -> None:
-        """A member has left: other members get its records."""
+        """Release the records that a departed member had acquired, so that other members get them."""
         if self.deliveries is not None:
             self._write(self.deliveries.release_member(member_id, self.limits()), None)
 
     def schedule_expiry(self) -> None:
-        """Schedule the end of the next lock, after records were acquired."""
+        """Schedule a timer for the earliest expiry of an acquisition lock, after records were acquired."""
         if self._timer is None and self.deliveries is not None:
             due_ms = self.deliveries.next_lock_expiry()
             if due_ms is not None:
@@ -217,7 +219,7 @@ class SharePartitionLeader:
             error = self.failure
             if error is None:
                 try:
-                    await self._states.write(self._key, self._row([write.change for write in writes]))
+                    await self._states.write(self._key, self._partition_data([write.change for write in writes]))
                 except Rejected as e:
                     error = e
                 except Exception as e:
@@ -227,7 +229,7 @@ class SharePartitionLeader:
         self._writing = None
         self._close_if_retired()
 
-    def _row(self, changes: list[StateChange]) -> PartitionData:
+    def _partition_data(self, changes: list[StateChange]) -> PartitionData:
         last = changes[-1]
         batches = [StateBatch(*batch) for change in changes for batch in change.state_batches]
         return PartitionData(
@@ -248,7 +250,7 @@ class SharePartitionLeader:
                 self.deliveries.roll_back_change(change, self.limits(), self._clock.now_ms())
             if done is not None and not done.done():
                 done.set_result(None if error is None else _member_error(error))
-            self._start_letters(change.dead_records)
+            self._start_dead_letters(change.dead_records)
         if error is not None and error.code in FENCED:
             self.close(_member_error(error))
         else:
@@ -257,14 +259,14 @@ class SharePartitionLeader:
 
     # dead letters
 
-    def _start_letters(self, dead_records: Sequence[DeadRecords]) -> None:
+    def _start_dead_letters(self, dead_records: Sequence[DeadRecords]) -> None:
         """Write dead letters for these records, then archive them."""
         if dead_records and self.failure is None:
             self._dead_records += dead_records
-            if self._writing_letters is None:
-                self._writing_letters = asyncio.get_running_loop().create_task(self._write_letters())
+            if self._dead_letter_task is None:
+                self._dead_letter_task = asyncio.get_running_loop().create_task(self._dead_letter_and_archive())
 
-    async def _write_letters(self) -> None:
+    async def _dead_letter_and_archive(self) -> None:
         assert self.deliveries is not None
         while self._dead_records:
             dead_records = self._dead_records
@@ -274,37 +276,37 @@ class SharePartitionLeader:
             except Exception as e:
                 logger.error("DLQ records of %s are lost", self, exc_info=e)
             self._write(self.deliveries.archive(dead_records), None)
-        self._writing_letters = None
+        self._dead_letter_task = None
         self._close_if_retired()
 
     # end
 
     def retire(self) -> None:
-        """No member of the group fetches from this broker any more."""
+        """Close once all writes are done, because no member of the group fetches from this broker anymore."""
         self.retiring = True
         self._close_if_retired()
 
     def _close_if_retired(self) -> None:
-        if self.retiring and self._writing is None and self._writing_letters is None:
+        if self.retiring and self._writing is None and self._dead_letter_task is None:
             self.close(Rejected(ErrorCode.NOT_LEADER_OR_FOLLOWER))
 
     def close(self, error: Rejected) -> None:
-        """Refuse waiting and later requests with `error`."""
+        """Reject waiting and later requests with `error`."""
         if self.failure is not None:
             return
         self.failure = error
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None
-        if self._writing_letters is not None:
-            self._writing_letters.cancel()
+        if self._dead_letter_task is not None:
+            self._dead_letter_task.cancel()
         self.partition.polls.pop(self, None)
         self._closed(self)
         for poll in list(self.polls):
             poll.wake()
 
     def stop(self) -> None:
-        """The node stops."""
+        """Close and cancel all tasks, because the node is stopping."""
         self.close(Rejected(ErrorCode.NOT_LEADER_OR_FOLLOWER))
         for task in (self._loading, self._writing):
             if task is not None:

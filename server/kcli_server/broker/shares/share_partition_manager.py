@@ -25,28 +25,28 @@ class SharePartitionManager:
         first_offset: Callable[[str, Partition], Awaitable[int]],
         write_dead_letters: WriteDeadLetters,
         clock: Clock,
-        most_sessions: int,
+        max_sessions: int,
     ) -> None:
-        """`limits` returns the settings of a group, and `first_offset` finds where it begins to read a partition."""
+        """`limits` returns the configs of a group, and `first_offset` finds where it begins to read a partition."""
         self._states = states
         self._limits = limits
         self._first_offset = first_offset
         self._write_dead_letters = write_dead_letters
         self._clock = clock
-        self.sessions = ShareSessionCache(most_sessions)
+        self.sessions = ShareSessionCache(max_sessions)
         self._share_partitions: dict[TopicIdPartition, dict[str, SharePartitionLeader]] = {}
         self._clients: dict[int, set[ShareSession]] = {}  # by id
 
     # partitions
 
     def get_or_create(self, group_id: str, partition: Partition) -> SharePartitionLeader:
-        """The partition as this group reads it. Its state may still be loading.
+        """Return the group's share-partition, creating it if needed. Its state may still be loading.
 
-        Raises Rejected: this broker does not lead it.
+        Raises Rejected if this broker does not lead the partition.
         """
         partition.require_leader()
-        key = partition.topic_id, partition.index
-        share_partition = self._share_partitions.setdefault(key, {}).get(group_id)
+        tp = partition.topic_id, partition.index
+        share_partition = self._share_partitions.setdefault(tp, {}).get(group_id)
         if share_partition is not None and (not share_partition.leads or share_partition.partition is not partition):
             share_partition.close(Rejected(ErrorCode.NOT_LEADER_OR_FOLLOWER))
             share_partition = None
@@ -61,26 +61,26 @@ class SharePartitionManager:
                 clock=self._clock,
                 closed=self._forget,
             )
-            self._share_partitions.setdefault(key, {})[group_id] = share_partition
+            self._share_partitions.setdefault(tp, {})[group_id] = share_partition
         share_partition.retiring = False
         return share_partition
 
     def get(self, group_id: str, key: TopicIdPartition) -> SharePartitionLeader | None:
-        """None: the group does not read this partition."""
+        """Return the group's share-partition, or None if the group does not read this partition."""
         return self._share_partitions.get(key, {}).get(group_id)
 
     def _forget(self, share_partition: SharePartitionLeader) -> None:
-        key = share_partition.partition.topic_id, share_partition.partition.index
-        groups = self._share_partitions.get(key, {})
+        tp = share_partition.partition.topic_id, share_partition.partition.index
+        groups = self._share_partitions.get(tp, {})
         if groups.get(share_partition.group_id) is share_partition:
             del groups[share_partition.group_id]
         if not groups:
-            self._share_partitions.pop(key, None)
+            self._share_partitions.pop(tp, None)
 
     def role_changed(self, partition: Partition, *, removed: bool = False) -> None:
-        """Note that the partition leads in another epoch, or not at all.
+        """Close a partition's share-partitions if its leader epoch changed, or if this broker no longer leads it.
 
-        If it is `removed`, this node has no replica any more.
+        `removed` means that this node no longer has a replica.
         """
         for share_partition in list(self._share_partitions.get((partition.topic_id, partition.index), {}).values()):
             if removed or not share_partition.leads or partition.log.failed:
@@ -102,10 +102,10 @@ class SharePartitionManager:
                 self.end_member(session.group_id, session.member_id)
 
     def end_member(self, group_id: str, member_id: str) -> None:
-        """A member does not fetch from this broker any more."""
+        """Close a member's share session and release its records. Retire the group's partitions if it was the last."""
         session = self.sessions.close_session(group_id, member_id)
-        for key in () if session is None else session.partitions:
-            share_partition = self.get(group_id, key)
+        for partition in () if session is None else session.partitions:
+            share_partition = self.get(group_id, partition)
             if share_partition is not None:
                 share_partition.release(member_id)
         if not self.sessions.has_members(group_id):

@@ -1,7 +1,7 @@
-"""The coordinators' topics: created with settings of their own, when a client first looks for a coordinator.
+"""The coordinators' internal topics, created with special configs when a client first looks for a coordinator.
 
 As with Kafka, a topic is created only when there are enough brokers for its replicas; until then, clients retry.
-Source: KIP-98, KIP-447; the settings are those that Kafka creates these topics with.
+Source: KIP-98, KIP-447; the configs are those that Kafka creates these topics with.
 """
 
 import logging
@@ -45,7 +45,7 @@ def _transactions(config: NodeConfig) -> CreatableTopic:
 
 
 def _share_states(config: NodeConfig) -> CreatableTopic:
-    """Records do not expire: the coordinator deletes redundant ones."""
+    """Define __share_group_state. It has unlimited retention, because the coordinator deletes redundant records."""
     return _topic(
         SHARE_STATE_TOPIC,
         config.number("share.coordinator.state.topic.num.partitions"),
@@ -84,7 +84,7 @@ def topic_definition(config: NodeConfig, topic: str) -> CreatableTopic:
 
 
 class InternalTopics:
-    """Creates these topics. If one cannot be created, the reason is logged once."""
+    """Creates the coordinators' internal topics. If a topic cannot be created, the reason is logged once."""
 
     def __init__(self, topic_creation: AutoTopicCreation, config: NodeConfig) -> None:
         self._topic_creation = topic_creation
@@ -94,11 +94,11 @@ class InternalTopics:
     async def create(self, topic: str, live_brokers: int) -> str:
         """Create a coordinator's topic; return why it does not exist yet."""
         definition = topic_definition(self._config, topic)
-        row = (await self._topic_creation.create([definition])).get(topic)
-        if row is None or row.error_code in CREATED:
+        result = (await self._topic_creation.create([definition])).get(topic)
+        if result is None or result.error_code in CREATED:
             return f"{topic} is being created"
-        reason = row.error_message or ErrorCode(row.error_code).name
-        if row.error_code == ErrorCode.INVALID_REPLICATION_FACTOR:
+        reason = result.error_message or ErrorCode(result.error_code).name
+        if result.error_code == ErrorCode.INVALID_REPLICATION_FACTOR:
             brokers = "1 broker is" if live_brokers == 1 else f"{live_brokers} brokers are"
             reason = f"{_REPLICATION_SETTINGS[topic]} is {definition.replication_factor}, and {brokers} alive"
         reason = f"{topic} cannot be created: {reason}"

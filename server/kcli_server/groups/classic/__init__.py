@@ -1,1 +1,1 @@
-"""Classic groups: members join and sync, and one of them assigns the partitions (KIP-62)."""
+"""Classic groups: members join and sync, and the group leader assigns the partitions (KIP-62)."""

@@ -1,7 +1,7 @@
 """ClassicGroup: the members of a classic group, their protocols, its generation and its state.
 
-classic_group_rebalance.py leads it from one generation to the next. The log has the group as of its last completed
-rebalance; waiting requests, promised member ids and a rebalance in progress exist only in memory.
+classic_group_rebalance.py moves it from one generation to the next. The log has the group as of its last completed
+rebalance; waiting requests, pending member ids and a rebalance in progress exist only in memory.
 
 Source: KIP-62, KIP-345 (static members), KIP-394 (pending members), KIP-496 (subscribed topics).
 """
@@ -125,7 +125,7 @@ class ClassicGroup:
 
     @property
     def joining_count(self) -> int:
-        """How many members wait for the answer to their JoinGroup."""
+        """How many members wait for the response to their JoinGroup."""
         return sum(member.join_token != NO_TOKEN for member in self.members.values())
 
     @property
@@ -161,7 +161,7 @@ class ClassicGroup:
     # protocols
 
     def supports(self, protocol_type: str, protocols: Protocols) -> bool:
-        """Whether a member with these protocols can join: the group keeps a protocol that all members support."""
+        """Return whether a member with these protocols can join, which requires a protocol that all members support."""
         names = {name for name, _ in protocols}
         if self.state is ClassicGroupState.EMPTY:
             return bool(protocol_type and names)
@@ -173,7 +173,7 @@ class ClassicGroup:
         return {name for name, count in self._protocol_counts.items() if count == len(self.members)}
 
     def elect_protocol(self) -> str:
-        """Each member votes for the first of its protocols that all members support."""
+        """Return the group protocol with the most votes. Each member votes for its first protocol that all support."""
         common = self._common_protocols()
         votes = Counter(
             next(name for name, _ in member.protocols if name in common) for member in self.members.values()
@@ -216,7 +216,7 @@ class ClassicGroup:
         self._protocol_counts.update(member.protocol_names)
 
     def replace_static(self, old_id: str, new_id: str) -> ClassicGroupMember:
-        """Give a static member that came back without its member id a new one, in its old place."""
+        """Give a new member id to a static member that rejoined without its id. The member keeps its position."""
         members = [(new_id if member_id == old_id else member_id, member) for member_id, member in self.members.items()]
         self.members = dict(members)
         member = self.members[new_id]
@@ -231,7 +231,7 @@ class ClassicGroup:
         return member
 
     def elect_leader(self) -> bool:
-        """Replace the leader by a member that has joined, if the leader has not. Returns False if none has joined."""
+        """If the group leader has not rejoined, elect a member that has. Return False if no member has joined."""
         joined = [member.member_id for member in self.members.values() if member.join_token != NO_TOKEN]
         if joined and self.leader not in joined:
             self.leader = joined[0]
@@ -257,7 +257,7 @@ class ClassicGroup:
     # checks
 
     def check_member(self, member_id: str, instance_id: str | None) -> None:
-        """Check that the group has this member, and that the instance id is its own.
+        """Check that the group has this member, and that the instance id belongs to that member.
 
         Raises Rejected: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID.
         """
@@ -310,7 +310,10 @@ class ClassicGroup:
             raise Rejected(ErrorCode.NON_EMPTY_GROUP)
 
     def is_subscribed_to(self, topic: str) -> bool:
-        """Consumers whose subscriptions cannot be read may be subscribed to any topic."""
+        """Return whether a member subscribes to the topic.
+
+        Consumers with unreadable subscriptions count as subscribed.
+        """
         if self.subscribed_topics is None:
             return self.protocol_type == CONSUMER_PROTOCOL
         return topic in self.subscribed_topics
@@ -337,7 +340,7 @@ class ClassicGroup:
             self.restart_session(decision, self.members[member_id])
 
     def on_topics_changed(self, names: AbstractSet[str]) -> None:
-        """The leader, not the coordinator, assigns partitions: it has to notice this itself."""
+        """Do nothing: in a classic group the group leader assigns partitions, and must notice topic changes itself."""
 
     def restart_session(self, decision: DecisionBuilder, member: ClassicGroupMember) -> None:
         decision.set_timer(("session", self.group_id, member.member_id), member.session_timeout_ms)
@@ -345,7 +348,7 @@ class ClassicGroup:
     # records
 
     def to_record(self, assignments: dict[str, bytes] | None = None, generation: int | None = None) -> Entry:
-        """The group as it is, but with these assignments and this generation if they are given."""
+        """Return the group's metadata record, optionally overriding the assignments and the generation."""
         members = tuple(
             MemberMetadata(
                 member.member_id,
@@ -385,15 +388,15 @@ class ClassicGroup:
         return [CLASSIC_GROUP_TYPES.entry(GroupMetadataKey(self.group_id), None)]
 
     def on_record_committed(self, value: GroupMetadataValue) -> None:
-        """A record of this group is in the log: its assignments are valid from now on.
+        """Apply the assignments of a committed group metadata record, which makes the group Stable.
 
-        The group itself is ahead of its records: everything else in the record has happened already.
+        Everything else in the record has already been applied in memory.
         """
         is_current = value.generation == self.generation and bool(value.members)
         if self.state is ClassicGroupState.COMPLETING and is_current:
-            for row in value.members:
-                if row.member_id in self.members:
-                    self.members[row.member_id].assignment = bytes(row.assignment)
+            for stored in value.members:
+                if stored.member_id in self.members:
+                    self.members[stored.member_id].assignment = bytes(stored.assignment)
             self.state = ClassicGroupState.STABLE
 
     @classmethod
@@ -402,16 +405,18 @@ class ClassicGroup:
         group.generation = value.generation
         group.protocol_type = value.protocol_type or None
         group.protocol = value.protocol
-        for row in value.members:
+        for stored in value.members:
             member = ClassicGroupMember(
-                member_id=row.member_id,
-                instance_id=row.group_instance_id,
-                client_id=row.client_id,
-                client_host=row.client_host,
-                rebalance_timeout_ms=row.session_timeout if row.rebalance_timeout < 0 else row.rebalance_timeout,
-                session_timeout_ms=row.session_timeout,
-                protocols=[(value.protocol or "", bytes(row.subscription))],
-                assignment=bytes(row.assignment),
+                member_id=stored.member_id,
+                instance_id=stored.group_instance_id,
+                client_id=stored.client_id,
+                client_host=stored.client_host,
+                rebalance_timeout_ms=stored.session_timeout
+                if stored.rebalance_timeout < 0
+                else stored.rebalance_timeout,
+                session_timeout_ms=stored.session_timeout,
+                protocols=[(value.protocol or "", bytes(stored.subscription))],
+                assignment=bytes(stored.assignment),
             )
             group.add_member(member, value.protocol_type)
         group.leader = value.leader

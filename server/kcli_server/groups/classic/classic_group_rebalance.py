@@ -43,15 +43,15 @@ def join_success(
     )
 
 
-def answer_pending_join(decision: DecisionBuilder, member: ClassicGroupMember, response: JoinGroupResponse) -> None:
-    """Answer the JoinGroup of a member if it waits for an answer."""
+def respond_to_pending_join(decision: DecisionBuilder, member: ClassicGroupMember, response: JoinGroupResponse) -> None:
+    """Send the response to a member's JoinGroup request, if one is waiting."""
     if member.join_token != NO_TOKEN:
         decision.respond(member.join_token, response)
         member.join_token = NO_TOKEN
 
 
-def answer_pending_sync(decision: DecisionBuilder, member: ClassicGroupMember, response: SyncGroupResponse) -> bool:
-    """Answer the SyncGroup of a member if it waits for an answer; returns whether it did."""
+def respond_to_pending_sync(decision: DecisionBuilder, member: ClassicGroupMember, response: SyncGroupResponse) -> bool:
+    """Send the response to a member's SyncGroup request, if one is waiting. Return whether a response was sent."""
     if member.sync_token == NO_TOKEN:
         return False
     decision.respond(member.sync_token, response)
@@ -89,9 +89,12 @@ class ClassicGroupRebalance:
         self.prepare_or_complete()
 
     def rejoin(self, member: ClassicGroupMember, request: JoinGroupRequest, protocols: Protocols) -> None:
-        """A member joins again, perhaps with other protocols. If an earlier JoinGroup still waits, it is refused."""
+        """Handle a known member's JoinGroup, which may change its protocols.
+
+        An earlier waiting JoinGroup is rejected.
+        """
         update_member(self.group, member, request, protocols)
-        answer_pending_join(self.decision, member, join_error(member.member_id, ErrorCode.REBALANCE_IN_PROGRESS))
+        respond_to_pending_join(self.decision, member, join_error(member.member_id, ErrorCode.REBALANCE_IN_PROGRESS))
         member.join_token = self.decision.token
         self.prepare_or_complete()
 
@@ -110,7 +113,7 @@ class ClassicGroupRebalance:
             for member in group.members.values():
                 member.assignment = b""
                 response = SyncGroupResponse(error_code=ErrorCode.REBALANCE_IN_PROGRESS)
-                if answer_pending_sync(decision, member, response):
+                if respond_to_pending_sync(decision, member, response):
                     group.restart_session(decision, member)
         group.pending_sync_members.clear()
         decision.cancel_timer(("sync", group.group_id))
@@ -149,7 +152,7 @@ class ClassicGroupRebalance:
             decision.records.append(group.to_record())
             return
         for member in group.members.values():
-            answer_pending_join(decision, member, join_success(group, member))
+            respond_to_pending_join(decision, member, join_success(group, member))
             group.restart_session(decision, member)
             member.is_new = False
             group.pending_sync_members.add(member.member_id)
@@ -158,18 +161,20 @@ class ClassicGroupRebalance:
     # members leave
 
     def remove_members(self, member_ids: Iterable[str]) -> None:
-        """Remove members, and refuse their waiting requests. `after_removal` starts the rebalance."""
+        """Remove members, and reject their waiting requests. `after_removal` starts the rebalance."""
         for member_id in list(member_ids):
             member = self.group.members.get(member_id)
             if member is not None:
                 code = ErrorCode.UNKNOWN_MEMBER_ID
-                answer_pending_join(self.decision, member, join_error(UNKNOWN_MEMBER, code))
-                answer_pending_sync(self.decision, member, SyncGroupResponse(error_code=code))
+                respond_to_pending_join(self.decision, member, join_error(UNKNOWN_MEMBER, code))
+                respond_to_pending_sync(self.decision, member, SyncGroupResponse(error_code=code))
             self.group.remove_member(member_id)
             self.decision.cancel_timer(("session", self.group.group_id, member_id))
 
     def after_removal(self) -> None:
-        """Rebalance the remaining members; a rebalance in progress may have waited for the removed ones only."""
+        """Start a rebalance after members were removed, or complete a rebalance that was waiting only for those
+        members.
+        """
         if self.group.state in (ClassicGroupState.STABLE, ClassicGroupState.COMPLETING):
             self.prepare()
         else:
@@ -181,7 +186,7 @@ class ClassicGroupRebalance:
         group = self.group
         member = group.members.get(member_id)
         if member is not None and not member.is_new and (member.join_token or member.sync_token):
-            # It sends no heartbeats while it waits; its session starts when it is answered.
+            # A member sends no heartbeats while it waits; its session restarts when it gets the response.
             return
         if member is None and member_id not in group.pending_member_ids:
             return
@@ -193,7 +198,7 @@ class ClassicGroupRebalance:
             self.after_removal()
 
     def on_join_timeout(self) -> None:
-        """The initial delay or the rebalance timeout has passed."""
+        """Complete the join phase after the rebalance timeout or initial delay, or extend the delay for new members."""
         group = self.group
         if group.state is not ClassicGroupState.PREPARING:
             return

@@ -1,7 +1,7 @@
 """Requests of the members of classic groups: JoinGroup, SyncGroup, Heartbeat, LeaveGroup.
 
-Each function changes the group in memory, and adds records and answers to the decision. A response of None means that
-the request waits: it is answered later, by its token.
+Each function changes the group in memory, and adds records and responses to the decision. A response of None means that
+the request waits, and gets its response later through its token.
 
 Source: KIP-62, KIP-345 (static members), KIP-394 (a member gets its id first), KIP-559 (protocol type and name),
 KIP-814.
@@ -17,10 +17,10 @@ from kcli_server.groups.classic.classic_group import ClassicGroup, ClassicGroupM
 from kcli_server.groups.classic.classic_group_rebalance import (
     UNKNOWN_MEMBER,
     ClassicGroupRebalance,
-    answer_pending_join,
-    answer_pending_sync,
     join_error,
     join_success,
+    respond_to_pending_join,
+    respond_to_pending_sync,
     update_member,
 )
 from kcli_server.groups.decision_builder import NO_TOKEN, DecisionBuilder
@@ -28,7 +28,7 @@ from kcli_server.groups.group_settings import GroupSettings
 
 # From this version of JoinGroup on, a member gets its id first, and joins with it.
 FIRST_KNOWN_MEMBER_VERSION = 4
-# From this version of JoinGroup on, a leader that comes back can be told to keep the assignment.
+# From this version of JoinGroup on, a returning static leader can be instructed to skip the assignment.
 FIRST_SKIP_ASSIGNMENT_VERSION = 9
 
 
@@ -53,8 +53,11 @@ def join_group(
     request: JoinGroupRequest,
     caller: JoinGroupCaller,
 ) -> JoinGroupResponse | None:
-    """Join, or join again. Errors: GROUP_MAX_SIZE_REACHED, INCONSISTENT_GROUP_PROTOCOL, MEMBER_ID_REQUIRED,
-    UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID."""
+    """Handle a JoinGroup request. Return None if the response must wait for the rebalance.
+
+    Errors: GROUP_MAX_SIZE_REACHED, INCONSISTENT_GROUP_PROTOCOL, MEMBER_ID_REQUIRED, UNKNOWN_MEMBER_ID,
+    FENCED_INSTANCE_ID.
+    """
     member_id, instance_id = request.member_id, request.group_instance_id
     protocols = tuple((protocol.name, bytes(protocol.metadata)) for protocol in request.protocols)
     rebalance = ClassicGroupRebalance(group, decision, settings)
@@ -78,7 +81,10 @@ def join_group(
 
 
 def _has_room(group: ClassicGroup, settings: GroupSettings, member_id: str) -> bool:
-    """During a rebalance only the members that wait count, so that a group above a lowered limit shrinks."""
+    """Return whether group.max.size allows this member to join.
+
+    During a rebalance only members that have rejoined count, so that a group above a lowered limit shrinks.
+    """
     member = group.members.get(member_id)
     match group.state:
         case ClassicGroupState.EMPTY:
@@ -133,14 +139,14 @@ def _join_with_id(
 def _replace_static_member(
     rebalance: ClassicGroupRebalance, request: JoinGroupRequest, protocols: Protocols, caller: JoinGroupCaller
 ) -> JoinGroupResponse | None:
-    """A static member has restarted, and forgotten its member id: it takes its old place, and the old id is fenced."""
+    """Handle the JoinGroup of a restarted static member: give it a new member id, and fence the old id."""
     group, decision = rebalance.group, rebalance.decision
     former_leader = group.leader
     assert request.group_instance_id is not None
     old_id = group.static_members[request.group_instance_id]
     member = group.members[old_id]
-    answer_pending_join(decision, member, join_error(old_id, ErrorCode.FENCED_INSTANCE_ID))
-    answer_pending_sync(decision, member, SyncGroupResponse(error_code=ErrorCode.FENCED_INSTANCE_ID))
+    respond_to_pending_join(decision, member, join_error(old_id, ErrorCode.FENCED_INSTANCE_ID))
+    respond_to_pending_sync(decision, member, SyncGroupResponse(error_code=ErrorCode.FENCED_INSTANCE_ID))
     group.replace_static(old_id, caller.new_member_id)
     decision.cancel_timer(("session", group.group_id, old_id))
     group.restart_session(decision, member)
@@ -152,7 +158,7 @@ def _replace_static_member(
             response.skip_assignment = group.leader == member.member_id
             return response
         response = join_success(group, member, is_leader=False)
-        # An old client that learns that it is the leader would assign the partitions anew, and no member would notice.
+        # An old client that learns that it is the leader would reassign the partitions, and no member would notice.
         response.leader = former_leader or ""
         return response
     member.join_token = decision.token
@@ -161,7 +167,7 @@ def _replace_static_member(
 
 
 def sync_group(group: ClassicGroup, decision: DecisionBuilder, request: SyncGroupRequest) -> SyncGroupResponse | None:
-    """Return the member's assignment. The leader's request brings the assignments of all members.
+    """Return the member's assignment, or None if the request must wait. The leader's request has all assignments.
 
     Raises Rejected: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, INCONSISTENT_GROUP_PROTOCOL,
     REBALANCE_IN_PROGRESS.
@@ -182,14 +188,16 @@ def sync_group(group: ClassicGroup, decision: DecisionBuilder, request: SyncGrou
     if group.state is ClassicGroupState.STABLE:
         return _sync_success(group, member.assignment)
     if group.leader != member.member_id:
-        answer_pending_sync(decision, member, SyncGroupResponse(error_code=ErrorCode.REBALANCE_IN_PROGRESS))
+        respond_to_pending_sync(decision, member, SyncGroupResponse(error_code=ErrorCode.REBALANCE_IN_PROGRESS))
         member.sync_token = decision.token
         return None
-    assignments = {row.member_id: bytes(row.assignment) for row in request.assignments}
+    assignments = {entry.member_id: bytes(entry.assignment) for entry in request.assignments}
     decision.records.append(group.to_record(assignments))
-    for other in group.members.values():
-        answer_pending_sync(decision, other, _sync_success(group, assignments.get(other.member_id, b"")))
-        group.restart_session(decision, other)
+    for group_member in group.members.values():
+        respond_to_pending_sync(
+            decision, group_member, _sync_success(group, assignments.get(group_member.member_id, b""))
+        )
+        group.restart_session(decision, group_member)
     return _sync_success(group, assignments.get(member.member_id, b""))
 
 
@@ -204,7 +212,7 @@ def _sync_success(group: ClassicGroup, assignment: bytes) -> SyncGroupResponse:
 def heartbeat(
     group: ClassicGroup, decision: DecisionBuilder, settings: GroupSettings, request: HeartbeatRequest
 ) -> ErrorCode:
-    """Restart a member's session, and answer whether it has to join again.
+    """Restart a member's session timer, and return REBALANCE_IN_PROGRESS if it must rejoin.
 
     Raises Rejected: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION.
     """
@@ -218,7 +226,7 @@ def heartbeat(
 def leave_group(
     group: ClassicGroup, decision: DecisionBuilder, settings: GroupSettings, request: LeaveGroupRequest
 ) -> LeaveGroupResponse:
-    """Remove members. Errors of single members: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID."""
+    """Handle a LeaveGroup request. Per-member errors: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID."""
     rebalance = ClassicGroupRebalance(group, decision, settings)
     results = [_leave(rebalance, member) for member in request.members]
     if any(result.error_code == ErrorCode.NONE for result in results):
@@ -227,7 +235,7 @@ def leave_group(
 
 
 def _leave(rebalance: ClassicGroupRebalance, identity: MemberIdentity) -> MemberResponse:
-    """Remove one member. An administrator names a static member by its instance id alone."""
+    """Remove one member. An administrator may identify a static member by its instance id alone."""
     group, member_id = rebalance.group, identity.member_id
     result = MemberResponse(member_id, identity.group_instance_id)
     if member_id == UNKNOWN_MEMBER and identity.group_instance_id in group.static_members:

@@ -39,8 +39,10 @@ def join_group(
     request: JoinGroupRequest,
     caller: JoinGroupCaller,
 ) -> JoinGroupResponse:
-    """Errors: MEMBER_ID_REQUIRED. Raises Rejected: FENCED_INSTANCE_ID, GROUP_MAX_SIZE_REACHED,
-    INCONSISTENT_GROUP_PROTOCOL, UNKNOWN_MEMBER_ID."""
+    """Handle a classic member's JoinGroup in a consumer group. The response may have MEMBER_ID_REQUIRED.
+
+    Raises Rejected: FENCED_INSTANCE_ID, GROUP_MAX_SIZE_REACHED, INCONSISTENT_GROUP_PROTOCOL, UNKNOWN_MEMBER_ID.
+    """
     if not (settings.consumer.upgrades or settings.consumer.downgrades):
         raise Rejected(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
     update = ConsumerGroupUpdate(group, decision, settings)
@@ -114,14 +116,14 @@ def sync_group(group: ConsumerGroup, decision: DecisionBuilder, request: SyncGro
 def heartbeat(
     group: ConsumerGroup, decision: DecisionBuilder, settings: GroupSettings, request: HeartbeatRequest
 ) -> ErrorCode:
-    """Restart a classic member's session, and answer whether it has to join again.
+    """Restart a classic member's session timer, and return REBALANCE_IN_PROGRESS if it must rejoin.
 
     Raises Rejected as `_require_classic_member` does.
     """
     member, metadata = _require_classic_member(group, request)
     decision.set_timer((SESSION, group.group_id, member.member_id), metadata.session_timeout_ms)
     target_epoch = group.target_epoch
-    if group.topics_may_have_changed and all(other.classic_metadata is not None for other in group.members.values()):
+    if group.topics_may_have_changed and all(peer.classic_metadata is not None for peer in group.members.values()):
         # No heartbeat of the new protocol will check the topics.
         update = ConsumerGroupUpdate(group, decision, settings)
         update.refresh_topics(subscription_changed=False)
@@ -138,7 +140,7 @@ def heartbeat(
 def leave_group(
     group: ConsumerGroup, decision: DecisionBuilder, settings: GroupSettings, request: LeaveGroupRequest
 ) -> LeaveGroupResponse:
-    """Remove members. Errors of single members: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID.
+    """Handle a LeaveGroup request. Per-member errors: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID.
 
     An administrator may also remove members that use the new protocol.
     """
@@ -146,7 +148,7 @@ def leave_group(
     for identity in request.members:
         result = MemberResponse(identity.member_id, identity.group_instance_id)
         results.append(result)
-        # An administrator names a static member by its instance id alone.
+        # An administrator may identify a static member by its instance id alone.
         static_id = group.static_members.get(identity.group_instance_id or "", UNKNOWN_MEMBER)
         try:
             member = group.require_sender(identity.member_id or static_id, identity.group_instance_id)
@@ -162,7 +164,7 @@ def leave_group(
 def _require_classic_member(
     group: ConsumerGroup, request: SyncGroupRequest | HeartbeatRequest
 ) -> tuple[ConsumerGroupMember, ClassicMember]:
-    """The sender of a request, which must use the classic protocol and know its epoch.
+    """Return the member that sent a request. It must use the classic protocol and send its current epoch.
 
     Raises Rejected: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION.
     """
@@ -175,7 +177,7 @@ def _require_classic_member(
 
 
 def _request_rejoin(group: ConsumerGroup, decision: DecisionBuilder, member: ConsumerGroupMember) -> None:
-    """Note that the member was told to join again: its rebalance timeout starts at the first time."""
+    """Mark a member as having to rejoin, and start its rebalance timeout unless that is already running."""
     if member.member_id not in group.rejoining_members:
         group.rejoining_members.add(member.member_id)
         decision.set_timer((REJOIN, group.group_id, member.member_id), member.rebalance_timeout_ms)

@@ -39,7 +39,10 @@ Assignor = Callable[[SubscribedMembers, PartitionCounts], Assignment]
 
 
 def assign_ranges(members: SubscribedMembers, partition_counts: PartitionCounts) -> Assignment:
-    """Members are ordered by id; static members by instance id, so that they keep their place."""
+    """Assign each topic in contiguous ranges.
+
+    Members are sorted by id; static members by instance id, for stability.
+    """
     assignment: dict[str, set[TopicIdPartition]] = {member_id: set() for member_id in members}
     ordered_ids = sorted(members, key=lambda id_: (members[id_].instance_id is None, members[id_].instance_id or id_))
     for topic_id in sorted(partition_counts):
@@ -66,7 +69,7 @@ def assign_uniformly(members: SubscribedMembers, partition_counts: PartitionCoun
 def _assign_same_subscriptions(
     members: SubscribedMembers, partition_counts: PartitionCounts
 ) -> dict[str, set[TopicIdPartition]]:
-    """Each member keeps its partitions up to its quota; the others fill up the members below theirs."""
+    """Let each member keep its partitions up to its quota, and give the remaining partitions to members below quota."""
     topics = next(iter(members.values())).topics
     free = {(topic_id, index) for topic_id in topics for index in range(partition_counts[topic_id])}
     quota, remainder = divmod(len(free), len(members))
@@ -95,7 +98,7 @@ def _assign_same_subscriptions(
 def _assign_mixed_subscriptions(
     members: SubscribedMembers, partition_counts: PartitionCounts
 ) -> dict[str, set[TopicIdPartition]]:
-    """Members keep what they may keep, those with the fewest partitions get the others, then topics are balanced."""
+    """Keep valid assignments, give unassigned partitions to the least loaded subscribers, then balance each topic."""
     subscribers: dict[UUID, list[str]] = {topic_id: [] for topic_id in partition_counts}
     assignment: dict[str, set[TopicIdPartition]] = {}
     assigned: set[TopicIdPartition] = set()
@@ -132,7 +135,7 @@ def _assign_mixed_subscriptions(
 
 
 def _balance_topic(topic_id: UUID, subscribers: list[str], assignment: dict[str, set[TopicIdPartition]]) -> bool:
-    """Move partitions of a topic from the members with most to those with fewest; returns whether any was moved."""
+    """Move a topic's partitions from the most to the least loaded members. Return whether any partition moved."""
     has_moved = False
     while True:
         donors = [id_ for id_ in subscribers if any(partition[0] == topic_id for partition in assignment[id_])]

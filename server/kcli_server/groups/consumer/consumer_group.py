@@ -42,7 +42,7 @@ class ConsumerGroup(ReconcilingGroup[ConsumerGroupMember]):
 
     next_regex_resolution_ms  when the regular expressions are to be resolved again
     topic_changes             how often topics have changed since this broker coordinates the group
-    rejoining_members         members of the classic protocol that were told to join again
+    rejoining_members         members of the classic protocol that must rejoin
     """
 
     group_type = "consumer"
@@ -59,7 +59,7 @@ class ConsumerGroup(ReconcilingGroup[ConsumerGroupMember]):
     # properties
 
     def has_common_protocol(self, protocol_names: Iterable[str]) -> bool:
-        """Whether a new classic member with these protocols has one in common with all other classic members."""
+        """Return whether a joining classic member shares at least one protocol with all other classic members."""
         common = set(protocol_names)
         for member in self.members.values():
             if member.classic_metadata is not None:
@@ -80,7 +80,7 @@ class ConsumerGroup(ReconcilingGroup[ConsumerGroupMember]):
         return None if existing_topic is None else member.assigned.get((existing_topic.topic_id, index))
 
     def stale_epoch_error(self, epoch: int, member: ConsumerGroupMember) -> Rejected:
-        """Members that use the classic protocol get ILLEGAL_GENERATION: they do not know epochs."""
+        """Return the error for a stale member epoch. Classic members do not know epochs, and get ILLEGAL_GENERATION."""
         error = super().stale_epoch_error(epoch, member)
         return error if member.classic_metadata is None else Rejected(ErrorCode.ILLEGAL_GENERATION, error.message)
 
@@ -103,9 +103,9 @@ class ConsumerGroup(ReconcilingGroup[ConsumerGroupMember]):
         entry, group_id = records.CONSUMER_TYPES.entry, self.group_id
         return [
             *(
-                row
+                tombstone
                 for member_id in self.members
-                for row in records.member_tombstones(records.CONSUMER_TYPES, group_id, member_id)
+                for tombstone in records.member_tombstones(records.CONSUMER_TYPES, group_id, member_id)
             ),
             *(entry(records.RegexKey(group_id, regex), None) for regex in self.resolved_regexes),
             entry(records.TargetEpochKey(group_id), None),
@@ -121,7 +121,7 @@ class ConsumerGroup(ReconcilingGroup[ConsumerGroupMember]):
                     self.target_assignments.pop(member_id, None)
                 else:
                     self.target_assignments[member_id] = frozenset(
-                        (row.topic_id, index) for row in value.topic_partitions for index in row.partitions
+                        (topic.topic_id, index) for topic in value.topic_partitions for index in topic.partitions
                     )
             case records.CurrentKey(member_id=member_id):
                 member = self.members.get(member_id)
@@ -207,17 +207,17 @@ def subscribed_topics(member: ConsumerGroupMember, resolved_regexes: Mapping[str
 
 
 def preferred_assignor(members: Iterable[ConsumerGroupMember], assignors: Sequence[str]) -> str:
-    """The one of `assignors` that most members request; the first if none requests one."""
+    """Return the assignor that most members request, or the first of `assignors` if no member requests any."""
     votes = Counter(member.assignor for member in members)
     return max(assignors, key=lambda name: votes[name])
 
 
 def hash_of_topics(names: Iterable[str], topics: Mapping[str, Topic]) -> int:
-    """A number that changes if one of these topics is created or deleted, or gets more partitions."""
+    """Return a hash that changes when any of these topics is created or deleted, or gets more partitions."""
     lines = [f"{name} {topics[name].topic_id} {len(topics[name].partitions)}" for name in names if name in topics]
     digest = blake2b("\n".join(sorted(lines)).encode(), digest_size=8).digest()
     return int.from_bytes(digest, "big", signed=True) if lines else 0
 
 
 def target_value(partitions: Iterable[TopicIdPartition]) -> records.TargetValue:
-    return records.TargetValue([records.Partitions(*row) for row in partitions_by_topic(partitions).items()])
+    return records.TargetValue([records.Partitions(*entry) for entry in partitions_by_topic(partitions).items()])

@@ -29,8 +29,8 @@ from kcli_server.groups.group_settings import GroupSettings
 from kcli_server.groups.modern_group_update import ASSIGN, REBALANCE, SESSION
 from kcli_server.groups.reconciliation import JOIN_EPOCH, LEAVE_EPOCH, STATIC_LEAVE_EPOCH, MemberState
 
-# A member may wait for partitions that another one gives up, and each of them learns that by a heartbeat. So members
-# are told to come back soon while a target assignment is new: until all know it, and for some time after that.
+# A member may wait for partitions that another member revokes, and both learn of that by a heartbeat. So the heartbeat
+# interval is short while a target assignment is new: until all members know it, and for some time after.
 SHORT_INTERVAL_MS = 100
 SHORT_INTERVAL_DURATION_MS = 3_000
 # This limits a group to 500 heartbeats a second.
@@ -57,7 +57,7 @@ def heartbeat(
     request: ConsumerGroupHeartbeatRequest,
     caller: HeartbeatCaller,
 ) -> ConsumerGroupHeartbeatResponse:
-    """A member joins, stays or leaves. The caller has checked the syntax of the request's regular expression.
+    """Handle a member's join, heartbeat or leave. The caller has validated the request's regular expression.
 
     Raises Rejected: FENCED_INSTANCE_ID, FENCED_MEMBER_EPOCH, GROUP_MAX_SIZE_REACHED, UNKNOWN_MEMBER_ID,
     UNRELEASED_INSTANCE_ID.
@@ -82,12 +82,12 @@ def heartbeat(
     )
     if _is_full_request(request) or member.assigned.keys() != former.assigned.keys():
         by_topic = partitions_by_topic(member.assigned)
-        response.assignment = Assignment([TopicPartitions(*row) for row in by_topic.items()])
+        response.assignment = Assignment([TopicPartitions(*entry) for entry in by_topic.items()])
     return response
 
 
 def next_heartbeat_ms(interval_ms: int, assignment_age_ms: int, member_count: int) -> int:
-    """The heartbeat interval of a group; less while its target assignment is new."""
+    """Return a group's heartbeat interval, which is shortened while its target assignment is new."""
     # An age far below zero means that the clock was set back.
     if not -SHORT_INTERVAL_DURATION_MS <= assignment_age_ms < interval_ms + SHORT_INTERVAL_DURATION_MS:
         return interval_ms
@@ -95,8 +95,10 @@ def next_heartbeat_ms(interval_ms: int, assignment_age_ms: int, member_count: in
 
 
 def _owned_partitions(request: ConsumerGroupHeartbeatRequest) -> TopicIdPartitions | None:
-    rows = request.topic_partitions
-    return None if rows is None else frozenset((row.topic_id, index) for row in rows for index in row.partitions)
+    topics = request.topic_partitions
+    return (
+        None if topics is None else frozenset((topic.topic_id, index) for topic in topics for index in topic.partitions)
+    )
 
 
 def _is_full_request(request: ConsumerGroupHeartbeatRequest) -> bool:
@@ -128,7 +130,7 @@ def _updated_member(
 
 
 def _leave(update: ConsumerGroupUpdate, request: ConsumerGroupHeartbeatRequest) -> ConsumerGroupHeartbeatResponse:
-    """Remove a member, or record the absence of a static one.
+    """Remove a leaving member, or record that a static member has left temporarily.
 
     Raises Rejected: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID.
     """
@@ -143,7 +145,7 @@ def _leave(update: ConsumerGroupUpdate, request: ConsumerGroupHeartbeatRequest) 
 def on_timer(
     group: ConsumerGroup, decision: DecisionBuilder, settings: GroupSettings, kind: str, member_id: str
 ) -> None:
-    """Make the target assignment that had to wait, or remove a member that has missed a deadline."""
+    """Compute a deferred target assignment, or remove a member that has missed a deadline."""
     update = ConsumerGroupUpdate(group, decision, settings)
     if kind == ASSIGN:
         update.update_target_assignment()

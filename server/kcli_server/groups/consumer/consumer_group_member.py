@@ -1,4 +1,4 @@
-"""ConsumerGroupMember: how a member of a consumer group described itself, and which partitions it has.
+"""ConsumerGroupMember: the metadata, subscription and assigned partitions of a member of a consumer group.
 
 Source: KIP-848, KIP-1251 (assignment epochs).
 """
@@ -37,7 +37,7 @@ class ConsumerGroupMember(ReconcilingMember[TopicIdPartition]):
     classic_metadata: records.ClassicMember | None = None
 
     def with_description(self, value: records.ConsumerMemberValue) -> "ConsumerGroupMember":
-        """The member with the description that a record contains."""
+        """Return a copy of the member with the metadata and subscription from a record."""
         classic_metadata = value.classic_member_metadata
         return replace(
             self,
@@ -88,7 +88,7 @@ class ConsumerGroupMember(ReconcilingMember[TopicIdPartition]):
 
 
 def partitions_by_topic(partitions: Iterable[TopicIdPartition]) -> dict[UUID, list[int]]:
-    """Partitions by topic id, both in order."""
+    """Group partition indexes by topic id, with both sorted."""
     by_topic: dict[UUID, list[int]] = {}
     for topic_id, partition in sorted(partitions):
         by_topic.setdefault(topic_id, []).append(partition)
@@ -102,11 +102,11 @@ def _current_partitions(epochs: Mapping[TopicIdPartition, int]) -> Sequence[reco
     ]
 
 
-def _assignment_epochs(rows: Iterable[records.CurrentPartitions], default_epoch: int) -> dict[TopicIdPartition, int]:
+def _assignment_epochs(topics: Iterable[records.CurrentPartitions], default_epoch: int) -> dict[TopicIdPartition, int]:
     """The epoch in which the member got each partition. Older records have none, and get `default_epoch`."""
     assignment_epochs = {}
-    for row in rows:
-        epochs = row.assignment_epochs or [default_epoch] * len(row.partitions)
-        for index, epoch in zip(row.partitions, epochs, strict=True):
-            assignment_epochs[row.topic_id, index] = epoch
+    for topic in topics:
+        epochs = topic.assignment_epochs or [default_epoch] * len(topic.partitions)
+        for index, epoch in zip(topic.partitions, epochs, strict=True):
+            assignment_epochs[topic.topic_id, index] = epoch
     return assignment_epochs

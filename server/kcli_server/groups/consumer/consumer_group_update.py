@@ -1,9 +1,9 @@
 """ConsumerGroupUpdate: a consumer group with the changes that one decision makes to it, until its records are replayed.
 
 Members join, change and leave. Such a change, or a change of topics, starts a new group epoch; a new group epoch needs
-a new target assignment; and each member is reconciled with that step by step, at its own requests.
+a new target assignment; and each member is reconciled with its target step by step, during its own requests.
 
-Source: KIP-848, KIP-1263 (least time between assignments).
+Source: KIP-848, KIP-1263 (minimum time between assignments).
 """
 
 from collections.abc import Callable, Iterable, Mapping
@@ -29,9 +29,10 @@ from kcli_server.groups.group_settings import GroupSettings
 from kcli_server.groups.modern_group_update import ASSIGN, REBALANCE, SESSION, ModernGroupUpdate
 from kcli_server.groups.reconciliation import JOIN_EPOCH, ReconciliationStep
 
-# More timers of a member: it does not join again although it was told to; it does not fetch its assignment.
+# Further member timers: for a member that must rejoin, and for a member that must fetch its assignment.
 REJOIN, SYNC = "member rejoin", "member sync"
-# Regular expressions are resolved again after this time even if no topic has changed: members may have more rights.
+# Regular expressions are resolved again after this time even if no topic has changed: members may have more
+# permissions.
 REGEX_RESOLUTION_INTERVAL_MS = 600_000
 
 
@@ -39,7 +40,7 @@ REGEX_RESOLUTION_INTERVAL_MS = 600_000
 class ResolveRegexes:
     """An effect: find the topics that these regular expressions match, then call `on_regexes_resolved`.
 
-    topic_changes  of the group at the time of this request
+    topic_changes  the group's count of topic changes at the time of this request
     can_see_topic  whether the member whose heartbeat caused this may see a topic
     """
 
@@ -52,7 +53,7 @@ class ResolveRegexes:
 class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
     """One change of a consumer group. Its attributes are those of the group, with the changes so far.
 
-    can_see_topic   whether the caller may see a topic, if that is known; regular expressions match no others
+    can_see_topic   whether the caller may describe a topic, if known; regular expressions match only such topics
     resolves_regex  regular expressions are being resolved, so the members should come back soon
     """
 
@@ -92,8 +93,10 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
             self.decision.cancel_timer((kind, self.group.group_id, member_id), if_recorded=True)
 
     def fence_members(self, *member_ids: str) -> None:
-        """Remove members; others may get their partitions. If all that remain use the classic protocol, the group
-        becomes a classic group, if the settings allow that."""
+        """Remove members, freeing their partitions.
+
+        If only classic members remain, downgrade the group to a classic group, if the configs allow that.
+        """
         remaining = [member for id_, member in self.members.items() if id_ not in member_ids]
         only_classic = bool(remaining) and all(member.classic_metadata is not None for member in remaining)
         if only_classic and can_downgrade(self.settings, len(remaining)):
@@ -106,12 +109,14 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
         if not remaining:
             self.record_empty_assignment()
         if only_classic:
-            # Classic members request nothing until they learn of an assignment.
+            # Classic members send no request until they learn of an assignment.
             self.update_target_assignment()
 
     def downgrade_if_replaced(self) -> None:
-        """Call this when a classic member has replaced a static one: if that was the last member of the new protocol,
-        the group becomes a classic group. No member needs to join again if all have reached their assignment."""
+        """Downgrade to a classic group if a classic member has replaced the last (static) member of the new protocol.
+
+        No member needs to rejoin if all have reached their target assignment.
+        """
         members = list(self.members.values())
         only_classic = all(member.classic_metadata is not None for member in members)
         if only_classic and can_downgrade(self.settings, len(members)):
@@ -123,7 +128,7 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
             downgrade_to_classic_group(self.group, members, self.decision, self.settings, rebalance=not is_stable)
 
     def replace_static_member(self, former: ConsumerGroupMember, new_id: str) -> ConsumerGroupMember:
-        """A static member comes back with another member id: it keeps its assignment."""
+        """Give a returning static member a new member id. It keeps its assignment."""
         group_id, target = self.group.group_id, self.target_assignments.get(former.member_id)
         self.remove_member(former.member_id)
         member = replace(former, member_id=new_id, epoch=JOIN_EPOCH, previous_epoch=JOIN_EPOCH)
@@ -138,9 +143,9 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
     def update_member(
         self, former: ConsumerGroupMember, member: ConsumerGroupMember, owned: Iterable[TopicIdPartition] | None
     ) -> ConsumerGroupMember:
-        """Apply the description of a member that sent a request, reconcile it, and return its new state.
+        """Apply the metadata and subscription from a member's request, reconcile the member, and return its new state.
 
-        `owned` has the partitions that it reports as its own, and is None if it reported none.
+        `owned` has the partitions that the member reports as owned, and is None if the request omits them.
         """
         is_new, former_members = former.member_id not in self.members, self.members
         if is_new or member != former:
@@ -184,7 +189,7 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
     # regular expressions
 
     def request_regex_resolution(self) -> None:
-        """Request the topics that the members' regular expressions match; `on_regexes_resolved` gets the answer."""
+        """Request the topics that the members' regular expressions match; `on_regexes_resolved` gets the response."""
         group, regexes = self.group, frozenset(member.regex for member in self.members.values()) - {""}
         if self.can_see_topic is not None and regexes:
             self.resolves_regex = True
@@ -217,7 +222,10 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
     # assignments
 
     def update_target_assignment(self) -> None:
-        """Make a target assignment for the group's epoch, unless it has one; later if the last one is very new."""
+        """Compute a target assignment for the group epoch if it has none.
+
+        Delayed if the last assignment is too recent.
+        """
         if self.epoch <= self.target_epoch:
             return
         settings, now_ms = self.settings.consumer, self.decision.now.timestamp_ms
@@ -252,7 +260,7 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
     def reconcile(self, member: ConsumerGroupMember, owned: Iterable[TopicIdPartition] | None) -> ConsumerGroupMember:
         """Bring the member as close to its target assignment as the other members allow."""
         group, topic_ids = self.group, self._subscribed_topic_ids(member)
-        # The target may be older than the subscription: partitions of former topics are given up at once.
+        # The target may be older than the subscription: partitions of previous topics are given up at once.
         target = frozenset(
             partition
             for partition in self.target_assignments.get(member.member_id, NO_PARTITIONS)

@@ -14,7 +14,7 @@ from kcli_server.groups.reconciliation import JOIN_EPOCH, STATIC_LEAVE_EPOCH
 def joining_member(
     update: ConsumerGroupUpdate, member_id: str, instance_id: str | None, *, uses_classic_protocol: bool
 ) -> ConsumerGroupMember:
-    """The member that joins, as it was before; a new member is not added to the group yet.
+    """Return the joining member in its state before the join. A new member is not yet added to the group.
 
     Raises Rejected: GROUP_MAX_SIZE_REACHED, UNRELEASED_INSTANCE_ID.
     """

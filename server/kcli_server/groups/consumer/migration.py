@@ -1,7 +1,7 @@
 """The migration of a group with members from the classic protocol to that of KIP-848, and back.
 
 The first member of the new protocol turns the group into a consumer group. Its classic members keep their partitions,
-and go on as before (classic_members.py). When the last member of the new protocol has left, the group becomes a
+and continue as before (classic_members.py). When the last member of the new protocol has left, the group becomes a
 classic group again, and rebalances. group.consumer.migration.policy says which of the two is allowed.
 
 Source: KIP-848 (Upgrade to, and downgrade from, the new protocol).
@@ -23,9 +23,9 @@ from kcli_server.groups.classic.classic_group import (
 )
 from kcli_server.groups.classic.classic_group_rebalance import (
     ClassicGroupRebalance,
-    answer_pending_join,
-    answer_pending_sync,
     join_error,
+    respond_to_pending_join,
+    respond_to_pending_sync,
 )
 from kcli_server.groups.consumer.consumer_group import ConsumerGroup, hash_of_topics, target_value
 from kcli_server.groups.consumer.consumer_group_member import ConsumerGroupMember, TopicIdPartitions
@@ -111,20 +111,23 @@ def classic_metadata(session_timeout_ms: int, protocols: Iterable[tuple[str, byt
 
 
 def existing_partitions(
-    rows: Iterable[consumer_protocol.TopicPartition], topics: Mapping[str, Topic]
+    topic_partitions: Iterable[consumer_protocol.TopicPartition], topics: Mapping[str, Topic]
 ) -> TopicIdPartitions:
     """The partitions whose topics exist."""
     return frozenset(
-        (topics[row.topic].topic_id, index) for row in rows if row.topic in topics for index in row.partitions
+        (topics[entry.topic].topic_id, index)
+        for entry in topic_partitions
+        if entry.topic in topics
+        for index in entry.partitions
     )
 
 
 def send_members_back_to_join(classic_group: ClassicGroup, decision: DecisionBuilder) -> None:
-    """Answer the members that wait for a rebalance of a group that has been upgraded: they have to join again."""
+    """Fail the pending JoinGroup and SyncGroup requests of an upgraded group, so that its members rejoin."""
     for member in classic_group.members.values():
         code = ErrorCode.REBALANCE_IN_PROGRESS
-        answer_pending_join(decision, member, join_error(member.member_id, code))
-        answer_pending_sync(decision, member, SyncGroupResponse(error_code=code))
+        respond_to_pending_join(decision, member, join_error(member.member_id, code))
+        respond_to_pending_sync(decision, member, SyncGroupResponse(error_code=code))
 
 
 def can_downgrade(settings: GroupSettings, member_count: int) -> bool:
@@ -140,8 +143,11 @@ def downgrade_to_classic_group(
     *,
     rebalance: bool = True,
 ) -> None:
-    """Replace the group by a classic group of these members, which all use the classic protocol, when the records of
-    the decision are replayed. Until its rebalance is complete, each member keeps what it may still be reading."""
+    """Replace a consumer group with a classic group of `members`, which all use the classic protocol.
+
+    This takes effect when the decision's records are replayed. Until the rebalance is complete, each member keeps the
+    partitions that it may still be reading.
+    """
     classic_group = ClassicGroup(group.group_id, decision.now.timestamp_ms)
     classic_group.generation = group.epoch
     for member in members:
@@ -167,15 +173,15 @@ def downgrade_to_classic_group(
         classic_member.assignment = encode_assignment(group, (*member.assigned, *member.revoking), subscription)
         classic_group.restart_session(decision, classic_member)
     decision.records += group.tombstones(successor=classic_group)
-    # After a failover the new coordinator does not know this rebalance. By the higher generation in the record, the
-    # members find out that theirs is over, and join again.
+    # After a failover the new coordinator does not know of this rebalance. The higher generation in the record shows
+    # the members that their generation is over, so they rejoin.
     decision.records.append(classic_group.to_record(generation=classic_group.generation + rebalance))
     if rebalance:
         ClassicGroupRebalance(classic_group, decision, settings).prepare()
 
 
 def encode_assignment(group: ConsumerGroup, partitions: Iterable[TopicIdPartition], subscription: bytes) -> bytes:
-    """An assignment in the version of the member's subscription."""
+    """Encode a classic consumer protocol assignment, in the same version as the member's subscription."""
     by_topic_name = group.partitions_by_topic_name(partitions)
-    assignment = consumer_protocol.Assignment([consumer_protocol.TopicPartition(*row) for row in by_topic_name])
+    assignment = consumer_protocol.Assignment([consumer_protocol.TopicPartition(*entry) for entry in by_topic_name])
     return consumer_protocol.encode(assignment, consumer_protocol.version_of(subscription))

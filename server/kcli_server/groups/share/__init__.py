@@ -1,1 +1,1 @@
-"""Share groups of KIP-932: who is in one, and which partitions each member reads. Several members may read the same."""
+"""Share groups of KIP-932: membership, and which partitions each member reads. Members may share a partition."""

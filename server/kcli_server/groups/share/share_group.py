@@ -31,7 +31,7 @@ PartitionsByTopic = Mapping[UUID, frozenset[int]]
 
 @value_class
 class ShareGroupMember:
-    """A member of a share group. Its epoch is that of the target assignment that it has."""
+    """A member of a share group. Its epoch is the epoch of the target assignment that it has received."""
 
     member_id: str
     rack_id: str | None = None
@@ -46,17 +46,17 @@ class ShareGroupMember:
         return records.ShareMemberValue(self.rack_id, self.client_id, self.client_host, self.topic_names)
 
     def to_current_value(self) -> records.ShareCurrentValue:
-        return records.ShareCurrentValue(self.epoch, self.previous_epoch, 0, partition_rows(self.assigned))
+        return records.ShareCurrentValue(self.epoch, self.previous_epoch, 0, partition_entries(self.assigned))
 
 
 class ShareGroup(ModernGroup[ShareGroupMember]):
     """A group whose members share the records of their partitions (KIP-932).
 
     target_assignments  the assignment of each member at target_epoch
-    initializing        partitions whose state the share coordinator was asked to initialize, the last time at
+    initializing        partitions whose initialization was requested from the share coordinator, most recently at
                         `initialization_requested_ms`
     initialized         partitions that have a state
-    deleting            topics whose states the share coordinator was asked to delete
+    deleting            topics whose state deletion was requested from the share coordinator
     """
 
     group_type = "share"
@@ -76,7 +76,7 @@ class ShareGroup(ModernGroup[ShareGroupMember]):
 
     @property
     def is_replaceable(self) -> bool:
-        """The share coordinator may store states for a share group without members."""
+        """Always False: the share coordinator may store state even for a share group without members."""
         return False
 
     # a share group has no committed offsets
@@ -93,15 +93,15 @@ class ShareGroup(ModernGroup[ShareGroupMember]):
         transactional: bool,
         partitions: Iterable[tuple[str, int]] = (),
     ) -> None:
-        """Refuse with GROUP_ID_NOT_FOUND, because a share group has no committed offsets."""
+        """Reject with GROUP_ID_NOT_FOUND, because a share group has no committed offsets."""
         raise self._no_offsets()
 
     def check_fetch(self, member_id: str | None, member_epoch: int) -> None:
-        """Refuse with GROUP_ID_NOT_FOUND, because a share group has no committed offsets."""
+        """Reject with GROUP_ID_NOT_FOUND, because a share group has no committed offsets."""
         raise self._no_offsets()
 
     def check_offset_delete(self) -> None:
-        """Refuse with GROUP_ID_NOT_FOUND, because a share group has no committed offsets."""
+        """Reject with GROUP_ID_NOT_FOUND, because a share group has no committed offsets."""
         raise self._no_offsets()
 
     # topics
@@ -127,7 +127,9 @@ class ShareGroup(ModernGroup[ShareGroupMember]):
     def states_record(
         self, initializing: PartitionsByTopic, initialized: PartitionsByTopic, deleting: Iterable[UUID]
     ) -> Entry:
-        """The record that says for which partitions the share coordinator has a state, or was asked to change it."""
+        """Build the record that lists the partitions whose share state is initializing, initialized, or being
+        deleted.
+        """
         names = {topic.topic_id: name for name, topic in self.topics().items()}
 
         def topics(partitions: PartitionsByTopic) -> list[records.StatesTopic]:
@@ -175,9 +177,11 @@ class ShareGroup(ModernGroup[ShareGroupMember]):
                     )
             case records.StatesKey():
                 states = records.StatesValue((), (), ()) if value is None else value
-                self.initializing = {row.topic_id: frozenset(row.partitions) for row in states.initializing_topics}
-                self.initialized = {row.topic_id: frozenset(row.partitions) for row in states.initialized_topics}
-                self.deleting = frozenset(row.topic_id for row in states.deleting_topics)
+                self.initializing = {
+                    topic.topic_id: frozenset(topic.partitions) for topic in states.initializing_topics
+                }
+                self.initialized = {topic.topic_id: frozenset(topic.partitions) for topic in states.initialized_topics}
+                self.deleting = frozenset(topic.topic_id for topic in states.deleting_topics)
             case _:
                 super().replay(key, value)
 
@@ -215,9 +219,9 @@ class ShareGroup(ModernGroup[ShareGroupMember]):
         )
 
 
-def partition_rows(partitions: Iterable[TopicIdPartition]) -> list[records.Partitions]:
-    return [records.Partitions(*row) for row in partitions_by_topic(partitions).items()]
+def partition_entries(partitions: Iterable[TopicIdPartition]) -> list[records.Partitions]:
+    return [records.Partitions(*entry) for entry in partitions_by_topic(partitions).items()]
 
 
-def _partitions_in(rows: Iterable[records.Partitions]) -> TopicIdPartitions:
-    return frozenset((row.topic_id, index) for row in rows for index in row.partitions)
+def _partitions_in(topics: Iterable[records.Partitions]) -> TopicIdPartitions:
+    return frozenset((topic.topic_id, index) for topic in topics for index in topic.partitions)

@@ -25,18 +25,18 @@ from kcli_server.groups.consumer.consumer_group_member import NO_PARTITIONS, Top
 from kcli_server.groups.decision_builder import DecisionBuilder
 from kcli_server.groups.group_settings import ShareSettings
 from kcli_server.groups.reconciliation import JOIN_EPOCH, LEAVE_EPOCH
-from kcli_server.groups.share.share_group import ShareGroup, ShareGroupMember, partition_rows
+from kcli_server.groups.share.share_group import ShareGroup, ShareGroupMember, partition_entries
 from kcli_server.groups.share.share_partition_states import begin_initialization
 from kcli_server.groups.share.simple_share_assignor import ShareSubscriber, assign_evenly
 
 SESSION = "share session"
-# A request to initialize states is repeated if it gets no answer in this time.
+# A request to initialize states is repeated if it gets no response in this time.
 INITIALIZATION_RETRY_MS = 30_000
 Members = Mapping[str, ShareGroupMember]
 
 
 class ShareHeartbeatResult(NamedTuple):
-    """A response, and the partitions of each topic whose states the share coordinator is to make at `state_epoch`."""
+    """A heartbeat response, and the partitions whose state the share coordinator must initialize at `state_epoch`."""
 
     response: ShareGroupHeartbeatResponse
     partitions_to_initialize: Mapping[UUID, list[int]]
@@ -82,8 +82,8 @@ def heartbeat(
     )
     is_full = full or request.member_epoch == JOIN_EPOCH or request.subscribed_topic_names is not None
     if is_full or member.assigned != former.assigned:
-        rows = partitions_by_topic(member.assigned).items()
-        response.assignment = Assignment([TopicPartitions(*row) for row in rows])
+        by_topic = partitions_by_topic(member.assigned).items()
+        response.assignment = Assignment([TopicPartitions(*entry) for entry in by_topic])
     return ShareHeartbeatResult(response, _request_initialization(group, decision, members.values()), epoch)
 
 
@@ -94,7 +94,7 @@ def _add_record(decision: DecisionBuilder, key: records.GroupKey, value: object 
 def _requesting_member(
     group: ShareGroup, settings: ShareSettings, request: ShareGroupHeartbeatRequest
 ) -> ShareGroupMember:
-    """The member as it was before the request; a new one is not added to the group yet. Raises Rejected."""
+    """Return the heartbeat's member as it was before the request. A new member is not added yet. Raises Rejected."""
     member = group.members.get(request.member_id)
     if member is None and len(group.members) >= settings.max_size:
         message = f"The share group has reached its maximum capacity of {settings.max_size} members."
@@ -172,9 +172,9 @@ def _initialized_partitions(group: ShareGroup, members: Members) -> TopicIdParti
 def _update_target_assignments(
     group: ShareGroup, decision: DecisionBuilder, settings: ShareSettings, members: Members, epoch: int
 ) -> tuple[Mapping[str, TopicIdPartitions], int]:
-    """The target assignments and their epoch. They are made again for a new epoch, unless the last ones are very new.
+    """Return the target assignments and their epoch, recomputing them for a new epoch unless they are very recent.
 
-    Assignments without any partition may be replaced at once: states of partitions have been initialized since.
+    Assignments without any partition may be replaced at once, as partitions have been initialized since.
     """
     now_ms = decision.now.timestamp_ms
     is_recent = 0 <= now_ms - group.target_timestamp_ms < settings.assignment_ms
@@ -189,7 +189,7 @@ def _update_target_assignments(
     targets = assign_evenly(subscribers, _initialized_partitions(group, members))
     for member_id, target in targets.items():
         if group.target_assignments.get(member_id) != target:
-            value = records.TargetValue(partition_rows(target))
+            value = records.TargetValue(partition_entries(target))
             _add_record(decision, records.TargetKey(group.group_id, member_id), value)
     _add_record(decision, records.TargetEpochKey(group.group_id), records.TargetEpochValue(epoch, now_ms))
     return targets, epoch
@@ -206,7 +206,7 @@ def _reconcile(group: ShareGroup, member: ShareGroupMember, target: TopicIdParti
 def _request_initialization(
     group: ShareGroup, decision: DecisionBuilder, members: Iterable[ShareGroupMember]
 ) -> dict[UUID, list[int]]:
-    """The partitions of the members' topics whose state is neither initialized nor being initialized."""
+    """Mark subscribed partitions without share state as initializing, and return those partitions."""
     requested_ms = group.initialization_requested_ms
     is_pending = requested_ms is not None and decision.now.ms - requested_ms < INITIALIZATION_RETRY_MS
     topics, missing = group.topics(), dict[UUID, frozenset[int]]()

@@ -1,4 +1,4 @@
-"""For which partitions the share coordinator stores the state of a share group, and so its offsets.
+"""Tracks the partitions for which the share coordinator stores a share group's state, including its offsets.
 
 The group coordinator records each change in two steps, before and after its request to the share coordinator: so it
 never forgets a request that may have been carried out.
@@ -14,7 +14,7 @@ from kcli_server.groups.share.share_group import PartitionsByTopic, ShareGroup
 
 
 def begin_initialization(group: ShareGroup, decision: DecisionBuilder, partitions: PartitionsByTopic) -> None:
-    """The share coordinator is about to be asked to initialize these states, again if they exist."""
+    """Record that these partitions' share state is about to be initialized, or reinitialized if it exists."""
     initializing = merge_partitions(group.initializing, partitions)
     decision.records.append(group.states_record(initializing, group.initialized, group.deleting - partitions.keys()))
 
@@ -22,7 +22,10 @@ def begin_initialization(group: ShareGroup, decision: DecisionBuilder, partition
 def end_initialization(
     group: ShareGroup, decision: DecisionBuilder, partitions: PartitionsByTopic, *, failed: bool
 ) -> None:
-    """The share coordinator has answered. If it failed, the request is repeated when a member needs the partitions."""
+    """Record the result of initializing share state.
+
+    A failed request is repeated when a member needs the partitions.
+    """
     initialized = group.initialized if failed else merge_partitions(group.initialized, partitions)
     initializing = {
         topic_id: indexes - partitions.get(topic_id, frozenset()) for topic_id, indexes in group.initializing.items()
@@ -33,7 +36,7 @@ def end_initialization(
 def begin_deletion(
     group: ShareGroup, decision: DecisionBuilder, topic_ids: Collection[UUID]
 ) -> dict[UUID, frozenset[int]]:
-    """The share coordinator is about to be asked to delete the states of these topics; returns those that may exist."""
+    """Record that these topics' share state is about to be deleted. Return the partitions that may have state."""
     existing = merge_partitions(group.initialized, group.initializing)
     all_partitions = {topic.topic_id: frozenset(topic.partitions) for topic in group.topics().values()}
     deleting = {}
@@ -50,7 +53,7 @@ def begin_deletion(
 
 
 def end_deletion(group: ShareGroup, decision: DecisionBuilder, topic_ids: Collection[UUID]) -> None:
-    """The share coordinator has deleted the states of these topics."""
+    """Record that the share coordinator has deleted the state of these topics."""
     deleting = group.deleting.difference(topic_ids)
     decision.records.append(group.states_record(group.initializing, group.initialized, deleting))
 

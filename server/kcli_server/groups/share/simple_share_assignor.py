@@ -29,7 +29,7 @@ class ShareSubscriber:
 def assign_evenly(
     members: Mapping[str, ShareSubscriber], assignable: Collection[TopicIdPartition]
 ) -> dict[str, TopicIdPartitions]:
-    """Spread the partitions that can be read already, which `assignable` lists, evenly over the members."""
+    """Distribute the `assignable` partitions, whose share state is initialized, evenly over the members."""
     assignment: Assignment = {member_id: set() for member_id in members}
     have_same_topics = len({member.topics for member in members.values()}) <= 1
     subscribed = frozenset[UUID]().union(*(member.topics for member in members.values()))
@@ -48,7 +48,10 @@ def _distribute(
     members: Mapping[str, ShareSubscriber],
     assignment: Assignment,
 ) -> None:
-    """Add to the assignment: all of these members may read all of these partitions."""
+    """Add an even distribution of `partitions` over `readers` to the assignment.
+
+    Every reader may read every partition.
+    """
     readers_per_partition = ceil(len(readers) / len(partitions))
     total = readers_per_partition * len(partitions)
     missing_readers = dict.fromkeys(partitions, readers_per_partition)

@@ -1,1 +1,1 @@
-"""Streams groups of KIP-1071: the coordinator has the topology's topics made, and assigns its tasks to members."""
+"""Streams groups of KIP-1071: the coordinator has the topology's topics created, and assigns its tasks to members."""

@@ -17,7 +17,7 @@ from kcli_protocol.messages.create_topics import CreatableTopic, CreatableTopicC
 from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.streams.topology import input_topics
 
-# The text of a status names at most this many topics.
+# A status message lists at most this many topics.
 MAX_LISTED_TOPICS = 3
 DEFAULT_REPLICATION_FACTOR = -1
 # The keys are topic names.
@@ -111,7 +111,7 @@ def _invalid_topology(message: str) -> Rejected:
 def _repartition_topic_sizes(
     subtopologies: Sequence[records.Subtopology], existing: PartitionCountOf
 ) -> PartitionCounts:
-    """Compute the sizes of repartition topics, from those that the topology sets to those that follow from others.
+    """Compute the partition counts of repartition topics: as set in the topology, or else derived from input topics.
 
     Raises Rejected(STREAMS_INVALID_TOPOLOGY).
     """
@@ -153,7 +153,7 @@ def _apply_copartitioning(
     sizes: PartitionCounts,
     existing: PartitionCountOf,
 ) -> None:
-    """Set the sizes of the group's repartition topics to that of its other topics.
+    """Give a copartition group's repartition topics the same partition count as the group's other topics.
 
     Raises _MismatchedTopics; Rejected(STREAMS_INVALID_TOPOLOGY).
     """
@@ -168,11 +168,11 @@ def _apply_copartitioning(
     external_names = {sources[index] for index in group.source_topics} - own_topics.keys()
     external_sizes = {name: existing(name) or 0 for name in external_names}
     fixed_sizes = {name: topic.partitions for name, topic in own_topics.items() if topic.partitions}
-    given_sizes = external_sizes or fixed_sizes
-    if len(set(given_sizes.values())) > 1:
-        listed = ", ".join(f"{name}={given_sizes[name]}" for name in sorted(given_sizes))
+    required_sizes = external_sizes or fixed_sizes
+    if len(set(required_sizes.values())) > 1:
+        listed = ", ".join(f"{name}={required_sizes[name]}" for name in sorted(required_sizes))
         raise _MismatchedTopics(f"Following topics do not have the same number of partitions: [{{{listed}}}]")
-    size = max((given_sizes or {name: sizes[name] for name in own_topics}).values(), default=0)
+    size = max((required_sizes or {name: sizes[name] for name in own_topics}).values(), default=0)
     for name in own_topics:
         if fixed_sizes.get(name, size) != size:
             raise _MismatchedTopics(
@@ -198,7 +198,7 @@ def _missing_internal_topics(
 ) -> list[CreatableTopic]:
     """The internal topics that have to be created.
 
-    Raises _MismatchedTopics if one exists with another number of partitions.
+    Raises _MismatchedTopics if an internal topic exists with a different number of partitions.
     """
     internal_topics = {
         topic.name: topic

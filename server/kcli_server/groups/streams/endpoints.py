@@ -1,4 +1,4 @@
-"""The partitions that members read, by the endpoint where the state of their process can be queried.
+"""Maps each member's endpoint for interactive queries to the partitions that the member reads.
 
 Source: KIP-1071; KIP-67 (interactive queries).
 """
@@ -16,7 +16,7 @@ from kcli_server.groups.streams.topology import input_topics
 def partitions_by_endpoint(
     members: Iterable[StreamsGroupMember], topology: TopologyValue | None, topics: Mapping[str, Topic]
 ) -> list[EndpointToPartitions]:
-    """One row for each member with an endpoint."""
+    """Return the active and standby partitions of each member that has an interactive query endpoint."""
     subtopologies = () if topology is None else topology.subtopologies
     inputs = {subtopology.subtopology_id: list(input_topics(subtopology)) for subtopology in subtopologies}
 

@@ -1,9 +1,9 @@
 """The sticky assignor of streams groups: which member runs which copies of which tasks.
 
-Active tasks are distributed evenly. A member keeps its active tasks first, then gets those whose state it has as a
-standby, as a warm-up, or on its disk; the others go to the members with the fewest tasks. Standby copies go to
-processes without a copy of the task: first to those that have its state, then to those with the fewest tasks. With too
-few processes there are fewer standby copies than requested.
+Active tasks are distributed evenly. A member first keeps its active tasks, then gets tasks whose state it has as a
+standby, as a warm-up, or on its disk; the remaining tasks go to the members with the fewest tasks. Standby copies go to
+processes without a copy of the task: first to processes that have its state, then to the least loaded. With too few
+processes there are fewer standby copies than requested.
 
 Source: KIP-1071, KIP-441 (standby tasks); Apache Kafka's StickyTaskAssignor.
 """
@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 from kcli_server.groups.streams.tasks import Role, Task, TaskCopies, TaskCopy
 
-# The assignor's name in settings and responses.
+# The assignor's name in configs and responses.
 ASSIGNOR = "sticky"
 
 
@@ -23,7 +23,7 @@ class AssignorMember(NamedTuple):
     """A member as the assignor sees it.
 
     current_target  its target assignment so far
-    task_offsets    how far it has the state of tasks, also of those that it does not run
+    task_offsets    the offsets of its local state for each task, including tasks that it does not run
     """
 
     process_id: str
@@ -60,7 +60,7 @@ def assign_tasks(
 
 
 class _TaskAssignment:
-    """An assignment while it is being made.
+    """A task assignment under construction.
 
     copies             the copies of tasks that each member has got
     processes          the processes that have a copy of each task
@@ -92,7 +92,7 @@ class _TaskAssignment:
     def assign_active(self, tasks: list[Task]) -> None:
         quota, remainder = divmod(len(tasks), len(self.members))
         unassigned = sorted(tasks, key=lambda task: (task.partition, task.subtopology))
-        # Former active tasks come first.
+        # Previous active tasks come first.
         for role in Role:
             still_unassigned = []
             for task in unassigned:
@@ -128,9 +128,9 @@ class _TaskAssignment:
     def _assign_to_least_loaded(
         self, copies: Iterable[TaskCopy], is_allowed: Callable[[str, TaskCopy], bool] = lambda process_id, copy: True
     ) -> None:
-        """Assign each copy to the member with the fewest tasks; of several, to that of the least loaded process.
+        """Assign each copy to the member with the fewest tasks, breaking ties by the least loaded process.
 
-        is_allowed: whether a process may get a copy; each copy is allowed in at least one
+        `is_allowed` says whether a process may get a copy; every copy must be allowed in at least one process.
         """
         # Each process has a heap of its members, ordered by their number of tasks.
         members_by_process: dict[str, list[tuple[int, str]]] = {}

@@ -29,11 +29,11 @@ class StreamsGroup(ReconcilingGroup[StreamsGroupMember]):
 
     topology            the topology that the first member sent, or None until one has joined
     validated_epoch     the epoch of the topology, if its topics existed and fitted it at the group's epoch
-    configs             the settings that the assignor used at the group's epoch
+    configs             the configs that the assignor used at the group's epoch
     target_assignments  the assignment of each member at target_epoch
     task_holders        the members that run a task, or have not given it up yet, with their roles
     described_epoch     the epoch of the topology whose description was stored
-    undescribed_epoch   the epoch of a topology whose description a plugin of Apache Kafka refused for good
+    undescribed_epoch   the epoch of a topology whose description a plugin of Apache Kafka rejected permanently
 
     These are only in memory:
 
@@ -45,7 +45,7 @@ class StreamsGroup(ReconcilingGroup[StreamsGroupMember]):
                         if that is unknown, or if its tasks have changed within an epoch
     description         the description of the topology, or None if no member has sent it to this coordinator
     description_requests, next_description_request_ms
-                        how often members were asked for it, and when they may be asked again
+                        how often the description was requested from members, and when it may be requested again
     """
 
     group_type = "streams"
@@ -90,7 +90,7 @@ class StreamsGroup(ReconcilingGroup[StreamsGroupMember]):
         return self.target_assignments.get(member_id, NO_TASKS)
 
     def assignment_epoch_of(self, member: StreamsGroupMember, topic: str, index: int) -> int | None:
-        """A member may still commit for a task that it has to give up."""
+        """Return the epoch in which a member got a partition's active task, even if the task is being revoked."""
         copy = TaskCopy(Role.ACTIVE, Task(self._subtopology_by_topic.get(topic, ""), index))
         return member.assigned.get(copy, member.revoking.get(copy))
 
@@ -98,7 +98,10 @@ class StreamsGroup(ReconcilingGroup[StreamsGroupMember]):
         return not self.is_empty and topic in self._subtopology_by_topic
 
     def is_taken(self, copy: TaskCopy, member: StreamsGroupMember) -> bool:
-        """Whether another member has to give up the task first: it can be active once, and be in a process once."""
+        """Return whether another member must give up this task first.
+
+        A task can be active on only one member, and a process can have only one copy of a task.
+        """
         return any(
             (copy.role is role is Role.ACTIVE) or self.members[holder_id].process_id == member.process_id
             for holder_id, role in self.task_holders.get(copy.task, {}).items()
@@ -108,7 +111,7 @@ class StreamsGroup(ReconcilingGroup[StreamsGroupMember]):
     # topics
 
     def configure_topology(self, topology: records.TopologyValue) -> tuple[int, ConfiguredTopology]:
-        """Compare a topology with the existing topics; returns the hash of these, and the result.
+        """Compare a topology with the existing topics. Return the hash of its topics, and the configured topology.
 
         Raises Rejected(STREAMS_INVALID_TOPOLOGY).
         """
@@ -157,8 +160,10 @@ class StreamsGroup(ReconcilingGroup[StreamsGroupMember]):
                 if value is None:
                     self.target_assignments.pop(member_id, None)
                 else:
-                    rows_by_role = zip(Role, (value.active_tasks, value.standby_tasks, value.warmup_tasks), strict=True)
-                    self.target_assignments[member_id] = to_task_copies(rows_by_role)
+                    tasks_by_role = zip(
+                        Role, (value.active_tasks, value.standby_tasks, value.warmup_tasks), strict=True
+                    )
+                    self.target_assignments[member_id] = to_task_copies(tasks_by_role)
             case records.CurrentKey(member_id=member_id):
                 if value is not None:
                     self._set_member(self._get_member(member_id).with_assignment(value))
@@ -226,11 +231,11 @@ class StreamsGroup(ReconcilingGroup[StreamsGroupMember]):
         )
 
 
-def to_task_copies(rows_by_role: Iterable[tuple[Role, Iterable[Any]]]) -> TaskCopies:
-    """The copies of tasks in the rows of a record or request. Each row has a subtopology id and partitions."""
+def to_task_copies(tasks_by_role: Iterable[tuple[Role, Iterable[Any]]]) -> TaskCopies:
+    """Convert the task lists of a record or request to task copies. Each entry has a subtopology id and partitions."""
     return frozenset(
-        TaskCopy(role, Task(row.subtopology_id, index))
-        for role, rows in rows_by_role
-        for row in rows
-        for index in row.partitions
+        TaskCopy(role, Task(entry.subtopology_id, index))
+        for role, entries in tasks_by_role
+        for entry in entries
+        for index in entry.partitions
     )

@@ -26,7 +26,7 @@ from kcli_server.groups.streams.task_offsets import NO_OFFSETS
 from kcli_server.groups.streams.tasks import Role, TaskCopies, TaskCopy, by_subtopology
 from kcli_server.groups.streams.topology import pairs
 
-# The first version with the status MISSING_CLIENT_TAGS, and in which the topology's description can be asked for.
+# The first version with the status MISSING_CLIENT_TAGS, and in which the topology description can be requested.
 FIRST_TAGS_VERSION = FIRST_DESCRIPTION_VERSION = 1
 # Clients log a line for each response that reports a delay.
 DELAYED_INTERVAL_MS = 500
@@ -53,7 +53,7 @@ def heartbeat(
     *,
     api_version: int,
 ) -> StreamsHeartbeatResult:
-    """A member joins, stays or leaves.
+    """Handle a StreamsGroupHeartbeat request, with which a member joins, stays or leaves.
 
     Raises Rejected: FENCED_INSTANCE_ID, FENCED_MEMBER_EPOCH, GROUP_MAX_SIZE_REACHED, INVALID_REQUEST,
     STREAMS_INVALID_TOPOLOGY, UNKNOWN_MEMBER_ID, UNRELEASED_INSTANCE_ID.
@@ -87,14 +87,16 @@ def heartbeat(
         heartbeat_interval_ms=_interval_ms(update, configured, delay_reason),
         task_offset_interval_ms=settings.offset_ms,
         acceptable_recovery_lag=settings.acceptable_lag,
-        status=[messages.Status(*row) for row in _statuses(update, member, configured, delay_reason, api_version)],
+        status=[
+            messages.Status(*status) for status in _statuses(update, member, configured, delay_reason, api_version)
+        ],
     )
     has_new_tasks = request.member_epoch == JOIN_EPOCH or member.assigned.keys() != former.assigned.keys()
     if has_new_tasks:
         _note_new_tasks(group, member, former)
     if has_new_tasks or _may_have_missed_tasks(group, member, request.member_epoch, owned):
         response.active_tasks, response.standby_tasks, response.warmup_tasks = (
-            [messages.TaskIds(*row) for row in by_subtopology(member.assigned, role).items()] for role in Role
+            [messages.TaskIds(*entry) for entry in by_subtopology(member.assigned, role).items()] for role in Role
         )
     is_stale = member.topology_epoch < group.topology_epoch
     if api_version >= FIRST_DESCRIPTION_VERSION and not is_stale:
@@ -111,7 +113,7 @@ def heartbeat(
 
 
 def _leave(update: StreamsGroupUpdate, request: messages.StreamsGroupHeartbeatRequest) -> StreamsHeartbeatResult:
-    """Remove a member, or record the absence of a static one.
+    """Remove a leaving member, or record that a static member has left temporarily.
 
     Raises Rejected: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID.
     """
@@ -136,7 +138,10 @@ def _note_new_tasks(group: StreamsGroup, member: StreamsGroupMember, former: Str
 def _may_have_missed_tasks(
     group: StreamsGroup, member: StreamsGroupMember, request_epoch: int, owned: TaskCopies | None
 ) -> bool:
-    """Whether the response with the member's tasks may have been lost. It was not if the member has its epoch."""
+    """Return whether the response with the member's current tasks may have been lost.
+
+    The response arrived if the request has that response's epoch, or a later epoch.
+    """
     tasks_epoch = group.tasks_epochs.get(member.member_id)
     has_received_tasks = tasks_epoch is not None and request_epoch >= tasks_epoch
     return owned is not None and owned != member.assigned.keys() and not has_received_tasks
@@ -149,16 +154,16 @@ def _note_shutdown(group: StreamsGroup, request: messages.StreamsGroupHeartbeatR
 
 def _owned_tasks(request: messages.StreamsGroupHeartbeatRequest) -> TaskCopies | None:
     """The tasks that the member reports as its own, or None if it reported none."""
-    rows_by_role = (request.active_tasks, request.standby_tasks, request.warmup_tasks)
-    if None in rows_by_role:
+    tasks_by_role = (request.active_tasks, request.standby_tasks, request.warmup_tasks)
+    if None in tasks_by_role:
         return None
-    return to_task_copies((role, rows or ()) for role, rows in zip(Role, rows_by_role, strict=True))
+    return to_task_copies((role, tasks or ()) for role, tasks in zip(Role, tasks_by_role, strict=True))
 
 
 def _requesting_member(
     update: StreamsGroupUpdate, request: messages.StreamsGroupHeartbeatRequest, owned: TaskCopies | None
 ) -> StreamsGroupMember:
-    """The member as it was before the request; a new one is not added to the group yet. Raises Rejected."""
+    """Return the heartbeat's member as it was before the request. A new member is not added yet. Raises Rejected."""
     if request.member_epoch == JOIN_EPOCH:
         return _joining_member(update, request.member_id, request.instance_id)
     member = update.group.require_sender(request.member_id, request.instance_id)
@@ -167,7 +172,7 @@ def _requesting_member(
 
 
 def _joining_member(update: StreamsGroupUpdate, member_id: str, instance_id: str | None) -> StreamsGroupMember:
-    """The member that joins: a known one, a new one, or the successor of a static one.
+    """Return the joining member: an existing member, a new member, or the successor of a static member.
 
     Raises Rejected: GROUP_MAX_SIZE_REACHED, UNRELEASED_INSTANCE_ID.
     """
@@ -267,7 +272,7 @@ def _statuses(
 def on_timer(
     group: StreamsGroup, decision: DecisionBuilder, settings: StreamsSettings, kind: str, member_id: str
 ) -> None:
-    """Make the target assignment that had to wait, or remove a member that has missed a deadline."""
+    """Compute a deferred target assignment, or remove a member that has missed a deadline."""
     update = StreamsGroupUpdate(group, decision, settings)
     if kind == ASSIGN:
         update.assign_now()

@@ -1,4 +1,4 @@
-"""StreamsGroupMember: how a member of a streams group described itself, and which tasks it runs.
+"""StreamsGroupMember: the metadata of a streams group's member, and the tasks that it runs.
 
 Source: KIP-1071.
 """
@@ -30,7 +30,7 @@ class StreamsGroupMember(ReconcilingMember[TaskCopy]):
     instance_id     the id of a static member, which keeps its tasks while it restarts
     process_id      the process that the member is a thread of; the process has the state of its tasks
     topology_epoch  the epoch of the topology that the member runs
-    endpoint        where the state of its process can be queried, if it can
+    endpoint        the process's endpoint for interactive queries, if any
     """
 
     member_id: str
@@ -45,7 +45,7 @@ class StreamsGroupMember(ReconcilingMember[TaskCopy]):
     tags: tuple[records.Pair, ...] = ()
 
     def with_description(self, value: records.StreamsMemberValue) -> "StreamsGroupMember":
-        """The member with the description that a record contains."""
+        """Return a copy of this member with the metadata from a member record."""
         return replace(
             self,
             instance_id=value.instance_id,
@@ -118,27 +118,30 @@ class StreamsGroupMember(ReconcilingMember[TaskCopy]):
 
 def _describe_assignment(copies: TaskCopies) -> describe_messages.Assignment:
     return describe_messages.Assignment(
-        *([describe_messages.TaskIds(*row) for row in by_subtopology(copies, role).items()] for role in Role)
+        *([describe_messages.TaskIds(*entry) for entry in by_subtopology(copies, role).items()] for role in Role)
     )
 
 
 def _current_tasks(epochs: Mapping[TaskCopy, int], role: Role) -> list[records.CurrentTasks]:
-    """Only active tasks have epochs in the record, because only they commit offsets."""
-    rows = []
+    """Build the record entries for a member's tasks in one role.
+
+    Only active tasks commit offsets, and so have epochs.
+    """
+    entries = []
     for subtopology, indexes in by_subtopology(epochs, role).items():
         task_epochs = [epochs[TaskCopy(role, Task(subtopology, index))] for index in indexes]
-        rows.append(records.CurrentTasks(subtopology, indexes, task_epochs if role is Role.ACTIVE else ()))
-    return rows
+        entries.append(records.CurrentTasks(subtopology, indexes, task_epochs if role is Role.ACTIVE else ()))
+    return entries
 
 
 def _assignment_epochs(
-    rows_by_role: Iterable[Sequence[records.CurrentTasks]], default_epoch: int
+    entries_by_role: Iterable[Sequence[records.CurrentTasks]], default_epoch: int
 ) -> dict[TaskCopy, int]:
     """The epoch in which the member got each task. Tasks without an epoch in the record get `default_epoch`."""
     assignment_epochs = {}
-    for role, rows in zip(Role, rows_by_role, strict=True):
-        for row in rows:
-            epochs = row.assignment_epochs or [default_epoch] * len(row.partitions)
-            for index, epoch in zip(row.partitions, epochs, strict=True):
-                assignment_epochs[TaskCopy(role, Task(row.subtopology_id, index))] = epoch
+    for role, entries in zip(Role, entries_by_role, strict=True):
+        for entry in entries:
+            epochs = entry.assignment_epochs or [default_epoch] * len(entry.partitions)
+            for index, epoch in zip(entry.partitions, epochs, strict=True):
+                assignment_epochs[TaskCopy(role, Task(entry.subtopology_id, index))] = epoch
     return assignment_epochs

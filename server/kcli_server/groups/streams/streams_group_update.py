@@ -1,7 +1,8 @@
 """StreamsGroupUpdate: a streams group with the changes that one decision makes to it, until its records are replayed.
 
-Members join, change and leave. Such a change, or a change of topics or settings, starts a new group epoch; a new group
-epoch needs a new target assignment; and each member is reconciled with that step by step, at its own requests.
+Members join, change and leave. Such a change, or a change of topics or configs, starts a new group epoch; a new group
+epoch needs a new target assignment; and each member is reconciled with its target step by step, during its own
+requests.
 
 Source: KIP-1071.
 """
@@ -26,7 +27,7 @@ from kcli_server.groups.streams.tasks import NO_TASKS, Role, TaskCopies, by_subt
 from kcli_server.groups.streams.topology import topology_from_request
 from kcli_server.groups.streams.topology_description import check_description, pause_ms
 
-# The names of settings in a group's record.
+# The names of configs in a group's record.
 STANDBY_REPLICAS, RACK_TAGS = "num.standby.replicas", "rack.aware.assignment.tags"
 
 
@@ -53,7 +54,7 @@ class StreamsGroupUpdate(ModernGroupUpdate[StreamsGroupMember]):
         self.add_record(records.MemberKey(self.group.group_id, member.member_id), member.to_member_value())
 
     def replace_static_member(self, former: StreamsGroupMember, new_id: str) -> StreamsGroupMember:
-        """A static member comes back with another member id: it keeps its tasks, and the group its epoch."""
+        """Give a returning static member a new member id. It keeps its tasks, and the group epoch does not change."""
         target = self.target_assignments.get(former.member_id)
         self._remove_member(former.member_id)
         member = replace(former, member_id=new_id, epoch=JOIN_EPOCH, previous_epoch=JOIN_EPOCH)
@@ -71,7 +72,7 @@ class StreamsGroupUpdate(ModernGroupUpdate[StreamsGroupMember]):
             self.decision.cancel_timer((kind, self.group.group_id, member_id), if_recorded=True)
 
     def fence_member(self, member_id: str) -> None:
-        """Remove a member. Others get its tasks with the next target assignment."""
+        """Remove a member. Other members get its tasks with the next target assignment."""
         self._remove_member(member_id)
         self._bump_epoch(self.group.metadata_hash, self.group.validated_epoch, self.group.configs)
         if not self.members:
@@ -82,7 +83,7 @@ class StreamsGroupUpdate(ModernGroupUpdate[StreamsGroupMember]):
     def check_topology(self, topology: messages.Topology) -> None:
         """Compare the topology of a joining member with that of the group, which the first member decides.
 
-        Raises Rejected(INVALID_REQUEST): they differ.
+        Raises Rejected(INVALID_REQUEST) if the topologies differ.
         """
         requested = topology_from_request(topology)
         if self.topology is None:
@@ -104,10 +105,11 @@ class StreamsGroupUpdate(ModernGroupUpdate[StreamsGroupMember]):
         self._record_epoch(group.metadata_hash, group.validated_epoch, group.configs, epoch)
 
     def request_description(self) -> bool:
-        """Whether to ask a member for the description of the topology: nobody has sent it, or was asked just now.
+        """Return whether to request the topology description from a member: it is missing and was not requested
+        recently.
 
-        The first heartbeat of a new group does not ask: the object of the group is replaced when its records are
-        replayed, so the next one would ask again.
+        The first heartbeat of a new group does not request it: the group object is replaced when its records are
+        replayed, so the next heartbeat would request it again.
         """
         group, now_ms = self.group, self.decision.now.ms
         is_settled = group.available_description is not None or group.undescribed_epoch == group.topology_epoch
@@ -118,7 +120,7 @@ class StreamsGroupUpdate(ModernGroupUpdate[StreamsGroupMember]):
         return True
 
     def refresh_topics(self, *, member_changed: bool) -> ConfiguredTopology:
-        """Compare the topology with the existing topics, and start a new epoch if they, a member, or settings changed.
+        """Compare the topology with the existing topics, and start a new epoch if they, a member, or configs changed.
 
         Raises Rejected(STREAMS_INVALID_TOPOLOGY).
         """
@@ -160,7 +162,7 @@ class StreamsGroupUpdate(ModernGroupUpdate[StreamsGroupMember]):
     # assignments
 
     def update_target_assignment(self) -> str | None:
-        """Make a target assignment for the group's epoch, unless it has one. Returns why it is delayed, if it is."""
+        """Compute a target assignment for the group epoch if it has none. Returns the reason if that is delayed."""
         if self.epoch <= self.target_epoch:
             return None
         if not self.target_assignments:
@@ -206,5 +208,5 @@ class StreamsGroupUpdate(ModernGroupUpdate[StreamsGroupMember]):
 
 def target_value(copies: TaskCopies) -> records.StreamsTargetValue:
     return records.StreamsTargetValue(
-        *([records.TargetTasks(*row) for row in by_subtopology(copies, role).items()] for role in Role)
+        *([records.TargetTasks(*entry) for entry in by_subtopology(copies, role).items()] for role in Role)
     )

@@ -1,4 +1,4 @@
-"""The offsets that a member reports for the tasks whose state it has: how far it has restored that, and the ends.
+"""The changelog offsets that a member reports for its stateful tasks: the restored offsets and the end offsets.
 
 An offset is the sum over all changelogs of the task.
 Source: KIP-1071.
@@ -22,7 +22,10 @@ class TaskOffsets(NamedTuple):
         offsets: Iterable[heartbeat_messages.TaskOffset] | None,
         end_offsets: Iterable[heartbeat_messages.TaskOffset] | None,
     ) -> "TaskOffsets":
-        """These offsets after a request, in which None means unchanged. Raises Rejected(INVALID_REQUEST)."""
+        """Return these offsets updated from a heartbeat, in which None means unchanged.
+
+        Raises Rejected(INVALID_REQUEST).
+        """
         return TaskOffsets(
             self.offsets if offsets is None else _by_task(offsets),
             self.end_offsets if end_offsets is None else _by_task(end_offsets),
@@ -32,17 +35,17 @@ class TaskOffsets(NamedTuple):
 NO_OFFSETS = TaskOffsets({}, {})
 
 
-def _by_task(rows: Iterable[heartbeat_messages.TaskOffset]) -> dict[Task, int]:
+def _by_task(entries: Iterable[heartbeat_messages.TaskOffset]) -> dict[Task, int]:
     offsets: dict[Task, int] = {}
-    for row in rows:
-        task = Task(row.subtopology_id, row.partition)
+    for entry in entries:
+        task = Task(entry.subtopology_id, entry.partition)
         if task in offsets:
             message = (
                 f"Task offsets contain a duplicate entry for subtopology {task.subtopology} and partition"
                 f" {task.partition}."
             )
             raise Rejected(ErrorCode.INVALID_REQUEST, message)
-        offsets[task] = row.offset
+        offsets[task] = entry.offset
     return offsets
 
 

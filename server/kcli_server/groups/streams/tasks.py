@@ -31,7 +31,7 @@ NO_TASKS: TaskCopies = frozenset()
 
 
 def by_subtopology(copies: Iterable[TaskCopy], role: Role) -> dict[str, list[int]]:
-    """The partitions of the tasks in one role, by subtopology, both in order."""
+    """Group the partitions of the tasks with `role` by subtopology, with both sorted."""
     partitions: dict[str, list[int]] = {}
     for task in sorted(task for task_role, task in copies if task_role is role):
         partitions.setdefault(task.subtopology, []).append(task.partition)

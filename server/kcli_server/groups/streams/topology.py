@@ -1,7 +1,7 @@
 """The topology of a streams application: its subtopologies, and the topics that they read, write, and store state in.
 
 The first member sends it, and the group stores it as a record. A topic is external or internal: internal topics are
-repartition topics between two subtopologies, and changelogs with the state of one.
+repartition topics between two subtopologies, and changelogs with a subtopology's state.
 Source: KIP-1071.
 """
 
@@ -16,40 +16,40 @@ def topology_from_request(topology: heartbeat_messages.Topology) -> records.Topo
     return records.TopologyValue(topology.epoch, tuple(map(_subtopology, topology.subtopologies)))
 
 
-def _subtopology(row: heartbeat_messages.Subtopology) -> records.Subtopology:
+def _subtopology(subtopology: heartbeat_messages.Subtopology) -> records.Subtopology:
     groups = (
         records.CopartitionGroup(
             tuple(group.source_topics), tuple(group.source_topic_regex), tuple(group.repartition_source_topics)
         )
-        for group in row.copartition_groups
+        for group in subtopology.copartition_groups
     )
     return records.Subtopology(
-        subtopology_id=row.subtopology_id,
-        source_topics=tuple(row.source_topics),
-        source_topic_regex=tuple(row.source_topic_regex),
-        state_changelog_topics=tuple(map(_topic, row.state_changelog_topics)),
-        repartition_sink_topics=tuple(row.repartition_sink_topics),
-        repartition_source_topics=tuple(map(_topic, row.repartition_source_topics)),
+        subtopology_id=subtopology.subtopology_id,
+        source_topics=tuple(subtopology.source_topics),
+        source_topic_regex=tuple(subtopology.source_topic_regex),
+        state_changelog_topics=tuple(map(_topic, subtopology.state_changelog_topics)),
+        repartition_sink_topics=tuple(subtopology.repartition_sink_topics),
+        repartition_source_topics=tuple(map(_topic, subtopology.repartition_source_topics)),
         copartition_groups=tuple(groups),
     )
 
 
-def _topic(row: heartbeat_messages.TopicInfo) -> records.TopicInfo:
-    return records.TopicInfo(row.name, row.partitions, row.replication_factor, pairs(row.topic_configs))
+def _topic(topic: heartbeat_messages.TopicInfo) -> records.TopicInfo:
+    return records.TopicInfo(topic.name, topic.partitions, topic.replication_factor, pairs(topic.topic_configs))
 
 
-def pairs(rows: Iterable[heartbeat_messages.KeyValue]) -> tuple[records.Pair, ...]:
-    return tuple(records.Pair(row.key, row.value) for row in rows)
+def pairs(entries: Iterable[heartbeat_messages.KeyValue]) -> tuple[records.Pair, ...]:
+    return tuple(records.Pair(entry.key, entry.value) for entry in entries)
 
 
 def input_topics(subtopology: records.Subtopology) -> Iterator[str]:
-    """The topics that a subtopology reads. A task reads the same partition of each."""
+    """Yield the topics that a subtopology reads. A task reads the same partition of each topic."""
     yield from subtopology.source_topics
     yield from (topic.name for topic in subtopology.repartition_source_topics)
 
 
 def topics_in(topology: heartbeat_messages.Topology | describe_messages.Topology) -> Iterator[str]:
-    """The names of all topics in a message."""
+    """Yield the names of all topics in the topology of a request or response."""
     for subtopology in topology.subtopologies or ():
         yield from (*subtopology.source_topics, *subtopology.repartition_sink_topics)
         internal = (*subtopology.repartition_source_topics, *subtopology.state_changelog_topics)

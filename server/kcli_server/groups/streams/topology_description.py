@@ -1,8 +1,8 @@
 """The description of a topology: its processors, with their successors, their stores and the topics that they use.
 
-A topology has only what the coordinator needs to assign tasks. Users see more in its description. Members send it when
-the response to a heartbeat asks for it, if the broker keeps descriptions. It is only in memory: after a change of the
-coordinator, the next heartbeat asks again.
+A topology has only what the coordinator needs to assign tasks. Users see more in its description. Members send the
+description when a heartbeat response requests it, if the broker stores descriptions. It is only in memory: after a
+coordinator change, the next heartbeat response requests it again.
 
 Source: StreamsGroupTopologyDescriptionManager and InMemoryTopologyDescriptionPlugin of Apache Kafka 4.4.0.
 """
@@ -18,7 +18,7 @@ from kcli_protocol.messages.streams_group_topology_description_update import (
 )
 
 IN_MEMORY_PLUGIN = "org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin"
-# The pauses between two requests for the same description.
+# The backoff between two requests for the same description.
 FIRST_PAUSE_MS = 30_000
 LONGEST_PAUSE_MS = 3_600_000
 
@@ -39,7 +39,7 @@ class NodeType(IntEnum):
 
 
 class DescriptionUse(StrEnum):
-    """What the coordinator counts, in the words of Kafka's metrics, and in plain words."""
+    """A counter of topology description operations. The value is Kafka's metric name, and `words` describes it."""
 
     words: str
 
@@ -56,14 +56,14 @@ class DescriptionUse(StrEnum):
 
 
 def pause_ms(requests: int) -> int:
-    """How long to wait for a description that was requested so many times before."""
+    """Return the backoff before a topology description is requested again, after `requests` earlier requests."""
     return min(FIRST_PAUSE_MS << min(requests, 10), LONGEST_PAUSE_MS)
 
 
 def check_description(description: TopologyDescription) -> None:
     """Check the types of the nodes in the description of a topology.
 
-    Raises Rejected(INVALID_REQUEST), in Kafka's words.
+    Raises Rejected(INVALID_REQUEST), with Kafka's message.
     """
     nodes = [node for subtopology in description.subtopologies for node in subtopology.nodes]
     nodes += [node for store in description.global_stores for node in (store.source, store.processor)]
@@ -77,7 +77,7 @@ def check_description(description: TopologyDescription) -> None:
 
 
 def describe_description(description: TopologyDescription) -> describe_messages.TopologyDescription:
-    """The same description in the classes of the response."""
+    """Convert a topology description to the message classes of the StreamsGroupDescribe response."""
     return describe_messages.TopologyDescription(
         [
             describe_messages.TopologyDescriptionSubtopology(
@@ -93,7 +93,7 @@ def describe_description(description: TopologyDescription) -> describe_messages.
 
 
 def _node(node: TopologyDescriptionNode) -> describe_messages.TopologyDescriptionNode:
-    """Kafka leaves out what does not belong to a node of its type, and repeated names."""
+    """Convert a topology node for a response. Like Kafka, omit duplicate names, and fields that its type lacks."""
 
     def names(values: Any, *, of: NodeType | None = None) -> list[str]:
         return list(dict.fromkeys(values)) if of in (None, node.node_type) else []

@@ -27,7 +27,7 @@ from kcli_server.model.features import ACL_RANGES_SINCE, NAMES
 
 @value_class
 class AclFilter:
-    """None and ANY match everything."""
+    """The filter of a DescribeAcls or DeleteAcls request. None and ANY match everything."""
 
     resource: int
     name: str | None
@@ -83,7 +83,7 @@ def check_acl_count(request: CreateAclsRequest) -> None:
 def create_acls(
     image: Image, request: CreateAclsRequest, new_id: Callable[[], UUID]
 ) -> ControllerResult[CreateAclsResponse]:
-    """Add ACLs; each succeeds or fails independently. Existing ones are not added again."""
+    """Add ACLs; each succeeds or fails independently. An ACL that already exists is not added again."""
     check_acl_count(request)
     names = {creation.resource_name for creation in request.creations}
     existing = {replace(acl, id=ZERO_UUID) for acl in image.acls.values() if acl.resource_name in names}
@@ -106,18 +106,18 @@ def delete_acls(image: Image, request: DeleteAclsRequest) -> ControllerResult[De
     """Delete the ACLs that match the filters. The result of each filter lists the ACLs that it has deleted."""
     deleted: dict[UUID, None] = {}  # an ordered set
     results = []
-    by_name: dict[str, list[AccessControlEntryRecord]] = {}  # most filters name their resource
+    by_name: dict[str, list[AccessControlEntryRecord]] = {}  # most filters specify a resource name
     for acl in image.acls.values():
         by_name.setdefault(acl.resource_name, []).append(acl)
-    for row in request.filters:
+    for entry in request.filters:
         acl_filter = AclFilter(
-            resource=row.resource_type_filter,
-            name=row.resource_name_filter,
-            pattern=row.pattern_type_filter,
-            principal=row.principal_filter,
-            host=row.host_filter,
-            operation=row.operation,
-            permission=row.permission_type,
+            resource=entry.resource_type_filter,
+            name=entry.resource_name_filter,
+            pattern=entry.pattern_type_filter,
+            principal=entry.principal_filter,
+            host=entry.host_filter,
+            operation=entry.operation,
+            permission=entry.permission_type,
         )
         try:
             acl_filter.check()
@@ -128,7 +128,7 @@ def delete_acls(image: Image, request: DeleteAclsRequest) -> ControllerResult[De
         candidates = by_name.get(acl_filter.name or "", ()) if has_exact_name else image.acls.values()
         matching = [acl for acl in candidates if acl.id not in deleted and acl_filter.matches(acl)]
         deleted |= dict.fromkeys(acl.id for acl in matching)
-        results.append(DeleteAclsFilterResult(ErrorCode.NONE, None, _response_rows(matching)))
+        results.append(DeleteAclsFilterResult(ErrorCode.NONE, None, _to_matching_acls(matching)))
     if len(deleted) > MAX_RECORDS_A_REQUEST:
         raise Rejected(ErrorCode.INVALID_REQUEST, f"At most {MAX_RECORDS_A_REQUEST} ACLs can be deleted at once")
     return ControllerResult(
@@ -136,7 +136,7 @@ def delete_acls(image: Image, request: DeleteAclsRequest) -> ControllerResult[De
     )
 
 
-def _response_rows(acls: Sequence[AccessControlEntryRecord]) -> list[DeleteAclsMatchingAcl]:
+def _to_matching_acls(acls: Sequence[AccessControlEntryRecord]) -> list[DeleteAclsMatchingAcl]:
     return [
         DeleteAclsMatchingAcl(
             error_code=ErrorCode.NONE,
@@ -154,7 +154,7 @@ def _response_rows(acls: Sequence[AccessControlEntryRecord]) -> list[DeleteAclsM
 
 
 def _acl_record(creation: AclCreation) -> AccessControlEntryRecord:
-    """Without an id. Raises Rejected."""
+    """Validate an ACL creation, and return its record, without an id yet. Raises Rejected."""
     for what, code, first, enum in (
         ("resource type", creation.resource_type, Resource.TOPIC, Resource),
         ("pattern type", creation.resource_pattern_type, Pattern.LITERAL, Pattern),
@@ -186,7 +186,10 @@ def _acl_record(creation: AclCreation) -> AccessControlEntryRecord:
 
 
 def _check_host(host: str, metadata_version: int) -> None:
-    """Check that the host of an ACL is not empty, and is a range only if the cluster supports that. Raises Rejected."""
+    """Check that an ACL's host is not empty, and is a CIDR range only if the cluster supports ranges.
+
+    Raises Rejected.
+    """
     if not host:
         raise Rejected(ErrorCode.INVALID_REQUEST, "Host pattern cannot be null or empty")
     if not is_range(host):

@@ -2,7 +2,7 @@
 
 The leader knows which followers keep up. The controller knows which brokers are active, under which broker epoch, and
 whether the proposer still leads. A proposal contains the broker epoch, the leader epoch and the partition epoch that it
-is based on. It is refused if they are older than the controller's. If they are newer, this controller is outdated.
+is based on. It is rejected if they are older than the controller's. If they are newer, this controller is outdated.
 
 Source: KIP-497 (AlterPartition), KIP-704 (leader recovery), KIP-841 (fenced and stopping brokers), KIP-903 (broker
 epochs of the proposed replicas), KIP-966 (ELR).
@@ -53,30 +53,30 @@ def alter_isr(
         topic = image.topic_of(TopicId(topic_data.topic_id))
         rules = None if topic is None else election_rules(image, static, topic.name)
         partitions = []
-        for row in topic_data.partitions:
+        for proposal in topic_data.partitions:
             try:
-                partition, isr = _check_proposal(image, topic, proposer, row)
+                partition, isr = _check_proposal(image, topic, proposer, proposal)
                 assert topic is not None
                 assert rules is not None
-                record = _isr_record(topic, row, partition, isr, rules_cache.for_partition(rules, partition))
+                record = _isr_record(topic, proposal, partition, isr, rules_cache.for_partition(rules, partition))
             except Rejected as error:
                 if error.code == ErrorCode.INELIGIBLE_REPLICA:
                     assert topic is not None
-                    records.append(_outdate_proposals(topic, row.partition_index))
-                partitions.append(ResponsePartitionData(row.partition_index, error.code))
+                    records.append(_outdate_proposals(topic, proposal.partition_index))
+                partitions.append(ResponsePartitionData(proposal.partition_index, error.code))
                 continue
             if record is not None:
                 records.append(record)
                 partition = apply_partition_change(partition, record)
-            partitions.append(_partition_response(proposer, row, partition))
+            partitions.append(_partition_response(proposer, proposal, partition))
         topics.append(ResponseTopicData(topic_data.topic_id, partitions))
     return ControllerResult(tuple(records), AlterPartitionResponse(topics=topics))
 
 
-def _proposed_isr(row: RequestPartitionData) -> Mapping[NodeId, int]:
-    """The proposed ISR in its order, with broker epochs. Raises Rejected: a replica is named twice."""
-    replicas = [(state.broker_id, state.broker_epoch) for state in row.new_isr_with_epochs]
-    replicas = replicas or [(broker_id, ANY_EPOCH) for broker_id in row.new_isr]
+def _proposed_isr(proposal: RequestPartitionData) -> Mapping[NodeId, int]:
+    """Return the proposed ISR in order, with broker epochs. Raises Rejected if a replica is listed twice."""
+    replicas = [(state.broker_id, state.broker_epoch) for state in proposal.new_isr_with_epochs]
+    replicas = replicas or [(broker_id, ANY_EPOCH) for broker_id in proposal.new_isr]
     isr = {NodeId(broker_id): epoch for broker_id, epoch in replicas}
     if len(isr) < len(replicas):
         raise Rejected(ErrorCode.INVALID_REQUEST)
@@ -84,24 +84,24 @@ def _proposed_isr(row: RequestPartitionData) -> Mapping[NodeId, int]:
 
 
 def _check_proposal(
-    image: Image, topic: Topic | None, proposer: NodeId, row: RequestPartitionData
+    image: Image, topic: Topic | None, proposer: NodeId, proposal: RequestPartitionData
 ) -> tuple[Partition, tuple[NodeId, ...]]:
-    """The current partition, and the new ISR. Raises Rejected."""
+    """Validate an ISR proposal, and return the current partition and the new ISR. Raises Rejected."""
     if topic is None:
         raise Rejected(ErrorCode.UNKNOWN_TOPIC_ID)
-    partition = topic.partitions.get(row.partition_index)
+    partition = topic.partitions.get(proposal.partition_index)
     if partition is None:
         raise Rejected(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-    if row.leader_epoch > partition.leader_epoch or row.partition_epoch > partition.partition_epoch:
+    if proposal.leader_epoch > partition.leader_epoch or proposal.partition_epoch > partition.partition_epoch:
         raise Rejected(ErrorCode.NOT_CONTROLLER)  # the leader has replayed records that this controller has not
-    if row.leader_epoch < partition.leader_epoch:
+    if proposal.leader_epoch < partition.leader_epoch:
         raise Rejected(ErrorCode.FENCED_LEADER_EPOCH)
     if proposer != partition.leader:
         raise Rejected(ErrorCode.INVALID_REQUEST)
-    if row.partition_epoch < partition.partition_epoch:
+    if proposal.partition_epoch < partition.partition_epoch:
         raise Rejected(ErrorCode.INVALID_UPDATE_VERSION)
-    isr = _proposed_isr(row)
-    is_recovering = row.leader_recovery_state == RECOVERING
+    isr = _proposed_isr(proposal)
+    is_recovering = proposal.leader_recovery_state == RECOVERING
     if proposer not in isr or not isr.keys() <= set(partition.replicas):
         raise Rejected(ErrorCode.INVALID_REQUEST)
     if is_recovering and (len(isr) > 1 or partition.leader_recovery_state == RECOVERED):
@@ -112,10 +112,10 @@ def _check_proposal(
 
 
 def _outdate_proposals(topic: Topic, index: int) -> PartitionChangeRecord:
-    """Raise the partition epoch without any other change.
+    """Return a record that only bumps the partition epoch, so that delayed copies of an ISR proposal are rejected.
 
-    A proposal that is refused because of the state of a broker could be accepted later: an earlier copy of it, which
-    the leader gave up on, may still arrive. But the leader's high watermark does not wait for that replica any more.
+    A proposal that is rejected because of a broker's state could be accepted later: an earlier copy of it, which the
+    leader gave up on, may still arrive. But the leader's high watermark no longer waits for that replica.
     """
     return PartitionChangeRecord(index, topic.topic_id, isr=topic.partitions[index].isr)
 
@@ -126,20 +126,22 @@ def _is_eligible(image: Image, replica: NodeId, epoch: int) -> bool:
 
 
 def _isr_record(
-    topic: Topic, row: RequestPartitionData, partition: Partition, isr: tuple[NodeId, ...], rules: ElectionRules
+    topic: Topic, proposal: RequestPartitionData, partition: Partition, isr: tuple[NodeId, ...], rules: ElectionRules
 ) -> PartitionChangeRecord | None:
-    record = change_partition(topic.topic_id, row.partition_index, partition, isr, rules)
-    if partition.leader_recovery_state == RECOVERING and row.leader_recovery_state == RECOVERED:
-        record = record or PartitionChangeRecord(row.partition_index, topic.topic_id)
+    record = change_partition(topic.topic_id, proposal.partition_index, partition, isr, rules)
+    if partition.leader_recovery_state == RECOVERING and proposal.leader_recovery_state == RECOVERED:
+        record = record or PartitionChangeRecord(proposal.partition_index, topic.topic_id)
         record = replace(record, leader_recovery_state=RECOVERED)
     return record
 
 
-def _partition_response(proposer: NodeId, row: RequestPartitionData, partition: Partition) -> ResponsePartitionData:
+def _partition_response(
+    proposer: NodeId, proposal: RequestPartitionData, partition: Partition
+) -> ResponsePartitionData:
     if partition.leader != proposer:
-        return ResponsePartitionData(row.partition_index, ErrorCode.NEW_LEADER_ELECTED)
+        return ResponsePartitionData(proposal.partition_index, ErrorCode.NEW_LEADER_ELECTED)
     return ResponsePartitionData(
-        row.partition_index,
+        proposal.partition_index,
         ErrorCode.NONE,
         partition.leader,
         partition.leader_epoch,

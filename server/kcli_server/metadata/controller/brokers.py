@@ -1,9 +1,9 @@
 """The registrations and heartbeats of brokers.
 
 A broker registers as fenced, is unfenced when it has caught up with the metadata, and is fenced again when it stops, or
-sends no heartbeats for too long. Each of these changes may elect new leaders for its partitions; if these are many, the
-controller decides about them piece by piece before (`prepare_fencing`). The caller has the clock, and knows which
-brokers are silent.
+sends no heartbeats for too long. Each of these changes may elect new leaders for its partitions; if there are many, the
+controller first handles them in several smaller decisions (`prepare_fencing`). The caller has the clock, and knows
+which brokers have stopped sending heartbeats.
 
 Source: KIP-631 (registration, heartbeats), KIP-841 (controlled shutdown), KIP-858 (directories), KIP-966 (unclean
 shutdown), KIP-1066 (cordoned directories).
@@ -47,7 +47,7 @@ from kcli_server.model.features import (
 )
 
 FENCE, UNFENCE = 1, -1
-PIECE = 1_000  # the partitions of one decision, which takes some 20 ms
+PIECE = 1_000  # partitions per decision, which takes about 20 ms
 PartitionUpdate = Callable[[Image, Iterable[PartitionRow]], Iterable[PartitionChangeRecord]]
 
 
@@ -63,7 +63,7 @@ def register_broker(
     """Register a broker as fenced. The same incarnation only updates its registration, and keeps its epoch.
 
     new_epoch      higher than any before; Kafka uses the offset that the record will get
-    session_alive  whether the registered incarnation has sent a heartbeat lately
+    session_alive  whether the registered incarnation has sent a heartbeat recently
     raises         Rejected: DUPLICATE_BROKER_REGISTRATION, INCONSISTENT_CLUSTER_ID, INVALID_REGISTRATION,
                    INVALID_REQUEST, UNSUPPORTED_VERSION
     """
@@ -87,8 +87,8 @@ def register_broker(
     )
     records: list[Record] = []
     if same is None:
-        rows, change = _former_incarnation(image, former, request)
-        records += partition_changes(image, static, rows, **change)
+        partitions, change = _former_incarnation(image, former, request)
+        records += partition_changes(image, static, partitions, **change)
     records.append(record)
     return ControllerResult(tuple(records), BrokerRegistrationResponse(broker_epoch=record.broker_epoch))
 
@@ -110,7 +110,9 @@ def _check_registration(
             "Another broker is registered with that broker id. If the broker was recently restarted this should "
             "self-resolve once the heartbeat manager expires the broker's session.",
         )
-    features = {row.name: (row.min_supported_version, row.max_supported_version) for row in request.features}
+    features = {
+        feature.name: (feature.min_supported_version, feature.max_supported_version) for feature in request.features
+    }
     _check_features(image, features)
     _check_directories(image, request)
 
@@ -118,10 +120,10 @@ def _check_registration(
 def _former_incarnation(
     image: Image, former: Broker | None, request: BrokerRegistrationRequest
 ) -> tuple[Iterator[PartitionRow], dict[str, NodeId]]:
-    """The partitions whose ISR may still contain the broker's former incarnation, and how to change them: the keyword
-    arguments of `partition_changes`.
+    """Return the partitions whose ISR may still contain the broker's previous incarnation, and the keyword arguments
+    for `partition_changes` that remove it.
 
-    former  None: it was unregistered, so it is not known whether the broker still has the same disk
+    former  the previous registration; None if it was unregistered, so the broker's disk may have changed
     """
     broker_id = NodeId(request.broker_id)
     stopped_cleanly = former is not None and former.epoch == request.previous_broker_epoch
@@ -131,13 +133,13 @@ def _former_incarnation(
 
 
 def _has_its_replicas(image: Image, former: Broker | None, request: BrokerRegistrationRequest) -> bool:
-    """Whether the broker still has all directories with replicas that count as complete."""
+    """Return whether the broker still has every log directory that holds one of its ISR or ELR replicas."""
     missing = set() if former is None else {*former.directories} - {*request.log_dirs}
     if not missing:
         return True
     broker_id = NodeId(request.broker_id)
-    rows = partitions_in_isr_or_elr(image, broker_id)
-    return all(row.partition.directory(broker_id) not in missing for row in rows)
+    entries = partitions_in_isr_or_elr(image, broker_id)
+    return all(entry.partition.directory(broker_id) not in missing for entry in entries)
 
 
 def _check_features(image: Image, features: Mapping[str, tuple[int, int]]) -> None:
@@ -165,12 +167,12 @@ def _check_directories(image: Image, request: BrokerRegistrationRequest) -> None
         raise Rejected(ErrorCode.INVALID_REQUEST, "Reserved directory ID in request")
     if len(directories) < len(request.log_dirs):
         raise Rejected(ErrorCode.INVALID_REQUEST, "Duplicate directory ID in request")
-    for other in image.brokers.values():
-        common = directories & set(other.directories)
-        if common and other.broker_id != request.broker_id:
+    for broker in image.brokers.values():
+        common = directories & set(broker.directories)
+        if common and broker.broker_id != request.broker_id:
             raise Rejected(
                 ErrorCode.INVALID_REQUEST,
-                f"Broker {other.broker_id} is already registered with directory {min(common)}",
+                f"Broker {broker.broker_id} is already registered with directory {min(common)}",
             )
 
 
@@ -178,17 +180,20 @@ def _check_directories(image: Image, request: BrokerRegistrationRequest) -> None
 
 
 def _split_update(
-    rows: Iterable[PartitionRow], update: PartitionUpdate
+    entries: Iterable[PartitionRow], update: PartitionUpdate
 ) -> list[Callable[[Image], ControllerResult[None]]]:
-    """One decision for each PIECE of the partitions, each with the image at its time."""
-    keys = [(row.topic.topic_id, row.partition_id) for row in rows]
+    """Split an update into one decision per PIECE partitions.
+
+    Each decision reads the image that is current when it runs.
+    """
+    partitions = [(entry.topic.topic_id, entry.partition_id) for entry in entries]
 
     def decide(image: Image, piece: list[tuple[TopicId, int]]) -> ControllerResult[None]:
         topics = ((image.topic_of(topic_id), index) for topic_id, index in piece)
         current = (PartitionRow(topic, index, topic.partitions[index]) for topic, index in topics if topic is not None)
         return ControllerResult(tuple(update(image, current)), None)
 
-    return [partial(decide, piece=keys[start : start + PIECE]) for start in range(0, len(keys), PIECE)]
+    return [partial(decide, piece=partitions[start : start + PIECE]) for start in range(0, len(partitions), PIECE)]
 
 
 def prepare_restart(
@@ -199,19 +204,19 @@ def prepare_restart(
     cluster_id: str,
     session_alive: bool,
 ) -> list[Callable[[Image], ControllerResult[None]]]:
-    """Remove a broker's former incarnation from its ISRs before the new one registers, in several decisions.
+    """Remove a broker's previous incarnation from its ISRs before the new one registers, in several decisions.
 
     The registration handles the last piece, and again the partitions that have changed in the meantime.
     """
     try:
         _check_registration(image, request, cluster_id, session_alive=session_alive)
     except Rejected:
-        return []  # the registration will be refused, too
+        return []  # the registration will be rejected, too
     former = image.brokers.get(NodeId(request.broker_id))
     if former is not None and former.incarnation_id == request.incarnation_id:
         return []
-    rows, change = _former_incarnation(image, former, request)
-    return _split_update(rows, lambda image, piece: partition_changes(image, static, piece, **change))[:-1]
+    partitions, change = _former_incarnation(image, former, request)
+    return _split_update(partitions, lambda image, piece: partition_changes(image, static, piece, **change))[:-1]
 
 
 def prepare_unfencing(
@@ -229,8 +234,8 @@ def prepare_unfencing(
     is_caught_up = request.current_metadata_offset >= broker.epoch
     if _next_state(broker, request, is_caught_up=is_caught_up, is_needed=False).fenced:
         return []
-    rows = partitions_without_leader(image)
-    return _split_update(rows, lambda image, piece: partition_changes(image, static, piece, add=broker_id))[:-1]
+    partitions = partitions_without_leader(image)
+    return _split_update(partitions, lambda image, piece: partition_changes(image, static, piece, add=broker_id))[:-1]
 
 
 def prepare_fencing(
@@ -241,11 +246,11 @@ def prepare_fencing(
     If the controller stops in between, the next one continues: the broker is still to be fenced, or shutting down.
     """
 
-    def update(image: Image, rows: Iterable[PartitionRow]) -> Iterable[PartitionChangeRecord]:
+    def update(image: Image, entries: Iterable[PartitionRow]) -> Iterable[PartitionChangeRecord]:
         broker = image.brokers.get(broker_id)
         if broker is None or broker.fenced:
             return ()  # it may have registered again
-        in_isr = (row for row in rows if broker_id in row.partition.isr)
+        in_isr = (entry for entry in entries if broker_id in entry.partition.isr)
         return partition_changes(image, static, in_isr, remove=broker_id)
 
     return _split_update(partitions_in_isr(image, broker_id), update)
@@ -261,7 +266,7 @@ def fence_broker(image: Image, static: StaticSettings, broker_id: NodeId) -> Con
 
 
 def unfence_broker(image: Image, static: StaticSettings, broker_id: NodeId) -> ControllerResult[None]:
-    """Unfence a broker, and let it lead the partitions without a leader that it can lead.
+    """Unfence a broker, and elect it as the leader of the leaderless partitions for which it is eligible.
 
     Does nothing if it is unfenced or unknown, or after a controlled shutdown: it comes back as a new incarnation.
     """
@@ -326,7 +331,7 @@ def require_broker(image: Image, broker_id: NodeId, epoch: int) -> Broker:
 def _next_state(broker: Broker, request: BrokerHeartbeatRequest, *, is_caught_up: bool, is_needed: bool) -> _NextState:
     """The state of a broker after this heartbeat.
 
-    It `is_needed` if it leads partitions, or other brokers still believe that it does.
+    `is_needed` means that the broker leads partitions, or that other brokers still believe that it does.
     """
     if broker.fenced:
         wants_to_stay = request.want_fence or request.want_shut_down
@@ -342,12 +347,14 @@ def _next_state(broker: Broker, request: BrokerHeartbeatRequest, *, is_caught_up
 
 
 def _begin_controlled_shutdown(image: Image, static: StaticSettings, broker: Broker) -> Iterator[Record]:
-    """The broker gets no new leaderships, and gives up its own ones: a PIECE of them now."""
+    """Yield the records that start a controlled shutdown, and remove the broker from the ISRs of up to PIECE
+    partitions.
+    """
     record = BrokerRegistrationChangeRecord(broker.broker_id, broker.epoch, in_controlled_shutdown=1)
     yield record
     image = apply_records(image, (record,))
-    rows = islice(partitions_in_isr(image, broker.broker_id), PIECE)
-    yield from partition_changes(image, static, rows, remove=broker.broker_id)
+    partitions = islice(partitions_in_isr(image, broker.broker_id), PIECE)
+    yield from partition_changes(image, static, partitions, remove=broker.broker_id)
 
 
 def _directory_changes(
@@ -359,8 +366,10 @@ def _directory_changes(
     if failed:
         online = tuple(directory for directory in broker.directories if directory not in failed)
         yield BrokerRegistrationChangeRecord(broker_id, broker.epoch, log_dirs=online)
-        rows = (row for row in partitions_in_isr(image, broker_id) if row.partition.directory(broker_id) in failed)
-        yield from partition_changes(image, static, rows, remove=broker_id)
+        partitions = (
+            entry for entry in partitions_in_isr(image, broker_id) if entry.partition.directory(broker_id) in failed
+        )
+        yield from partition_changes(image, static, partitions, remove=broker_id)
     cordoned = request.cordoned_log_dirs
     if cordoned is None or image.metadata_version < CORDONED_SINCE:
         return

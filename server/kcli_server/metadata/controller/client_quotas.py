@@ -30,29 +30,29 @@ QuotaTypes = Mapping[str, tuple[str, int] | None]  # as in quota_keys.py
 
 
 def alter_client_quotas(image: Image, request: AlterClientQuotasRequest) -> ControllerResult[AlterClientQuotasResponse]:
-    """Error of single entities: INVALID_REQUEST."""
+    """Handle AlterClientQuotas. Error of individual entities: INVALID_REQUEST."""
     records: list[ClientQuotaRecord] = []
     results: dict[Entity, tuple[int, str | None]] = {}
-    for row in request.entries:
-        entity = quota_entity(row)
+    for entry in request.entries:
+        entity = quota_entity(entry)
         try:
-            if entity in results or len({op.key for op in row.ops}) < len(row.ops):
+            if entity in results or len({op.key for op in entry.ops}) < len(entry.ops):
                 raise _invalid_request(f"Ignoring duplicate entity {_to_java_text(entity)}")
-            records += _quota_records(image, entity, row)
+            records += _quota_records(image, entity, entry)
         except Rejected as error:
             results[entity] = error.code, error.message
         else:
             results[entity] = ErrorCode.NONE, None
-    rows = [
+    entries = [
         ResponseEntryData(code, message, [EntityData(part.entity_type, part.entity_name) for part in entity])
         for entity, (code, message) in results.items()
     ]
-    return ControllerResult(() if request.validate_only else tuple(records), AlterClientQuotasResponse(entries=rows))
+    return ControllerResult(() if request.validate_only else tuple(records), AlterClientQuotasResponse(entries=entries))
 
 
-def quota_entity(row: RequestEntryData) -> Entity:
+def quota_entity(entry: RequestEntryData) -> Entity:
     """The parts of an entity in Kafka's order. If a type is given twice, the last one is used."""
-    names = {part.entity_type: part.entity_name for part in row.entity}
+    names = {part.entity_type: part.entity_name for part in entry.entity}
     order = {type_: index for index, type_ in enumerate(TYPES)}
     return tuple(QuotaEntity(type_, names[type_]) for type_ in sorted(names, key=lambda type_: order.get(type_, -1)))
 
@@ -62,14 +62,14 @@ def _to_java_text(entity: Entity) -> str:
     return f"ClientQuotaEntity(entries={{{', '.join(parts)}}})"
 
 
-def _quota_records(image: Image, entity: Entity, row: RequestEntryData) -> Iterator[ClientQuotaRecord]:
+def _quota_records(image: Image, entity: Entity, entry: RequestEntryData) -> Iterator[ClientQuotaRecord]:
     """The records of one entity's changes. Raises Rejected before the first record."""
     quota_types = _quota_types(entity)
     current = image.quotas.get(frozenset(entity), {})
-    for op in row.ops:
+    for op in entry.ops:
         if not op.remove:
             _check_value(quota_types, op)
-    for op in row.ops:
+    for op in entry.ops:
         if op.remove and op.key in current:
             yield ClientQuotaRecord(entity, op.key, remove=True)
         elif not op.remove and current.get(op.key) != op.value:

@@ -1,6 +1,6 @@
-"""The records that make the metadata of a cluster what it was when the cluster was new.
+"""The records that reset a cluster's metadata to that of a new cluster.
 
-The nodes, the feature levels and the next producer id stay: none of them may go back.
+The nodes, the feature levels and the next producer id are preserved, as none of them may be rolled back.
 """
 
 from collections.abc import Collection, Iterator, Sequence
@@ -23,9 +23,9 @@ def reset_cluster(
     kept_users: Collection[str],
     credentials: Sequence[records.UserScramCredentialRecord],
 ) -> ControllerResult[bool]:
-    """Remove a portion of what clients have created. The response says whether it was the last one.
+    """Remove a portion of the metadata that clients have created. The response is True for the last portion.
 
-    min_insync_replicas  the controller's static setting, with which the cluster began
+    min_insync_replicas  the controller's static config, with which the cluster began
     kept_users           users whose credentials stay as they are
     credentials          the only credentials of other users afterwards
     """
@@ -57,7 +57,7 @@ def _changes(
 
 
 def _config_changes(image: Image, min_insync_replicas: str) -> Iterator[records.ConfigRecord]:
-    """The settings of a topic go with the topic. Eligible leader replicas need min.insync.replicas (KIP-966)."""
+    """Yield records that reset non-topic configs. With ELR, min.insync.replicas gets its initial value (KIP-966)."""
     first_values = {(ALL_BROKERS, MIN_INSYNC): min_insync_replicas} if image.feature(ELR_VERSION) else {}
     for resource, values in image.configs.items():
         for name, value in values.items():

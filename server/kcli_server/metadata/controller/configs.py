@@ -1,7 +1,7 @@
-"""AlterConfigs and IncrementalAlterConfigs: settings of topics, brokers, groups and client metrics.
+"""AlterConfigs and IncrementalAlterConfigs: configs of topics, brokers, groups and client metrics.
 
-The changes of a resource are checked together with all its other settings, and made together or not at all. A broker
-checks whether it can run with its own new settings (`metadata/reconfiguration_checks`) before it forwards them. While
+The changes of a resource are checked together with all its other configs, and made together or not at all. A broker
+checks whether it can run with its own new configs (`metadata/reconfiguration_checks`) before it forwards them. While
 the cluster keeps eligible leader replicas (ELR), a change of min.insync.replicas clears them: "eligible" has a new
 meaning then. Log levels of brokers are not metadata, and not decided here.
 
@@ -45,7 +45,7 @@ class Operation(IntEnum):
 def alter_configs_incrementally(
     image: Image, static: StaticSettings, request: incremental_alter_configs.IncrementalAlterConfigsRequest
 ) -> ControllerResult[incremental_alter_configs.IncrementalAlterConfigsResponse]:
-    """Change single settings of resources.
+    """Handle IncrementalAlterConfigs, which changes individual configs of resources.
 
     Errors of single resources: BROKER_ID_NOT_REGISTERED, INVALID_CONFIG, INVALID_REQUEST, INVALID_TOPIC_EXCEPTION,
     UNKNOWN_TOPIC_OR_PARTITION.
@@ -66,7 +66,7 @@ def alter_configs_incrementally(
 def replace_configs(
     image: Image, static: StaticSettings, request: alter_configs.AlterConfigsRequest
 ) -> ControllerResult[alter_configs.AlterConfigsResponse]:
-    """Replace all settings of resources: those that the request leaves out get their default. Errors: as above."""
+    """Handle AlterConfigs, which resets the configs that it omits. Errors are as for `alter_configs_incrementally`."""
     records, results = _alter_resources(
         image, static, request.resources, lambda resource: replacement_changes(image, resource)
     )
@@ -100,21 +100,21 @@ def _alter_resources(
             results.append((error.code, error.message))
             continue
         records += new_records
-        if type_ == ResourceType.BROKER:  # broker settings are defaults for the next resources; others are independent
+        if type_ == ResourceType.BROKER:  # broker configs are defaults for the next resources; others are independent
             image = apply_records(image, new_records)
         results.append((ErrorCode.NONE, None))
     return tuple(records), results
 
 
 def _refuse_nulls(names: Iterable[str]) -> None:
-    """Refuse the request if there are any of these settings, whose values are null. Raises Rejected."""
+    """Raise Rejected(INVALID_REQUEST) if `names`, the configs with null values, is not empty."""
     listed = ", ".join(names)
     if listed:
         raise Rejected(ErrorCode.INVALID_REQUEST, f"Null value not supported for : {listed}")
 
 
 def replacement_changes(image: Image, resource: alter_configs.AlterConfigsResource) -> Changes:
-    """The changes if all settings are replaced. Raises Rejected."""
+    """Return the config changes for an AlterConfigs resource, which replaces all configs. Raises Rejected."""
     values = {config.name: config.value for config in resource.configs}
     _refuse_nulls(name for name, value in values.items() if value is None)
     current = image.config(resource.resource_type, resource.resource_name)
@@ -124,7 +124,7 @@ def replacement_changes(image: Image, resource: alter_configs.AlterConfigsResour
 def incremental_changes(
     image: Image, static: StaticSettings, resource: incremental_alter_configs.AlterConfigsResource
 ) -> Changes:
-    """The changes by set, delete, append and subtract. Raises Rejected."""
+    """Return the config changes for an IncrementalAlterConfigs resource's operations. Raises Rejected."""
     _refuse_nulls(
         config.name
         for config in resource.configs
@@ -160,7 +160,7 @@ def _list_elements(
     current: Mapping[str, str],
     operation: Operation,
 ) -> list[str]:
-    """The current elements of a list setting, or its default ones. Raises Rejected: it is not a list."""
+    """Return the current elements of a list config, or its default elements. Raises Rejected if it is not a list."""
     setting = _find_setting(resource_type, name)
     if resource_type == ResourceType.BROKER:
         if setting is None:
@@ -194,7 +194,7 @@ def _find_setting(resource_type: int, name: str) -> Setting | None:
 def _alter_resource(
     image: Image, static: StaticSettings, type_: int, name: str, changes: Changes
 ) -> tuple[Record, ...]:
-    """Check the changes to the settings of one resource, and return their records. Raises Rejected."""
+    """Check the changes to the configs of one resource, and return their records. Raises Rejected."""
     _check_resource(image, type_, name)
     _check_min_insync(image, type_, name, changes)
     if type_ == ResourceType.BROKER and changes.get(CORDONED) is not None and image.metadata_version < CORDONED_SINCE:
@@ -211,7 +211,7 @@ def _alter_resource(
 
 
 def new_topic_config_records(image: Image, static: StaticSettings, name: str, overrides: Changes) -> tuple[Record, ...]:
-    """The settings of a topic that is being created. Raises Rejected(INVALID_CONFIG)."""
+    """The configs of a topic that is being created. Raises Rejected(INVALID_CONFIG)."""
     values = {key: value for key, value in overrides.items() if value is not None}
     _check_values(image, static, type_=ResourceType.TOPIC, name=name, new_values=values, changes=overrides)
     return tuple(_config_records(image, ResourceType.TOPIC, name, {}, overrides))
@@ -222,7 +222,7 @@ def _config_records(
 ) -> Iterator[Record]:
     clears_elr = False
     for key, value in changes.items():
-        # A broker's setting is written even if it is unchanged: so the broker loads its key stores again (KIP-226).
+        # A broker's config is written even if it is unchanged, so that the broker reloads its keystores (KIP-226).
         if current.get(key) != value or (type_ == ResourceType.BROKER and value is not None):
             yield ConfigRecord(type_, name, key, value)
             clears_elr = clears_elr or key == MIN_INSYNC
@@ -236,7 +236,7 @@ def _has_elr(image: Image) -> bool:
 
 
 def _check_min_insync(image: Image, type_: int, name: str, changes: Changes) -> None:
-    """With ELR, all brokers need the same min.insync.replicas. Raises Rejected(INVALID_CONFIG)."""
+    """Reject per-broker changes to min.insync.replicas, and its removal, while ELR is enabled (INVALID_CONFIG)."""
     if type_ != ResourceType.BROKER or MIN_INSYNC not in changes or not _has_elr(image):
         return
     if name != CLUSTER:
@@ -250,7 +250,7 @@ def _check_min_insync(image: Image, type_: int, name: str, changes: Changes) -> 
 
 
 def refuse_new_cordons(image: Image, name: str, changes: Changes) -> None:
-    """Check a change of a broker that has not come through that broker: only it knows the paths of its directories.
+    """Reject new cordoned.log.dirs entries that were sent directly to a controller: only the broker knows its paths.
 
     Raises Rejected(INVALID_CONFIG).
     """
@@ -267,7 +267,7 @@ def refuse_new_cordons(image: Image, name: str, changes: Changes) -> None:
 
 
 def _check_resource(image: Image, type_: int, name: str) -> None:
-    """Whether the name is valid; for nodes also whether they exist. Raises Rejected."""
+    """Check that a config resource's name is valid and, for a node, that the node exists. Raises Rejected."""
     match type_:
         case ResourceType.TOPIC:
             if not name:
@@ -288,7 +288,7 @@ def _check_resource(image: Image, type_: int, name: str) -> None:
 
 
 def _check_node(image: Image, name: str) -> None:
-    """Check the id of the node whose settings are to change. Raises Rejected."""
+    """Check the id of the node whose configs are to change. Raises Rejected."""
     try:
         node_id = int(name)
     except ValueError:
@@ -303,7 +303,7 @@ def _check_node(image: Image, name: str) -> None:
 def _check_values(
     image: Image, static: StaticSettings, type_: int, name: str, new_values: dict[str, str], changes: Changes
 ) -> None:
-    """Whether all settings of a resource are valid together after the change. Raises Rejected."""
+    """Check that all configs of a resource are valid together after the change. Raises Rejected."""
     if any(value is not None and len(value.encode()) > MAX_VALUE_BYTES for value in changes.values()):
         raise Rejected(
             ErrorCode.INVALID_CONFIG,

@@ -1,4 +1,4 @@
-"""ControllerResult: the response of the controller to a request, and the records that carry it out.
+"""ControllerResult: the controller's response to a request, and the metadata records that apply the request.
 
 A decision function reads an image and returns a ControllerResult; it changes nothing. The records are appended to the
 metadata log, the response is sent when they are committed there, and the image changes when they are replayed.
@@ -19,11 +19,11 @@ R_co = TypeVar("R_co", covariant=True)
 
 @value_class
 class ControllerResult(Generic[R_co]):
-    """`records` are appended as one batch, all or none."""
+    """A controller decision: a response, and metadata records that are appended atomically as one batch."""
 
     records: tuple[Record, ...]
     response: R_co
 
 
 def no_quota(partitions: int) -> None:
-    """For partitions that nodes create themselves."""
+    """Charge no quota; used for partitions that nodes create themselves."""

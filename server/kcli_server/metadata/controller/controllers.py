@@ -31,8 +31,14 @@ def register_controller(
         NodeId(request.controller_id),
         request.incarnation_id,
         request.zk_migration_ready,
-        tuple(EndPoint(row.name, row.host, row.port, row.security_protocol) for row in request.listeners),
-        tuple(FeatureRange(row.name, row.min_supported_version, row.max_supported_version) for row in request.features),
+        tuple(
+            EndPoint(listener.name, listener.host, listener.port, listener.security_protocol)
+            for listener in request.listeners
+        ),
+        tuple(
+            FeatureRange(feature.name, feature.min_supported_version, feature.max_supported_version)
+            for feature in request.features
+        ),
     )
     return ControllerResult((record,), ControllerRegistrationResponse(error_message=None))
 

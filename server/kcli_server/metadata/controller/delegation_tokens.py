@@ -20,7 +20,7 @@ MAX_REMOVED = 10_000  # in one decision
 
 
 class TokenLifetimes(NamedTuple):
-    """The settings of delegation tokens. `secret` is delegation.token.secret.key; without it, tokens are disabled."""
+    """The configs of delegation tokens. `secret` is delegation.token.secret.key; without it, tokens are disabled."""
 
     secret: str | None
     max_lifetime_ms: int
@@ -43,7 +43,7 @@ def create_token(
     now_ms: int,
     new_id: Callable[[], str],
 ) -> ControllerResult[CreateDelegationTokenResponse]:
-    """Issue a token. A `max_lifetime_ms` of 0 or less asks for the longest allowed one. Raises Rejected."""
+    """Issue a delegation token. A `max_lifetime_ms` of 0 or less selects the maximum lifetime. Raises Rejected."""
     secret = lifetimes.key()
     if image.metadata_version < TOKENS_SINCE:
         raise Rejected(ErrorCode.UNSUPPORTED_VERSION)
@@ -85,7 +85,7 @@ def renew_token(
 ) -> ControllerResult[int]:
     """Renew a token, and return its new expiry time.
 
-    A period of 0 or less asks for the longest allowed one. Raises Rejected.
+    A period of 0 or less selects the maximum period. Raises Rejected.
     """
     record = _require_token(image, lifetimes, principal, hmac)
     _check_not_expired(record, now_ms)
@@ -110,7 +110,7 @@ def expire_token(
 
 
 def remove_expired_tokens(image: Image, now_ms: int) -> ControllerResult[bool]:
-    """Returns whether there were any; then there may be more."""
+    """Remove up to MAX_REMOVED expired delegation tokens. The response is True if any expired, as more may remain."""
     expired = [token.token_id for token in image.tokens.values() if token.expiration_timestamp < now_ms][:MAX_REMOVED]
     return ControllerResult(tuple(map(RemoveDelegationTokenRecord, expired)), bool(expired))
 

@@ -1,4 +1,4 @@
-"""Elections on request, and by the controller itself: preferred and unclean ones.
+"""Preferred and unclean leader elections, on request (ElectLeaders) and by the controller itself.
 
 A preferred election makes the first replica the leader, if it is in sync and active. An unclean election elects any
 replica of a partition without a leader; this loses records, so it only happens on request, or if
@@ -49,14 +49,14 @@ NOT_AVAILABLE = {
 def elect_leaders(
     image: Image, static: StaticSettings, request: ElectLeadersRequest
 ) -> ControllerResult[ElectLeadersResponse]:
-    """Elect leaders for the named partitions, or for all; then the response leaves out those that need no election.
+    """Elect leaders for the listed partitions, or for all. For all, the response omits those that need no election.
 
     Raises Rejected: INVALID_REQUEST, POLICY_VIOLATION.
     Errors of single partitions: ELECTION_NOT_NEEDED, ELIGIBLE_LEADERS_NOT_AVAILABLE, PREFERRED_LEADER_NOT_AVAILABLE,
     UNKNOWN_TOPIC_OR_PARTITION.
     """
     election = _election_type(request)
-    records: dict[PartitionChangeRecord, None] = {}  # a partition may be named twice, but needs one election
+    records: dict[PartitionChangeRecord, None] = {}  # a partition may be listed twice, but needs one election
     results = []
     for name, indexes in _requested_partitions(image, request):
         partition_results = []
@@ -76,7 +76,7 @@ def elect_leaders(
 
 
 def _election_type(request: ElectLeadersRequest) -> Election:
-    """The kind of election that a request asks for. Raises Rejected."""
+    """Return the election type of an ElectLeaders request. Raises Rejected if it is unknown."""
     election = ELECTION_TYPES.get(request.election_type)
     if election is None:
         raise Rejected(ErrorCode.INVALID_REQUEST, f"Unknown election type {request.election_type}")
@@ -119,28 +119,34 @@ def _elect(
     if partition.leader == partition.replicas[0] or (election is Election.UNCLEAN and partition.leader != NO_LEADER):
         raise Rejected(ErrorCode.ELECTION_NOT_NEEDED, "Leader election not needed for topic partition.")
     rules = replace(rules, election=election)
-    row = PartitionRow(topic, index, partition)
-    record = _election_record(image, row, rules)
+    entry = PartitionRow(topic, index, partition)
+    record = _election_record(image, entry, rules)
     if record is None and election is Election.UNCLEAN:
-        record = _restart_with_empty_log(image, row, rules)
+        record = _restart_with_empty_log(image, entry, rules)
     if record is None:
         raise Rejected(*NOT_AVAILABLE[election])
     return record
 
 
 def elect_preferred_leaders(image: Image, static: StaticSettings) -> ControllerResult[bool]:
-    """Elect at most ELECTIONS_A_BATCH preferred leaders. Returns whether there may be more to do."""
-    rows = (row for row in image.all_partitions() if row.partition.leader != row.partition.replicas[0])
-    return _elect_batch(image, static, rows, Election.PREFERRED)
+    """Elect one batch of preferred leaders. The response is True if more elections may be needed."""
+    entries = (entry for entry in image.all_partitions() if entry.partition.leader != entry.partition.replicas[0])
+    return _elect_batch(image, static, entries, Election.PREFERRED)
 
 
 def elect_unclean_leaders(image: Image, static: StaticSettings) -> ControllerResult[bool]:
-    """Elect leaders for partitions without one, if their topics allow unclean election. In batches, as above."""
+    """Elect one batch of leaders for leaderless partitions whose topics allow unclean election.
+
+    True if more may remain.
+    """
     return _elect_batch(image, static, partitions_without_leader(image), Election.UNCLEAN)
 
 
 def elect_next_leaders(image: Image, static: StaticSettings, name: str) -> ControllerResult[int]:
-    """Let another replica in the ISR lead each partition of a topic, up to ELECTIONS_A_BATCH. Returns their number."""
+    """Move the leadership of a topic's partitions (one batch) to the next in-sync replica.
+
+    The response is the count.
+    """
     if name not in image.topics:
         return ControllerResult((), 0)
     topic, rules = image.topics[name], election_rules(image, static, name)
@@ -155,21 +161,21 @@ def elect_next_leaders(image: Image, static: StaticSettings, name: str) -> Contr
 
 
 def _elect_batch(
-    image: Image, static: StaticSettings, rows: Iterable[PartitionRow], election: Election
+    image: Image, static: StaticSettings, entries: Iterable[PartitionRow], election: Election
 ) -> ControllerResult[bool]:
     records: list[PartitionChangeRecord] = []
     rules_by_topic: dict[str, ElectionRules] = {}
-    for row in rows:
-        name = row.topic.name
+    for entry in entries:
+        name = entry.topic.name
         if name not in rules_by_topic:
             rules_by_topic[name] = election_rules(image, static, name)
         rules = rules_by_topic[name]
         if election is Election.UNCLEAN and rules.election is not Election.UNCLEAN:
             continue  # the topic does not allow it
         rules = replace(rules, election=election)
-        record = _election_record(image, row, rules)
-        if record is None and election is Election.UNCLEAN and LOST_DIR not in row.partition.directories:
-            record = _restart_with_empty_log(image, row, rules)
+        record = _election_record(image, entry, rules)
+        if record is None and election is Election.UNCLEAN and LOST_DIR not in entry.partition.directories:
+            record = _restart_with_empty_log(image, entry, rules)
         if record is not None:
             records.append(record)
             if len(records) == ELECTIONS_A_BATCH:
@@ -177,20 +183,20 @@ def _elect_batch(
     return ControllerResult(tuple(records), len(records) == ELECTIONS_A_BATCH)
 
 
-def _election_record(image: Image, row: PartitionRow, rules: ElectionRules) -> PartitionChangeRecord | None:
+def _election_record(image: Image, entry: PartitionRow, rules: ElectionRules) -> PartitionChangeRecord | None:
     """The record of an election among the current replicas; None if it changes nothing."""
-    topic, index, partition = row
+    topic, index, partition = entry
     rules = replace(rules, can_lead=leadership_check(image, partition))
     return change_partition(topic.topic_id, index, partition, partition.isr, rules)
 
 
-def _restart_with_empty_log(image: Image, row: PartitionRow, rules: ElectionRules) -> PartitionChangeRecord | None:
+def _restart_with_empty_log(image: Image, entry: PartitionRow, rules: ElectionRules) -> PartitionChangeRecord | None:
     """Let the only replica of a partition lead with an empty log, because its directory has been lost.
 
-    None: the partition has other replicas, or the broker is not active.
+    Returns None if the partition has other replicas, or its broker is not active.
     """
-    if len(row.partition.replicas) > 1:
+    if len(entry.partition.replicas) > 1:
         return None
     directories = (UNASSIGNED_DIR,)  # its broker chooses one
-    record = _election_record(image, row._replace(partition=replace(row.partition, directories=directories)), rules)
+    record = _election_record(image, entry._replace(partition=replace(entry.partition, directories=directories)), rules)
     return None if record is None else replace(record, directories=directories)

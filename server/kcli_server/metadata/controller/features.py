@@ -41,7 +41,7 @@ class Upgrade(IntEnum):
 class QuorumVersions(NamedTuple):
     """The kraft.version, which the quorum stores in its own records.
 
-    refusal  why it cannot be raised to a level, in Kafka's words; None: it can
+    refusal  returns Kafka's error message if the version cannot be raised to a level, else None
     voters   the controllers that may become active, and so must support all levels
     """
 
@@ -130,7 +130,9 @@ def raised_kraft_version(
 def _unsupported_by(
     image: Image, feature: str, level: int, node_id: NodeId, voters: frozenset[NodeId]
 ) -> Iterator[str]:
-    """An error message for each node that does not support this level, or has not said which levels it supports."""
+    """Yield an error message for each node that does not support this level, or has not registered its supported
+    levels.
+    """
     yield from _range_error(f"Local controller {node_id}", SUPPORTED.get(feature), level)
     for broker in image.brokers.values():
         yield from _range_error(f"Broker {broker.broker_id}", _supported_range(broker.features, feature), level)
@@ -163,7 +165,7 @@ def _range_error(node: str, levels: tuple[int, int] | None, level: int) -> Itera
 
 
 def _check_metadata_downgrade(current: int, level: int, *, is_unsafe: bool) -> None:
-    """Check that no level which the downgrade gives up has changed the format of the metadata.
+    """Check that a metadata.version downgrade crosses no level that changed the metadata format.
 
     Raises Rejected(INVALID_UPDATE_VERSION).
     """
@@ -182,14 +184,14 @@ def _check_metadata_downgrade(current: int, level: int, *, is_unsafe: bool) -> N
 def _missing_dependency(feature: str, level: int, levels: Mapping[str, int]) -> str | None:
     """An error message if another feature must be upgraded first."""
     dependencies = FEATURES[feature].needs.get(level, {}) if feature in FEATURES else {}
-    for other, min_level in dependencies.items():
-        if levels.get(other, 0) < min_level:
-            return f"{feature} could not be set to {level} because it depends on {other} level {min_level}"
+    for dependency, min_level in dependencies.items():
+        if levels.get(dependency, 0) < min_level:
+            return f"{feature} could not be set to {level} because it depends on {dependency} level {min_level}"
     return None
 
 
 def _unify_min_insync(image: Image, static: StaticSettings) -> Iterator[Record]:
-    """Eligible leader replicas need the same min.insync.replicas on all brokers."""
+    """Yield the records that give all brokers the same min.insync.replicas, as eligible leader replicas require."""
     if MIN_INSYNC not in image.config(ResourceType.BROKER, ""):
         yield ConfigRecord(
             ResourceType.BROKER, "", MIN_INSYNC, text_of(broker_settings(image, static).value(MIN_INSYNC))

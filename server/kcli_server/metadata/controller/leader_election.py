@@ -24,7 +24,7 @@ from kcli_server.metadata.metadata_records import NO_LEADER_CHANGE, PartitionCha
 from kcli_server.metadata.settings_lookup import StaticSettings, topic_setting
 from kcli_server.model.features import DIRECTORIES_SINCE, ELR_VERSION, LEVELS
 
-# With older levels, nodes learn from a new leader epoch that the ISR has shrunk.
+# Below this metadata.version, nodes learn that the ISR has shrunk from a new leader epoch.
 SHRINK_WITHOUT_EPOCH_SINCE = LEVELS["3.6-IV0"]
 
 
@@ -53,7 +53,7 @@ class ElectionRules:
     directories          whether the cluster stores the directories of replicas
     compare_logs         without an eligible replica, wait until logs have been compared. Kafka elects the last known
                          leader instead, which may have lost records that another replica has
-    longest_log_replica  the result of that comparison
+    longest_log_replica  the replica that won the comparison of logs
     """
 
     can_lead: Callable[[NodeId], bool]
@@ -84,10 +84,10 @@ class TargetReplicas:
         return cls(partition.replicas, partition.directories, partition.adding_replicas, partition.removing_replicas)
 
     def without(self, removed: Collection[NodeId]) -> "TargetReplicas":
-        """The other replicas, with no reassignment in progress."""
-        kept = [index for index, replica in enumerate(self.replicas) if replica not in removed]
+        """Return the target without the `removed` replicas, and with no reassignment in progress."""
+        indexes = [index for index, replica in enumerate(self.replicas) if replica not in removed]
         return TargetReplicas(
-            tuple(self.replicas[index] for index in kept), tuple(self.directories[index] for index in kept)
+            tuple(self.replicas[index] for index in indexes), tuple(self.directories[index] for index in indexes)
         )
 
 
@@ -107,9 +107,9 @@ def change_partition(
     rules: ElectionRules,
     target: TargetReplicas | None = None,
 ) -> PartitionChangeRecord | None:
-    """The record that gives a partition this ISR, with the leader and ELR that follow from it; None if nothing changes.
+    """Return the record that gives a partition this ISR and the resulting leader and ELR, or None if nothing changes.
 
-    target  the new replicas; default: the current ones. A reassignment is completed if the ISR allows that
+    target  the new replicas (default: unchanged). A reassignment is completed if the ISR allows it
     """
     target, isr = _complete_reassignment(target or TargetReplicas.of(partition), isr)
     result = _elect(partition, target.replicas, isr, _eligible_replicas(partition, target, isr, rules), rules)
@@ -138,9 +138,10 @@ _NO_CHANGES = (None, NO_LEADER_CHANGE, None, None, None, -1, None, None, None)  
 def _complete_reassignment(
     target: TargetReplicas, isr: tuple[NodeId, ...]
 ) -> tuple[TargetReplicas, tuple[NodeId, ...]]:
-    """Remove the old replicas once all new ones are in sync; if more are removed than added, once all others are.
+    """Complete a reassignment, dropping the old replicas, once all added replicas are in the ISR.
 
-    Otherwise a partition could have fewer replicas in sync than requested when its replication factor is reduced.
+    If more replicas are removed than added, all remaining replicas must be in the ISR. Otherwise a partition could have
+    fewer in-sync replicas than requested when its replication factor is reduced.
     """
     if not target.adding and not target.removing:
         return target, isr
@@ -155,7 +156,7 @@ def _complete_reassignment(
 def _eligible_replicas(
     partition: Partition, target: TargetReplicas, isr: tuple[NodeId, ...], rules: ElectionRules
 ) -> tuple[NodeId, ...]:
-    """The replicas that have left the ISR since it was large enough, and that have not lost records."""
+    """Return the ELR: replicas that left the ISR since it last met min.insync.replicas, and have not lost records."""
     if not rules.elr_enabled or len(isr) >= rules.min_isr:
         return ()
     candidates = {*partition.elr, *partition.isr} - {*isr} - rules.unclean_replicas
@@ -169,7 +170,9 @@ def _elect(
     elr: tuple[NodeId, ...],
     rules: ElectionRules,
 ) -> _ElectionResult:
-    """Elect from the ISR, or if it is empty from the ELR; then the last resort; then any replica, if allowed."""
+    """Elect a leader from the ISR, else the ELR, else `_last_resort`, else any replica if unclean election is
+    allowed.
+    """
     first = replicas[0] if rules.election is Election.PREFERRED else partition.leader
     candidates = isr or elr
     in_order = (first, partition.leader, *replicas)
@@ -189,9 +192,9 @@ def _elect(
 
 
 def _last_resort(partition: Partition, rules: ElectionRules) -> NodeId | None:
-    """The replica that may lead if none is sure to have every committed record.
+    """Return the replica that may lead when no replica is sure to have every committed record.
 
-    Returns None if the logs have to be compared first.
+    That is the replica with the longest log, or the last known leader. Return None if the logs must be compared first.
     """
     if rules.longest_log_replica is not None:
         return rules.longest_log_replica
@@ -201,7 +204,10 @@ def _last_resort(partition: Partition, rules: ElectionRules) -> NodeId | None:
 
 
 def _isr_change(partition: Partition, result: _ElectionResult, rules: ElectionRules) -> tuple[NodeId, ...] | None:
-    """The ISR to write. Without ELR the last member stays: otherwise it would be unknown which replica to wait for."""
+    """Return the ISR to write, or None if unchanged.
+
+    Without ELR the last ISR member stays; otherwise it would be unknown which replica to wait for.
+    """
     if result.unclean:
         return result.isr
     return _if_changed(result.isr, partition.isr) if result.isr or rules.elr_enabled else None
@@ -236,7 +242,7 @@ def partition_changes(
     add: NodeId | None = None,
     unclean: NodeId | None = None,
 ) -> Iterator[PartitionChangeRecord]:
-    """The changes of partitions when the state of one broker changes.
+    """Yield the partition change records that follow from a change in one broker's state.
 
     remove   this broker leaves every ISR, and leads no partition
     add      this broker can lead, although the image still shows it as fenced
@@ -261,7 +267,7 @@ def partition_changes(
 
 
 def election_rules(image: Image, static: StaticSettings, topic: str) -> ElectionRules:
-    """The rules of one topic, by its settings and the features of the cluster. Every active broker can lead."""
+    """The rules of one topic, by its configs and the features of the cluster. Every active broker can lead."""
     min_isr = topic_setting(image, static, topic, "min.insync.replicas")
     assert isinstance(min_isr, int)
     allows_unclean = topic_setting(image, static, topic, "unclean.leader.election.enable")
@@ -277,7 +283,7 @@ def election_rules(image: Image, static: StaticSettings, topic: str) -> Election
 
 
 class ElectionRulesCache:
-    """The rules for thousands of partitions: those with the same replicas share them."""
+    """Caches election rules, so that partitions with the same replicas share one object."""
 
     def __init__(self, image: Image, removed: Collection[NodeId] = (), add: NodeId | None = None) -> None:
         """`removed` and `add` are as for `leadership_check`."""
@@ -287,7 +293,10 @@ class ElectionRulesCache:
         self._rules: dict[tuple[int, Election, tuple[NodeId, ...]], tuple[Partition, ElectionRules]] = {}
 
     def for_partition(self, rules: ElectionRules, partition: Partition) -> ElectionRules:
-        """Add `can_lead` to the rules. All rules given to one cache may only differ in min_isr and election."""
+        """Return the rules with `can_lead` set for a partition.
+
+        Rules in one cache may differ only in min_isr and election.
+        """
         key = rules.min_isr, rules.election, partition.replicas
         cached = self._rules.get(key)
         if cached is None or cached[0].directories != partition.directories:
@@ -301,7 +310,7 @@ def leadership_check(
 ) -> Callable[[NodeId], bool]:
     """A function that returns whether a replica could lead now: its broker is active, and its directory is online.
 
-    removed, add  brokers that count as inactive and active, whatever the image says
+    removed, add  brokers that count as inactive and as active, respectively, regardless of the image
     """
 
     def can_lead(replica: NodeId) -> bool:
@@ -313,7 +322,7 @@ def leadership_check(
 
 
 def is_online(image: Image, partition: Partition, replica: NodeId) -> bool:
-    """Whether the directory of a replica is online. If it is not known, it is assumed to be."""
+    """Return whether a replica's log directory is online. An unknown directory counts as online."""
     broker = image.brokers[replica]
     directory = partition.directory(replica)
     if directory == LOST_DIR:
@@ -322,17 +331,21 @@ def is_online(image: Image, partition: Partition, replica: NodeId) -> bool:
 
 
 def leads_any_partition(image: Image, broker_id: NodeId) -> bool:
-    return any(row.partition.leader == broker_id for row in image.all_partitions())
+    return any(entry.partition.leader == broker_id for entry in image.all_partitions())
 
 
 def partitions_in_isr(image: Image, broker_id: NodeId) -> Iterator[PartitionRow]:
     """The partitions whose ISR contains this broker."""
-    return (row for row in image.all_partitions() if broker_id in row.partition.isr)
+    return (entry for entry in image.all_partitions() if broker_id in entry.partition.isr)
 
 
 def partitions_in_isr_or_elr(image: Image, broker_id: NodeId) -> Iterator[PartitionRow]:
-    return (row for row in image.all_partitions() if broker_id in row.partition.isr or broker_id in row.partition.elr)
+    return (
+        entry
+        for entry in image.all_partitions()
+        if broker_id in entry.partition.isr or broker_id in entry.partition.elr
+    )
 
 
 def partitions_without_leader(image: Image) -> Iterator[PartitionRow]:
-    return (row for row in image.all_partitions() if row.partition.leader == NO_LEADER)
+    return (entry for entry in image.all_partitions() if entry.partition.leader == NO_LEADER)

@@ -1,4 +1,4 @@
-"""Log messages about partitions without a leader: which ones, why, and what an operator can do.
+"""Log messages about partitions without a leader: which partitions, why, and what an operator can do.
 
 Partitions with the same reason share a line.
 """
@@ -12,10 +12,13 @@ from kcli_server.metadata.image import Image, Partition
 from kcli_server.model.name_summary import summarize_names
 
 
-def explain_leaderless(image: Image, keys: Iterable[PartitionKey]) -> list[str]:
-    """Why these partitions have no leader. Those that have one, or have been deleted, are skipped."""
+def explain_leaderless(image: Image, partitions: Iterable[PartitionKey]) -> list[str]:
+    """Return log lines that explain why partitions have no leader.
+
+    Deleted partitions, and any with a leader, are skipped.
+    """
     names_by_reason: dict[str, list[str]] = {}
-    for topic_id, index in keys:
+    for topic_id, index in partitions:
         partition = image.partition(topic_id, index)
         if partition is not None and partition.leader == NO_LEADER:
             names_by_reason.setdefault(_reason(image, partition), []).append(f"{image.topic_names[topic_id]}-{index}")
@@ -23,8 +26,10 @@ def explain_leaderless(image: Image, keys: Iterable[PartitionKey]) -> list[str]:
 
 
 def describe_chosen_leaders(image: Image, leaders: Mapping[PartitionKey, NodeId]) -> str:
-    """The result of an unclean recovery."""
-    names = [f"{image.topic_names[key[0]]}-{key[1]} (broker {leader})" for key, leader in leaders.items()]
+    """Return a log line with the leaders that an unclean recovery elected."""
+    names = [
+        f"{image.topic_names[partition[0]]}-{partition[1]} (broker {leader})" for partition, leader in leaders.items()
+    ]
     return (
         "elected the replica with the longest log, since none was guaranteed to have all records, for "
         f"{summarize_names(names)}"

@@ -49,9 +49,9 @@ def assign_partitions(
     replica_lists: Sequence[Sequence[int]],
     replication_factor: int | None,
 ) -> tuple[PartitionRecord, ...]:
-    """Partitions with the replicas that a user has assigned.
+    """Return the records of new partitions with a manual replica assignment.
 
-    replication_factor  the length of each list; None: that of the first
+    replication_factor  the required length of each list; None: the length of the first list
     raises              Rejected(INVALID_REPLICA_ASSIGNMENT)
     """
     records = []
@@ -69,7 +69,7 @@ def assign_partitions(
 
 
 def check_assignment(image: Image, brokers: Sequence[int], replication_factor: int | None) -> None:
-    """Whether a replica list is valid. Raises Rejected(INVALID_REPLICA_ASSIGNMENT)."""
+    """Validate the replica list of a manual assignment. Raises Rejected(INVALID_REPLICA_ASSIGNMENT)."""
     if not brokers:
         raise _invalid_assignment("The manual partition assignment includes an empty replica list.")
     previous = None
@@ -93,7 +93,7 @@ def check_assignment(image: Image, brokers: Sequence[int], replication_factor: i
 
 
 def _isr_and_directories(image: Image, replicas: Replicas) -> tuple[Replicas, tuple[DirectoryId, ...]]:
-    """The first ISR of a new partition consists of the replicas on active brokers."""
+    """Return a new partition's initial ISR (the replicas on active brokers) and its replicas' directories."""
     isr = tuple(replica for replica in replicas if image.is_active(replica))
     if image.metadata_version < DIRECTORIES_SINCE:
         return isr, ()
@@ -103,7 +103,7 @@ def _isr_and_directories(image: Image, replicas: Replicas) -> tuple[Replicas, tu
 def _partition_record(
     topic_id: TopicId, index: int, replicas: Replicas, isr: Replicas, directories: tuple[DirectoryId, ...]
 ) -> PartitionRecord:
-    """The first replica in the ISR is the leader."""
+    """Build the record of a new partition, with the first ISR replica as its leader."""
     return PartitionRecord(
         index,
         topic_id,

@@ -58,7 +58,7 @@ def alter_reassignments(
 
     max_changes  how many partitions may change
 
-    Errors of single partitions: INVALID_REPLICATION_FACTOR, INVALID_REPLICA_ASSIGNMENT, NO_REASSIGNMENT_IN_PROGRESS,
+    Per-partition errors: INVALID_REPLICATION_FACTOR, INVALID_REPLICA_ASSIGNMENT, NO_REASSIGNMENT_IN_PROGRESS,
     POLICY_VIOLATION, UNKNOWN_TOPIC_OR_PARTITION.
     """
     records: list[PartitionChangeRecord] = []
@@ -68,18 +68,18 @@ def alter_reassignments(
         name = topic_request.name
         topic = image.topics.get(name)
         rules = _TopicRules(image, static, name)
-        changed_partitions: dict[int, Partition] = {}  # a request may name a partition twice
+        changed_partitions: dict[int, Partition] = {}  # a request may list a partition twice
         results = []
-        for row in topic_request.partitions:
-            index = row.partition_index
+        for requested in topic_request.partitions:
+            index = requested.partition_index
             try:
                 if topic is None:
                     raise Rejected(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"Unable to find a topic named {name}.")
                 partition = changed_partitions.get(index) or topic.partitions.get(index)
                 if partition is None:
                     raise Rejected(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"Unable to find partition {name}:{index}.")
-                partition_row = PartitionRow(topic, index, partition)
-                record = _reassign(image, partition_row, row, rules, allows_other_factor=allows_other_factor)
+                entry = PartitionRow(topic, index, partition)
+                record = _reassign(image, entry, requested, rules, allows_other_factor=allows_other_factor)
                 if record is not None and len(records) >= max_changes:
                     raise Rejected(ErrorCode.POLICY_VIOLATION, "Unable to perform excessively large batch operation.")
             except Rejected as error:
@@ -97,12 +97,20 @@ def alter_reassignments(
 
 
 def _reassign(
-    image: Image, row: PartitionRow, request: ReassignablePartition, rules: "_TopicRules", *, allows_other_factor: bool
+    image: Image,
+    entry: PartitionRow,
+    request: ReassignablePartition,
+    rules: "_TopicRules",
+    *,
+    allows_other_factor: bool,
 ) -> PartitionChangeRecord | None:
-    """None: the partition has these replicas already. Raises Rejected."""
-    topic, index, partition = row
+    """Return the record that starts or cancels a partition's reassignment, or None if nothing changes.
+
+    Raises Rejected.
+    """
+    topic, index, partition = entry
     if request.replicas is None:
-        return _cancel(row, rules.for_partition(partition))
+        return _cancel(entry, rules.for_partition(partition))
     check_assignment(image, request.replicas, None)
     if not allows_other_factor:
         _check_replication_factor(partition, request.replicas)
@@ -117,7 +125,7 @@ def _reassign(
 
 
 class _TopicRules:
-    """The election rules of a topic, determined when a partition needs them: of thousands, none may."""
+    """A topic's election rules, computed lazily, because possibly none of its thousands of partitions needs them."""
 
     def __init__(self, image: Image, static: StaticSettings, topic: str) -> None:
         self._image = image
@@ -129,7 +137,7 @@ class _TopicRules:
         return election_rules(self._image, self._static, self._topic)
 
     def for_partition(self, partition: Partition, election: Election | None = None) -> ElectionRules:
-        """The rules for one partition. Without `election`, the topic's settings decide on the kind."""
+        """The rules for one partition. Without `election`, the topic's configs decide on the kind."""
         can_lead = leadership_check(self._image, partition)
         return replace(self._shared, can_lead=can_lead, election=election or self._shared.election)
 
@@ -162,7 +170,7 @@ def _check_replication_factor(partition: Partition, replicas: Sequence[int]) -> 
 
 
 def _target_replicas(image: Image, partition: Partition, requested: tuple[NodeId, ...]) -> TargetReplicas:
-    """The requested replicas in their order, followed by those that will be removed, by number."""
+    """Return the requested replicas in their order, followed by the replicas to remove, sorted by broker id."""
     removing = tuple(sorted({*partition.replicas} - {*requested}))
     replicas = (*requested, *removing)
     return TargetReplicas(
@@ -179,9 +187,9 @@ def _directories(image: Image, partition: Partition, replicas: Iterable[NodeId])
         yield partition.directory(replica) if is_existing else new_directory(image, replica)
 
 
-def _cancel(row: PartitionRow, rules: ElectionRules) -> PartitionChangeRecord | None:
+def _cancel(entry: PartitionRow, rules: ElectionRules) -> PartitionChangeRecord | None:
     """Restore the original replicas. Raises Rejected: there is no reassignment, or no original replica is in sync."""
-    topic, index, partition = row
+    topic, index, partition = entry
     if not is_reassigning(partition):
         raise Rejected(ErrorCode.NO_REASSIGNMENT_IN_PROGRESS)
     target = TargetReplicas.of(partition).without(partition.adding_replicas)
@@ -203,7 +211,7 @@ def _cancel(row: PartitionRow, rules: ElectionRules) -> PartitionChangeRecord | 
 
 
 def list_reassignments(image: Image, request: ListPartitionReassignmentsRequest) -> ListPartitionReassignmentsResponse:
-    """The reassignments in progress of the named partitions, or (topics null) of all."""
+    """List the ongoing reassignments of the requested partitions, or of all partitions if `topics` is null."""
     if request.topics is None:
         requested = ((name, sorted(topic.partitions)) for name, topic in image.topics.items())
     else:

@@ -36,8 +36,8 @@ def assign_directories(
     """Store the directories of replicas; each partition succeeds or fails independently.
 
     Raises Rejected: BROKER_ID_NOT_REGISTERED, STALE_BROKER_EPOCH.
-    Errors of single partitions: INELIGIBLE_REPLICA (a log was created again, see above, and the cluster has no eligible
-    leader replicas), NOT_LEADER_OR_FOLLOWER (the broker has no replica), UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION.
+    Per-partition errors: INELIGIBLE_REPLICA (a lost log was recreated, and the cluster has no eligible leader
+    replicas), NOT_LEADER_OR_FOLLOWER (the broker has no replica), UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION.
     """
     broker_id = NodeId(request.broker_id)
     require_broker(image, broker_id, request.broker_epoch)
@@ -47,8 +47,8 @@ def assign_directories(
         topics = []
         for topic in directory.topics:
             partitions = []
-            for row in topic.partitions:
-                topic_id, index, code = TopicId(topic.topic_id), row.partition_index, ErrorCode.NONE
+            for requested in topic.partitions:
+                topic_id, index, code = TopicId(topic.topic_id), requested.partition_index, ErrorCode.NONE
                 try:
                     changes = _assign_directory(
                         image, static, broker_id=broker_id, directory=directory.id, topic_id=topic_id, index=index
@@ -66,7 +66,7 @@ def assign_directories(
 def _assign_directory(
     image: Image, static: StaticSettings, broker_id: NodeId, directory: UUID, topic_id: TopicId, index: int
 ) -> Sequence[PartitionChangeRecord]:
-    """The records that note in which directory a broker has its replica of a partition. Raises Rejected."""
+    """Return the records that store the log directory of a broker's replica of a partition. Raises Rejected."""
     topic = image.topic_of(topic_id)
     if topic is None:
         raise Rejected(ErrorCode.UNKNOWN_TOPIC_ID)
@@ -89,21 +89,21 @@ def _assign_directory(
             raise Rejected(ErrorCode.INELIGIBLE_REPLICA)
         change = replace(
             change,
-            isr=_without(partition.isr, broker_id),
-            eligible_leader_replicas=_without(partition.elr, broker_id),
-            last_known_elr=_without(partition.last_known_elr, broker_id),
+            isr=_without_replica(partition.isr, broker_id),
+            eligible_leader_replicas=_without_replica(partition.elr, broker_id),
+            last_known_elr=_without_replica(partition.last_known_elr, broker_id),
         )
     changed_partition = apply_records(image, (change,)).topics[topic.name].partitions[index]
-    row = PartitionRow(topic, index, changed_partition)
+    entry = PartitionRow(topic, index, changed_partition)
     if not is_online(image, changed_partition, broker_id):
         if broker_id not in changed_partition.isr:
             return (change,)
-        return (change, *partition_changes(image, static, [row], remove=broker_id))
+        return (change, *partition_changes(image, static, [entry], remove=broker_id))
     if is_only_replica and changed_partition.leader == NO_LEADER:
-        return (change, *partition_changes(image, static, [row]))
+        return (change, *partition_changes(image, static, [entry]))
     return (change,)
 
 
-def _without(replicas: tuple[NodeId, ...], removed: NodeId) -> tuple[NodeId, ...] | None:
-    """None: unchanged."""
+def _without_replica(replicas: tuple[NodeId, ...], removed: NodeId) -> tuple[NodeId, ...] | None:
+    """Return the replicas without `removed`, or None (meaning unchanged) if it is not among them."""
     return tuple(replica for replica in replicas if replica != removed) if removed in replicas else None

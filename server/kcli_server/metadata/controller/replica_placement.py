@@ -1,9 +1,9 @@
 """The placement of the replicas of new partitions: spread over racks, and over the brokers of each rack.
 
-Each partition starts one rack after the last one, and in each rack one broker after the last one, so that leaders are
-spread evenly, and neighbouring partitions have different replicas. The replicas of a partition are in different racks
-as long as there are enough. In each rack, fenced brokers are the last, and no partition starts with one. The starting
-points are random, so that not all small topics start at the same broker.
+Each partition starts one rack after the previous partition, and in each rack one broker later, so that leaders are
+spread evenly, and neighboring partitions have different replicas. The replicas of a partition are in different racks as
+long as there are enough racks. In each rack, fenced brokers come last, and are never a partition's first replica. The
+starting points are random, so that not all small topics start at the same broker.
 
 A round has as many partitions as there are unfenced brokers. After each round, racks and brokers are shuffled: so the
 partitions of a leader have different followers, and several brokers take them over if it fails.
@@ -42,7 +42,7 @@ _Racks = tuple[_Rack, ...]
 
 
 def usable_brokers(image: Image) -> tuple[UsableBroker, ...]:
-    """All but those that are shutting down, or have cordoned all their directories.
+    """Return the brokers that may get new replicas: not shutting down, and not with all directories cordoned.
 
     A broker that has finished its controlled shutdown is fenced, and as usable as any other fenced broker.
     """
@@ -59,7 +59,7 @@ def is_cordoned(broker: Broker) -> bool:
 
 
 def new_directory(image: Image, broker_id: NodeId) -> DirectoryId:
-    """The directory of a new replica, if there is only one; otherwise its broker chooses one later."""
+    """Return a new replica's log directory if its broker has only one usable directory, or else UNASSIGNED_DIR."""
     broker = image.brokers[broker_id]
     directories = [directory for directory in broker.directories if directory not in broker.cordoned_directories]
     return directories[0] if len(directories) == 1 else UNASSIGNED_DIR
@@ -104,7 +104,7 @@ def _group_by_rack(brokers: Iterable[UsableBroker]) -> _Racks:
 
 
 def _start_anywhere(racks: _Racks, random_below: RandomBelow) -> _Racks:
-    """The same order, beginning with a random rack, and in each rack with a random broker."""
+    """Rotate the racks to start at a random rack, and each rack's brokers to start at a random broker."""
 
     def rotate(items: tuple[T, ...]) -> tuple[T, ...]:
         return _rotate(items, random_below(len(items))) if len(items) > 1 else items
@@ -129,7 +129,7 @@ def _rotate(items: tuple[T, ...], count: int) -> tuple[T, ...]:
 
 
 def _choose_replicas(racks: _Racks, turn: int, replication_factor: int) -> Replicas:
-    """The replicas of partition number `turn`: a broker of each rack in turn."""
+    """Choose the replicas of a round's partition number `turn`, taking one broker from each rack in rotation."""
     racks, first_broker = _rotate(racks, turn), turn // len(racks)
     candidates = tuple(_candidates(rack, first_broker) for rack in racks)
     leader_rack = next(index for index, rack in enumerate(racks) if rack.unfenced)

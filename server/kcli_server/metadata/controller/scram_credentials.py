@@ -26,7 +26,7 @@ ALGORITHMS = {number: scram.MECHANISMS[name] for name, number in scram.NUMBERS.i
 def split_by_user(
     request: AlterUserScramCredentialsRequest, max_users: int
 ) -> Iterator[AlterUserScramCredentialsRequest]:
-    """Split a request into parts with at most so many users; all changes of a user are in the same part."""
+    """Split a request into parts with at most `max_users` users. All changes of a user are in the same part."""
     changes: list[Change] = [*request.deletions, *request.upsertions]
     names = list(dict.fromkeys(change.name for change in changes))
     if len(names) <= max_users:
@@ -43,7 +43,7 @@ def split_by_user(
 def alter_scram_credentials(
     image: Image, request: AlterUserScramCredentialsRequest
 ) -> ControllerResult[AlterUserScramCredentialsResponse]:
-    """Set and remove credentials; the changes of users succeed or fail independently."""
+    """Set and delete SCRAM credentials. Each user's change succeeds or fails independently."""
     changes: list[Change] = [*request.deletions, *request.upsertions]
     name_counts, by_name = Counter(change.name for change in changes), {change.name: change for change in changes}
     records, results = list[Record](), list[AlterUserScramCredentialsResult]()

@@ -2,7 +2,7 @@
 
 Each topic of a request succeeds or fails independently. The error messages are Kafka's.
 
-Source: KIP-4 (create, delete), KIP-516 (topic ids), KIP-525 (the settings of a new topic), KIP-599 (limits).
+Source: KIP-4 (create, delete), KIP-516 (topic ids), KIP-525 (the configs of a new topic), KIP-599 (limits).
 """
 
 from collections import Counter
@@ -61,7 +61,7 @@ def create_topics(
     """Create topics, or only check whether they could be created.
 
     random_below    chooses the order of brokers in the placement of replicas
-    max_partitions  of all topics together
+    max_partitions  the limit for all topics together
     charge_quota    raises Rejected if the client's quota does not allow so many partitions
     ignores_case    whether the file system uses the same directory for names that only differ in case
     Errors of single topics: INVALID_CONFIG, INVALID_PARTITIONS, INVALID_REPLICA_ASSIGNMENT, INVALID_REPLICATION_FACTOR,
@@ -107,7 +107,7 @@ def create_topics(
 
 
 def check_new_topic_name(image: Image, name: str, colliding_topic: str | None) -> None:
-    """Whether a topic of this name can be created. Raises Rejected."""
+    """Check that a topic with this name can be created. Raises Rejected."""
     topic_names.check(name)
     if name == METADATA_TOPIC:
         raise Rejected(ErrorCode.INVALID_REQUEST, f"Creation of internal topic {METADATA_TOPIC} is prohibited.")
@@ -119,7 +119,7 @@ def check_new_topic_name(image: Image, name: str, colliding_topic: str | None) -
 
 
 def _config_records(image: Image, static: StaticSettings, topic: CreatableTopic) -> tuple[Record, ...]:
-    """Check the settings of a new topic, and return their records. Raises Rejected."""
+    """Check the configs of a new topic, and return their records. Raises Rejected."""
     null_names = [config.name for config in topic.configs if config.value is None]
     if null_names:
         raise Rejected(ErrorCode.INVALID_CONFIG, f"Null value not supported for topic configs: {','.join(null_names)}")
@@ -135,7 +135,7 @@ def _partition_records(
     random_below: RandomBelow,
     max_partitions: int,
 ) -> tuple[PartitionRecord, ...]:
-    """The records of a new topic's partitions, on the brokers that the request names or on chosen ones.
+    """Return the records of a new topic's partitions, with the request's manual assignment or automatic placement.
 
     Raises Rejected.
     """
@@ -189,7 +189,9 @@ def _replica_lists(topic: CreatableTopic) -> list[Sequence[int]]:
 
 
 class _ResponseConfigs:
-    """The settings of new topics in the response. They are cached, because topics of one request often set the same."""
+    """Builds the configs of new topics for the response, with a cache, as a request's topics often have equal
+    configs.
+    """
 
     def __init__(self, image: Image, static: StaticSettings) -> None:
         self._broker_settings = broker_settings(image, static)
@@ -197,9 +199,9 @@ class _ResponseConfigs:
         self._cache: dict[frozenset[tuple[str, str]], tuple[CreatableTopicConfigs, ...]] = {}  # by overrides
 
     def of_topic(self, records: Iterable[Record]) -> tuple[CreatableTopicConfigs, ...]:
-        """All settings of a new topic.
+        """Return all configs of a new topic.
 
-        `records` contain its overrides, whose values are returned as they were given.
+        `records` contain its overrides, whose values are returned exactly as the client sent them.
         """
         overrides = frozenset(
             (record.name, record.value)
@@ -228,26 +230,26 @@ class _ResponseConfigs:
 def delete_topics(
     image: Image, request: DeleteTopicsRequest, *, enabled: bool = True, charge_quota: ChargeQuota = no_quota
 ) -> ControllerResult[DeleteTopicsResponse]:
-    """Delete topics by name or id. Versions before 6 name them in `topic_names`.
+    """Delete topics by name or id. Versions before 6 list the topics in `topic_names`.
 
     charge_quota: as for `create_topics`.
     Errors of single topics: INVALID_REQUEST, THROTTLING_QUOTA_EXCEEDED, TOPIC_DELETION_DISABLED, UNKNOWN_TOPIC_ID,
     UNKNOWN_TOPIC_OR_PARTITION.
     """
-    rows = [*request.topics, *(DeleteTopicState(name) for name in request.topic_names)]
-    key_counts = Counter(deletion_key(image, row) for row in rows)
+    topics = [*request.topics, *(DeleteTopicState(name) for name in request.topic_names)]
+    key_counts = Counter(deletion_key(image, topic) for topic in topics)
     records: list[Record] = []
     results = []
-    for row in {(row.name, row.topic_id): row for row in rows}.values():
-        topic_id = _existing_topic_id(image, row)
+    for topic in {(topic.name, topic.topic_id): topic for topic in topics}.values():
+        topic_id = _existing_topic_id(image, topic)
         name = image.topic_names.get(topic_id) if topic_id else None
         try:
             if not enabled:
                 raise Rejected(ErrorCode.TOPIC_DELETION_DISABLED)
-            _check_deletion(row, topic_id, key_counts[deletion_key(image, row)])
+            _check_deletion(topic, topic_id, key_counts[deletion_key(image, topic)])
             charge_quota(len(image.topics[name].partitions) if name else 0)
         except Rejected as error:
-            results.append(DeletableTopicResult(row.name, row.topic_id, error.code, error.message))
+            results.append(DeletableTopicResult(topic.name, topic.topic_id, error.code, error.message))
             continue
         assert topic_id is not None
         records.append(RemoveTopicRecord(topic_id))
@@ -255,24 +257,24 @@ def delete_topics(
     return ControllerResult(tuple(records), DeleteTopicsResponse(responses=results))
 
 
-def deletion_key(image: Image, row: DeleteTopicState | str) -> Hashable:
-    """Equal for two rows of a request that name the same topic."""
-    row = DeleteTopicState(row) if isinstance(row, str) else row
-    return _existing_topic_id(image, row) or (row.name, row.topic_id)
+def deletion_key(image: Image, topic: DeleteTopicState | str) -> Hashable:
+    """Return a key that is equal for two DeleteTopics entries that refer to the same topic, by name or by id."""
+    topic = DeleteTopicState(topic) if isinstance(topic, str) else topic
+    return _existing_topic_id(image, topic) or (topic.name, topic.topic_id)
 
 
-def _existing_topic_id(image: Image, row: DeleteTopicState) -> TopicId | None:
-    """The id of the named topic; None if it does not exist."""
-    if row.name is not None:
-        topic = image.topics.get(row.name)
+def _existing_topic_id(image: Image, requested: DeleteTopicState) -> TopicId | None:
+    """Return the id of the topic that a DeleteTopics entry refers to, or None if the topic does not exist."""
+    if requested.name is not None:
+        topic = image.topics.get(requested.name)
         return None if topic is None else topic.topic_id
-    topic_id = TopicId(row.topic_id)
+    topic_id = TopicId(requested.topic_id)
     return topic_id if topic_id in image.topic_names else None
 
 
-def _check_deletion(row: DeleteTopicState, topic_id: TopicId | None, count: int) -> None:
-    """Check one topic of a deletion, which the request names `count` times. Raises Rejected."""
-    has_name, has_id = row.name is not None, row.topic_id != ZERO_UUID
+def _check_deletion(topic: DeleteTopicState, topic_id: TopicId | None, count: int) -> None:
+    """Validate one topic of a DeleteTopics request, in which it occurs `count` times. Raises Rejected."""
+    has_name, has_id = topic.name is not None, topic.topic_id != ZERO_UUID
     if has_name and has_id:
         raise Rejected(ErrorCode.INVALID_REQUEST, "You may not specify both topic name and topic id.")
     if not has_name and not has_id:

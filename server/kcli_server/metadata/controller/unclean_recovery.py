@@ -12,7 +12,7 @@ that: a host that never comes back must not keep a partition offline, and withou
 elect a leader either. Brokers that do not support GetReplicaLogInfo, like those of Apache Kafka, are not compared; the
 last known leader leads if it is one of them.
 
-`unclean.leader.election.enable` and unclean elections on request skip all of this, and so do single replicas.
+`unclean.leader.election.enable`, requested unclean elections and single-replica partitions skip all of this.
 
 `leader_election.is_lost` and `is_comparison_due` say when to query the logs, `choose_leader` evaluates the responses,
 and `elect_chosen_leaders` decides.
@@ -62,7 +62,7 @@ class ReplicaLogEnds:
 
 
 class ChosenLeader(NamedTuple):
-    """The choice is valid while the epochs of its broker and of the partition are the same."""
+    """A leader chosen by unclean recovery. The choice is valid while the broker and partition epochs are unchanged."""
 
     leader: NodeId
     broker_epoch: BrokerEpoch
@@ -70,18 +70,18 @@ class ChosenLeader(NamedTuple):
 
 
 def live_replicas(image: Image, partition: Partition) -> tuple[NodeId, ...]:
-    """The replicas that could lead now, and answer requests."""
+    """Return the replicas that could lead now, and can respond to requests."""
     can_lead = leadership_check(image, partition)
     return tuple(replica for replica in partition.replicas if can_lead(replica))
 
 
 def is_last_leader_live(image: Image, partition: Partition) -> bool:
-    """Whether the last known leader could lead. False if there is none: then all replicas are waited for."""
+    """Return whether the last known leader could lead now. Without one, return False, so all replicas are awaited."""
     return bool(partition.last_known_elr) and {*partition.last_known_elr} <= {*live_replicas(image, partition)}
 
 
 def is_comparison_due(image: Image, partition: Partition, waited_ms: int | None, timeout_ms: int) -> bool:
-    """Whether to compare the logs now.
+    """Return whether unclean recovery should compare a lost partition's logs now.
 
     `waited_ms` is the time since the last known leader came back, or None if it has not.
     """
@@ -91,7 +91,7 @@ def is_comparison_due(image: Image, partition: Partition, waited_ms: int | None,
 
 
 def choose_leader(partition: Partition, replies: ReplicaLogEnds, *, late: bool) -> NodeId | None:
-    """The replica to elect, or None to wait longer. If it is `late`, missing responses are not waited for."""
+    """Return the replica with the longest log, or None to keep waiting. With `late`, ignore missing responses."""
     last_known_leader = partition.last_known_elr[0] if partition.last_known_elr else None
     if last_known_leader in replies.unsupported:
         return last_known_leader
@@ -99,7 +99,10 @@ def choose_leader(partition: Partition, replies: ReplicaLogEnds, *, late: bool) 
         return None
 
     def rank(replica: NodeId) -> tuple[LogEnd, int]:
-        """If logs are equal, the preferred leader wins: otherwise one broker would lead all partitions."""
+        """Rank a replica by log end.
+
+        Ties go to the preferred leader; otherwise one broker would lead all partitions.
+        """
         return replies.log_ends[replica], -partition.replicas.index(replica)
 
     return max(replies.log_ends, key=rank)

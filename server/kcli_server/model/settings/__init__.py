@@ -1,5 +1,5 @@
-"""Settings of topics, brokers, groups and client metrics: names, types, valid values and descriptions.
+"""Configs of topics, brokers, groups and client metrics: names, types, valid values and descriptions.
 
-Import the modules that you need (`topic`, `broker`, `effective` ...): the tables of broker settings are long, and kcli
-needs only the one of topics.
+Import only the modules that you need (`topic`, `broker`, `effective` ...): the tables of broker configs are long, and
+kcli needs only the table of topic configs.
 """

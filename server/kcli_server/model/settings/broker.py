@@ -1,6 +1,6 @@
-"""All settings of a broker or controller, by name.
+"""All configs of a broker or controller, by name.
 
-The modules `broker_...` have the settings of one subject each. Those in RATES can only be set dynamically.
+Each `broker_...` module has the configs of one subject. The configs in RATES can only be set dynamically.
 """
 
 from kcli_server.model.settings.broker_extensions import EXTENSIONS

@@ -1,6 +1,6 @@
-"""The settings of this broker that Apache Kafka does not have, or not yet.
+"""The configs of this broker that Apache Kafka does not have, or not yet.
 
-Source: KIP-966, part 2 (unclean recovery). It proposes five minutes for the time-out.
+Source: KIP-966, part 2 (unclean recovery). It proposes five minutes for the timeout.
 """
 
 from kcli_server.model.settings.declare import HONOURED, LOW, NO_RULE, boolean, long, text, words

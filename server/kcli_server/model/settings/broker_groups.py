@@ -1,4 +1,4 @@
-"""The broker settings of groups, offsets, share groups and transactions.
+"""The broker configs of groups, offsets, share groups and transactions.
 
 Source: KIP-848 (consumer), KIP-932 (share), KIP-1071 (streams), KIP-98 (transactions).
 """

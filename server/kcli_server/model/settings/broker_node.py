@@ -1,4 +1,4 @@
-"""The broker settings of a node itself: roles, addresses, directories, sockets and threads.
+"""The broker configs of a node itself: roles, addresses, directories, sockets and threads.
 
 Source: KIP-500 (roles), KIP-103 (listeners), KIP-595 (quorum), KIP-853 (dynamic quorums).
 """

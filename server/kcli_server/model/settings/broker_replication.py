@@ -1,4 +1,4 @@
-"""The broker settings of fetching, replication, leadership and quotas.
+"""The broker configs of fetching, replication, leadership and quotas.
 
 Source: KIP-227 (fetch sessions), KIP-73 and KIP-219 (quotas).
 """

@@ -1,4 +1,4 @@
-"""The broker settings of TLS, SASL and delegation tokens.
+"""The broker configs of TLS, SASL and delegation tokens.
 
 Source: KIP-48, KIP-255, KIP-651, KIP-768, KIP-1139.
 """

@@ -1,4 +1,4 @@
-"""The broker settings of logs: segments, retention, flushing, compaction. Topics take their defaults from them.
+"""The broker configs of logs: segments, retention, flushing, compaction. Topics take their defaults from them.
 
 Source: KIP-354, KIP-58 (compaction), KIP-937 (timestamps), KIP-1066 (cordoned directories).
 """

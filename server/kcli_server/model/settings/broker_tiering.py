@@ -1,4 +1,4 @@
-"""The broker settings of tiered storage, which have no effect here.
+"""The broker configs of tiered storage, which have no effect here.
 
 Source: KIP-405.
 """

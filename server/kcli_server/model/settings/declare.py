@@ -1,4 +1,4 @@
-"""Functions for declaring settings, one per type. Arguments: name, default, validator, description, marks.
+"""Functions for declaring configs, one per type. Arguments: name, default, validator, description, marks.
 
 integer("num.partitions", 1, AT_LEAST_1, "Partitions of a topic that names no count.", HONOURED)
 """
@@ -12,8 +12,8 @@ Synonyms = str | tuple[tuple[str, int], ...]
 
 
 class Mark(Enum):
-    """Importance (medium without a mark), how the setting can be changed dynamically, whether it has an effect here,
-    whether it is internal.
+    """Flags of a config: importance (default: medium), dynamic update mode, whether it has an effect here, and whether
+    it is internal.
     """
 
     LOW = "low"

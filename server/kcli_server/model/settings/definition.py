@@ -1,7 +1,7 @@
-"""The definition of a setting, and how its value is parsed and printed.
+"""The definition of a config, and how its value is parsed and printed.
 
 The rules and error messages are those of Kafka's ConfigDef, so that kcli, this broker and Kafka's print the same. This
-module imports little, as kcli uses it to check topic settings before it opens a socket.
+module imports little, as kcli uses it to check topic configs before it opens a socket.
 """
 
 import re
@@ -18,7 +18,7 @@ DOUBLE_MAX = 1.7976931348623157e308
 
 
 class ResourceType(IntEnum):
-    """What a setting belongs to, with the numbers in requests and metadata records."""
+    """What a config belongs to, with the numbers in requests and metadata records."""
 
     UNKNOWN = 0
     TOPIC = 2
@@ -29,7 +29,7 @@ class ResourceType(IntEnum):
 
 
 class Type(IntEnum):
-    """The type of a setting's value, with the numbers in DescribeConfigs."""
+    """The type of a config's value, with the numbers in DescribeConfigs."""
 
     BOOLEAN = 1
     STRING = 2
@@ -43,7 +43,7 @@ class Type(IntEnum):
 
 
 class Mode(StrEnum):
-    """Whether a broker setting can be changed dynamically: not at all, per broker, or also for the whole cluster."""
+    """Whether a broker config can be changed dynamically: not at all, per broker, or also for the whole cluster."""
 
     READ_ONLY = "read-only"
     PER_BROKER = "per-broker"
@@ -60,19 +60,19 @@ Value = bool | int | float | str | tuple[str, ...] | None
 
 class Validator(Protocol):
     def refusal(self, name: str, value: Value) -> str | None:
-        """The reason why a value is invalid, as Kafka's message; None if it is valid."""
+        """Return Kafka's message for why a value is invalid, or None if it is valid."""
         ...
 
 
 @value_class
 class Setting:
-    """One setting.
+    """One config.
 
     default   the value if nothing is set; REQUIRED: there is none
-    honoured  whether it has an effect here; other settings are accepted and reported
-    synonyms  for a topic setting: the broker settings from which it takes its default, in order of precedence, each
-              with a factor that converts the value to the unit of the topic setting
-    internal  whether it is left out of lists as long as it is not set, as it is for tests and for rare cases
+    honoured  whether it has an effect here; other configs are accepted and reported
+    synonyms  for a topic config: the broker configs from which it takes its default, in order of precedence, each
+              with a factor that converts the value to the unit of the topic config
+    internal  whether it is omitted from lists unless it is set, because it is meant for tests and rare cases
     """
 
     name: str
@@ -95,17 +95,17 @@ Table = Mapping[str, Setting]
 
 
 def table(*groups: Iterable[Setting]) -> Table:
-    """Settings by name, sorted. Asserts that no name occurs twice."""
-    rows = sorted((setting for group in groups for setting in group), key=lambda setting: setting.name)
-    named = {setting.name: setting for setting in rows}
-    assert len(named) == len(rows), "a setting is declared twice"
+    """Index config definitions by name, sorted. Asserts that no name occurs twice."""
+    definitions = sorted((setting for group in groups for setting in group), key=lambda setting: setting.name)
+    named = {setting.name: setting for setting in definitions}
+    assert len(named) == len(definitions), "a setting is declared twice"
     return named
 
 
 def parse(setting: Setting, text: str | None) -> Value:
-    """Parse and check a value; None stands for "no value", which some settings allow.
+    """Parse and check a value; None stands for "no value", which some configs allow.
 
-    Duplicates in a list are removed, as Kafka does when it reads all settings of a resource.
+    Duplicates in a list are removed, as Kafka does when it reads all configs of a resource.
     Raises Rejected(INVALID_CONFIG, "Invalid value abc for configuration retention.ms: Not a number of type LONG").
     """
     value = None if text is None else read(setting, text)
@@ -113,20 +113,20 @@ def parse(setting: Setting, text: str | None) -> Value:
 
 
 def checked(setting: Setting, value: Value) -> Value:
-    """The value, if it is valid. Raises Rejected."""
+    """Validate a parsed config value, and return it. Raises Rejected(INVALID_CONFIG)."""
     refusal = None if setting.valid is None else setting.valid.refusal(setting.name, value)
     if refusal is not None:
         raise Rejected(ErrorCode.INVALID_CONFIG, refusal)
     return value
 
 
-def sentence(name: str, value: Value, complaint: str) -> str:
+def invalid_value_message(name: str, value: Value, complaint: str) -> str:
     """Kafka's usual message for an invalid value."""
     return f"Invalid value {_shown(value)} for configuration {name}: {complaint}"
 
 
 def _unreadable(name: str, text: str, complaint: str) -> Rejected:
-    return Rejected(ErrorCode.INVALID_CONFIG, sentence(name, text, complaint))
+    return Rejected(ErrorCode.INVALID_CONFIG, invalid_value_message(name, text, complaint))
 
 
 def text_of(value: Value) -> str | None:
@@ -161,12 +161,12 @@ def java_double(value: float) -> str:
 
 
 _BITS = {Type.SHORT: 15, Type.INT: 31, Type.LONG: 63}
-_WHOLE = re.compile(r"[+-]?[0-9]{1,40}", re.ASCII)  # Python refuses more than 4,300 digits
+_WHOLE = re.compile(r"[+-]?[0-9]{1,40}", re.ASCII)  # Python rejects more than 4,300 digits
 _DOUBLE = re.compile(r"[+-]?(NaN|Infinity|([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?[fFdD]?)", re.ASCII)
 
 
 def read(setting: Setting, text: str) -> Value:
-    """Convert a text to the setting's type, without checking the value. Raises Rejected."""
+    """Convert a string to the config's type, without validating the value. Raises Rejected."""
     trimmed = text.strip()
     match setting.type:
         case Type.BOOLEAN:

@@ -1,6 +1,6 @@
-"""Which broker settings can be changed dynamically, and the error messages for the others.
+"""Which broker configs can be changed dynamically, and the error messages for the others.
 
-A setting may be for one listener: `listener.name.external.max.connections` has the rules of `max.connections`.
+A config may be for one listener: `listener.name.external.max.connections` has the rules of `max.connections`.
 Source: KIP-226; the messages are Kafka's.
 """
 
@@ -19,7 +19,7 @@ KEY_STORES = frozenset(
         *("truststore.type", "truststore.location", "truststore.password", "truststore.certificates", "key.password"),
     )
 )
-# The settings of a listener that can be set for all brokers together.
+# The configs of a listener that can be set for all brokers together.
 SHARED = ("max.connections", "max.connection.creation.rate", "num.network.threads")
 OF_MECHANISMS = (  # `listener.name.external.plain.sasl.jaas.config`
     *("sasl.jaas.config", "sasl.login.callback.handler.class", "sasl.login.class"),
@@ -29,7 +29,7 @@ _OF_LISTENER = re.compile(r"listener\.name\.[^.]*\.(.*)", re.DOTALL)
 
 
 def base_name(name: str) -> str:
-    """The name of a setting without the prefixes of a listener and a mechanism."""
+    """The name of a config without the prefixes of a listener and a mechanism."""
     match = _OF_LISTENER.fullmatch(name)
     if match is None:
         return name
@@ -37,7 +37,7 @@ def base_name(name: str) -> str:
 
 
 def refusal(values: Mapping[str, str], *, one_broker: bool) -> str | None:
-    """The reason why these values cannot be set dynamically; None if they can.
+    """Return why these broker configs cannot be set dynamically, or None if they can.
 
     one_broker  whether they are for one broker, or for all
     """
@@ -60,14 +60,14 @@ def refusal(values: Mapping[str, str], *, one_broker: bool) -> str | None:
 
 
 def applicable(values: Mapping[str, str], *, one_broker: bool) -> Mapping[str, str]:
-    """The valid ones of some dynamic settings in the metadata, as other controllers may check less."""
+    """Return only the valid dynamic configs from the metadata, since another controller may have validated less."""
     if refusal(values, one_broker=one_broker) is None:
         return values
     return {name: text for name, text in values.items() if refusal({name: text}, one_broker=one_broker) is None}
 
 
 def duplicate_in_list(values: Mapping[str, str]) -> str | None:
-    """Kafka's message if a new value is a list that names something twice. Values that are stored may do so."""
+    """Return Kafka's message if a new list value has duplicates, or else None. Stored values may have duplicates."""
     for name, text in values.items():
         value = read(DYNAMIC[name], text) if name in DYNAMIC else None
         if isinstance(value, tuple) and len(set(value)) < len(value):
@@ -88,7 +88,7 @@ def _invalid_value(setting: Setting | None, text: str) -> str | None:
 
 
 def _is_per_broker(name: str) -> bool:
-    """Whether a setting can only be set for individual brokers."""
+    """Whether a config can only be set for individual brokers."""
     match = _OF_LISTENER.fullmatch(name)
     return match[1] not in SHARED if match else name in DYNAMIC and DYNAMIC[name].mode is Mode.PER_BROKER
 

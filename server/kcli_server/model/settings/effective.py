@@ -1,7 +1,7 @@
-"""The effective values of settings: from the topic, or else dynamic, cluster-wide, from the file, or the default.
+"""The effective values of configs: from the topic, or else dynamic, cluster-wide, from the file, or the default.
 
-A topic setting that is not set takes its value from broker settings with other names, its synonyms: from the first one
-that is set, or else from the first one with a default.
+A topic config that is not set takes its value from its synonyms, which are broker configs with other names: from the
+first synonym that is set, or else from the first with a default.
 """
 
 from collections.abc import Iterator, Mapping
@@ -31,7 +31,7 @@ class Source(IntEnum):
 
 @value_class
 class BrokerSettings:
-    """The settings of one broker, as text, in three layers.
+    """The configs of one broker, as text, in three layers.
 
     static   from its properties file
     cluster  set dynamically for all brokers; takes precedence over `static`
@@ -43,7 +43,7 @@ class BrokerSettings:
     dynamic: Mapping[str, str] = field(default_factory=dict)
 
     def layers(self, name: str) -> Iterator[tuple[Source, str]]:
-        """The texts that are set under this name; the first one is effective."""
+        """Yield each source that sets this config, with its string value, in order of precedence."""
         if name in self.dynamic:
             yield Source.DYNAMIC_BROKER, self.dynamic[name]
         if name in self.cluster:
@@ -52,24 +52,24 @@ class BrokerSettings:
             yield Source.STATIC_BROKER, self.static[name]
 
     def set_value(self, name: str) -> Value:
-        """The value that is set for a broker setting; None if none is."""
+        """Return the explicitly set value of a broker config, or None if it is not set."""
         text = next((text for _, text in self.layers(name)), None)
         return None if text is None else parse(BROKER[name], text)
 
     def value(self, name: str) -> Value:
-        """The effective value of a broker setting: the one that is set, or the default."""
+        """Return the effective value of a broker config: the value that is set, or else the default."""
         value = self.set_value(name)
         return default_of(BROKER[name]) if value is None else value
 
 
 def default_of(setting: Setting) -> Value:
-    """The default of a setting; asserts that there is one."""
+    """The default of a config; asserts that there is one."""
     assert setting.default is None or isinstance(setting.default, bool | int | float | str | tuple), setting.name
     return setting.default
 
 
 def topic_default(name: str, broker: BrokerSettings) -> Value:
-    """The value of a topic setting that the topic does not set."""
+    """The value of a topic config that the topic does not set."""
     setting = TOPIC[name]
     for synonym, factor in setting.synonyms:
         value = broker.set_value(synonym)
@@ -82,19 +82,19 @@ def topic_default(name: str, broker: BrokerSettings) -> Value:
     return default_of(setting)
 
 
-_FIELDS = {each.name: each.name.replace("_", ".") for each in fields(LogSettings)}
+_FIELDS = {log_field.name: log_field.name.replace("_", ".") for log_field in fields(LogSettings)}
 _TOPIC_FIELDS = {field_: name for field_, name in _FIELDS.items() if name in TOPIC}
 
 
 def log_defaults(broker: BrokerSettings) -> LogSettings:
-    """The settings of a log whose topic has no settings of its own."""
+    """Return the log configs of a topic without overrides."""
     values = {field_: _log_value(name, topic_default(name, broker)) for field_, name in _TOPIC_FIELDS.items()}
     expiration = broker.value("producer.id.expiration.ms")
     return LogSettings(**values, producer_id_expiration_ms=expiration)  # type: ignore[arg-type]
 
 
 def overridden(defaults: LogSettings, overrides: Mapping[str, str]) -> LogSettings:
-    """The settings of a log whose topic sets `overrides`. Settings that logs do not use are ignored."""
+    """The configs of a log whose topic sets `overrides`. Configs that logs do not use are ignored."""
     changes = {
         field_: _log_value(name, parse(TOPIC[name], overrides[name]))
         for field_, name in _TOPIC_FIELDS.items()
@@ -106,7 +106,7 @@ def overridden(defaults: LogSettings, overrides: Mapping[str, str]) -> LogSettin
 
 
 def log_settings(overrides: Mapping[str, str], broker: BrokerSettings) -> LogSettings:
-    """The settings of a log. Precedence: topic, dynamic broker, dynamic cluster, properties file, default."""
+    """The configs of a log. Precedence: topic, dynamic broker, dynamic cluster, properties file, default."""
     return overridden(log_defaults(broker), overrides)
 
 

@@ -1,4 +1,4 @@
-"""The settings of groups, and of subscriptions to client metrics. Both can only be set dynamically.
+"""The configs of groups, and of subscriptions to client metrics. Both can only be set dynamically.
 
 Source: KIP-848, KIP-932, KIP-1071, KIP-1142, KIP-1191 (groups), KIP-714 (client metrics).
 """
@@ -110,7 +110,7 @@ MATCHES = (
     "client_source_address",
     "client_source_port",
 )
-# Group settings with bounds in the broker settings, such as group.consumer.min.session.timeout.ms.
+# Group configs with bounds in the broker configs, such as group.consumer.min.session.timeout.ms.
 _BOUNDED = re.compile(r"(consumer|share|streams)\.(.*)")
 _PAIRS = ("consumer", "share", "streams")
 
@@ -118,11 +118,11 @@ _PAIRS = ("consumer", "share", "streams")
 def check_group(
     values: Mapping[str, str], bounds: Mapping[str, int], streams_assignors: Collection[str] = ("sticky",)
 ) -> None:
-    """Check the settings of a group. Raises Rejected(INVALID_CONFIG).
+    """Check the configs of a group. Raises Rejected(INVALID_CONFIG).
 
-    values             all settings of the group after the change
-    bounds             the broker settings group.*.min.* and group.*.max.*
-    streams_assignors  the broker setting group.streams.assignors
+    values             all configs of the group after the change
+    bounds             the broker configs group.*.min.* and group.*.max.*
+    streams_assignors  the broker config group.streams.assignors
     """
     for name in values:
         if name not in GROUP:
@@ -150,7 +150,7 @@ def check_group(
 
 
 def within_bounds(values: Mapping[str, str], bounds: Mapping[str, int]) -> Mapping[str, str]:
-    """The settings of a group, limited to the present bounds, which may be narrower than when they were set."""
+    """Clamp a group's configs to the broker's current bounds, which may be narrower than when the configs were set."""
     effective = dict(values)
     for name in values:
         match = _BOUNDED.fullmatch(name)
@@ -158,12 +158,12 @@ def within_bounds(values: Mapping[str, str], bounds: Mapping[str, int]) -> Mappi
             continue
         kind = match[1]
         rest = match[2].removeprefix("num.")
-        least = bounds.get(f"group.{kind}.min.{rest}")
-        most = bounds.get(f"group.{kind}.max.{rest}")
-        if least is not None:
-            effective[name] = str(max(int(effective[name]), least))
-        if most is not None:
-            effective[name] = str(min(int(effective[name]), most))
+        minimum = bounds.get(f"group.{kind}.min.{rest}")
+        maximum = bounds.get(f"group.{kind}.max.{rest}")
+        if minimum is not None:
+            effective[name] = str(max(int(effective[name]), minimum))
+        if maximum is not None:
+            effective[name] = str(min(int(effective[name]), maximum))
     return effective
 
 
@@ -173,15 +173,15 @@ def _check_bounds(name: str, value: Value, bounds: Mapping[str, int]) -> None:
         return
     kind = match[1]
     rest = match[2].removeprefix("num.")
-    least = bounds.get(f"group.{kind}.min.{rest}")
-    most = bounds.get(f"group.{kind}.max.{rest}")
-    if (least is None or least <= value) and (most is None or value <= most):
+    minimum = bounds.get(f"group.{kind}.min.{rest}")
+    maximum = bounds.get(f"group.{kind}.max.{rest}")
+    if (minimum is None or minimum <= value) and (maximum is None or value <= maximum):
         return
-    if least is None:
-        raise Rejected(ErrorCode.INVALID_CONFIG, f"{name} must be less than or equal to {most}")
-    if most is None:
-        raise Rejected(ErrorCode.INVALID_CONFIG, f"{name} must be greater than or equal to {least}")
-    raise Rejected(ErrorCode.INVALID_CONFIG, f"{name} must be in the range {least} to {most} inclusive.")
+    if minimum is None:
+        raise Rejected(ErrorCode.INVALID_CONFIG, f"{name} must be less than or equal to {maximum}")
+    if maximum is None:
+        raise Rejected(ErrorCode.INVALID_CONFIG, f"{name} must be greater than or equal to {minimum}")
+    raise Rejected(ErrorCode.INVALID_CONFIG, f"{name} must be in the range {minimum} to {maximum} inclusive.")
 
 
 def _number(values: Mapping[str, Value], setting: Setting) -> int:
@@ -191,7 +191,7 @@ def _number(values: Mapping[str, Value], setting: Setting) -> int:
 
 
 def check_client_metrics(values: Mapping[str, str]) -> None:
-    """Check the settings of a subscription. Raises Rejected(INVALID_REQUEST or INVALID_CONFIG)."""
+    """Check the configs of a subscription. Raises Rejected(INVALID_REQUEST or INVALID_CONFIG)."""
     for name, value in values.items():
         if name not in CLIENT_METRICS:
             raise Rejected(ErrorCode.INVALID_REQUEST, f"Unknown client metrics configuration: {name}")

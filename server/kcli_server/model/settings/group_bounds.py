@@ -1,4 +1,4 @@
-"""Rules between the broker settings of groups: each default must be between the smallest and largest allowed value.
+"""Rules between the broker configs of groups: each default must be between the smallest and largest allowed value.
 
 Source: KIP-848, KIP-932, KIP-1071; the messages are Kafka's.
 """
@@ -21,24 +21,24 @@ AT_LEAST = (
 
 
 class Contradiction(NamedTuple):
-    names: tuple[str, str]  # of the two settings
+    names: tuple[str, str]  # of the two configs
     message: str
 
 
 def contradictions(number: Callable[[str], int]) -> Iterator[Contradiction]:
-    """The settings of groups that contradict each other. `number` returns the value of a broker setting."""
+    """The configs of groups that contradict each other. `number` returns the value of a broker config."""
 
     def compare(first: str, second: str, *, holds: bool, words: str) -> Iterator[Contradiction]:
         if not holds:
             yield Contradiction((first, second), f"{first} must be {words} {second}")
 
     def check_bounds(prefix: str, name: str) -> Iterator[Contradiction]:
-        value, least, most = f"{prefix}.{name}", f"{prefix}.min.{name}", f"{prefix}.max.{name}"
-        for larger, smaller in ((most, least), (value, least)):
+        value, minimum, maximum = f"{prefix}.{name}", f"{prefix}.min.{name}", f"{prefix}.max.{name}"
+        for larger, smaller in ((maximum, minimum), (value, minimum)):
             yield from compare(
                 larger, smaller, holds=number(larger) >= number(smaller), words="greater than or equal to"
             )
-        yield from compare(value, most, holds=number(value) <= number(most), words="less than or equal to")
+        yield from compare(value, maximum, holds=number(value) <= number(maximum), words="less than or equal to")
 
     for kind in KINDS:
         prefix = f"group.{kind}"
@@ -49,5 +49,5 @@ def contradictions(number: Callable[[str], int]) -> Iterator[Contradiction]:
     for larger, smaller in AT_LEAST:
         yield from compare(larger, smaller, holds=number(larger) >= number(smaller), words="greater than or equal to")
     for kind in ("standby", "warmup"):
-        copies, most = f"group.streams.num.{kind}.replicas", f"group.streams.max.{kind}.replicas"
-        yield from compare(copies, most, holds=number(copies) <= number(most), words="less than or equal to")
+        copies, maximum = f"group.streams.num.{kind}.replicas", f"group.streams.max.{kind}.replicas"
+        yield from compare(copies, maximum, holds=number(copies) <= number(maximum), words="less than or equal to")

@@ -1,7 +1,7 @@
-"""The order in which Kafka's brokers list the settings of a topic or a group: that of a Java HashMap.
+"""The order in which Kafka's brokers list the configs of a topic or a group: that of a Java HashMap.
 
 Scripts that read `Configs: a=1,b=2` may depend on it. Names are sorted by their bucket, which String.hashCode
-determines; those in the same bucket have the order in which Kafka defines them.
+determines; names in the same bucket have the order in which Kafka defines them.
 """
 
 OF_TOPICS, OF_GROUPS = 64, 32  # the number of buckets of a HashMap with 37 names, and with 21
@@ -14,7 +14,7 @@ _DEFINED = (
 
 
 def rank(name: str, buckets: int = OF_TOPICS) -> tuple[int, int, str]:
-    """A sort key for the names of settings."""
+    """A sort key for the names of configs."""
     code = 0
     for character in name:
         code = (code * 31 + ord(character)) & 0xFFFFFFFF

@@ -1,4 +1,4 @@
-"""The settings of topics, each with the broker settings from which it takes its default.
+"""The configs of topics, each with the broker configs from which it takes its default.
 
 This module imports little, as kcli checks `--config` with it before it opens a socket.
 Source: `kafka-configs.sh`, KIP-73 (throttles), KIP-405 (tiering), KIP-390 (levels), KIP-937 (timestamp bounds),
@@ -141,9 +141,9 @@ LAGS = ("min.compaction.lag.ms", "max.compaction.lag.ms")  # the first must not 
 
 
 def check(overrides: dict[str, str], defaults: Mapping[str, Value] | None = None) -> dict[str, Value]:
-    """Parse and check the settings of a topic.
+    """Parse and check the configs of a topic.
 
-    defaults  the brokers' values of the settings in LAGS; by default those of the documentation
+    defaults  the brokers' values of the configs in LAGS; if None, the documented defaults
     Raises Rejected(INVALID_CONFIG): an unknown name, an invalid value, or values that contradict each other.
     """
     for name in overrides:
@@ -151,12 +151,12 @@ def check(overrides: dict[str, str], defaults: Mapping[str, Value] | None = None
             raise Rejected(ErrorCode.INVALID_CONFIG, f"Unknown topic config name: {name}")
     values = {name: parse(TOPIC[name], text) for name, text in overrides.items()}
     inherited: Mapping[str, object] = defaults or {name: TOPIC[name].default for name in LAGS}
-    least, most = (values.get(name, inherited[name]) for name in LAGS)
-    assert isinstance(least, int)
-    assert isinstance(most, int)
-    if least > most:
+    min_lag, max_lag = (values.get(name, inherited[name]) for name in LAGS)
+    assert isinstance(min_lag, int)
+    assert isinstance(max_lag, int)
+    if min_lag > max_lag:
         raise Rejected(
             ErrorCode.INVALID_CONFIG,
-            f"conflict topic config setting min.compaction.lag.ms ({least}) > max.compaction.lag.ms ({most})",
+            f"conflict topic config setting min.compaction.lag.ms ({min_lag}) > max.compaction.lag.ms ({max_lag})",
         )
     return values

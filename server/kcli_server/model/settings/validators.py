@@ -1,25 +1,25 @@
-"""Validators of settings, with Kafka's error messages. The `str` of a validator is its text in Kafka's manual."""
+"""Validators of configs, with Kafka's error messages. The `str` of a validator is its text in Kafka's manual."""
 
 import re
 
 from kcli_protocol.values import value_class
-from kcli_server.model.settings.definition import Value, java_double, sentence
+from kcli_server.model.settings.definition import Value, invalid_value_message, java_double
 
 
 @value_class
 class Range:
-    """A number from `least` to `most`, both inclusive."""
+    """Accepts a number from `least` to `most`, both inclusive."""
 
     least: int | float
     most: int | float | None = None
 
     def refusal(self, name: str, value: Value) -> str | None:
         if not isinstance(value, int | float):
-            return sentence(name, value, "Value must be non-null")
+            return invalid_value_message(name, value, "Value must be non-null")
         if not value >= self.least:
-            return sentence(name, value, f"Value must be at least {_number(self.least)}")
+            return invalid_value_message(name, value, f"Value must be at least {_number(self.least)}")
         if self.most is not None and value > self.most:
-            return sentence(name, value, f"Value must be no more than {_number(self.most)}")
+            return invalid_value_message(name, value, f"Value must be no more than {_number(self.most)}")
         return None
 
     def __str__(self) -> str:
@@ -28,20 +28,20 @@ class Range:
 
 @value_class
 class GzipLevel:
-    """1 to 9, or -1 for the library's default."""
+    """Accepts a gzip level from 1 to 9, or -1 for the library's default."""
 
     def refusal(self, name: str, value: Value) -> str | None:
         if not isinstance(value, int):
-            return sentence(name, value, "Value must be non-null")
+            return invalid_value_message(name, value, "Value must be non-null")
         fits = value == -1 or 1 <= value <= 9
-        return None if fits else sentence(name, value, "Value must be between 1 and 9 or equal to -1")
+        return None if fits else invalid_value_message(name, value, "Value must be between 1 and 9 or equal to -1")
 
     def __str__(self) -> str:
         return "[1,...,9] or -1"
 
 
 class OneOf:
-    """One of these words. With `any_case`, upper and lower case do not matter."""
+    """Accepts one of the given strings. With `any_case`, the comparison ignores case."""
 
     __slots__ = ("any_case", "words")
 
@@ -53,14 +53,14 @@ class OneOf:
         if word in self.words:
             return None
         hint = " (case insensitive)" if self.any_case else ""
-        return sentence(name, value, f"String must be one of{hint}: {', '.join(self.words)}")
+        return invalid_value_message(name, value, f"String must be one of{hint}: {', '.join(self.words)}")
 
     def __str__(self) -> str:
         return f"{'(case insensitive) ' if self.any_case else ''}[{', '.join(self.words)}]"
 
 
 class EachOf:
-    """A list without duplicates and empty words, consisting of these words, or of any if there are none."""
+    """Accepts a list without duplicates or empty elements. If `words` are given, each element must be among them."""
 
     __slots__ = ("may_be_empty", "may_be_null", "words")
 
@@ -79,7 +79,7 @@ class EachOf:
             if not word:
                 return f"Configuration '{name}' values must not be empty."
             if self.words and word not in self.words:
-                return sentence(name, word, f"String must be one of: {', '.join(self.words)}")
+                return invalid_value_message(name, word, f"String must be one of: {', '.join(self.words)}")
         return None
 
     def __str__(self) -> str:
@@ -87,31 +87,31 @@ class EachOf:
 
 
 class NonEmpty:
-    """Null, or a text that is not empty."""
+    """Accepts null or a non-empty string."""
 
     __slots__ = ()
 
     def refusal(self, name: str, value: Value) -> str | None:
-        return sentence(name, value, "String must be non-empty") if value == "" else None
+        return invalid_value_message(name, value, "String must be non-empty") if value == "" else None
 
     def __str__(self) -> str:
         return "non-empty string"
 
 
 class NonNull:
-    """Any text, but not null."""
+    """Accepts any string, but not null."""
 
     __slots__ = ()
 
     def refusal(self, name: str, value: Value) -> str | None:
-        return sentence(name, value, "entry must be non null") if value is None else None
+        return invalid_value_message(name, value, "entry must be non null") if value is None else None
 
     def __str__(self) -> str:
         return "non-null string"
 
 
 class DurationOr:
-    """One of these words, or a duration: `by_duration:PT1H` (ISO 8601, not negative)."""
+    """Accepts one of the given strings, or a duration such as `by_duration:PT1H` (ISO 8601, not negative)."""
 
     __slots__ = ("words",)
 
@@ -122,7 +122,7 @@ class DurationOr:
         if isinstance(value, str) and (value.lower() in self.words or _DURATION.fullmatch(value)):
             return None
         shown = "null" if value is None else value
-        return sentence(
+        return invalid_value_message(
             name,
             value,
             f"Invalid value `{shown}` for configuration {name}. The value must be either 'earliest', 'latest' or of "
@@ -139,7 +139,7 @@ _DURATION = re.compile(
 
 
 class ThrottledReplicas:
-    """`*`, or pairs `partition:broker` (KIP-73)."""
+    """Accepts `*`, or a list of `partition:broker` pairs (KIP-73)."""
 
     __slots__ = ()
 
@@ -147,7 +147,7 @@ class ThrottledReplicas:
         pairs = value if isinstance(value, tuple) else ("",)
         if pairs == ("*",) or all(_PAIR.fullmatch(pair) for pair in pairs):
             return None
-        return sentence(
+        return invalid_value_message(
             name, value, f"{name} must be the literal '*' or a list of replicas in the following format: {self}"
         )
 
@@ -156,7 +156,7 @@ class ThrottledReplicas:
 
 
 class Addresses:
-    """A list of `host:port`."""
+    """Accepts a list of `host:port`."""
 
     __slots__ = ()
 
@@ -176,7 +176,7 @@ class Addresses:
 
 
 class AddressOrNone:
-    """`host:port`, or an empty text."""
+    """Accepts `host:port`, or an empty string."""
 
     __slots__ = ()
 
@@ -190,7 +190,7 @@ class AddressOrNone:
 
 
 class Voters:
-    """A list of `id@host:port`."""
+    """Accepts a list of `id@host:port`."""
 
     __slots__ = ()
 

@@ -1,7 +1,7 @@
 """What the handler of a request gets and returns.
 
-A handler does not parse schemas itself. It asks `Call.findings`, which raises NeedsExamination unless the answers are
-known. The caller then has them examined, and runs the handler again, on the state of that later moment.
+A handler does not parse schemas itself. It calls `Call.findings`, which raises NeedsExamination unless the results are
+known. The caller then has the schemas examined, and runs the handler again, on the state of that later moment.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -27,7 +27,7 @@ class NeedsExamination(Exception):
 
 
 class Decision(NamedTuple):
-    """A response, and the records for whose commit it waits.
+    """A registry response, and the records that must be committed before it is sent.
 
     The response is a JSON value, bytes to send as they are, or None for no content.
     """
@@ -38,11 +38,11 @@ class Decision(NamedTuple):
 
 @dataclass(frozen=True)
 class Call:
-    """A request, and the state that it is decided on.
+    """A schema registry request, with the registry state that it is handled on.
 
     path              the variable parts of the request's path, by name
-    known_finding     None if it has to be examined
-    max_schema_bytes  the topic takes no larger record
+    known_finding     returns the cached result of an examination, or None if it has yet to run
+    max_schema_bytes  the largest record that the `_schemas` topic accepts
     """
 
     state: RegistryState
@@ -54,7 +54,7 @@ class Call:
     max_schema_bytes: int = MAX_INT
 
     def findings(self, examinations: Sequence[Examination]) -> list[Finding]:
-        """The result of each examination. Raises NeedsExamination with those that have not been made yet."""
+        """Return the result of each schema examination. Raises NeedsExamination with the examinations yet to run."""
         findings = {examination: self.known_finding(examination) for examination in examinations}
         if missing := [examination for examination, finding in findings.items() if finding is None]:
             raise NeedsExamination(missing)
@@ -67,7 +67,7 @@ class Call:
 
     @property
     def subject(self) -> str:
-        """The subject of the path, or the one that it is an alias of."""
+        """The subject in the path or, if that is an alias, the subject that it stands for."""
         config = self.state.configs.get(self.scope)
         alias = config and config.text("alias")
         return subject_names.relative_to(self.scope, alias) if alias else self.scope
@@ -86,7 +86,7 @@ class Call:
         return number
 
     def fields(self) -> Fields:
-        """The body. Raises RegistryError, Malformed."""
+        """Parse the request's JSON body. Raises RegistryError or Malformed."""
         if not self.body.strip():
             raise RegistryError(Code.UNPROCESSABLE, "The request must have a body")
         return Fields.parse(self.body, "The body")
@@ -98,14 +98,16 @@ class Call:
         return self.parameter(name).lower() == "true"
 
     def refuse_parameters(self, feature: str, *names: str) -> None:
-        """For parameters of Confluent's registry without which the answer would be wrong. Raises RegistryError."""
+        """Raise RegistryError if the request uses any of these Confluent parameters, which belong to a missing
+        `feature`.
+        """
         for name in names:
             if self.parameter(name):
                 raise RegistryError(Code.NOT_PERMITTED, f"This registry has no {feature}: the parameter {name}")
 
-    def page(self, rows: Iterable[T], max_rows: int = MAX_INT) -> list[T]:
-        """The rows that the parameters `offset` and `limit` select. Raises RegistryError."""
+    def page(self, items: Iterable[T], max_items: int = MAX_INT) -> list[T]:
+        """Return the page of results that the query parameters `offset` and `limit` select. Raises RegistryError."""
         offset, limit = parse_int(self.parameter("offset", "0")), parse_int(self.parameter("limit", "-1"))
         if offset is None or limit is None or offset < 0:
             raise RegistryError(Code.BAD_REQUEST, "offset and limit must be integers, and offset must not be negative")
-        return list(islice(rows, offset, offset + (limit if 0 < limit <= max_rows else max_rows)))
+        return list(islice(items, offset, offset + (limit if 0 < limit <= max_items else max_items)))

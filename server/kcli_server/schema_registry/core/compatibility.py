@@ -9,12 +9,12 @@ from kcli_server.schema_registry.core.versions import Schema, Version
 from kcli_server.schema_registry.formats.examinations import Compare
 
 MAX_QUOTED_CHARACTERS = 10 * 1024  # of the old schema
-BACKWARD, FORWARD = ("new", "old"), ("old", "new")  # who reads, and who has written
+BACKWARD, FORWARD = ("new", "old"), ("old", "new")  # (reader, writer)
 _DIRECTIONS = {"BACKWARD": (BACKWARD,), "FORWARD": (FORWARD,), "FULL": (FORWARD, BACKWARD)}
 
 
 def problems(call: Call, schema: Schema, earlier_versions: Sequence[Version]) -> list[str]:
-    """Messages about the newest version that the schema is not compatible with; empty if there is none.
+    """Return messages about the newest earlier version that `schema` is incompatible with; empty if it is compatible.
 
     earlier_versions  the oldest first
     raises            RegistryError, NeedsExamination
@@ -51,7 +51,10 @@ def problems(call: Call, schema: Schema, earlier_versions: Sequence[Version]) ->
 
 
 def _group(config: Config, schema: Schema) -> str | None:
-    """With a compatibility group, only schemas whose metadata has the same value of that property are compared."""
+    """Return a schema's value of the compatibilityGroup metadata property.
+
+    Only schemas with equal values are compared.
+    """
     name = config.text("compatibilityGroup")
     return None if name is None or schema.metadata is None else schema.metadata.properties.get(name)
 

@@ -26,7 +26,7 @@ class Config:
     values: Mapping[str, Value] = field(default_factory=dict)
 
     def updated(self, fields: Fields) -> "Config":
-        """With the values of a request or a record; null removes a value. Raises Malformed."""
+        """Return a copy with the values of a request or record applied; null removes a value. Raises Malformed."""
         changes: dict[str, Value | None] = {name: fields.text(name) for name in _TEXTS}
         changes |= {name: fields.flag(name) for name in _FLAGS}
         changes |= {name: Metadata.read(fields.child(name)) for name in _METADATA}
@@ -58,7 +58,7 @@ class Config:
         return self.values.get(name) is True
 
     def complete_metadata(self, own: Metadata | None) -> Metadata | None:
-        """A schema's metadata, between the default and the override."""
+        """Merge the config's default metadata, a schema's `own` metadata, and the config's override, in that order."""
         default, override = map(self.values.get, _METADATA)
         merged = None
         for layer in (default, own, override):
@@ -67,7 +67,7 @@ class Config:
         return merged
 
     def complete_rule_set(self, own: RuleSet | None) -> RuleSet | None:
-        """A schema's rules, between the default and the override."""
+        """Merge the config's default rule set, a schema's `own` rule set, and the config's override, in that order."""
         default, override = map(self.values.get, RULE_SETS)
         merged = None
         for layer in (default, own, override):

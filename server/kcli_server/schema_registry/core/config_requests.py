@@ -21,13 +21,13 @@ def get_config(call: Call) -> Decision:
 
 
 def _own_config(call: Call) -> Config:
-    """What is set for the scope itself, and the level that applies to it."""
+    """Return the config that is set on the request's scope itself, plus its effective compatibility level."""
     level = Config({LEVEL: call.state.effective_config(call.scope).level})
     return level.overridden_by(call.state.configs.get(call.scope, Config()))
 
 
 def set_config(call: Call) -> Decision:
-    """Values that the request does not name stay as they are."""
+    """Update the config of a subject, a context or the registry. Values that the request omits are unchanged."""
     scope, fields = call.scope, call.fields()
     subject_names.check_valid(scope)
     config = call.state.configs.get(scope, Config()).updated(_checked_changes(fields))
@@ -40,7 +40,7 @@ def set_config(call: Call) -> Decision:
 
 
 def _checked_changes(fields: Fields) -> Fields:
-    """The request's fields under the names that records have."""
+    """Validate a config request's fields, and return them under the names that records use."""
     changes = {name: value for name, value in fields.values.items() if name != LEVEL}
     if REQUESTED_LEVEL in changes:
         level = fields.text(REQUESTED_LEVEL)

@@ -41,7 +41,7 @@ class Metadata:
         return replace(self, properties=properties | ({} if version is None else {VERSION_PROPERTY: str(version)}))
 
     def hashed_texts(self) -> Iterator[str]:
-        """Its part of a schema's GUID."""
+        """Yield the strings that this metadata contributes to a schema's GUID."""
         for path, tags in sorted(self.tags.items()):
             yield from (path, *tags)
         for name_and_value in sorted(self.properties.items()):
@@ -51,7 +51,7 @@ class Metadata:
 
 @dataclass(frozen=True)
 class Rule:
-    """A rule of a data contract. `texts` has the fields of `_RULE_TEXTS`; those that are not set are empty."""
+    """A rule of a data contract. `texts` has the string fields in `_RULE_TEXTS`; unset fields are empty."""
 
     texts: Mapping[str, str]
     tags: list[str]
@@ -112,7 +112,7 @@ class RuleSet:
         return any(rule.texts["type"] == rule_type for rules in self.rules.values() for rule in rules)
 
     def check_valid(self) -> None:
-        """Check that each rule has a name of its own, a type, and a mode that fits its phase. Raises RegistryError."""
+        """Check that each rule has a unique name, a type, and a mode that fits its phase. Raises RegistryError."""
         names = set[str]()
         for phase, modes in _MODES_BY_PHASE.items():
             for rule in self.rules[phase]:
@@ -125,7 +125,7 @@ class RuleSet:
                 names.add(rule.name)
 
     def hashed_texts(self) -> Iterator[str]:
-        """Its part of a schema's GUID."""
+        """Yield the strings that this rule set contributes to a schema's GUID."""
         for rules in self.rules.values():
             for rule in rules:
                 yield from rule.hashed_texts()

@@ -58,7 +58,7 @@ def delete_subject(call: Call) -> Decision:
 
 
 def delete_context(call: Call) -> Decision:
-    """The path has the context as subjects do (`:.test:`), or as the list of contexts does (`.test`)."""
+    """Delete an empty context, which the path gives either as in subjects (`:.test:`) or as listed (`.test`)."""
     name = call.path["context"].strip(":")
     context = name if name.startswith(".") else f".{name}"
     if any(subject_names.context_of(subject) == context for subject in call.state.subjects()):
@@ -68,7 +68,7 @@ def delete_context(call: Call) -> Decision:
 
 
 def _removal(state: RegistryState, subject: str, versions: Sequence[Version]) -> list[Entry]:
-    """The subject's config and mode go with its last version."""
+    """Return the records that permanently delete `versions`. The subject's config and mode go with its last version."""
     entries = [records.of_removed_version(version.key) for version in reversed(versions)]
     if len(versions) == len(state.versions(subject, deleted=True)):
         entries += [records.of_mode(subject, None)] if subject in state.modes else []

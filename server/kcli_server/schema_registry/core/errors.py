@@ -1,10 +1,10 @@
-"""The refusals of the schema registry, with the codes and messages that clients know from Confluent's."""
+"""The errors of the schema registry, with the codes and messages that clients know from Confluent's registry."""
 
 from enum import IntEnum
 
 
 class Code(IntEnum):
-    """The first three digits are the HTTP status."""
+    """A schema registry error code. The first three digits are the HTTP status."""
 
     BAD_REQUEST = 400
     UNAUTHORIZED = 401

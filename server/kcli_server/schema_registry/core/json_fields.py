@@ -9,11 +9,14 @@ MAX_INT = 2**31 - 1
 
 
 class Malformed(ValueError):
-    """A text is not JSON, or a field has the wrong type."""
+    """The data is not JSON, or a field has the wrong type."""
 
 
 class Fields:
-    """A field that is missing or null reads as None, or as empty. All methods raise Malformed."""
+    """Typed access to a JSON object's fields. A missing or null field reads as None or empty.
+
+    Methods raise Malformed.
+    """
 
     def __init__(self, value: object, name: str) -> None:
         if not isinstance(value, dict):
@@ -35,7 +38,7 @@ class Fields:
         return _text(self.values.get(name), name)
 
     def number(self, name: str) -> int | None:
-        """Digits in quotes are a number, too."""
+        """Return a field as a 32-bit integer, or None if it is missing. A string of digits is accepted too."""
         value = self.values.get(name)
         if value is None:
             return None
@@ -66,11 +69,11 @@ class Fields:
         return [Fields(value, f"Each of {name}") for value in self._array(name)]
 
     def text_set(self, name: str) -> list[str]:
-        """Sorted, and without duplicates."""
+        """Return an array field as a sorted list of unique strings."""
         return sorted({_text(value, f"Each of {name}") for value in self._array(name)})
 
     def text_map(self, name: str) -> dict[str, str]:
-        """Sorted by key."""
+        """Return an object field as a dict of strings, sorted by key."""
         child = self.child(name)
         return {} if child is None else {key: child.required_text(key) for key in sorted(child.values)}
 
@@ -92,7 +95,7 @@ def _text(value: object, name: str) -> str:
 
 
 def parse_int(text: str) -> int | None:
-    """None: the text is not an integer of 32 bits."""
+    """Parse a 32-bit integer, or return None if `text` is not one."""
     digits = text.strip().removeprefix("-")
     if not (digits.isascii() and digits.isdigit() and len(digits) <= len(str(MAX_INT))):
         return None

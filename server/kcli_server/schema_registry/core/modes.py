@@ -15,7 +15,7 @@ def check_writable(state: RegistryState, scope: str) -> None:
 
 
 def is_importing(state: RegistryState, subject: str) -> bool:
-    """Whether new versions bring their ids, and are not checked. In the mode FORWARD, another registry sends them."""
+    """Return whether a subject is in IMPORT or FORWARD mode, where new versions bring their ids and are not checked."""
     return state.effective_mode(subject) in (IMPORT, FORWARD)
 
 
@@ -54,23 +54,27 @@ def set_mode(call: Call) -> Decision:
 
 
 def _clearing(state: RegistryState, scope: str) -> list[Entry]:
-    """An import needs an empty scope: remove what was deleted softly."""
+    """Return the records that remove soft-deleted versions, as an import needs an empty scope. Raises RegistryError."""
     subjects = [subject for subject in state.subjects() if subject_names.is_in_scope(subject, scope)]
     if any(state.has_subject(subject) for subject in subjects):
         raise RegistryError(Code.NOT_PERMITTED, "Cannot import since found existing subjects")
     keys = [version.key for subject in subjects for version in state.versions(subject, deleted=True)]
     for key in keys:
-        if not all(subject_names.is_in_scope(other.subject, scope) for other in state.versions_referring_to(key)):
+        if not all(
+            subject_names.is_in_scope(referring.subject, scope) for referring in state.versions_referring_to(key)
+        ):
             raise errors.reference_exists(*key)
     return [*map(records.of_removed_version, keys)]
 
 
 def delete_mode(call: Call) -> Decision:
-    """With `recursive`, the modes of a context's subjects are deleted with its own."""
+    """Delete a scope's mode. With the parameter `recursive`, also delete the modes of a context's subjects."""
     state, scope, is_recursive = call.state, call.scope, call.flag("recursive")
     if scope and scope not in state.modes and not is_recursive:
         raise errors.subject_not_found(scope)
-    inner_scopes = [other for other in state.modes if is_recursive and subject_names.is_in_scope(other, scope)]
+    inner_scopes = [
+        candidate for candidate in state.modes if is_recursive and subject_names.is_in_scope(candidate, scope)
+    ]
     entries = [records.of_mode(deleted_scope, None) for deleted_scope in sorted({scope, *inner_scopes})]
     mode = state.modes.get(scope) or (None if scope else state.effective_mode(scope))
     return Decision(without_empty({"mode": mode}), entries)

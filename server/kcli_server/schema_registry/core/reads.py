@@ -54,7 +54,7 @@ def list_subjects(call: Call) -> Decision:
 
 
 def list_schemas(call: Call) -> Decision:
-    """With `aliases`, a subject is also listed if one of its aliases has the prefix."""
+    """List schemas. With the parameter `aliases`, a subject is also listed if one of its aliases has the prefix."""
     call.refuse_parameters("associations", "resourceType", "associationType", "lifecycle")
     deleted = call.flag("deleted")
     first = -1 if call.flag("latestOnly") else 0
@@ -96,12 +96,14 @@ def get_version(call: Call) -> Decision:
 
 
 def _as_requested(call: Call, version: Version) -> Version:
-    """With `referenceFormat=qualified`, the subjects of its references have their contexts."""
+    """Return `version` in the requested format. With `referenceFormat=qualified`, references include their contexts."""
     call.refuse_parameters("tags API", "findTags")
     version = in_requested_format(call, version)
     if call.parameter("referenceFormat") != "qualified":
         return version
-    references = (row._replace(subject=row.target(version.subject).subject) for row in version.schema.references)
+    references = (
+        reference._replace(subject=reference.target(version.subject).subject) for reference in version.schema.references
+    )
     return replace(version, schema=replace(version.schema, references=tuple(references)))
 
 
@@ -136,7 +138,7 @@ def get_latest_with_metadata(call: Call) -> Decision:
 def get_by_id(call: Call) -> Decision:
     version = _as_requested(call, _versions_with_id(call)[0])
     max_id = {"maxId": call.state.highest_ids[version.context]} if call.flag("fetchMaxId") else {}
-    return Decision(_without(version, "id") | max_id)
+    return Decision(_json_without(version, "id") | max_id)
 
 
 def get_text_by_id(call: Call) -> Decision:
@@ -158,7 +160,11 @@ def _listed_versions_with_id(call: Call) -> list[Version]:
 
 
 def _versions_with_id(call: Call) -> list[Version]:
-    """At least one; those of the parameter `subject` come first. If that names no context, it may be in any."""
+    """Return the versions with the schema id in the path, those of the `subject` parameter first. Raises if there are
+    none.
+
+    If that parameter specifies no context, all contexts are searched.
+    """
     schema_id = parse_int(call.path["id"])
     if schema_id is None:
         raise RegistryError(Code.NO_SUCH_PATH, "HTTP 404 Not Found")
@@ -180,7 +186,7 @@ def get_by_guid(call: Call) -> Decision:
     versions = _versions_with_guid(call)
     if not versions:
         raise errors.schema_not_found(call.path["guid"])
-    return Decision(_without(in_requested_format(call, versions[0]), "id", "subject", "version"))
+    return Decision(_json_without(in_requested_format(call, versions[0]), "id", "subject", "version"))
 
 
 def list_ids_of_guid(call: Call) -> Decision:
@@ -195,5 +201,5 @@ def _versions_with_guid(call: Call) -> list[Version]:
         return []
 
 
-def _without(version: Version, *names: str) -> JsonObject:
+def _json_without(version: Version, *names: str) -> JsonObject:
     return {name: value for name, value in version.to_json().items() if name not in names}

@@ -68,16 +68,16 @@ def _context_key(context: str) -> bytes:
 
 
 def of_highest_ids(ids_by_context: Mapping[str, int]) -> Entry:
-    """Keeps the ids of removed schemas in use after a compaction. Other registries skip records of this type.
+    """Build the record that keeps the ids of removed schemas reserved after compaction. Other registries skip it.
 
-    The key has a subject because they write tombstones with the key that has none.
+    The key has a subject because other registries write tombstones for the NOOP key without a subject.
     """
     key = orjson.dumps({"keytype": NOOP, "subject": f"__{HIGHEST_IDS}", "magic": 0})
     return Entry(key, orjson.dumps({HIGHEST_IDS: ids_by_context}))
 
 
 def own_spelling(key: Fields) -> bytes | None:
-    """A key as this registry writes it; None if it writes no tombstones of that type. Raises Malformed."""
+    """Re-encode a record key as this registry writes it; None for types that it never tombstones. Raises Malformed."""
     key_type, scope = key.text("keytype"), key.text("subject") or ""
     if key_type == SCHEMA:
         return _version_key(VersionKey(scope, key.required_number("version")))

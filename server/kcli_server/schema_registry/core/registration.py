@@ -1,4 +1,4 @@
-"""The requests that bring a schema: register it, look it up, check its compatibility.
+"""The requests that carry a schema: register it, look it up, check its compatibility.
 
 All raise RegistryError, Malformed and NeedsExamination.
 """
@@ -27,7 +27,7 @@ _UNSUPPORTED_FIELDS = ("schemaTagsToAdd", "schemaTagsToRemove", "propagateSchema
 
 
 def register(call: Call) -> Decision:
-    """Answer with the version that has this schema; add one if there is none.
+    """Register a schema: respond with the subject's version that has it, adding a version if there is none.
 
     A request may have the `version` that it expects (-1: the next one), and in the mode IMPORT the `id`. The
     parameter `force` skips the check of its compatibility.
@@ -87,7 +87,7 @@ def look_up(call: Call) -> Decision:
 
 
 def check_compatibility(call: Call) -> Decision:
-    """With the version of the path; without one, with all versions that the subject's level includes."""
+    """Check a schema against the version in the path or, without one, the versions that the subject's level covers."""
     versions = call.state.versions(call.subject)
     if "version" in call.path:
         version = call.state.version(call.subject, call.version)
@@ -129,13 +129,15 @@ def _normalizes(call: Call) -> bool:
 
 
 def _with_latest_text(call: Call, schema: Schema) -> Schema:
-    """A request without a text changes the metadata or the rules of the latest version."""
+    """Fill in the latest version's schema if the request has no schema text, and so changes only metadata or rules."""
     latest = None if schema.text.strip() else call.state.version(call.subject, LATEST)
     return schema if latest is None else replace(latest.schema, metadata=schema.metadata, rule_set=schema.rule_set)
 
 
 def _with_inherited_contract(call: Call, schema: Schema) -> Schema:
-    """A schema without metadata or rules gets those of the latest version; the config adds its own."""
+    """Give a schema the latest version's metadata and rules if it has none, then apply the config's defaults and
+    overrides.
+    """
     config, latest = call.state.effective_config(call.subject), call.state.version(call.subject, LATEST)
     inherited = schema if latest is None else latest.schema
     return replace(
@@ -155,8 +157,9 @@ def _with_version_property(schema: Schema, number: int, *, is_requested: bool) -
 def _find(
     call: Call, versions: Sequence[Version], schema: Schema, completed: Schema, identity: Style = Style.IDENTITY
 ) -> Version | None:
-    """The newest version that has this schema, with its own metadata and rules or with the completed ones.
-    One with exactly this text and metadata comes first.
+    """Return the newest version that has this schema, with its own metadata and rules or those of `completed`.
+
+    A version with exactly this text and metadata is preferred.
 
     Equal schemas may have different texts: another registry may have stored them, or an Avro client sends the types of
     its references as part of the schema.
@@ -171,9 +174,14 @@ def _find(
     identical = [version for version in candidates if version.schema.text == schema.text]
     if identical or not candidates:
         return min(identical, key=lambda version: version.schema.metadata != schema.metadata, default=None)
-    sources = [source_of(call.state, call.subject, other) for other in (schema, *(v.schema for v in candidates))]
+    sources = [
+        source_of(call.state, call.subject, candidate_schema)
+        for candidate_schema in (schema, *(v.schema for v in candidates))
+    ]
     own, *others = call.findings([Rewrite(source, identity) for source in sources])
-    equal = (version for version, other in zip(candidates, others, strict=True) if other == own and own.error is None)
+    equal = (
+        version for version, finding in zip(candidates, others, strict=True) if finding == own and own.error is None
+    )
     return next(equal, None)
 
 
@@ -209,7 +217,7 @@ def _new_number(call: Call, requested_number: int | None, *, is_import: bool) ->
 
 
 def _new_id(call: Call, schema: Schema, requested_id: int | None) -> int:
-    """A schema has the same id in all subjects of a context."""
+    """Return the id for a new version. A schema has the same id in all subjects of a context. Raises RegistryError."""
     state, context, guid = call.state, subject_names.context_of(call.subject), schema.guid()
     if requested_id is None:
         for version in reversed(state.versions_with_guid(guid)):
@@ -229,7 +237,7 @@ def _within_range(number: int, name: str) -> int:
 
 
 def _records_of(call: Call, version: Version) -> list[Entry]:
-    """A softly deleted version with the same id is replaced by the new one, unless a schema refers to it."""
+    """Return the records that add `version`. They remove unreferenced soft-deleted versions with the same id."""
     state = call.state
     entries = [] if version.context in state.contexts else [records.of_context(version.context)]
     entries += [

@@ -45,7 +45,7 @@ ROUTES: Mapping[str, Mapping[str, Handler]] = {
     "v1/metadata/id": {"GET": reads.cluster_ids},
     "v1/metadata/version": {"GET": reads.server_version},
 }
-# An id always stands for the same schema, so what these find is right even if the state is not the latest.
+# An id always stands for the same schema, so these reads are correct even on a stale state.
 IMMUTABLE_READS = frozenset({reads.get_by_id, reads.get_text_by_id, reads.get_by_guid})
 _PATTERNS = [(pattern.split("/") if pattern else [], handlers) for pattern, handlers in ROUTES.items()]
 

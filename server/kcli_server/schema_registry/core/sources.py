@@ -19,7 +19,7 @@ def invalid_schema(schema_type: str, reason: str) -> RegistryError:
 
 
 def referenced_version(state: RegistryState, subject: str, reference: Reference, *, deleted: bool) -> Version:
-    """The version that a reference in a schema of `subject` names. Raises RegistryError."""
+    """Return the version that a reference in a schema of `subject` points to. Raises RegistryError."""
     target = reference.target(subject)
     version = state.version(*target, deleted=deleted)
     if version is None:
@@ -29,9 +29,9 @@ def referenced_version(state: RegistryState, subject: str, reference: Reference,
 
 
 def source_of(state: RegistryState, subject: str, schema: Schema) -> Source:
-    """A schema with all that it refers to, directly or not.
+    """Bundle a schema with all schemas that it refers to, directly or transitively.
 
-    Raises RegistryError if its type is unknown, or one of them is missing.
+    Raises RegistryError if its type is unknown, or a referenced schema is missing.
     """
     if schema.type not in TYPES:
         raise RegistryError(Code.INVALID_SCHEMA, f"Invalid schema type {schema.type}")
@@ -60,7 +60,7 @@ def rewrite(call: Call, source: Source, style: Style) -> str:
 
 
 def validate(call: Call, schema: Schema, *, is_strict: bool) -> None:
-    """For a schema that the subject does not have yet. Raises RegistryError, NeedsExamination."""
+    """Check the size and validity of a schema that is new to its subject. Raises RegistryError, NeedsExamination."""
     if len(schema.text.encode()) > call.max_schema_bytes:
         raise schema_too_large()
     (finding,) = call.findings([Validate(source_of(call.state, call.subject, schema), is_strict)])
@@ -69,9 +69,10 @@ def validate(call: Call, schema: Schema, *, is_strict: bool) -> None:
 
 
 def in_requested_format(call: Call, version: Version, sent_text: str = "") -> Version:
-    """With the text that the parameter `format` asks for. A format that no registry has gives the stored text.
+    """Return the version with its text in the request's `format`. An unknown format gives the stored text.
 
-    sent_text  of the request. A client that sends a descriptor caches the response, and expects a descriptor there
+    sent_text  the request's schema. A client that sends a descriptor caches the response, and expects a descriptor
+               there
     """
     default_format = "serialized" if is_descriptor(sent_text) else ""
     format_name = call.parameter("format", default_format).lower()

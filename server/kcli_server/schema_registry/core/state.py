@@ -16,10 +16,10 @@ Index = dict[Hashable, dict[VersionKey, None]]  # the versions with some propert
 
 
 class RegistryState:
-    """Methods with the argument `deleted` include softly deleted versions if it is true.
+    """The registry's subjects, configs and modes. With `deleted=True`, methods include soft-deleted versions.
 
     configs, modes  by scope: a subject, a context (`:.test:`), or empty for the default context
-    highest_ids     by context; also of schemas that were removed
+    highest_ids     by context, including the ids of removed schemas
     lost_ids        by context: the highest ids of an earlier topic that was deleted
     """
 
@@ -32,32 +32,32 @@ class RegistryState:
         self._by_id: Index = {}
         self._by_guid: Index = {}
         self._by_reference: Index = {}
-        # How other registries have spelled a key, by our spelling of it.
+        # Maps this registry's serialization of a record key to the serializations that other registries wrote.
         self._other_spellings: dict[bytes, dict[bytes, None]] = {}
 
     # Reading
 
     def subjects(self) -> list[str]:
-        """Sorted, with the softly deleted ones."""
+        """Return all subjects, sorted, including soft-deleted subjects."""
         return sorted(self._subjects)
 
     def has_subject(self, subject: str, *, deleted: bool = False) -> bool:
         return any(deleted or not version.deleted for version in self._subjects.get(subject, {}).values())
 
     def versions(self, subject: str, *, deleted: bool = False) -> list[Version]:
-        """The oldest first."""
+        """Return a subject's versions, oldest first."""
         versions = self._subjects.get(subject, {})
         return [versions[number] for number in sorted(versions) if deleted or not versions[number].deleted]
 
     def version(self, subject: str, number: int, *, deleted: bool = False) -> Version | None:
-        """A version of a subject, if it exists. LATEST is the last one that is not deleted."""
+        """Return a version of a subject, or None. LATEST selects the last version that is not deleted."""
         if number == LATEST:
             return next(reversed(self.versions(subject)), None)
         version = self._subjects.get(subject, {}).get(number)
         return version if version is not None and (deleted or not version.deleted) else None
 
     def versions_with_id(self, context: str, schema_id: int) -> list[Version]:
-        """With the softly deleted ones, as the next two methods."""
+        """Return the versions that use a schema id, including soft-deleted versions (as do the next two methods)."""
         return self._listed(self._by_id, (context, schema_id))
 
     def versions_with_guid(self, guid: str) -> list[Version]:
@@ -80,22 +80,23 @@ class RegistryState:
         return READONLY_OVERRIDE if READONLY_OVERRIDE in modes else next(iter(modes), READWRITE)
 
     def completed(self, entries: Sequence[Entry]) -> list[Entry]:
-        """The records of a decision, and those that make it outlast a compaction.
+        """Return a decision's records, plus the records that it needs to survive compaction.
 
-        Compaction compares the bytes of keys, so each spelling needs its tombstone. The highest ids keep removed ones
-        in use. They also keep a batch of tombstones from vanishing, which the next decision's producer id follows from.
+        Compaction compares key bytes, so each serialization of a key needs its own tombstone. A record of the highest
+        ids keeps removed ids reserved. It also keeps a batch of tombstones from vanishing, since the next decision's
+        producer id is derived from that batch.
         """
         removed_keys = [key for key, value in entries if value is None]
-        tombstones = [Entry(other, None) for key in removed_keys for other in self._other_spellings.get(key, ())]
+        tombstones = [Entry(spelling, None) for key in removed_keys for spelling in self._other_spellings.get(key, ())]
         return [*tombstones, *entries, *([records.of_highest_ids(self.highest_ids)] if removed_keys else [])]
 
     # Replaying
 
     def replay(self, entry: Entry, timestamp_ms: int, *, is_confirmed: bool = False) -> None:
-        """Apply a record; one of an unknown type has no effect.
+        """Apply a record of `_schemas`. A record of an unknown type has no effect.
 
-        is_confirmed  one of this cluster's nodes has written it, and so has told a client that it counts
-        raises        ValueError: it is malformed, or it is not confirmed and its id is taken. It has no effect then
+        is_confirmed  a node of this cluster wrote the record, and so has reported success to a client
+        raises        ValueError, without any effect, if the record is malformed, or is unconfirmed and its id is taken
         """
         key = Fields.parse(entry.key, "The key")
         value = Fields.parse(entry.value, "The value") if entry.value else None  # Karapace's tombstones are empty
@@ -132,9 +133,9 @@ class RegistryState:
             self._other_spellings.setdefault(own_key, {})[entry.key] = None
 
     def _with_free_id(self, version: Version) -> Version:
-        """Return the version, unless another version has its id with another text.
+        """Return the version, or raise ValueError if another version has the same id with a different schema text.
 
-        Raises ValueError then. A version itself may be written again.
+        Rewriting an existing version is allowed.
         """
         owners = self._by_id.get((version.context, version.id), {})
         if owners and version.key not in owners:
@@ -175,7 +176,7 @@ class RegistryState:
                 self._put(replace(version, deleted=True))
 
     def _clear(self, scope: str) -> None:
-        """Remove the softly deleted versions."""
+        """Permanently remove the soft-deleted versions in a scope."""
         for subject in [subject for subject in self._subjects if subject_names.is_in_scope(subject, scope)]:
             for version in self.versions(subject, deleted=True):
                 if version.deleted:

@@ -1,4 +1,4 @@
-"""Subjects and their contexts. `:.test:orders-value` is a subject in the context `.test`, which has ids of its own."""
+"""Subjects and their contexts. `:.test:orders-value` is a subject in the context `.test`, which has separate ids."""
 
 import re
 
@@ -12,7 +12,7 @@ _CONTROL_CHARACTERS = re.compile("[\x00-\x1f\x7f-\x9f]")
 
 
 def split(subject: str) -> tuple[str, str]:
-    """The context, and the name within it."""
+    """Split a subject into its context and its name within that context."""
     if not subject.startswith(":."):
         return DEFAULT_CONTEXT, subject
     context, _, name = subject[1:].partition(":")
@@ -32,7 +32,7 @@ def normalize(subject: str) -> str:
 
 
 def relative_to(parent: str, subject: str) -> str:
-    """A subject that another one names, in a reference or as its alias: by default it is in the same context."""
+    """Resolve a subject that `parent` refers to, in a reference or as an alias. It defaults to the parent's context."""
     return normalize(subject) if subject.startswith(":.") else join(context_of(parent), subject)
 
 

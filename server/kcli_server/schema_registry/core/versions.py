@@ -31,7 +31,7 @@ class Reference(NamedTuple):
 
 @value_class
 class Schema:
-    """What an id stands for."""
+    """The content that a schema id identifies: type, text, references, metadata and rules."""
 
     type: str
     text: str
@@ -41,10 +41,14 @@ class Schema:
 
     @classmethod
     def read(cls, fields: Fields) -> "Schema":
-        """From a request or a record. Raises Malformed."""
+        """Read a schema from the JSON of a request or of a `_schemas` record. Raises Malformed."""
         references = tuple(
-            Reference(row.required_text("name"), row.required_text("subject"), row.required_number("version"))
-            for row in fields.children("references")
+            Reference(
+                reference.required_text("name"),
+                reference.required_text("subject"),
+                reference.required_number("version"),
+            )
+            for reference in fields.children("references")
         )
         return cls(
             fields.text("schemaType") or AVRO,
@@ -65,7 +69,9 @@ class Schema:
         return without_empty(fields)
 
     def guid(self) -> str:
-        """The MD5 sum that Confluent's registry computes: a record that names it can be read with either registry."""
+        """Return the schema's MD5-based GUID, computed as in Confluent's registry, so that both can read the same
+        records.
+        """
         digest = hashlib.md5(self.text.encode(), usedforsecurity=False)
         for name, subject, version in self.references:
             digest.update(f"{name}{subject}".encode() + version.to_bytes(4, signed=True))
@@ -79,8 +85,8 @@ class Schema:
 class Version:
     """One version of a subject.
 
-    deleted       whether it is softly deleted; it can still be read by its id
-    timestamp_ms  that of its record, or None if it is not written yet
+    deleted       whether it is soft-deleted; it can still be read by its id
+    timestamp_ms  the timestamp of its record, or None if it is not written yet
     """
 
     subject: str

@@ -5,14 +5,14 @@ from enum import Enum
 from typing import NamedTuple
 
 AVRO, JSON, PROTOBUF = TYPES = ("AVRO", "JSON", "PROTOBUF")
-MAX_INCOMPATIBILITIES = 100  # that are reported for a pair of schemas
+MAX_INCOMPATIBILITIES = 100  # the most that are reported for a pair of schemas
 _BASE64 = re.compile(r"[A-Za-z0-9+/]+=*")
 
 
 class Source(NamedTuple):
     """A schema, with the name and the text of all schemas that it refers to, directly or not.
 
-    Each of the `imports` comes after those that it needs.
+    The `imports` are in dependency order.
     """
 
     type: str

@@ -32,7 +32,10 @@ def validate(source: Source, *, is_strict: bool) -> None:
 
 
 def _parse(source: Source) -> Schema:
-    """The library compares each field of a record with all before it, so it gets the fields one by one."""
+    """Parse an Avro schema with the `avro` library.
+
+    Fields are passed one by one, because the library compares each field of a record with all earlier fields.
+    """
     types = AvroTypes(source.text, dict(source.imports).values(), is_bare=True)
     names = avro.name.Names(validate_names=False)
 
@@ -40,11 +43,16 @@ def _parse(source: Source) -> Schema:
         return avro.schema.make_avsc_object(schema, names, validate_enum_symbols=False, validate_names=False)
 
     try:
-        named_types = [parsed(row | {"fields": []} if "fields" in row else row) for row in types.named.values()]
+        named_types = [
+            parsed(definition | {"fields": []} if "fields" in definition else definition)
+            for definition in types.named.values()
+        ]
         for record, definition in zip(named_types, types.named.values(), strict=True):
             if isinstance(record, RecordSchema):
-                rows = [[field | {"type": _by_name(field["type"])}] for field in definition["fields"]]
-                record.set_prop("fields", [record.make_field_objects(row, names, False)[0] for row in rows])
+                field_lists = [[field | {"type": _by_name(field["type"])}] for field in definition["fields"]]
+                record.set_prop(
+                    "fields", [record.make_field_objects(field_list, names, False)[0] for field_list in field_lists]
+                )
         # A named type comes before those that it contains.
         return named_types[0] if isinstance(types.root, dict) and "name" in types.root else parsed(_by_name(types.root))
     except avro.errors.AvroException as error:
@@ -55,7 +63,7 @@ def _parse(source: Source) -> Schema:
 
 
 def _by_name(schema: object) -> object:
-    """With the names of named types instead of their definitions."""
+    """Return an Avro schema with each named type's definition replaced by its name."""
     if isinstance(schema, list):
         return [*map(_by_name, schema)]
     if not isinstance(schema, dict):
@@ -70,8 +78,10 @@ def incompatibilities(reader: Source, writer: Source, *, lenient: bool) -> list[
 
 
 class _DescribingChecker(ReaderWriterCompatibilityChecker):
-    """The library's result has its messages in one set and their places in another. To keep them together, each
-    message is described as soon as it is made, and replaced by a label.
+    """An Avro compatibility checker that keeps each message together with its location in the schema.
+
+    The library's result has messages and locations in separate sets. So each message is described as soon as it is
+    created, and replaced by a label.
     """
 
     def __init__(self) -> None:
@@ -95,7 +105,7 @@ class _DescribingChecker(ReaderWriterCompatibilityChecker):
 
 
 class _IndexedRecord(RecordSchema):
-    """The library would build `fields_dict` anew for each field that it looks up."""
+    """A record schema with a cached `fields_dict`, which the library would rebuild for each field lookup."""
 
     def __init__(self, record: RecordSchema) -> None:
         vars(self).update(vars(record))
@@ -107,7 +117,7 @@ class _IndexedRecord(RecordSchema):
 
 
 def _describe(reader: Schema, writer: Schema, messages: set[str], path: str) -> Iterator[Incompatibility]:
-    """Turn the library's messages about this very pair of schemas into incompatibilities.
+    """Convert the library's messages about exactly this pair of schemas to incompatibilities.
 
     For a missing default, the message is the name of the field.
     """

@@ -1,6 +1,6 @@
-"""The questions about schemas that take too long for the event loop. A worker process answers them.
+"""Schema operations that take too long for the event loop, and run in a worker process.
 
-A question is a value, and its answer depends on nothing else, so answers can be cached.
+Each operation is a value whose result depends on nothing else, so results can be cached.
 """
 
 from collections.abc import Iterator, Sequence
@@ -18,7 +18,7 @@ class Rewrite(NamedTuple):
 
 
 class Validate(NamedTuple):
-    """Whether a schema may be registered; one that is stored already need not pass.
+    """A check of whether a new schema may be registered. A schema that is already stored need not pass.
 
     `is_strict` is validateNewSchemas.
     """
@@ -28,7 +28,10 @@ class Validate(NamedTuple):
 
 
 class Compare(NamedTuple):
-    """Whether `reader` can read what was written with `writer`. `lenient` is JSON Schema's compatibilityPolicy."""
+    """A check of whether `reader` can read data written with `writer`.
+
+    `lenient` is JSON Schema's compatibilityPolicy.
+    """
 
     reader: Source
     writer: Source
@@ -50,21 +53,21 @@ class Format(Protocol):
     """The module of a format. Its functions raise InvalidSchema."""
 
     def write(self, source: Source, style: Style) -> str:
-        """The schema's text; a style that the format does not have is CANONICAL."""
+        """Return the schema's text in a style. A style that the format does not support is treated as CANONICAL."""
         ...
 
     def validate(self, source: Source, *, is_strict: bool) -> None:
-        """The checks that `write` leaves out."""
+        """Run the checks for new schemas that `write` omits."""
         ...
 
     def incompatibilities(self, reader: Source, writer: Source, *, lenient: bool) -> list[Incompatibility]:
-        """Why data that was written with one schema cannot be read with the other."""
+        """Return the reasons why data written with the `writer` schema cannot be read with the `reader` schema."""
         ...
 
 
 @dataclass(frozen=True)
 class Examine:
-    """A ProcessJob; its result is the list of findings."""
+    """A ProcessJob that runs schema examinations, and yields the list of their findings."""
 
     examinations: Sequence[Examination]
 
@@ -88,7 +91,7 @@ def examine(examination: Examination) -> Finding:
 
 
 def _format(schema_type: str) -> Format:
-    """Imports only the libraries of this format."""
+    """Return the module for a schema type, importing only that format's libraries."""
     if schema_type == AVRO:
         from kcli_server.schema_registry.formats import avro_schemas
 

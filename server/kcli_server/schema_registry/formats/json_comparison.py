@@ -1,6 +1,6 @@
-"""Whether one JSON schema accepts all that another one accepts, judged as Confluent's registry does.
+"""Checks whether a reader's JSON schema accepts everything that a writer's accepts, as Confluent's registry does.
 
-It compares keyword by keyword, so it may refuse a change that is harmless. The rule that surprises most: an object
+It compares keyword by keyword, so it may reject a change that is harmless. The rule that surprises most: an object
 without `"additionalProperties": false` may have had any property with any value, so none can be added to it.
 """
 
@@ -43,7 +43,7 @@ IS_CLOSED = "The {reader} schema has a closed content model, and lacks this part
 
 
 class Conflict(NamedTuple):
-    """A conflict at the keyword to which `path` leads from the compared constraints."""
+    """An incompatibility between two JSON schemas, at the keyword that `path` leads to."""
 
     kind: str
     path: tuple[str, ...]
@@ -63,7 +63,11 @@ class Comparison:
         self._compatible: dict[tuple[Constraint, Constraint], None] = {}  # in the order in which they were assumed
 
     def conflicts(self, reader: Constraint, writer: Constraint) -> list[Conflict]:
-        """A pair that is met again while it is compared counts as compatible, until it proves not to be."""
+        """Return the conflicts between a reader's and a writer's constraint.
+
+        For recursive schemas, a pair that recurs during its own comparison is assumed compatible until proven
+        otherwise.
+        """
         pair = reader, writer
         if pair in self._compatible or pair in self._conflicts:
             return self._conflicts.get(pair, [])
@@ -72,7 +76,7 @@ class Comparison:
         conflicts = list(islice(self._compare(reader, writer), MAX_INCOMPATIBILITIES))
         if conflicts:
             self._conflicts[pair] = conflicts
-            while len(self._compatible) > earlier_assumptions:  # what was found since may rest on this pair
+            while len(self._compatible) > earlier_assumptions:  # results since then may depend on this pair
                 self._compatible.popitem()
         return conflicts
 
@@ -103,7 +107,10 @@ class Comparison:
         return reader.keywords.get("connect.type") == writer.keywords.get("connect.type") == "bytes"
 
     def _combinations(self, reader: Constraint, writer: Constraint) -> Iterator[Conflict]:
-        """Each branch of the shorter list needs a compatible one of its own in the other."""
+        """Compare two allOf, anyOf or oneOf lists.
+
+        Each branch of the shorter list needs a distinct compatible branch.
+        """
         reader_count, writer_count = len(reader.branches), len(writer.branches)
         if not (
             reader.kind in (writer.kind, ANY_OF)
@@ -163,7 +170,7 @@ class Comparison:
             yield from self._removed("PROPERTY", replacement, removed)
 
     def _removed(self, part: str, replacement: Constraint, removed: Constraint) -> Iterator[Conflict]:
-        """The conflicts of a property or an item in whose place the reader allows only `replacement`."""
+        """Yield the conflicts of a removed property or item, in whose place the reader allows only `replacement`."""
         if conflicts := self.conflicts(replacement, removed):
             if replacement.kind == NOTHING:
                 yield Conflict(f"{part}_REMOVED_FROM_CLOSED_CONTENT_MODEL", (), IS_CLOSED)
@@ -181,8 +188,10 @@ class Comparison:
                 if isinstance(dependency, list):
                     if not isinstance(former, list):
                         yield Conflict("DEPENDENCY_ARRAY_ADDED", path, ONLY_READER)
-                    elif any(other not in former for other in dependency):
-                        change = "EXTENDED" if all(other in dependency for other in former) else "CHANGED"
+                    elif any(property_name not in former for property_name in dependency):
+                        change = (
+                            "EXTENDED" if all(property_name in dependency for property_name in former) else "CHANGED"
+                        )
                         yield Conflict(f"DEPENDENCY_ARRAY_{change}", path, STRICTER)
                 elif isinstance(former, dict | bool):
                     yield from _below(path, self.conflicts(reader.load(dependency), writer.load(former)))
@@ -232,14 +241,17 @@ class Comparison:
 
 
 def _remainder(constraint: Constraint, keyword: str) -> Constraint | None:
-    """None: the keyword is missing or true. Since draft 2020-12, `items` beside `prefixItems` is `additionalItems`."""
+    """Return the constraint of a keyword such as `additionalProperties`, or None if the keyword is missing or true.
+
+    Since draft 2020-12, `items` beside `prefixItems` means `additionalItems`.
+    """
     if keyword == "additionalItems" and "prefixItems" in constraint.keywords:
         keyword = "items"
     return None if constraint.keywords.get(keyword) is True else constraint.child(keyword)
 
 
 def _unlisted(constraint: Constraint, parts: str) -> Constraint | None:
-    """What a part that is not listed must be; None if the content model is open."""
+    """Return the constraint on unlisted properties or items, or None if the content model is open."""
     return _remainder(constraint, f"additional{parts}") or _remainder(constraint, f"unevaluated{parts}")
 
 
@@ -259,7 +271,7 @@ def _listed_items(constraint: Constraint) -> list[Constraint]:
 
 
 def _values(reader: Constraint, writer: Constraint) -> Iterator[Conflict]:
-    """Compare constraints of one kind that have no schemas within them."""
+    """Compare two constraints of the same kind that have no subschemas."""
     yield from _bounds(reader, writer)
     if reader.kind == "string" and reader.keywords.get("pattern") not in (None, writer.keywords.get("pattern")):
         yield Conflict(f"PATTERN_{'CHANGED' if 'pattern' in writer.keywords else 'ADDED'}", ("pattern",), ONLY_READER)
@@ -274,7 +286,7 @@ def _values(reader: Constraint, writer: Constraint) -> Iterator[Conflict]:
 
 
 def _hashable(value: object) -> Hashable:
-    """Equal for equal JSON values: 1 is 1.0, but not true."""
+    """Return a hashable key that is equal for equal JSON values: 1 equals 1.0, but not true."""
     if isinstance(value, dict):
         return frozenset((name, _hashable(part)) for name, part in value.items())
     return tuple(map(_hashable, value)) if isinstance(value, list) else (type(value), value)
@@ -302,21 +314,21 @@ def _bounds(reader: Constraint, writer: Constraint) -> Iterator[Conflict]:
 
 
 def _upper(keyword: str) -> str:
-    """MAX_LENGTH of maxLength."""
+    """Convert a keyword to upper snake case: maxLength becomes MAX_LENGTH."""
     return re.sub("(?=[A-Z])", "_", keyword).upper()
 
 
 def _matching_size(partners: Sequence[Sequence[int]]) -> int:
-    """How many rows can each have one of their partners for themselves: a maximum matching, by augmenting paths."""
-    row_by_partner: dict[int, int] = {}
+    """Return the size of a maximum bipartite matching, by augmenting paths. `partners[i]` lists the candidates of i."""
+    branch_by_partner: dict[int, int] = {}
 
-    def assign(row: int, visited: set[int]) -> bool:
-        for partner in sorted(partners[row], key=row_by_partner.__contains__):
+    def assign(branch: int, visited: set[int]) -> bool:
+        for partner in sorted(partners[branch], key=branch_by_partner.__contains__):
             if partner not in visited:
                 visited.add(partner)
-                if partner not in row_by_partner or assign(row_by_partner[partner], visited):
-                    row_by_partner[partner] = row
+                if partner not in branch_by_partner or assign(branch_by_partner[partner], visited):
+                    branch_by_partner[partner] = branch
                     return True
         return False
 
-    return sum(assign(row, set()) for row in range(len(partners)))
+    return sum(assign(branch, set()) for branch in range(len(partners)))

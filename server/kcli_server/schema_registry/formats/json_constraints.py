@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 ANYTHING, NOTHING = "true", "false"
 ALL_OF, ANY_OF, ONE_OF = COMBINATIONS = ("allOf", "anyOf", "oneOf")
-# Without a "type", these keywords tell it.
+# Without a "type", these keywords imply the type.
 _KEYWORDS_BY_TYPE = {
     "array": ("items", "prefixItems", "additionalItems", "minItems", "maxItems", "uniqueItems", "contains"),
     "object": (
@@ -40,11 +40,11 @@ _WITH_NAMED_SCHEMAS = ("properties", "patternProperties", "dependencies", "depen
 
 
 class Constraint:
-    """One demand that a JSON schema makes of a value.
+    """One constraint that a JSON schema places on a value.
 
     kind      a type of JSON, a combination, `enum`, `const`, `not`, `if`, ANYTHING or NOTHING
-    keywords  those of the schema that it is a part of
-    branches  those of a combination, without duplicates
+    keywords  the keywords of the schema that the constraint is a part of
+    branches  the branches of a combination, without duplicates
     """
 
     def __init__(self, kind: str, keywords: Mapping[str, object], scope: "_Scope") -> None:
@@ -65,7 +65,7 @@ class Constraint:
         return self._branches
 
     def load(self, schema: object) -> "Constraint":
-        """A schema among the keywords."""
+        """Return the constraint for a subschema found among this constraint's keywords."""
         return self._scope.load(schema)
 
     def child(self, keyword: str) -> "Constraint | None":
@@ -85,7 +85,7 @@ class Constraint:
         return value if isinstance(value, Decimal) else None
 
     def check_references(self) -> None:
-        """Check that each `$ref` that can be reached from here has its target. Raises InvalidSchema."""
+        """Check that every `$ref` reachable from this constraint resolves. Raises InvalidSchema."""
         visited, pending = {self}, [self]
         while pending:
             for child in pending.pop()._children():
@@ -102,7 +102,7 @@ class Constraint:
 
 
 class _Scope:
-    """The place of a schema, which decides what its `$ref` means.
+    """The location of a JSON subschema, which determines how its `$ref` resolves.
 
     loaded: the constraints by the identity of their schemas, for all scopes; this keeps recursive schemas finite
     """

@@ -41,10 +41,10 @@ def validate(source: Source, *, is_strict: bool) -> None:
 
 
 def _has_paired_brackets(pattern: object) -> bool:
-    """Clients differ in their regular expressions, so only what all of them refuse is invalid."""
+    """Return whether a regex has balanced brackets. Clients' regex dialects differ, so nothing stricter is checked."""
     if not isinstance(pattern, str):
         return True
-    # A class that is not closed takes the appended brackets with it.
+    # An unclosed character class swallows the appended brackets.
     outside_of_classes = _CHARACTER_CLASS.sub("", _ESCAPE.sub("x", pattern) + "()]")
     depths = [*accumulate((character == "(") - (character == ")") for character in outside_of_classes)]
     return outside_of_classes.endswith("()]") and "\\" not in outside_of_classes and min(depths) == depths[-1] == 0

@@ -1,4 +1,4 @@
-"""Whether what was written with one .proto file can be read with another, judged as Confluent's registry does.
+"""Checks whether data written with one .proto file can be read with another, as Confluent's registry does.
 
 Fields are matched by their numbers, and messages by their names. Enums never conflict: their values are numbers.
 """
@@ -42,13 +42,16 @@ def _conflict(kind: str, path: str) -> Incompatibility:
 
 
 class _Side:
-    """One of the two schemas. Messages are kept by their full names, with a dot in front, as fields name them."""
+    """The reader's or the writer's schema.
+
+    Messages are indexed by full name with a leading dot, as fields refer to them.
+    """
 
     def __init__(self, compiled: CompiledProto) -> None:
         self.file = compiled.file
         self.messages: dict[str, DescriptorProto] = {}
         self.local_names: dict[str, str] = {}  # without the package
-        self.own_names: set[str] = set()  # of those that are not imported
+        self.own_names: set[str] = set()  # full names of the messages that are not imported
         for file in (*compiled.imports, compiled.file):
             for message in file.message_type:
                 self._add(file, message, message.name)
@@ -62,7 +65,7 @@ class _Side:
             self._add(file, nested, f"{local_name}.{nested.name}")
 
     def own_messages(self) -> dict[str, DescriptorProto]:
-        """By their local names; without the entries of maps."""
+        """Return the messages defined in this file by local name, excluding map entries."""
         return {
             self.local_names[name]: message
             for name, message in self.messages.items()
@@ -75,7 +78,7 @@ class _Side:
         return "map" if self.messages[field.type_name].options.map_entry else "message"
 
     def label(self, field: Field) -> int | None:
-        """None: the text of the field has none."""
+        """Return a field's label, or None if the field has no label in the `.proto` text."""
         is_implicit = self.file.syntax not in ("", "proto2") and not field.proto3_optional
         if field.label == Field.LABEL_OPTIONAL and (is_implicit or _is_in_oneof(field)):
             return None
@@ -85,7 +88,7 @@ class _Side:
 class Comparison:
     def __init__(self, reader: CompiledProto, writer: CompiledProto) -> None:
         self._reader, self._writer = _Side(reader), _Side(writer)
-        self._imported_pairs: set[tuple[str, str]] = set()  # that were compared already
+        self._imported_pairs: set[tuple[str, str]] = set()  # pairs of imported messages that were already compared
 
     def conflicts(self) -> Iterator[Incompatibility]:
         if self._reader.file.package != self._writer.file.package:
@@ -131,7 +134,7 @@ class Comparison:
                 yield _conflict("FIELD_NUMERIC_LABEL_CHANGED", path)
 
     def _message_fields(self, read_name: str, written_name: str, path: str) -> Iterator[Incompatibility]:
-        """Imported messages are compared where a field first has them."""
+        """Compare the message types of two fields. Imported messages are compared at the first field that uses them."""
         are_own = read_name in self._reader.own_names and written_name in self._writer.own_names
         if self._reader.local_names[read_name] != self._writer.local_names[written_name]:
             yield _conflict("FIELD_NAMED_TYPE_CHANGED", path)
@@ -145,7 +148,7 @@ class Comparison:
 def _new_exclusions(
     read_oneofs: Mapping[int, str], written_oneofs: Mapping[int, str], written: Mapping[int, Field], path: str
 ) -> Iterator[Incompatibility]:
-    """A oneof must not have fields that the writer could set together."""
+    """Yield a conflict for each oneof of the reader that has fields which the writer could set together."""
     for oneof in dict.fromkeys(read_oneofs.values()):
         numbers = [number for number, name in read_oneofs.items() if name == oneof and number in written]
         independent_count = sum(number not in written_oneofs for number in numbers)
@@ -161,10 +164,10 @@ def _by_number(message: DescriptorProto) -> dict[int, Field]:
 
 
 def _oneofs(message: DescriptorProto) -> dict[int, str]:
-    """The name of the oneof, by the numbers of its fields."""
+    """Map the number of each field in a oneof to the oneof's name."""
     return {field.number: message.oneof_decl[field.oneof_index].name for field in message.field if _is_in_oneof(field)}
 
 
 def _is_in_oneof(field: Field) -> bool:
-    """In descriptors, `optional` of proto3 is a oneof with one field."""
+    """Return whether a field is in a real oneof. Descriptors represent proto3's `optional` as a one-field oneof."""
     return field.HasField("oneof_index") and not field.proto3_optional

@@ -60,9 +60,9 @@ def _compile(source: Source) -> CompiledProto:
 
 
 def _with_maps(compiled: CompiledProto, *, moves_messages: bool = False) -> CompiledProto:
-    """With `map<K, V>` instead of the messages that are entries of maps.
+    """Mark map entry messages so that they are written as `map<K, V>`.
 
-    moves_messages  also where another message follows an entry, and so gets another position
+    moves_messages  do so even where another message follows an entry, and thereby changes its position
     """
     entries = set(compiled.implied_entries)
     for name, message in messages_of(compiled.file):
@@ -75,7 +75,7 @@ def _with_maps(compiled: CompiledProto, *, moves_messages: bool = False) -> Comp
 
 
 def _in_order_of_text(compiled: CompiledProto) -> FileDescriptorProto:
-    """Records name their message by its position in the text, so the entries that protoc adds for maps come last."""
+    """Return the descriptor with protoc's map entries last, since records identify messages by position in the text."""
     file = _copy(compiled.file)
     for name, message in messages_of(file):
         _move_to_end(message, name, compiled.implied_entries)
@@ -87,7 +87,7 @@ def _move_to_end(message: DescriptorProto, name: str, nested_names: frozenset[st
 
 
 def _normalized(original: FileDescriptorProto) -> FileDescriptorProto:
-    """With imports sorted by name, and fields by number. Messages keep their positions."""
+    """Return a copy with imports sorted by name, and fields by number. Messages keep their positions."""
     file = _copy(original)
     public_imports = {file.dependency[index] for index in file.public_dependency}
     file.dependency.sort()

@@ -1,4 +1,4 @@
-"""The rules of every change, by example. `tests/interference` disturbs all commands at all of their requests."""
+"""Examples of the rules for every change. `tests/interference` disturbs all commands at all of their requests."""
 
 import copy
 import json
@@ -29,7 +29,7 @@ TIMEOUT = Refused(ErrorCode.REQUEST_TIMED_OUT)
 
 
 class Session:
-    """A user with a cluster in memory, which can be disturbed at its next call of a method."""
+    """A user with an in-memory cluster, which can be disturbed at the next call of an admin method."""
 
     def __init__(self, home: Path) -> None:
         self.home = home
@@ -62,7 +62,9 @@ class Session:
         self.after_next(method, fail)
 
     def lag(self, method: str) -> None:
-        """From now on, this read shows the present state, as it does at a broker that lags behind the controller."""
+        """Freeze the results of this read method at the current state, as on a broker that lags behind the
+        controller.
+        """
         setattr(self.world, method, getattr(copy.deepcopy(self.world), method))
 
     def deny(self, method: str, code: int = ErrorCode.CLUSTER_AUTHORIZATION_FAILED) -> None:
@@ -99,19 +101,19 @@ def test_undo_skips_and_reports_a_topic_that_was_replaced(session, line):
     assert [is_undone for _, _, is_undone in session.history()] == [False]
 
 
-def test_a_script_skips_a_topic_that_is_replaced_before_its_last_read(session):
+def test_topic_deletion_skips_a_topic_that_was_recreated_meanwhile(session):
     session.after_next("describe_configs", session.replace_topic)
     out, _, code = session.kcli("topics delete t")
     assert ("was deleted and recreated" in out, code, "t" in session.world.topics) == (True, 1, True)
 
 
-def test_a_read_settles_a_timeout(session):
+def test_timed_out_change_succeeds_if_a_read_confirms_it(session):
     session.time_out_after_work("incremental_alter_configs")
     assert session.kcli(SET_RETENTION) == ("Completed updating config for topic t.\n", "", 0)
     assert session.history() == [("alter", "done", False)]
 
 
-def test_a_timeout_that_no_read_settles_keeps_its_entry(session):
+def test_unconfirmed_timeout_keeps_a_journal_entry_with_unknown_outcome(session):
     session.time_out_after_work("incremental_alter_configs", stays_silent=True)
     _, err, code = session.kcli(SET_RETENTION)
     assert ("may or may not have been applied" in err, code, session.history()) == (
@@ -123,7 +125,7 @@ def test_a_timeout_that_no_read_settles_keeps_its_entry(session):
     assert (session.kcli("undo")[2], session.retention) == (0, "1000")
 
 
-def test_a_repeated_command_takes_over_the_former_values_of_an_unfinished_one(session):
+def test_repeated_command_keeps_the_previous_values_of_its_unfinished_run(session):
     session.time_out_after_work("alter_group_offsets", stays_silent=True)
     assert [session.kcli(RESET)[2], session.kcli(RESET)[2]] == [1, 0]
     assert session.history() == [("reset-offsets", "done", False)]
@@ -131,7 +133,7 @@ def test_a_repeated_command_takes_over_the_former_values_of_an_unfinished_one(se
     assert session.world.committed["app"]["t", 0].offset == 80
 
 
-def test_one_undo_reverts_a_streams_reset_that_was_repeated_for_its_topics(session):
+def test_one_undo_reverts_a_streams_reset_retried_after_a_failed_deletion(session):
     reset = "streams-application-reset --application-id app --input-topics t"
     session.script("topic app-totals-changelog 1:1:1")
     session.world.refusals["delete_topics"] = ErrorCode.POLICY_VIOLATION
@@ -150,12 +152,12 @@ def test_an_undo_can_be_repeated_until_it_is_done(session):
     assert session.history() == [("undo", "done", False), ("alter", "done", True)]
 
 
-def test_a_rejected_change_has_no_entry(session):
+def test_rejected_change_leaves_no_journal_entry(session):
     session.world.refusals["incremental_alter_configs"] = ErrorCode.POLICY_VIOLATION
     assert (session.kcli(SET_RETENTION)[2], session.history()) == (1, [])
 
 
-def test_a_partly_rejected_change_keeps_the_part_that_was_made(session):
+def test_partly_rejected_change_journals_the_part_that_was_applied(session):
     session.script("topic wide 1:1:1 1:1:1 1:1:1")
     assert session.kcli("topics --alter --topic t,wide --partitions 3")[2] == 1
     session.script("group busy Classic consumer Stable\nmember busy m-1 t:0\ncommit busy t 0 5")
@@ -164,7 +166,7 @@ def test_a_partly_rejected_change_keeps_the_part_that_was_made(session):
     assert "delete of app: t-0 80 -> none, t-1 0 -> none (partly rejected)" in session.kcli("history")[0]
 
 
-def test_a_creation_is_in_the_journal_before_its_response(session):
+def test_topic_creation_is_journaled_even_if_its_response_is_lost(session):
     def lose_the_cluster():
         session.world.refusals["describe_topics"] = TIMEOUT.code
         raise Unreachable("The broker closed the connection")
@@ -175,7 +177,7 @@ def test_a_creation_is_in_the_journal_before_its_response(session):
     assert ("so undo does not delete it" in err, code, "new" in session.world.topics) == (True, 1, True)
 
 
-def test_an_acknowledged_change_that_no_read_shows_ends_with_a_warning(session):
+def test_acknowledged_change_that_is_not_yet_visible_gives_a_warning(session):
     session.after_next("incremental_alter_configs", lambda: session.script("set t retention.ms=5"))
     _, err, code = session.kcli(SET_RETENTION)
     assert ("does not report it yet for retention.ms" in err, code) == (True, 0)
@@ -204,7 +206,7 @@ def test_a_previous_value_that_contradicts_the_journal_is_reported(session):
 
 
 @pytest.mark.parametrize("obstruct", [Session.lag, Session.deny])
-def test_an_acl_that_no_read_shows_is_removed_and_can_be_restored(session, obstruct):
+def test_acl_that_describe_acls_does_not_show_can_be_removed_and_restored(session, obstruct):
     obstruct(session, "describe_acls")
     session.script("acl TOPIC t User:ann READ")
     acls = {*session.world.acls}
@@ -220,7 +222,7 @@ def test_a_reset_fails_if_the_offsets_may_all_be_hidden(session):
     assert ("This user can see no offsets of app" in out + err, code) == (True, 1)
 
 
-def test_a_script_says_that_it_has_replaced_a_value_and_records_that_one(session):
+def test_overwritten_concurrent_change_is_reported_and_restored_by_undo(session):
     session.after_next("describe_configs", lambda: session.script("set t retention.ms=5"))
     _, err, code = session.kcli(SET_RETENTION)
     assert (err, code) == ("Somebody else had just changed retention.ms. This command overwrote that change.\n", 0)
@@ -228,7 +230,7 @@ def test_a_script_says_that_it_has_replaced_a_value_and_records_that_one(session
     assert session.retention == "5"
 
 
-def test_a_shift_ends_if_the_offset_has_changed_since_it_was_read(session):
+def test_shift_by_fails_if_the_offset_changed_since_it_was_read(session):
     session.after_next(
         "list_group_offsets", lambda: session.world.committed.update(app={("t", 0): CommittedOffset(90)})
     )
@@ -236,7 +238,7 @@ def test_a_shift_ends_if_the_offset_has_changed_since_it_was_read(session):
     assert (code, session.world.committed["app"]["t", 0].offset) == (1, 90)
 
 
-def test_a_yes_does_not_cover_a_value_that_was_not_shown(session, monkeypatch):
+def test_confirmed_undo_fails_if_the_value_changed_during_the_prompt(session, monkeypatch):
     session.kcli(SET_RETENTION)
     monkeypatch.setattr("sys.stdin", SlowUser("y\n", lambda: session.script("set t retention.ms=99")))
     _, err, code = session.kcli("undo")
@@ -244,21 +246,21 @@ def test_a_yes_does_not_cover_a_value_that_was_not_shown(session, monkeypatch):
     assert session.retention == "99"
 
 
-def test_the_name_of_a_protected_context_does_not_cover_a_replaced_topic(session, monkeypatch):
+def test_protected_context_deletion_fails_if_topic_is_replaced_at_prompt(session, monkeypatch):
     session.kcli("context set prod --bootstrap-server kafka-1:9093 --protected")
     monkeypatch.setattr("sys.stdin", SlowUser("prod\n", session.replace_topic))
     _, err, code = session.kcli("topics delete t --context prod")
     assert ("Topic 't' was deleted or replaced while the prompt was open" in err, code) == (True, 1)
 
 
-def test_a_yes_for_an_empty_topic_does_not_cover_later_records(session, monkeypatch):
+def test_confirmed_deletion_fails_if_an_empty_topic_got_records_meanwhile(session, monkeypatch):
     session.script("topic empty 1:1:1")
     monkeypatch.setattr("sys.stdin", SlowUser("y\n", lambda: session.script("log empty 0 0 5")))
     _, err, code = session.kcli("topics delete emp.*")
     assert ("Topic 'empty' is no longer empty" in err, code, "empty" in session.world.topics) == (True, 1, True)
 
 
-def test_a_yes_for_all_records_does_not_cover_later_ones(session, monkeypatch):
+def test_delete_records_keeps_records_produced_during_the_prompt(session, monkeypatch):
     (session.home / "all.json").write_text('{"partitions": [{"topic": "t", "partition": 0, "offset": -1}]}')
     monkeypatch.setattr("sys.stdin", SlowUser("y\n", lambda: session.script("log t 0 0 130")))
     out, err, _ = session.kcli("delete-records --offset-json-file all.json")
@@ -299,7 +301,7 @@ def test_the_history_hides_a_secret_that_an_earlier_release_has_recorded(session
     assert "Sesame" not in session.kcli("configs history --json")[0]
 
 
-def test_the_last_changes_and_undo_read_no_older_entries(session):
+def test_history_last_and_undo_do_not_read_older_journal_entries(session):
     folder = session.home / "kcli-kafka/journal/configs"
     folder.mkdir(parents=True)
     (folder / "20260102-030405.json").write_text("This would be reported as corrupt.")
@@ -309,7 +311,7 @@ def test_the_last_changes_and_undo_read_no_older_entries(session):
     assert session.kcli("history")[2] == 1
 
 
-def test_a_terminal_gets_the_last_ten_changes_of_its_cluster(session):
+def test_history_on_a_terminal_shows_the_last_ten_changes_of_its_cluster(session):
     for days in range(1, 13):
         session.kcli(f"configs alter t --add-config retention.ms={days}d")
     out, err, _ = run(["history"], session.world, session.home, columns=120)

@@ -1,4 +1,4 @@
-"""Which change holds, after changes and undos in any order."""
+"""Which change is in effect after changes and undos in any order."""
 
 import pytest
 
@@ -7,9 +7,9 @@ from kcli.changes.journal import ChangeEntry
 
 
 def newest_first(text: str) -> list[ChangeEntry]:
-    """`a b -b`: the changes a and b, and an undo of b. `-b?`: its outcome is unknown.
+    """Parse shorthand into journal entries. `a b -b`: the changes a and b, and an undo of b. `-b?`: outcome unknown.
 
-    `-` is an undo of an early release, which does not say of what.
+    `-` is an undo by an early release, which did not record what it reverted.
     """
     entries = []
     for position, word in enumerate(text.split()):
@@ -44,6 +44,6 @@ def test_an_undo_is_not_listed_as_a_change(entries: str, is_undone: bool, in_eff
     assert (last_is_undone(newest_first(entries)), change and change.id) == (is_undone, in_effect)
 
 
-def test_only_an_undo_that_is_done_marks_its_change() -> None:
+def test_change_counts_as_undone_only_if_its_undo_completed() -> None:
     undone = UndoneEntries()
     assert [entry.id for entry in newest_first("a b -a -b?") if undone.undo_of(entry)] == ["a"]

@@ -27,7 +27,7 @@ def test_entries_of_one_second_keep_their_order() -> None:
     assert FEATURES.find(None, "c").former == {"group.version": 11}
 
 
-def test_a_damaged_entry_stands_in_nobodys_way() -> None:
+def test_corrupt_journal_entry_does_not_block_the_other_entries() -> None:
     first, damaged = (FEATURES.add("c", "upgrade", former={}) for _ in range(2))
     Path(FEATURES.folder, f"{damaged}.json").write_text("{")
     with pytest.raises(Failure, match="is not JSON") as refused:  # it may be the last change
@@ -41,7 +41,7 @@ def test_a_damaged_entry_stands_in_nobodys_way() -> None:
     assert ([entry.what for entry in entries], len(complaints)) == (["upgrade", "downgrade"], 1)
 
 
-def test_an_empty_file_is_no_entry() -> None:
+def test_empty_journal_file_is_ignored() -> None:
     """An older version left such files on full disks."""
     first = FEATURES.add("c", "upgrade", former={})
     Path(FEATURES.folder, "20991231-235959.json").touch()
@@ -70,7 +70,7 @@ def test_a_full_disk_leaves_no_part_of_an_entry() -> None:
     assert FEATURES.find(None, "c").undoes is None
 
 
-def test_a_user_without_any_folder_is_warned_and_not_stopped(tmp_path: Path, monkeypatch, capsys) -> None:
+def test_missing_home_directory_gives_a_journal_warning_not_an_error(tmp_path: Path, monkeypatch, capsys) -> None:
     (tmp_path / "read-only").write_text("")
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path / "read-only"))
     monkeypatch.setenv("HOME", "")
@@ -79,13 +79,13 @@ def test_a_user_without_any_folder_is_warned_and_not_stopped(tmp_path: Path, mon
     assert capsys.readouterr().err.startswith("The journal cannot be written. There is no home directory")
 
 
-def test_a_caller_gets_a_receipt_for_each_entry(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_each_journal_entry_is_listed_in_the_receipts_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv(journal.RECEIPTS, str(tmp_path / "receipts"))
     entry = FEATURES.add("c", "upgrade", former={})
     assert (tmp_path / "receipts").read_text() == f"features {entry}\n"
 
 
-def test_entries_that_are_written_at_once_are_all_there() -> None:
+def test_concurrently_written_journal_entries_are_all_kept() -> None:
     with ThreadPoolExecutor(8) as pool:
         entries = [*pool.map(lambda level: FEATURES.add("c", "upgrade", former={"f": level}), range(40))]
     assert len({*entries}) == 40

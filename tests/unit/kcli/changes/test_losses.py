@@ -1,4 +1,6 @@
-"""Whatever loses records for good says how many and who consumes them, and asks the person who has typed it."""
+"""A command that permanently deletes records reports how many and who consumes them, and prompts an interactive
+user.
+"""
 
 import os
 import subprocess
@@ -37,8 +39,8 @@ LOSSES = {
 class Keyboard(TerminalText):
     """A terminal whose foreground process group has this leader."""
 
-    def __init__(self, answer, leader, monkeypatch):
-        super().__init__(answer)
+    def __init__(self, reply, leader, monkeypatch):
+        super().__init__(reply)
         monkeypatch.setattr("os.tcgetpgrp", lambda descriptor: leader)
         monkeypatch.setattr("sys.stdin", self)
 
@@ -54,7 +56,7 @@ def world(tmp_path):
 
 
 @pytest.mark.parametrize("line", LOSSES)
-def test_a_person_is_shown_the_loss_and_asked(line, world, tmp_path, monkeypatch):
+def test_interactive_user_is_shown_the_record_loss_and_prompted(line, world, tmp_path, monkeypatch):
     Keyboard("n\n", os.getpid(), monkeypatch)
     _, err, code = run(line.split(), world, tmp_path)
     assert LOSSES[line] in err
@@ -62,13 +64,13 @@ def test_a_person_is_shown_the_loss_and_asked(line, world, tmp_path, monkeypatch
 
 
 @pytest.mark.parametrize("line", LOSSES)
-def test_a_script_on_the_same_terminal_is_not_asked(line, world, tmp_path, monkeypatch):
+def test_script_running_on_a_terminal_is_not_prompted(line, world, tmp_path, monkeypatch):
     Keyboard("", os.getppid(), monkeypatch)
     assert run(line.split(), world, tmp_path)[1:] == ("", 0)
 
 
 @pytest.mark.parametrize("line", ["topics delete empty", "configs alter empty --add-config cleanup.policy=compact"])
-def test_nobody_is_asked_about_an_empty_topic(line, world, tmp_path, monkeypatch):
+def test_change_to_an_empty_topic_needs_no_confirmation(line, world, tmp_path, monkeypatch):
     Keyboard("", os.getpid(), monkeypatch)
     assert run(line.split(), world, tmp_path)[1:] == ("", 0)
 
@@ -93,7 +95,7 @@ def deny(world, method):
         ("configs alter --broker-defaults --add-config log.retention.ms=1h", "describe_configs", "may lose records"),
     ],
 )
-def test_an_unknown_effect_prompts_as_a_known_one_does(line, denied, warning, world, tmp_path, monkeypatch):
+def test_change_with_an_unknown_record_loss_also_prompts(line, denied, warning, world, tmp_path, monkeypatch):
     deny(world, denied)
     Keyboard("n\n", os.getpid(), monkeypatch)
     _, err, code = run(line.split(), world, tmp_path)
@@ -101,7 +103,7 @@ def test_an_unknown_effect_prompts_as_a_known_one_does(line, denied, warning, wo
     assert ("[y/N]" in err, code) == (True, 1)
 
 
-def test_the_owner_of_a_topic_is_asked_before_an_unreadable_default_applies(world, tmp_path, monkeypatch):
+def test_deleting_a_retention_override_prompts_if_default_is_unreadable(world, tmp_path, monkeypatch):
     world.mute.add(1)
     Keyboard("n\n", os.getpid(), monkeypatch)
     _, err, code = run(["configs", "alter", "rides", "--delete-config", "retention.ms"], world, tmp_path)
@@ -109,14 +111,14 @@ def test_the_owner_of_a_topic_is_asked_before_an_unreadable_default_applies(worl
     assert (code, world.settings["rides"]["retention.ms"]) == (1, "-1")
 
 
-def test_a_user_who_may_not_list_all_groups_is_told_so(world, tmp_path, monkeypatch):
+def test_preview_warns_that_hidden_groups_may_consume_the_records(world, tmp_path, monkeypatch):
     world.has_denied = True
     Keyboard("n\n", os.getpid(), monkeypatch)
     err = run(["topics", "delete", "rides"], world, tmp_path)[1]
     assert "Consumed by group billing.\nOther groups that this user cannot see may consume these records." in err
 
 
-def test_a_yes_does_not_cover_a_default_that_was_lowered_during_the_prompt(world, tmp_path, monkeypatch):
+def test_confirmed_change_fails_if_default_retention_drops_during_prompt(world, tmp_path, monkeypatch):
     keyboard = Keyboard("y\n", os.getpid(), monkeypatch)
 
     def lower_default_and_agree():
@@ -129,7 +131,7 @@ def test_a_yes_does_not_cover_a_default_that_was_lowered_during_the_prompt(world
     assert (code, world.settings["rides"]["retention.ms"]) == (1, "-1")
 
 
-def test_an_undo_shows_the_loss_by_the_present_default(world, tmp_path):
+def test_undo_preview_computes_the_loss_from_the_current_default_retention(world, tmp_path):
     run(["configs", "alter", "trips", "--add-config", "retention.ms=-1"], world, tmp_path)
     world.settings["1"]["log.retention.hours"] = "1"
     assert run(["undo", "--dry-run"], world, tmp_path)[0].splitlines()[1:3] == [
@@ -185,7 +187,7 @@ def test_a_reset_of_a_streams_application_prompts_and_its_undo_lists_the_lost_to
     assert (code, world.committed["billing"]["rides", 0].offset) == (0, 5)
 
 
-def test_an_interactive_shell_is_told_from_a_script(tmp_path):
+def test_interactive_shell_is_distinguished_from_a_script(tmp_path):
     (tmp_path / "check.py").write_text("from kcli.command_line import prompts\nprint('typed:', prompts.is_typed())\n")
     (tmp_path / "script.sh").write_text(f"{sys.executable} check.py\necho finished\n")
     terminal = Terminal()

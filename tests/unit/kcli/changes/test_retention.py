@@ -1,4 +1,4 @@
-"""Which records a change of a topic's settings deletes."""
+"""Which records a change of a topic's configs deletes."""
 
 from kcli.changes.effects import plan
 from kcli.changes.effects.plan import RetentionLimits
@@ -10,7 +10,7 @@ def shorter_limits(policy: str, **new: str) -> RetentionLimits:
     return plan.shorter_limits(before, before | {name.replace("_", "."): value for name, value in new.items()})
 
 
-def test_a_topic_inherits_the_most_exact_retention_of_its_broker() -> None:
+def test_topic_inherits_the_most_precise_retention_config_of_its_broker() -> None:
     broker = {"log.retention.ms": None, "log.retention.minutes": "2", "log.retention.hours": "168"}
     assert plan.of_broker(broker) == {"retention.ms": 120_000}
     assert plan.of_broker({**broker, "log.retention.ms": "-1"}) == {"retention.ms": "-1"}

@@ -16,9 +16,9 @@ def partition(leader: int | None, replicas: tuple[int, ...], isr: tuple[int, ...
 
 
 def test_under_replicated_partitions_count_for_their_leaders() -> None:
-    rows = [partition(0, (0, 1), (0, 1)), partition(0, (0, 1), (0,)), partition(None, (1,), ())]
+    partitions = [partition(0, (0, 1), (0, 1)), partition(0, (0, 1), (0,)), partition(None, (1,), ())]
     quorum = Quorum(2, 1, 0, (), (), ())
-    assert availability.health(quorum, [Topic("t", "x", tuple(rows))], {0, 1, 2}) == availability.ClusterHealth(
+    assert availability.health(quorum, [Topic("t", "x", tuple(partitions))], {0, 1, 2}) == availability.ClusterHealth(
         2, {0: 2}, {0: 1}, 3, 1
     )
 
@@ -44,7 +44,7 @@ FOUR = plan_nodes(4, None, NodeAddresses(), lambda port: port)
         (["0", "|", "1", "2"], ((0,), (1,), (2,))),
     ],
 )
-def test_bars_or_blanks_separate_the_sides_of_a_partition(words: list[str], sides: object) -> None:
+def test_bars_or_spaces_separate_the_sides_of_a_network_partition(words: list[str], sides: object) -> None:
     assert network_partition.parse_sides(words, range(4)) == sides
     text = network_partition.format_sides(network_partition.parse_sides(words, range(4)))
     assert network_partition.parse_sides([text], range(4)) == sides
@@ -60,13 +60,13 @@ def test_bars_or_blanks_separate_the_sides_of_a_partition(words: list[str], side
         ("0 4", "The cluster has no node 4: it has 0, 1, 2, 3."),
     ],
 )
-def test_invalid_partitions_are_refused(words: str, message: str) -> None:
+def test_invalid_network_partition_sides_are_rejected(words: str, message: str) -> None:
     with pytest.raises(Failure) as refused:
         network_partition.parse_sides([words], range(4))
     assert refused.value.message == message
 
 
-def test_all_listeners_of_the_other_sides_are_blocked() -> None:
+def test_network_partition_blocks_all_listeners_of_the_other_sides() -> None:
     sides = ((0,), (1, 3))
     assert network_partition.blocked_addresses(0, sides, FOUR) == [
         ("localhost", 9093),
@@ -111,6 +111,6 @@ def test_a_node_may_be_stopped_if_all_others_are_up_to_date(
 
 
 def test_partitions_on_nodes_are_counted() -> None:
-    rows = (partition(0, (0, 1), (0,)), partition(1, (1,), (1,)), partition(0, (0,), (0,)))
-    assert availability.partitions_on([Topic("t", "x", rows)], {1}) == (2, 1)
-    assert availability.partitions_on([Topic("t", "x", rows)], {2}) == (0, 0)
+    partitions = (partition(0, (0, 1), (0,)), partition(1, (1,), (1,)), partition(0, (0,), (0,)))
+    assert availability.partitions_on([Topic("t", "x", partitions)], {1}) == (2, 1)
+    assert availability.partitions_on([Topic("t", "x", partitions)], {2}) == (0, 0)

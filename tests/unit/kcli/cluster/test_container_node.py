@@ -18,7 +18,7 @@ def control_directory(tmp_path, monkeypatch):
 
 
 def connection_to(settings):
-    """The connection of kcli's own client, with this process in the place of the server."""
+    """Return the connection of kcli's own client, with this process standing in for the server."""
     container_node.create_folder(NODE | settings).record_process(processes.find_process(os.getpid()))
     return own_connection(container_node.container_cluster())
 
@@ -45,6 +45,6 @@ def test_a_node_without_a_plaintext_listener_says_what_it_needs() -> None:
         connection_to({"listeners": "SASL_SSL://localhost:9092,CONTROLLER://:9093"})
 
 
-def test_configs_that_the_server_will_reject_get_no_folder() -> None:
+def test_no_node_directory_is_created_for_an_invalid_server_config() -> None:
     assert container_node.create_folder(NODE | {"listeners": "PLAINTEXT://:port"}) is None
     assert container_node.container_cluster() is None

@@ -21,13 +21,13 @@ def produce(second, error, partition="orders-0"):
     )
 
 
-def test_retries_are_folded_into_their_first_request() -> None:
+def test_repeated_failed_requests_are_collapsed_into_one_counted_line() -> None:
     cause = produce(0, "NOT_LEADER_OR_FOLLOWER")
     retries = [produce(second, "NOT_ENOUGH_REPLICAS") for second in range(1, 149)]
     assert request_lines([cause, *retries]) == [str(cause), f"148 times: {retries[0]}"]
 
 
-def test_many_different_errors_keep_the_first_and_the_last() -> None:
+def test_long_request_list_is_shortened_to_the_first_and_the_last_lines() -> None:
     requests = [produce(number, "NOT_ENOUGH_REPLICAS", f"orders-{number}") for number in range(MAX_REQUESTS + 5)]
     assert request_lines(requests) == [str(requests[0]), "... 5 more lines ...", *map(str, requests[6:])]
 

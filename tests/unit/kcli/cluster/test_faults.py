@@ -1,4 +1,4 @@
-"""The rules that users give: their spellings, those that are refused, and their files."""
+"""The fault rules that users specify: their spellings, their validation, and their files."""
 
 import asyncio
 import json
@@ -94,7 +94,7 @@ def test_each_error_can_be_given_by_its_name_in_librdkafka() -> None:
         (["Produce", "schema-registry"], {"delay": 1}, "SchemaRegistry cannot be combined with Kafka requests."),
     ],
 )
-def test_a_rule_that_cannot_work_is_refused(cluster, request_name, options, lines) -> None:
+def test_invalid_fault_rule_is_rejected(cluster, request_name, options, lines) -> None:
     with pytest.raises(Failure) as refusal:
         faults.Fault(cluster, request_name, **options)
     assert lines in " ".join(refusal.value.lines)
@@ -106,7 +106,7 @@ def test_a_mistyped_argument_is_a_type_error(cluster) -> None:
         faults.Fault(cluster, "Produce", lost_response=True)
 
 
-def test_a_block_whose_fault_never_fires_fails_unless_it_has_failed_itself(cluster) -> None:
+def test_fault_context_fails_if_it_never_fired_unless_its_body_raised(cluster) -> None:
     message = "The fault never fired: lost response for Produce, topic orders (once)."
     with (
         pytest.raises(AssertionError, match=re.escape(message)),
@@ -129,7 +129,7 @@ def test_ids_are_not_used_again_and_removing_one_rule_keeps_the_others(cluster) 
     ]
 
 
-def test_damaged_rules_are_reported_and_can_be_cleared(cluster, tmp_path) -> None:
+def test_corrupt_fault_rules_file_is_reported_and_can_be_cleared(cluster, tmp_path) -> None:
     faults.Fault(cluster, "Produce", delay=1)
     (tmp_path / "faults" / "rules.json").write_text("{")
     with pytest.raises(Failure, match=r"rules\.json is corrupt"):
@@ -165,9 +165,7 @@ def store(tmp_path, rule, last_id=2):
     (tmp_path / "faults/rules.json").write_text(json.dumps({"last_id": last_id, "rules": [rule]}))
 
 
-def test_the_rules_of_the_former_release_load_and_are_stored_without_fields_that_its_nodes_lack(
-    cluster, tmp_path
-) -> None:
+def test_fault_rules_file_stays_compatible_with_the_previous_release(cluster, tmp_path) -> None:
     store(tmp_path, STORED_RULE)
     faults.Fault(cluster, "Fetch", delay=1)
     assert [rule_text(rule) for rule, _ in faults.list_rules(cluster)] == [
@@ -196,14 +194,14 @@ def test_the_rules_of_the_former_release_load_and_are_stored_without_fields_that
     ],
     ids=lambda change: str(change)[:40],
 )
-def test_a_rule_with_an_impossible_value_is_reported_as_damage_and_can_be_cleared(cluster, tmp_path, change) -> None:
+def test_stored_rule_with_an_invalid_value_is_reported_as_corrupt(cluster, tmp_path, change) -> None:
     store(tmp_path, STORED_RULE | change)
     with pytest.raises(Failure, match="is corrupt"):
         faults.list_rules(cluster)
     assert faults.remove_rules(cluster) == faults.list_rules(cluster) == []
 
 
-def test_an_error_that_reports_a_state_gets_a_notice_unless_it_is_true(cluster) -> None:
+def test_error_about_a_condition_gets_a_notice_unless_for_real_is_set(cluster) -> None:
     def notice(**options):
         return untrue_error_notice(faults.Fault(cluster, "Heartbeat", **options).rule, "--for-real")
 
@@ -214,7 +212,7 @@ def test_an_error_that_reports_a_state_gets_a_notice_unless_it_is_true(cluster) 
     assert notice(error="UNKNOWN_MEMBER_ID", for_real=True) is notice(error="REQUEST_TIMED_OUT") is None
 
 
-def test_a_wait_that_cannot_end_fails_and_on_an_event_loop_it_says_what_to_do(cluster, capsys) -> None:
+def test_fault_wait_fails_if_impossible_and_warns_on_an_event_loop(cluster, capsys) -> None:
     fault = faults.Fault(cluster, "EndTxn", hold=True, times=1)
     with pytest.raises(Failure, match="at most 1 time"):
         fault.wait(2)

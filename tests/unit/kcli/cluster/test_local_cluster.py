@@ -1,4 +1,4 @@
-"""The folders of local clusters. tests/unit/kcli/commands/cluster has the tests with running nodes."""
+"""The directories of local clusters. tests/unit/kcli/commands/cluster has the tests with running nodes."""
 
 import os
 import shutil
@@ -17,7 +17,7 @@ from kcli.errors import Failure
 from kcli_server.log.os_disk import OsDisk
 
 
-def test_nodes_are_the_folders_that_have_settings(tmp_path: Path) -> None:
+def test_nodes_are_the_directories_that_have_a_server_properties(tmp_path: Path) -> None:
     cluster = LocalCluster(str(tmp_path / "c"))
     assert cluster.folders() == []
     for node in (10, 2):
@@ -28,7 +28,7 @@ def test_nodes_are_the_folders_that_have_settings(tmp_path: Path) -> None:
     assert cluster.folder(2).load_settings() == {"a": "b"}
 
 
-def test_a_cluster_is_complete_if_each_node_from_0_on_has_settings(tmp_path: Path) -> None:
+def test_cluster_is_complete_if_every_node_from_0_has_a_config_file(tmp_path: Path) -> None:
     cluster = LocalCluster(str(tmp_path / "c"))
     assert cluster.missing_settings_file() is None
     cluster.folder(1).write_settings({})
@@ -39,7 +39,7 @@ def test_a_cluster_is_complete_if_each_node_from_0_on_has_settings(tmp_path: Pat
     assert cluster.missing_settings_file() == cluster.folder(2).settings
 
 
-def test_the_partition_and_the_blocked_addresses_are_files(tmp_path: Path) -> None:
+def test_network_partition_and_blocked_addresses_are_stored_in_files(tmp_path: Path) -> None:
     cluster = LocalCluster(str(tmp_path / "c"))
     cluster.folder(0).write_settings({})
     assert cluster.partition_text() == ""
@@ -52,7 +52,7 @@ def test_the_partition_and_the_blocked_addresses_are_files(tmp_path: Path) -> No
     assert cluster.partition_text() == ""
 
 
-def test_a_node_without_a_record_is_stopped_and_one_without_its_process_has_crashed(tmp_path: Path) -> None:
+def test_node_without_pid_file_is_stopped_and_with_a_stale_one_has_crashed(tmp_path: Path) -> None:
     folder = LocalCluster(str(tmp_path)).folder(0)
     folder.write_settings({})
     assert folder.state() == NodeState("stopped")
@@ -76,7 +76,7 @@ def test_only_one_command_can_change_a_cluster(tmp_path: Path) -> None:
         assert len(cluster.folders()) == 1
 
 
-def test_no_folder_is_left_of_a_cluster_that_could_not_be_created(tmp_path: Path) -> None:
+def test_failed_cluster_creation_leaves_no_directory(tmp_path: Path) -> None:
     cluster = LocalCluster(str(tmp_path / "c"))
     with pytest.raises(Failure), cluster.locked():
         raise Failure("no")
@@ -93,7 +93,7 @@ def test_files_of_the_user_are_not_removed(tmp_path: Path) -> None:
 
 
 def node_folder(cluster: LocalCluster, log_dirs: str | None = None) -> NodeFolder:
-    """A node's folder as `kcli cluster up` makes it, without a process."""
+    """Create a node's directory as `kcli cluster up` does, without a process."""
     folder = cluster.folder(0)
     folder.write_settings({"log.dirs": log_dirs or folder.data, "node.id": "0"})
     os.makedirs(folder.data, exist_ok=True)
@@ -102,7 +102,7 @@ def node_folder(cluster: LocalCluster, log_dirs: str | None = None) -> NodeFolde
 
 
 def start(folder: NodeFolder, monkeypatch: pytest.MonkeyPatch) -> str:
-    """Start a node with a process that only prints its settings; returns log.dirs afterwards."""
+    """Start a node with a process that only prints its configs; returns log.dirs afterwards."""
     command = [sys.executable, "-c", f"print(open({folder.settings!r}).read())"]
     monkeypatch.setattr(servers, "server_command", lambda config: command)
     with pytest.raises(Failure, match="ended during startup"):
@@ -110,7 +110,7 @@ def start(folder: NodeFolder, monkeypatch: pytest.MonkeyPatch) -> str:
     return folder.load_settings()["log.dirs"]
 
 
-def test_a_copy_and_a_moved_folder_have_their_own_data(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_copied_or_moved_cluster_directory_uses_its_own_data(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     first = node_folder(LocalCluster(str(tmp_path / "a")))
     shutil.copytree(tmp_path / "a", tmp_path / "b")
     copy = LocalCluster(str(tmp_path / "b")).folder(0)
@@ -122,7 +122,7 @@ def test_a_copy_and_a_moved_folder_have_their_own_data(tmp_path: Path, monkeypat
 
 
 @pytest.mark.parametrize("elsewhere", ["{0}/large/data", "{0}/large/node-0/data", "{0}/x/node-0/data, {0}/large/data"])
-def test_paths_outside_the_cluster_folder_do_not_change(
+def test_log_dirs_outside_the_cluster_directory_are_not_rewritten(
     elsewhere: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for path in ("large/data", "large/node-0/data", "x/node-0/data"):
@@ -132,7 +132,7 @@ def test_paths_outside_the_cluster_folder_do_not_change(
 
 
 def test_a_copy_of_a_running_node_has_no_process(tmp_path: Path) -> None:
-    """The process belongs to the folder that is its current directory, also after that was moved."""
+    """A process belongs to its current directory, even after that directory was moved."""
     first = node_folder(LocalCluster(str(tmp_path / "a")))
     with subprocess.Popen(["sleep", "60"], cwd=first.path) as process:
         running = processes.find_process(process.pid)
@@ -165,19 +165,19 @@ def test_the_inode_decides_if_the_directory_of_a_process_is_unknown(
     assert process_record.read_record(str(copy / "process")) is None
 
 
-def test_records_of_older_versions_can_be_read(tmp_path: Path) -> None:
+def test_process_records_of_older_versions_can_be_read(tmp_path: Path) -> None:
     (tmp_path / "process").write_text("12 345\n")
     assert process_record.read_record(str(tmp_path / "process")) == ProcessRecord(Process(12, "345"))
 
 
 @pytest.mark.parametrize("text", ["", "12", "x 5", "12 \n", "\x00\x00"])
-def test_a_damaged_record_is_ignored(text: str, tmp_path: Path) -> None:
+def test_corrupt_process_record_is_ignored(text: str, tmp_path: Path) -> None:
     (tmp_path / "process").write_text(text)
     assert process_record.read_record(str(tmp_path / "process")) is None
 
 
 def test_a_node_in_another_container_is_recognized_by_its_lock(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Its pid has no meaning here."""
+    """The node's PID has no meaning in this PID namespace."""
     monkeypatch.setattr(processes, "lock_holder", lambda path: None)  # as for a process in another container
     folder = node_folder(LocalCluster(str(tmp_path / "a")))
     record = ProcessRecord(Process(os.getpid(), "1"), pid_namespace="pid:[1]")
@@ -191,7 +191,7 @@ def test_a_node_in_another_container_is_recognized_by_its_lock(tmp_path: Path, m
     assert folder.state() == NodeState("crashed")
 
 
-def test_a_server_that_was_started_otherwise_is_named_and_not_stopped(tmp_path: Path) -> None:
+def test_server_started_outside_kcli_cluster_is_reported_and_not_stopped(tmp_path: Path) -> None:
     folder = node_folder(LocalCluster(str(tmp_path / "a")))
     lock = OsDisk().lock(f"{folder.data}/.lock")
     with pytest.raises(Failure, match=r"^Node 0 is running, but was not started here by kcli cluster") as failed:
@@ -200,7 +200,7 @@ def test_a_server_that_was_started_otherwise_is_named_and_not_stopped(tmp_path: 
     lock.release()
 
 
-def test_the_node_folder_of_a_server_properties(tmp_path: Path) -> None:
+def test_node_directory_is_derived_from_the_server_properties_path(tmp_path: Path) -> None:
     folder = node_folder_of(str(tmp_path / "node-12" / "server.properties"))
     assert folder is not None
     assert (folder.path, folder.node) == (str(tmp_path / "node-12"), 12)
@@ -208,7 +208,9 @@ def test_the_node_folder_of_a_server_properties(tmp_path: Path) -> None:
     assert node_folder_of(str(tmp_path / "12" / "server.properties")) is None
 
 
-def test_a_node_is_killed_if_its_record_cannot_be_written(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_node_is_killed_if_its_process_record_cannot_be_written(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     folder = node_folder(LocalCluster(str(tmp_path / "a")))
     pid = tmp_path / "pid"
     program = f"import os, time; open({str(pid)!r}, 'w').write(str(os.getpid())); time.sleep(60)"
@@ -239,7 +241,7 @@ def test_a_node_that_ends_after_a_stop_request_has_not_crashed(tmp_path: Path) -
     assert folder.state() == NodeState("stopped")
 
 
-def test_a_change_keeps_comments_in_any_code_page(tmp_path: Path) -> None:
+def test_config_change_preserves_comments_in_any_encoding(tmp_path: Path) -> None:
     folder = LocalCluster(str(tmp_path)).folder(0)
     folder.write_settings({"a": "1"})
     comment = "# 服务器\r\n".encode("gbk")

@@ -24,7 +24,7 @@ def formatted(path: str, number: int) -> str:
 
 
 def cluster(path: Path, *directories: str, **settings: str) -> NodeFolder:
-    """Create a cluster of one node that has been started once. `{}` in a path stands for the cluster's folder."""
+    """Create a cluster of one node that has been started once. `{}` in a path stands for the cluster's directory."""
     folder = LocalCluster(str(path)).folder(0)
     paths = [formatted(directory.format(path), number) for number, directory in enumerate(directories, 1)]
     others = {name.replace("_", "."): value.format(path) for name, value in settings.items()}
@@ -42,7 +42,7 @@ INSIDE = ("{}/node-0/data", "{}/node-0/second", "{}/disks/third")
 
 @pytest.mark.parametrize("recorded", [True, False], ids=["", "created by an earlier version"])
 @pytest.mark.parametrize("act", [shutil.copytree, os.rename])
-def test_directories_inside_the_clusters_folder_are_copied_and_moved_with_it(
+def test_log_dirs_inside_the_cluster_directory_follow_a_copy_or_move(
     act: object, recorded: bool, tmp_path: Path
 ) -> None:
     before = cluster(tmp_path / "a", *INSIDE, metadata_log_dir="{}/node-0/second")
@@ -135,7 +135,7 @@ def register(folder: NodeFolder, *directories: int) -> None:
 
 
 @pytest.mark.parametrize("has_run", [True, False])
-def test_new_directories_in_the_settings_are_formatted(has_run: bool, tmp_path: Path) -> None:
+def test_log_dirs_added_to_the_config_are_formatted(has_run: bool, tmp_path: Path) -> None:
     folder = cluster(tmp_path / "a", "{}/node-0/data")
     if has_run:
         register(folder, 1)
@@ -163,6 +163,6 @@ def test_the_directory_of_a_disk_that_is_not_mounted_is_not_formatted(tmp_path: 
     assert os.listdir(tmp_path / "disk") == []
 
 
-def test_external_directories_are_those_outside_the_clusters_folder(tmp_path: Path) -> None:
+def test_external_directories_are_log_dirs_outside_the_cluster_directory(tmp_path: Path) -> None:
     cluster(tmp_path / "a", *INSIDE, f"{tmp_path}/large")
     assert LocalCluster(str(tmp_path / "a")).external_directories() == [f"{tmp_path}/large"]

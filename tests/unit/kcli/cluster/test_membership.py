@@ -61,7 +61,7 @@ def test_the_advertised_name_must_resolve_if_there_are_several_brokers(cluster: 
     assert len(membership.add_brokers(cluster, 1, 0, {})) == 1
 
 
-def test_another_server_at_the_port_of_a_node_does_not_count(cluster: LocalCluster) -> None:
+def test_server_of_another_cluster_at_a_nodes_port_is_not_taken_for_it(cluster: LocalCluster) -> None:
     """Ports of containers may be published without a listener; on a Mac, one server may hide another."""
     (folder,) = cluster.folders()
     assert local.start_nodes([folder]) == {0}

@@ -1,4 +1,4 @@
-"""The channel through a node's folder, with a real node at its other end."""
+"""The command channel through a node's directory, with a real node at its other end."""
 
 import os
 
@@ -22,7 +22,7 @@ def node(cluster):
     return LocalCluster(str(cluster.dir)).folder(0)
 
 
-def test_a_changed_file_is_in_force_when_the_node_has_confirmed(cluster, node) -> None:
+def test_changed_control_file_is_in_effect_once_the_node_confirms_reload(cluster, node) -> None:
     node.set_blocked_addresses([("127.0.0.1", 1)])
     assert send_command([node], "reload") == {0: None}
     assert "Cut off from 127.0.0.1:1 " in cluster.log(0)
@@ -37,7 +37,7 @@ def test_a_paused_node_is_not_waited_for_and_reads_the_files_when_it_continues(c
     until(lambda: "Cut off from 127.0.0.1:2 " in cluster.log(0), 10, "the node reads the file")
 
 
-def test_a_node_refuses_a_command_that_it_does_not_have(node) -> None:
+def test_node_rejects_an_unknown_control_command(node) -> None:
     with pytest.raises(Failure, match="Node 0 cannot do this: it runs a release of kcli without the command dance"):
         send_command([node], "dance")
 

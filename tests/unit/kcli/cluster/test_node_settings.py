@@ -1,4 +1,4 @@
-"""The nodes of a local cluster, their ports and settings."""
+"""The nodes of a local cluster, their ports and configs."""
 
 import pytest
 
@@ -21,7 +21,7 @@ def test_a_single_node_is_broker_and_controller() -> None:
 
 @pytest.mark.parametrize("port", [25_000, 60_000])
 def test_a_controller_avoids_ports_of_outgoing_connections(port: int) -> None:
-    """And ports above the last one. A connection could take the port while the cluster is down."""
+    """Ports above 65535 are avoided too. An outgoing connection could take the port while the cluster is down."""
     assert node_settings.plan_nodes(1, None, NodeAddresses(port), any_port_is_free) == (LocalNode(0, BOTH, port, 1),)
 
 
@@ -44,7 +44,7 @@ def test_requested_controllers_are_separate_nodes() -> None:
 
 def test_port_0_means_any_free_port_for_each_node() -> None:
     ports = iter(range(7, 20))
-    assert node_settings.plan_nodes(1, 1, NodeAddresses(port=0), lambda wanted: wanted or next(ports)) == (
+    assert node_settings.plan_nodes(1, 1, NodeAddresses(port=0), lambda port: port or next(ports)) == (
         LocalNode(0, ("broker",), 7, None),
         LocalNode(1, ("controller",), None, 8),
     )
@@ -92,7 +92,7 @@ def test_ipv6_addresses_are_written_in_brackets() -> None:
         (NodeAddresses(7000, 7001), "Port 7001 would be used by both a broker and a controller."),
     ],
 )
-def test_impossible_ports_are_refused(places: NodeAddresses, words: str) -> None:
+def test_out_of_range_ports_are_rejected(places: NodeAddresses, words: str) -> None:
     with pytest.raises(Failure) as refused:
         node_settings.plan_nodes(2, None, places, any_port_is_free)
     assert refused.value.message.startswith(words)
@@ -104,7 +104,7 @@ def test_a_cluster_needs_a_broker_and_a_controller(brokers: int, controllers: in
         node_settings.plan_nodes(brokers, controllers, NodeAddresses(), any_port_is_free)
 
 
-def test_too_many_nodes_are_refused() -> None:
+def test_local_cluster_with_too_many_nodes_is_rejected() -> None:
     with pytest.raises(Failure, match="A cluster of 33 nodes is too large for one machine: the maximum is 32"):
         node_settings.plan_nodes(33, None, NodeAddresses(), any_port_is_free)
     with pytest.raises(Failure, match="A cluster of 33 nodes"):
@@ -114,7 +114,7 @@ def test_too_many_nodes_are_refused() -> None:
 THREE = (ALONE, LocalNode(1, ("broker",), 9093, None), LocalNode(2, ("controller",), None, 19094))
 
 
-def test_a_node_can_be_read_from_its_settings() -> None:
+def test_node_is_reconstructed_from_its_server_properties() -> None:
     settings = [node_settings.server_properties(THREE, node, "/d", {"a": "b"}) for node in THREE]
     assert tuple(map(node_settings.node_of, settings)) == THREE
     assert settings[1]["controller.quorum.voters"] == "0@localhost:19092,2@localhost:19094"
@@ -127,16 +127,14 @@ def test_only_the_requested_addresses_change() -> None:
     assert node_settings.assign_addresses(THREE, NodeAddresses(host="127.0.0.1"), any_port_is_free) == tuple(
         node._replace(host="127.0.0.1") for node in THREE
     )
-    assert node_settings.assign_addresses(
-        THREE, NodeAddresses(port=0), lambda wanted: 7 if wanted == 9093 else wanted
-    ) == (
+    assert node_settings.assign_addresses(THREE, NodeAddresses(port=0), lambda port: 7 if port == 9093 else port) == (
         THREE[0],
         THREE[1]._replace(port=7),
         THREE[2],
     )
 
 
-def test_new_brokers_get_the_next_ports_and_the_settings_of_an_existing_one() -> None:
+def test_new_brokers_get_the_next_ports_and_an_existing_brokers_configs() -> None:
     added = node_settings.plan_new_brokers(THREE, [3, 4], None, any_port_is_free)
     assert added == (LocalNode(3, ("broker",), 9094, None), LocalNode(4, ("broker",), 9095, None))
     assert [node.port for node in node_settings.plan_new_brokers(THREE, [3, 4], 7000, any_port_is_free)] == [7000, 7001]
@@ -184,12 +182,12 @@ def test_new_brokers_do_not_get_the_ports_of_nodes_that_are_down() -> None:
 
 
 @pytest.mark.parametrize("text", ["retention", "=1", "node.id=4", "log.dirs=/x", "listeners=PLAINTEXT://:1"])
-def test_invalid_and_reserved_settings_are_refused(text: str) -> None:
+def test_malformed_and_reserved_node_configs_are_rejected(text: str) -> None:
     with pytest.raises(Failure):
         node_settings.parse_config([text])
 
 
-def test_the_value_of_a_setting_may_contain_equals_signs() -> None:
+def test_config_value_may_contain_equals_signs() -> None:
     assert node_settings.parse_config(["a = b=c", "a=d", "e="]) == {"a": "d", "e": ""}
 
 

@@ -44,7 +44,7 @@ def test_a_free_port_has_no_problem() -> None:
     assert ports.port_problem("localhost", free_port()) is None
 
 
-def test_the_process_that_uses_a_port_is_named(occupied: int) -> None:
+def test_port_in_use_error_identifies_the_process(occupied: int) -> None:
     problem = ports.port_problem("localhost", occupied)
     assert problem
     assert problem.startswith(f"Port {occupied} is in use by process {os.getpid()} ({sys.orig_argv[0]}")
@@ -78,8 +78,8 @@ def test_a_free_port_has_no_holder() -> None:
     assert ports.port_holder(free_port()) is None
 
 
-def test_a_broker_answers_api_versions() -> None:
-    assert ports.answers_api_versions("127.0.0.1", serve_once(b"\0\0\0\x0a" + bytes(10)))
+def test_api_versions_probe_accepts_a_brokers_response() -> None:
+    assert ports.responds_to_api_versions("127.0.0.1", serve_once(b"\0\0\0\x0a" + bytes(10)))
 
 
 @pytest.mark.parametrize(
@@ -93,8 +93,8 @@ def test_a_broker_answers_api_versions() -> None:
     ],
     ids=["closed", "not Kafka", "wrong correlation id", "error", "too large"],
 )
-def test_other_responses_are_no_answer(response: bytes) -> None:
-    assert not ports.answers_api_versions("127.0.0.1", serve_once(response))
+def test_api_versions_probe_rejects_other_responses(response: bytes) -> None:
+    assert not ports.responds_to_api_versions("127.0.0.1", serve_once(response))
 
 
 def cluster_response(cluster_id: str, node: int, code: int = 0) -> bytes:
@@ -103,7 +103,7 @@ def cluster_response(cluster_id: str, node: int, code: int = 0) -> bytes:
     return frames.response_frame(0, 1, api.encode_response(ApiKey.DESCRIBE_CLUSTER, 0, response))
 
 
-def test_the_identity_of_a_broker() -> None:
+def test_broker_identity_is_read_from_describe_cluster() -> None:
     assert ports.broker_identity("127.0.0.1", serve_once(cluster_response("igf-WqcxTMa2fc1720p05g", 7))) == (
         "igf-WqcxTMa2fc1720p05g",
         7,
@@ -113,18 +113,18 @@ def test_the_identity_of_a_broker() -> None:
 @pytest.mark.parametrize(
     "response", [b"", b"HTTP/1.1 400 Bad Request\r\n", cluster_response("x", 1, 35), bytes(4), b"\0\0\0\1\1"]
 )
-def test_other_servers_have_no_identity(response: bytes) -> None:
+def test_broker_identity_is_none_for_other_servers_and_errors(response: bytes) -> None:
     assert ports.broker_identity("127.0.0.1", serve_once(response)) is None
 
 
 def test_a_free_port_accepts_no_connections(occupied: int) -> None:
     port = free_port()
-    assert not ports.answers_api_versions("127.0.0.1", port)
+    assert not ports.responds_to_api_versions("127.0.0.1", port)
     assert not ports.accepts_connections("127.0.0.1", port)
     assert ports.accepts_connections("127.0.0.1", occupied)
 
 
-def test_a_response_has_one_deadline_however_often_a_byte_arrives(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_probe_deadline_covers_the_whole_response_despite_trickling_bytes(monkeypatch: pytest.MonkeyPatch) -> None:
     """The whole response would take two seconds."""
     monkeypatch.setattr(ports, "RESPONSE_S", 0.1)
     response = b"\0\0\0\xc8" + bytes(200)
@@ -139,5 +139,5 @@ def test_a_response_has_one_deadline_however_often_a_byte_arrives(monkeypatch: p
 
         server = threading.Thread(target=send_slowly)
         server.start()
-        assert not ports.answers_api_versions("127.0.0.1", listener.getsockname()[1])
+        assert not ports.responds_to_api_versions("127.0.0.1", listener.getsockname()[1])
         server.join()

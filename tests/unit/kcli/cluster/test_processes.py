@@ -59,7 +59,7 @@ def test_a_process_is_found_until_it_ends(fakes: Fakes) -> None:
 
 
 def test_another_process_with_the_same_pid_is_not_killed(fakes: Fakes) -> None:
-    """The system uses pids again."""
+    """The operating system reuses pids."""
     process = fakes.start()
     other = process._replace(started="1")
     assert processes.process_status(other) is None
@@ -68,7 +68,7 @@ def test_another_process_with_the_same_pid_is_not_killed(fakes: Fakes) -> None:
     assert processes.process_status(process)
 
 
-def test_a_process_that_ends_just_before_a_signal_on_macos(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_send_signal_tolerates_a_process_that_just_ended_on_macos(monkeypatch: pytest.MonkeyPatch) -> None:
     """macOS has no pidfd_open, so the process can end after it was found."""
     child = subprocess.Popen(["true"])
     child.wait()
@@ -87,7 +87,7 @@ def test_a_zombie_process_is_not_found() -> None:
 
 
 def test_a_process_is_found_until_its_last_thread_ends() -> None:
-    """Until then it also keeps its files and locks."""
+    """Until its last thread ends, the process also keeps its files and locks."""
     program = (
         "import ctypes, sys, threading\n"
         "threading.Thread(target=sys.stdin.read).start()\n"
@@ -142,7 +142,7 @@ def test_the_current_directory_of_a_process_is_recognized_by_any_path(fakes: Fak
     assert processes.runs_in(process._replace(started="1"), str(fakes.folder)) is None
 
 
-def test_the_name_of_the_signal_that_ended_a_process(fakes: Fakes) -> None:
+def test_terminating_signal_returns_the_signal_that_ended_a_process(fakes: Fakes) -> None:
     killed, died = fakes.start(), fakes.start("die")
     processes.send_signal(killed, signal.SIGKILL)
     assert processes.wait_for_exit(killed, SECONDS)
@@ -150,7 +150,7 @@ def test_the_name_of_the_signal_that_ended_a_process(fakes: Fakes) -> None:
     assert (processes.terminating_signal(killed), processes.terminating_signal(died)) == ("SIGKILL", None)
 
 
-def test_ps_and_proc_agree(fakes: Fakes) -> None:
+def test_process_info_from_ps_and_from_proc_agree(fakes: Fakes) -> None:
     """Systems without /proc use ps."""
     process = fakes.start()
     by_proc, by_ps = processes._info_from_proc(process.pid), processes._info_from_ps(process.pid)
@@ -185,7 +185,7 @@ def test_a_process_name_may_contain_parentheses(tmp_path: Path) -> None:
         child.wait()
 
 
-def test_interrupts_are_deferred() -> None:
+def test_defer_interrupts_delays_sigint_until_the_block_ends() -> None:
     finished = []
 
     def start() -> None:

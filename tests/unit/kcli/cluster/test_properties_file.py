@@ -17,5 +17,5 @@ from kcli.cluster.properties_file import with_changes
         ("", "a=3\n"),
     ],
 )
-def test_a_change_leaves_the_rest_as_it_is(text: str, changed: str) -> None:
+def test_changing_a_property_preserves_the_rest_of_the_file(text: str, changed: str) -> None:
     assert with_changes(text, {"a": "3"}) == changed

@@ -1,4 +1,4 @@
-"""Waiting for a server to start, and the records of `kcli server-start`."""
+"""Waiting for a server to start, and the process records of `kcli server-start`."""
 
 import os
 import signal
@@ -46,7 +46,7 @@ def test_waiting_ends_when_the_server_reports_that_it_is_ready(tmp_path: Path, s
     assert processes.process_status(starting.process)
 
 
-def test_the_failure_of_a_server_that_ends_shows_its_last_log_lines(tmp_path: Path, started: list[Process]) -> None:
+def test_server_that_exits_during_startup_is_reported_with_its_log_tail(tmp_path: Path, started: list[Process]) -> None:
     log = tmp_path / "log"
     log.write_text("an earlier run\n")
     with pytest.raises(Failure, match=r"^Node 0 ended during startup\.$") as failed:
@@ -54,7 +54,7 @@ def test_the_failure_of_a_server_that_ends_shows_its_last_log_lines(tmp_path: Pa
     assert failed.value.advice == f"This server has no reason to live.\nIts log: {log}"
 
 
-def test_the_signal_that_ended_a_server_is_named(tmp_path: Path, started: list[Process]) -> None:
+def test_signal_that_ended_a_starting_server_is_reported(tmp_path: Path, started: list[Process]) -> None:
     """Where too few threads are allowed, a server is killed before it can log anything."""
     log = tmp_path / "log"
     with pytest.raises(Failure, match=r"^Node 0 was ended by SIGABRT during startup\.$") as failed:
@@ -63,7 +63,9 @@ def test_the_signal_that_ended_a_server_is_named(tmp_path: Path, started: list[P
     assert "ulimit -u" in failed.value.advice
 
 
-def test_waiting_ends_after_a_timeout(tmp_path: Path, started: list[Process], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_wait_ready_times_out_and_leaves_the_server_running(
+    tmp_path: Path, started: list[Process], monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(servers, "START_TIMEOUT_S", 0.2)
     starting = launch_fake_server(tmp_path / "log", started, "mute")
     with pytest.raises(Failure, match=r"^Node 0 is not serving clients after 0 s, but its process is still running"):
@@ -71,7 +73,7 @@ def test_waiting_ends_after_a_timeout(tmp_path: Path, started: list[Process], mo
     assert processes.process_status(starting.process)
 
 
-def test_a_record_is_removed_when_its_server_has_ended(tmp_path: Path, started: list[Process]) -> None:
+def test_server_record_is_removed_when_its_process_has_ended(tmp_path: Path, started: list[Process]) -> None:
     process = spawn_fake_server(tmp_path / "log", started, free_port())
     servers.record_server(process, "1", "broker,controller", "/c/server.properties")
     (recorded,) = servers.recorded_servers()
@@ -83,19 +85,21 @@ def test_a_record_is_removed_when_its_server_has_ended(tmp_path: Path, started: 
 
 
 @pytest.mark.parametrize(("name", "text"), [("12.server", "1\n2\n"), ("x.server", "1\n2\n3\n4\n"), ("12.log", "")])
-def test_files_that_are_no_records_are_ignored(name: str, text: str, tmp_path: Path, started: list[Process]) -> None:
+def test_malformed_server_record_files_are_ignored(
+    name: str, text: str, tmp_path: Path, started: list[Process]
+) -> None:
     folder = tmp_path / "kcli-kafka" / "servers"
     folder.mkdir(parents=True)
     (folder / name).write_text(text)
     assert servers.recorded_servers() == []
 
 
-def test_another_process_with_the_pid_of_a_record_is_ignored(started: list[Process]) -> None:
+def test_server_record_with_a_reused_pid_is_ignored(started: list[Process]) -> None:
     servers.record_server(Process(os.getpid(), "1"), "1", "broker", "/c")
     assert servers.recorded_servers() == []
 
 
-def test_the_tail_of_a_log(tmp_path: Path) -> None:
+def test_log_tail_returns_the_last_ten_lines(tmp_path: Path) -> None:
     log = tmp_path / "log"
     log.write_text("".join(f"{line}\n" for line in range(100_000)))
     assert servers.log_tail(str(log)) == [str(line) for line in range(99_990, 100_000)]
@@ -104,11 +108,11 @@ def test_the_tail_of_a_log(tmp_path: Path) -> None:
 
 
 def test_a_server_runs_with_this_python_and_not_from_the_current_directory() -> None:
-    """The current directory may well contain a folder called `server`."""
+    """The current directory may well contain a directory called `server`."""
     assert servers.server_command("c", ["a=b"]) == [sys.executable, "-P", "-m", "kcli_server", "c", "--override", "a=b"]
 
 
-def test_a_server_gets_our_import_order_without_the_directories_of_a_test_runner(monkeypatch) -> None:
+def test_server_pythonpath_keeps_our_order_without_test_runner_directories(monkeypatch) -> None:
     standard_library = os.path.dirname(os.__file__)
     ours = [str(ROOT), str(ROOT / "server")]
     monkeypatch.setenv("PYTHONPATH", "more")

@@ -1,4 +1,4 @@
-"""The texts of `kcli cluster status`, `up` and `list-endpoints`."""
+"""The output of `kcli cluster status`, `up` and `list-endpoints`."""
 
 import pytest
 
@@ -58,7 +58,7 @@ def test_status_fits_80_columns() -> None:
         ),
     ],
 )
-def test_the_summary_says_what_is_unknown(
+def test_cluster_status_summary_reports_unknown_values(
     active: int | None, partitions: int | None, running: int, expected: str
 ) -> None:
     assert status_text.summary(active, partitions, 1, 2, running) == expected
@@ -85,7 +85,7 @@ def test_endpoints_of_brokers_have_a_state() -> None:
     )
 
 
-def test_a_command_with_a_long_folder_stays_on_one_line() -> None:
+def test_advice_with_a_long_directory_stays_on_one_line() -> None:
     advice = f"End the faults with: kcli cluster fault --clear --dir /tmp/{'long-name/' * 5}\n"
     assert advice in status_text.status(ROWS, "/c", "localhost:9092", advice)
 

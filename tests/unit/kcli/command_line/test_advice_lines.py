@@ -1,4 +1,4 @@
-"""Suggested lines have the short forms of the tutorial, and mean what their long forms do."""
+"""Suggested command lines use the short forms of the tutorial, and mean the same as their long forms."""
 
 import shlex
 
@@ -39,7 +39,7 @@ def test_a_shortened_line_has_the_same_meaning(long, short):
     assert parse(short) == parse(long)
 
 
-def test_no_action_of_a_command_with_a_main_option_is_missing_from_the_table():
+def test_action_words_table_has_all_actions_of_commands_with_short_forms():
     actions = {
         action
         for name, context in command_contexts()

@@ -1,4 +1,4 @@
-"""What shells offer at the Tab key."""
+"""Tab completion in shells."""
 
 import os
 import re
@@ -28,7 +28,7 @@ def cluster_with(*topics: str, groups: tuple[str, ...] = ()) -> World:
 
 @pytest.fixture
 def offered(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
-    """The words for the end of a line. The current context is dev; prod has other topics and groups."""
+    """Return a function that lists the completions of a line. The current context is dev; prod has other names."""
     for variable in ("XDG_CONFIG_HOME", "XDG_STATE_HOME"):
         monkeypatch.setenv(variable, str(tmp_path))
     for name in ("dev", "prod"):
@@ -105,14 +105,14 @@ def offered(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
         ("topics --command-property sasl.mech", "sasl.mechanism"),
     ],
 )
-def test_only_valid_words_are_offered(offered, line: str, words: str) -> None:
+def test_tab_completion_offers_only_valid_words(offered, line: str, words: str) -> None:
     assert offered(line) == words.split()
 
 
 @pytest.mark.parametrize(
     ("line", "tool"), [("topics undo ", "topics"), ("undo ", "acls"), ("reassign undo 2", "reassign-partitions")]
 )
-def test_the_entries_of_a_journal_are_offered_newest_first(offered, tmp_path: Path, line: str, tool: str) -> None:
+def test_journal_entries_are_completed_newest_first(offered, tmp_path: Path, line: str, tool: str) -> None:
     folder = tmp_path / "kcli-kafka" / "journal" / tool
     folder.mkdir(parents=True)
     for entry in ("20261222-101500", "20261223-090000"):
@@ -121,11 +121,11 @@ def test_the_entries_of_a_journal_are_offered_newest_first(offered, tmp_path: Pa
 
 
 NAMED_THING = re.compile(r"(?<![a-z])(topics?|groups?|subject|schema|context|entry)(?![a-z])", re.IGNORECASE)
-# These only have such a word in their names.
+# These options only contain such a word; their values are not names.
 NO_NAMES = re.compile(r"--(group-(type|protocol|instance-id|remote-assignor)|topic-id|schema-registry)|^partition ")
 
 
-def test_every_option_and_argument_that_names_something_is_completed() -> None:
+def test_all_topic_group_schema_and_context_parameters_have_completion() -> None:
     missing = [
         f"{name}: {description}"
         for name, context in command_contexts()
@@ -145,7 +145,9 @@ def test_every_option_and_argument_that_names_something_is_completed() -> None:
         ("fish", "--topic-i", "plain,--topic-id\t"),
     ],
 )
-def test_each_shell_is_answered_in_its_form(tmp_path: Path, monkeypatch, shell: str, word: str, answer: str) -> None:
+def test_completion_output_has_the_format_of_each_shell(
+    tmp_path: Path, monkeypatch, shell: str, word: str, answer: str
+) -> None:
     monkeypatch.setenv("_KCLI_COMPLETE", f"{shell}_complete")
     monkeypatch.setenv("COMP_WORDS", "bin/kafka-topics.sh --topic-i")
     monkeypatch.setenv("COMP_CWORD", word)
@@ -154,7 +156,7 @@ def test_each_shell_is_answered_in_its_form(tmp_path: Path, monkeypatch, shell: 
 
 
 def in_shell(shell: str, commands: str, home: Path) -> str:
-    """The output of a shell that has read the completion script. The contexts have names that need care."""
+    """Run commands in a shell with the completion script, and return the output. The context names need quoting."""
     if shutil.which(shell) is None:
         pytest.skip(f"{shell} is not installed")
     for name in ("a b", "x,y"):
@@ -168,13 +170,13 @@ def in_shell(shell: str, commands: str, home: Path) -> str:
     return ended.stdout
 
 
-def test_bash_joins_the_words_that_it_has_broken_and_quotes_names(tmp_path: Path) -> None:
+def test_bash_completion_rejoins_split_words_and_quotes_names(tmp_path: Path) -> None:
     line, words = "kcli topics -b dev:1 --context=a", "kcli topics -b dev : 1 --context = a"
     variables = f"COMP_LINE={shlex.quote(line)} COMP_POINT={len(line)} COMP_WORDS=({words}) COMP_CWORD=8"
     assert in_shell("bash", f'{variables}; _kcli_completion kcli a; echo "${{COMPREPLY[@]}}"', tmp_path) == "a\\ b\n"
 
 
-def test_fish_keeps_commas(tmp_path: Path) -> None:
+def test_fish_completion_keeps_commas_in_names(tmp_path: Path) -> None:
     assert in_shell("fish", "complete -C 'kcli context use '", tmp_path) == "a b\nx,y\n"
 
 

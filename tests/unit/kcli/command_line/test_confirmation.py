@@ -1,4 +1,4 @@
-"""Every question names its cluster, and a yes counts only for what the user has seen."""
+"""Every confirmation prompt shows its cluster, and a yes applies only to what the user has seen."""
 
 import re
 from pathlib import Path
@@ -42,27 +42,29 @@ def world(tmp_path):
     return script.world
 
 
-def test_only_one_module_asks_questions():
+def test_only_the_confirmation_and_protection_modules_prompt_the_user():
     root = Path(kcli.__file__).parent
-    reads_an_answer = re.compile(r"click\.confirm\(|from click import|[ (]input\(\S|stdin\.readline\(\)\.strip")
-    askers = [str(path.relative_to(root)) for path in root.rglob("*.py") if reads_an_answer.search(path.read_text())]
-    # The guard asks for the name of a protected context, also where a command has no question of its own.
-    assert sorted(askers) == ["command_line/confirmation.py", "command_line/protection.py"]
+    reads_user_input = re.compile(r"click\.confirm\(|from click import|[ (]input\(\S|stdin\.readline\(\)\.strip")
+    prompting = [
+        str(path.relative_to(root)) for path in root.rglob("*.py") if reads_user_input.search(path.read_text())
+    ]
+    # The guard prompts for the name of a protected context, even if the command itself has no prompt.
+    assert sorted(prompting) == ["command_line/confirmation.py", "command_line/protection.py"]
 
 
 @pytest.mark.parametrize("line", sorted({*ABOUT_THE_TOPIC, *ABOUT_THE_GROUP}))
-def test_a_question_names_the_context_and_the_address(line, world, tmp_path, monkeypatch):
+def test_confirmation_prompt_shows_the_context_and_the_address(line, world, tmp_path, monkeypatch):
     monkeypatch.setattr("sys.stdin", SlowUser("y\n"))
     _, err, code = run(line.split(), world, tmp_path)
     assert " at prod (kafka-1:9093)? [y/N]" in err
     assert code == 0
 
 
-def test_a_question_in_kafkas_words_follows_the_name_of_the_cluster(world, tmp_path, monkeypatch):
+def test_prompt_in_kafkas_wording_is_preceded_by_the_cluster_name(world, tmp_path, monkeypatch):
     monkeypatch.setattr("sys.stdin", SlowUser("n\n"))
     out, err, _ = run(["acls", "--remove", "--topic", "t"], world, tmp_path)
     assert out.startswith("Are you sure")
-    assert err == f"At prod (kafka-1:9093):\n{out}"  # standard output is no terminal, so the question is repeated
+    assert err == f"At prod (kafka-1:9093):\n{out}"  # standard output is not a terminal, so the prompt is repeated
 
 
 def test_a_cluster_without_a_context_is_named_by_its_first_addresses():
@@ -71,7 +73,7 @@ def test_a_cluster_without_a_context_is_named_by_its_first_addresses():
 
 
 @pytest.mark.parametrize("line", ABOUT_THE_TOPIC)
-def test_a_topic_that_was_replaced_while_the_question_waited_is_left_alone(line, world, tmp_path, monkeypatch):
+def test_topic_recreated_during_the_prompt_is_left_unchanged(line, world, tmp_path, monkeypatch):
     def replace_topic():
         world.add("t", world.topics["t"].partitions)
         world.asked.clear()
@@ -84,7 +86,7 @@ def test_a_topic_that_was_replaced_while_the_question_waited_is_left_alone(line,
 
 
 @pytest.mark.parametrize("line", ABOUT_THE_GROUP)
-def test_a_group_that_has_read_on_while_the_question_waited_is_left_alone(line, world, tmp_path, monkeypatch):
+def test_group_that_commits_during_the_prompt_is_left_unchanged(line, world, tmp_path, monkeypatch):
     later = {("t", 0): CommittedOffset(8)}
     monkeypatch.setattr("sys.stdin", SlowUser("y\n", lambda: world.committed["app"].update(later)))
     _, err, code = run(line.split(), world, tmp_path)
@@ -92,7 +94,7 @@ def test_a_group_that_has_read_on_while_the_question_waited_is_left_alone(line, 
     assert (code, world.committed["app"]) == (1, later)
 
 
-def test_an_undo_keeps_a_topic_that_has_replaced_the_created_one(world, tmp_path, monkeypatch):
+def test_undo_of_a_creation_keeps_a_topic_recreated_during_the_prompt(world, tmp_path, monkeypatch):
     run(["topics", "--create", "--topic", "new"], world, tmp_path)
     monkeypatch.setattr("sys.stdin", SlowUser("y\n", lambda: world.add("new", world.topics["new"].partitions)))
     _, err, code = run(["topics", "undo"], world, tmp_path)

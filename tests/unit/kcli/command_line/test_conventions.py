@@ -1,4 +1,4 @@
-"""All commands keep to kcli/command_line/conventions.py, and short forms mean what their long forms do."""
+"""All commands follow kcli/command_line/conventions.py, and short forms mean the same as their long forms."""
 
 import re
 from pathlib import Path
@@ -21,8 +21,8 @@ OPTIONS = {
     for name, context in CONTEXTS.items()
 }
 RELEASED = Path(__file__).with_name("released_options.txt")
-# These ask before they read much, or mostly start and stop local nodes.
-ASK_WITHOUT_DRY_RUN = {"sql", "dead-letters", "cluster up", "cluster run", "cluster pull"}
+# These commands prompt before they read a lot, or mostly start and stop local nodes.
+PROMPT_WITHOUT_DRY_RUN = {"sql", "dead-letters", "cluster up", "cluster run", "cluster pull"}
 # These options mean the same in every command that has them, and show it by their metavar.
 SAME_MEANING = {"--last": "N", "--max": "N", "--since": "TIME", "--until": "TIME"}
 NO_DRY_RUN = "This command has no dry run. Nothing was changed."
@@ -32,21 +32,21 @@ NAMED_LIKE_A_QUANTITY = re.compile(
 
 
 def typed(name, *words):
-    """The long names and the values for which these words stand in a command; None if they are refused."""
-    given, context = Given(), CONTEXTS[name]
+    """Return the long option names and values that these words stand for in a command, or None if they are rejected."""
+    seen, context = Given(), CONTEXTS[name]
     with context.scope(cleanup=False):
         try:
-            context.command._normalize(context, words, given)
+            context.command._normalize(context, words, seen)
         except Usage:
             return None
-    return given.typed
+    return seen.typed
 
 
 def commands_with(option):
     return [name for name, options in OPTIONS.items() if option in options]
 
 
-def test_the_tables_name_existing_commands_and_options():
+def test_convention_tables_list_only_existing_commands_and_options():
     assert {*conventions.ALIASES.values(), *conventions.CHANGES, *conventions.NEWER_OPTIONS} - {"*"} <= {*CONTEXTS}
     assert not conventions.ALIASES.keys() & COMMANDS.keys()
     named = [(conventions.ALIASES.get(name, name), option) for name, option in conventions.MAIN_OPTIONS.items()]
@@ -55,7 +55,7 @@ def test_the_tables_name_existing_commands_and_options():
     assert [(name, option) for name, option in named if typed(name, f"{option}=1") is None] == []
 
 
-def test_a_letter_works_wherever_its_option_exists_and_the_tool_has_no_other_meaning_for_it():
+def test_short_options_mean_the_same_in_every_command():
     other_meanings = {
         (name, letter, typed(name, letter, "1")[0][0])
         for letter, options in conventions.SHORT_OPTIONS.items()
@@ -72,7 +72,7 @@ def test_json_is_a_flag_wherever_the_output_can_be_json():
     assert [name for name in names if typed(name, "--json") != [("output", "json")]] == []
 
 
-def test_every_action_and_main_object_may_be_a_plain_word():
+def test_every_action_and_main_option_can_be_a_positional_word():
     for name, context in CONTEXTS.items():
         actions = [*context.command.actions, *conventions.ACTION_FLAGS.get(name, ())]
         for action in actions:
@@ -98,19 +98,19 @@ def test_every_action_and_main_object_may_be_a_plain_word():
         ("perf consume a --num-records 5 -g b", "consumer-perf-test --topic a --num-records 5 --group b"),
     ],
 )
-def test_reassignments_elections_and_benchmarks_take_plain_words(short, long):
+def test_reassign_election_and_perf_commands_accept_positional_words(short, long):
     assert parse(long).command is not None
     assert parse(short) == parse(long)
 
 
-def test_every_change_has_a_dry_run_and_yes_with_one_help_text():
+def test_every_mutating_command_has_dry_run_and_yes_with_the_same_help():
     assert {*commands_with("--dry-run")} == conventions.CHANGES
-    assert {*commands_with("--yes")} == conventions.CHANGES | ASK_WITHOUT_DRY_RUN
+    assert {*commands_with("--yes")} == conventions.CHANGES | PROMPT_WITHOUT_DRY_RUN
     for flag, text in conventions.FLAG_HELP.items():
         assert {OPTIONS[name][flag].help for name in commands_with(flag)} == {text}
 
 
-def test_every_other_command_refuses_a_dry_run_and_says_so():
+def test_commands_without_a_dry_run_reject_the_option_with_a_message():
     for name in CONTEXTS.keys() - conventions.CHANGES:
         parsed = parse(f"{name} --dry-run")
         assert (parsed.command, parsed.err.splitlines()[-1]) == (None, NO_DRY_RUN), name
@@ -121,7 +121,7 @@ def test_every_command_accepts_yes():
     assert [name for name in names if typed(name, "--yes") != [("yes", "")]] == []
 
 
-def test_every_tool_with_a_history_is_part_of_that_of_kcli_and_has_undo():
+def test_every_journaled_tool_has_history_and_undo():
     histories = {name: context.command for name, context in CONTEXTS.items() if name.endswith(" history")}
     assert {name.removesuffix(" history") for name in histories} == {*conventions.JOURNALED}
     for tool in conventions.JOURNALED:
@@ -159,7 +159,7 @@ def test_a_duration_becomes_a_number_in_the_unit_of_its_option():
 
 @pytest.mark.slow
 def test_released_abbreviations_keep_their_meaning():
-    """A new option that makes one of them ambiguous belongs into NEWER_OPTIONS."""
+    """A new option that makes a released abbreviation ambiguous belongs in NEWER_OPTIONS."""
     changed = []
     for line in RELEASED.read_text().splitlines()[1:]:
         name, _, listed = line.partition(": ")
@@ -228,7 +228,7 @@ def test_a_line_is_a_short_form_unless_it_has_kafkas_syntax(line, is_short):
         assert is_short_form() == is_short
 
 
-def test_an_old_spelling_works_with_a_notice():
+def test_deprecated_option_spelling_works_with_a_notice():
     current = parse("console-producer --bootstrap-server a:1 --topic orders")
     notices = "--broker-list is --bootstrap-server now.\n--new-producer is no longer needed.\n"
     assert parse("console-producer --broker-list a:1 --new-producer --topic orders") == current._replace(err=notices)

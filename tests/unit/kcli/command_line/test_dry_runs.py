@@ -23,7 +23,7 @@ from tests.support.world import Script
         "reassign drain 2",
     ],
 )
-def test_a_dry_run_says_once_and_last_that_nothing_was_changed(line, tmp_path, monkeypatch):
+def test_dry_run_output_ends_with_a_single_nothing_was_changed(line, tmp_path, monkeypatch):
     script = Script(tmp_path)
     script("broker 1 2 3\ntopic orders 2:12:12\nlog orders 0 0 20\ngroup billing Classic consumer Empty")
     script("file kafka.yaml 'topics: {refunds: {partitions: 1}}'")

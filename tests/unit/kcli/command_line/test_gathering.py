@@ -48,7 +48,7 @@ def test_the_body_gets_instances_and_the_remaining_options():
     assert mismatches(command) == []
 
 
-def test_mismatches_are_found():
+def test_mismatches_between_fields_and_options_are_detected():
     class Mistaken(NamedTuple):
         topic: str
         start: str
@@ -63,7 +63,7 @@ def test_mismatches_are_found():
 
 
 @pytest.mark.parametrize("name", [*cli.COMMANDS, *cli.HIDDEN])
-def test_fields_match_options(name):
+def test_namedtuple_fields_match_the_options_of_each_command(name):
     commands = with_subcommands(cli.cli.get_command(click.Context(cli.cli), name))
     gathering = [command for command in commands if hasattr(command.callback, GATHERED)]
     assert [f"{command.name}: {line}" for command in gathering for line in mismatches(command)] == []
@@ -93,7 +93,7 @@ def mismatches(command):
 
 
 def named_parameters(function):
-    """The parameters of a function and of all functions that it wraps."""
+    """Return the parameter names of a function and of all functions that it wraps."""
     names = set(inspect.signature(function, follow_wrapped=False).parameters)
     return names | named_parameters(function.__wrapped__) if hasattr(function, "__wrapped__") else names
 

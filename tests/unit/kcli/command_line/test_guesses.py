@@ -1,4 +1,6 @@
-"""Lines that users guess, or know from kcat, kcl, kafkactl and rpk: they work, or their error names the right line."""
+"""Command lines that users guess, or know from kcat, kcl, kafkactl and rpk: they work, or the error suggests the right
+line.
+"""
 
 import contextlib
 import shlex
@@ -85,7 +87,7 @@ EARLIEST = "--command-property auto.offset.reset=earliest"
         ("context --json", "context list --json"),
     ],
 )
-def test_a_guess_with_a_clear_meaning_works(guess, line):
+def test_guessed_command_line_with_a_clear_meaning_works(guess, line):
     assert parse(line).command is not None
     assert parse(guess) == parse(line)
 
@@ -103,7 +105,7 @@ def test_a_guess_with_a_clear_meaning_works(guess, line):
         ("consume orders -o 5 -p 0 --format json", {"offset": "5", "format": "json", "output": "text"}),
     ],
 )
-def test_a_line_that_had_a_meaning_keeps_it(line, values):
+def test_guesses_do_not_change_the_meaning_of_valid_command_lines(line, values):
     assert values.items() <= parse(line).values.items()
 
 
@@ -140,7 +142,7 @@ def test_a_line_that_had_a_meaning_keeps_it(line, values):
         ("kafka-topics.sh --create --topic orders --rf 3", "Try 'kcli topics --help'."),
     ],
 )
-def test_another_guess_is_rejected_with_the_right_line(guess, advice):
+def test_unsupported_guess_is_rejected_with_the_correct_command_line(guess, advice):
     parsed = parse(guess)
     assert (parsed.command, parsed.err.splitlines()[-1]) == (None, advice)
 
@@ -153,7 +155,7 @@ def test_an_unknown_option_of_an_action_without_a_hint_gets_an_example(guess, ex
     assert parse(guess).err.splitlines()[1] == f"For example: {example}"
 
 
-def test_guesses_are_free_spellings_that_stand_for_existing_ones():
+def test_guesses_map_unused_spellings_to_existing_commands_and_options():
     for name, guessed in guesses.OPTIONS.items():
         if name != "*":
             options = help_page.options_by_spelling(CONTEXTS[name])
@@ -176,7 +178,7 @@ def test_guesses_are_free_spellings_that_stand_for_existing_ones():
         ("topics --list --colour", "colour is not a recognized option"),
     ],
 )
-def test_on_a_terminal_mistakes_have_one_voice_except_in_kafkas_syntax(line, message):
+def test_terminal_usage_errors_are_uniform_except_in_kafkas_syntax(line, message):
     with contextlib.redirect_stderr(TerminalText()) as err:
         assert cli.run(shlex.split(line)) == 1
     assert err.getvalue().splitlines()[0] == message

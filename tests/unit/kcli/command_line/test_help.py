@@ -25,7 +25,7 @@ def words_of(text: str) -> set[str]:
     return set(re.split(r"[\s,/]+", text))
 
 
-def test_the_programs_help_fits_a_screen_and_shows_the_elections_and_performance_tests(tmp_path: Path) -> None:
+def test_top_level_help_fits_a_screen_and_lists_elections_and_perf(tmp_path: Path) -> None:
     out, err, code = run(["--help"], None, tmp_path)
     assert (err, code) == ("", 0)
     assert len(out.splitlines()) <= SCREEN_LINES
@@ -97,7 +97,7 @@ def test_every_command_has_examples_and_describes_its_options() -> None:
     assert [name for name, page in pages.items() if not all(option.description for option in page.options)] == []
 
 
-def test_the_help_names_all_options_of_a_commands_own_and_help_all_every_one() -> None:
+def test_help_lists_command_specific_options_and_help_all_lists_all() -> None:
     common = {f"--{name}" for name in (*help_page.CONNECTION_OPTIONS, *help_page.GENERAL_OPTIONS)}
     for name, context in CONTEXTS.items():
         options = [param for param in context.command.params if isinstance(param, click.Option) and not param.hidden]
@@ -108,7 +108,7 @@ def test_the_help_names_all_options_of_a_commands_own_and_help_all_every_one() -
 
 @pytest.mark.parametrize("complete", [False, True])
 def test_every_help_fits_80_columns(complete: bool) -> None:
-    """Only a query or a JSON text in an example may be longer: it could not be pasted if it were broken."""
+    """Only a query or a JSON string in an example may be longer, because it could not be pasted if it were wrapped."""
     texts = (help_text.command_help(context, complete=complete) for context in CONTEXTS.values())
     assert [line for text in texts for line in text.splitlines() if len(line) > 80 and '"' not in line] == []
 

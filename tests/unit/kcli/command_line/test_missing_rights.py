@@ -1,4 +1,4 @@
-"""Adding the ACLs that --explain names is sufficient: then nothing is refused any more."""
+"""Adding the ACLs that --explain names is sufficient: then nothing is rejected any more."""
 
 from typing import Any
 from uuid import UUID
@@ -24,10 +24,12 @@ from kcli_server.metadata.image import Image
 from kcli_server.metadata.metadata_records import AccessControlEntryRecord
 from tests.support import samples
 
-ANN, HOST, NAME, MOST = "User:ann", "127.0.0.1", "x", 10
-ASKED = [api for api in TABLE.values() if api.rights not in (cluster_rules.allow_everybody, cluster_rules.nodes_only)]
-UNNAMED = {"streams_group_heartbeat"}  # it says neither in its request nor in its answer which topic is meant
-# These answers have no room for a refusal.
+ANN, HOST, NAME, MAX_ATTEMPTS = "User:ann", "127.0.0.1", "x", 10
+AUTHORIZED_APIS = [
+    api for api in TABLE.values() if api.rights not in (cluster_rules.allow_everybody, cluster_rules.nodes_only)
+]
+UNNAMED = {"streams_group_heartbeat"}  # neither its request nor its response says which topic was denied
+# These responses have no field for an authorization error.
 WORDLESS = {("describe_log_dirs", 1), ("describe_log_dirs", 2)}
 
 
@@ -38,19 +40,19 @@ def acl(number: int, need: MissingRight) -> AccessControlEntryRecord:
     )
 
 
-def answered(api: Api, version: int, guard: RequestAuthorizer, request: Any) -> tuple[Any, bool]:
-    """The response to ann without results of the handler, and whether any part of her request was processed."""
+def authorize(api: Api, version: int, guard: RequestAuthorizer, request: Any) -> tuple[Any, bool]:
+    """Return the response to ann, without the handler's results, and whether any part of her request was allowed."""
     handler_route = route(api.planes & -api.planes, api.key, version)
     assert handler_route is not None
     try:
         ruling = guard.filter_request(handler_route.rights, ANN, HOST, api.key, version, api.handler, request)
     except Rejected as error:
         return refusal(api.key, version, request, error.code, error.message), False
-    answer = response_of(api.key)
-    return (answer, True) if ruling is None else (ruling.complete_response(answer), ruling.request is not None)
+    response = response_of(api.key)
+    return (response, True) if ruling is None else (ruling.complete_response(response), ruling.request is not None)
 
 
-@pytest.mark.parametrize("api", ASKED, ids=lambda api: api.handler)
+@pytest.mark.parametrize("api", AUTHORIZED_APIS, ids=lambda api: api.handler)
 def test_adding_the_suggested_acls_gives_access(api: Api) -> None:
     request = samples.request(api.key)
     for version in range(api.versions[0], api.versions[1] + 1):
@@ -58,14 +60,14 @@ def test_adding_the_suggested_acls_gives_access(api: Api) -> None:
         guard = RequestAuthorizer(
             lambda acls=acls: Image(offset=1, acls=dict(acls)), [], otherwise=False, creates_topics=True
         )
-        asked = protocol.decode_request(api.key, version, protocol.encode_request(api.key, version, request))
-        for _ in range(MOST):
-            answer, through = answered(api, version, guard, asked)
-            if answer is None or (api.handler, version) in WORDLESS:
+        decoded = protocol.decode_request(api.key, version, protocol.encode_request(api.key, version, request))
+        for _ in range(MAX_ATTEMPTS):
+            response, through = authorize(api, version, guard, decoded)
+            if response is None or (api.handler, version) in WORDLESS:
                 assert not through
                 break
             rights = MissingRights("")
-            rights.on_response(api.key, answer, lambda asked=asked: asked)
+            rights.on_response(api.key, response, lambda decoded=decoded: decoded)
             if not rights.missing:
                 assert through, f"version {version}: refused, and nothing is missing"
                 break
@@ -77,7 +79,7 @@ def test_adding_the_suggested_acls_gives_access(api: Api) -> None:
 
 
 @pytest.mark.parametrize(("seen", "needs"), [(True, ["CREATE"]), (False, ["WRITE", "CREATE"])])
-def test_a_writer_without_create_misses_it_for_a_new_topic(seen: bool, needs: list[str]) -> None:
+def test_denied_topic_auto_creation_reports_missing_create_permission(seen: bool, needs: list[str]) -> None:
     rights = MissingRights("console-producer")
     for creates in (False, True):
         code = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION if seen and not creates else ErrorCode.TOPIC_AUTHORIZATION_FAILED

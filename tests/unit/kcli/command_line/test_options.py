@@ -14,8 +14,8 @@ from kcli.errors import Failure, Setup, Usage
 from kcli.report import Report
 
 
-def check_options(given: Given) -> None:
-    given.forbid("flag", "number")
+def check_options(seen: Given) -> None:
+    seen.forbid("flag", "number")
 
 
 @click.command(cls=options.Tool, actions={"go": "Go.", "stop-it": "Stop."}, check=check_options, envelope="It failed: ")
@@ -148,7 +148,7 @@ def test_a_wrong_output_format_has_no_error_prefix() -> None:
         parsed(tool, ["--go", "--output", "xml"])
 
 
-def test_a_failure_of_the_body_gets_the_prefix_once() -> None:
+def test_command_failure_gets_the_tools_error_prefix_once() -> None:
     context = tool.make_context("kcli x", ["--go", "--text", "fail"])
     with pytest.raises(Failure) as failure, context:
         tool.invoke(context)
@@ -160,7 +160,7 @@ def test_an_action_has_three_spellings(spelling: str) -> None:
     assert parsed(tool, [spelling])["action"] == "go"
 
 
-def test_an_action_of_two_words_is_passed_by_its_name() -> None:
+def test_hyphenated_action_is_passed_with_its_hyphen() -> None:
     assert parsed(tool, ["stop-it"])["action"] == "stop-it"
 
 
@@ -191,7 +191,9 @@ def test_zookeeper_options_get_advice() -> None:
     assert "--bootstrap-server HOST:PORT" in (usage.value.advice or "")
 
 
-def test_typed_settings_take_precedence_over_the_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_command_line_configs_take_precedence_over_the_config_file(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.delenv("KCLI_BOOTSTRAP_SERVER", raising=False)
     monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
     config = tmp_path / "client.properties"

@@ -28,7 +28,7 @@ from tests.support.waiting import free_port
 READ_ONLY = "The cluster of context 'prod' is read-only. To allow changes: kcli context set prod --writable\n"
 NEEDS_YES = "The cluster of context 'prod' is protected. To change it without a terminal, add --yes.\n"
 QUESTION = "The cluster of context 'prod' is protected.\nTo change it, type the name of the context: "
-# The metadata log of an idle cluster gets no empty records.
+# With these configs an idle cluster appends no no-op records to its metadata log.
 QUIET = {
     "metadata.max.idle.interval.ms": "0",
     "offsets.topic.num.partitions": "1",
@@ -52,7 +52,7 @@ def node(tmp_path_factory):
 
 @pytest.fixture
 def kcli(node, tmp_path, monkeypatch, capfd):
-    """Runs a line in this process, with `prod` as the current context. `typed` is typed at a terminal."""
+    """Return a function that runs a line in-process with the context `prod`; `typed` is input from a terminal."""
     for name in ("CONFIG", "STATE"):
         monkeypatch.setenv(f"XDG_{name}_HOME", str(tmp_path / name.lower()))
     monkeypatch.chdir(tmp_path)
@@ -75,10 +75,12 @@ def kcli(node, tmp_path, monkeypatch, capfd):
 
 
 def contents(node):
-    """The end of the metadata log, and the offsets of all partitions: commits and schemas are records, too."""
+    """Return the metadata high watermark and the offsets of all partitions, which also cover commits and schemas."""
     with admin_client.connect(Connection(((HOST, node.port),), {})) as admin:
         partitions = [
-            TopicPartition(topic.name, row.id) for topic in admin.describe_topics() for row in topic.partitions
+            TopicPartition(topic.name, partition.id)
+            for topic in admin.describe_topics()
+            for partition in topic.partitions
         ]
         offsets = [admin.list_offsets(dict.fromkeys(partitions, place)) for place in (EARLIEST, LATEST)]
         return admin.describe_quorum().high_watermark, offsets
@@ -88,16 +90,16 @@ def journal_entries():
     return sorted(Path("state").glob("*/journal/*/*.json"))
 
 
-def test_asking_for_groups_does_not_create_the_coordinators_topics(kcli, tmp_path):
+def test_read_only_queries_do_not_create_the_coordinator_topics(kcli, tmp_path):
     with Broker(tmp_path / "new", QUIET) as new:
         kcli(f"context set prod --bootstrap-server {new.bootstrap} --read-only")
         before = contents(new)
         reading = ("consumer-groups describe --group g", "lag --group g", "transactions describe --transactional-id t")
-        answers = [kcli(line) for line in reading]
+        results = [kcli(line) for line in reading]
         assert kcli("console-consumer --topic t --group g").err == READ_ONLY
         assert contents(new) == before
         kcli("context set prod --writable")
-        assert [kcli(line) for line in reading] == answers
+        assert [kcli(line) for line in reading] == results
 
 
 COMMAND = re.compile(r"""kcli ((?:"[^"]*"|'[^']*'|[^<>|&;\n])*)""")
@@ -125,12 +127,14 @@ FILES = {
 def examples(node):
     """The examples of the commands that connect to a cluster, with this node's addresses and without a shell."""
     calls = dict(command_contexts())
-    connecting = {name for name, call in calls.items() if any("--context" in row.opts for row in call.command.params)}
+    connecting = {
+        name for name, call in calls.items() if any("--context" in param.opts for param in call.command.params)
+    }
     text = "\n".join(example for call in calls.values() for example, _ in help_page(call).examples)
     for example in COMMAND.findall(text.replace("\\\n", "")):
         first, *rest = example.split()
         command = ALIASES.get(first, first)
-        # The monitor's page has tests of its own.
+        # The monitor's page has separate tests.
         if connecting.isdisjoint({command, " ".join((command, *rest[:1]))}) or MONITOR_PAGE.match(example):
             continue
         line = example.strip().replace("localhost:9092", node.bootstrap)
@@ -155,8 +159,8 @@ def test_no_example_of_the_reference_changes_a_read_only_cluster(kcli, node):
         "consumer-groups --reset-offsets --group orders-app --topic orders --to-latest --execute",
     ):
         assert kcli(line, piped='{"status": "paid"}\n' * 10).code == 0, line
-    letter = "kafka_dlt-original-topic:orders\tlost\n"
-    assert kcli("console-producer --topic orders.DLT --reader-property parse.headers=true", piped=letter).code == 0
+    dead_letter = "kafka_dlt-original-topic:orders\tlost\n"
+    assert kcli("console-producer --topic orders.DLT --reader-property parse.headers=true", piped=dead_letter).code == 0
     for name in ("prod", "production", "staging"):
         assert kcli(f"context set {name} --bootstrap-server {node.bootstrap} --read-only").code == 0
     before, entries = contents(node), journal_entries()
@@ -169,7 +173,7 @@ def test_no_example_of_the_reference_changes_a_read_only_cluster(kcli, node):
             assert (result.code, "--dry-run" in line) == (1, False), line
             refused.add(ALIASES.get(line.split()[0], line.split()[0]))
             dry_run = line.replace(" --execute", "") if "--reset-offsets" in line else line
-            # A command without a dry run refuses the option.
+            # A command without a dry run rejects the option.
             assert not re.search("read-only|dry run cannot", kcli(f"{dry_run} --dry-run").err), line
         assert "dry run cannot" not in result.err, line
         assert journal_entries() == entries, line
@@ -205,7 +209,7 @@ def test_the_guard_lets_no_dry_run_change_a_cluster(kcli, node):
     assert contents(node) == before
 
 
-def test_the_topics_of_connect_are_not_created_by_a_dry_run_or_on_a_read_only_cluster(kcli, node):
+def test_connect_topics_are_not_created_by_a_dry_run_or_if_read_only(kcli, node):
     topics = "".join(f"{kind}.storage.topic={kind}\n" for kind in ("offset", "config", "status"))
     Path("worker.properties").write_text(f"bootstrap.servers={node.bootstrap}\ngroup.id=connect\n{topics}")
     before, line = contents(node), "connect-internal-topics create --worker-config worker.properties"
@@ -215,7 +219,7 @@ def test_the_topics_of_connect_are_not_created_by_a_dry_run_or_on_a_read_only_cl
     assert (result.code, result.err, contents(node)) == (1, READ_ONLY, before)
 
 
-def test_records_can_be_read_but_no_topic_is_created_for_it(kcli, node):
+def test_read_only_context_allows_consuming_but_no_topic_or_group_creation(kcli, node):
     kcli("console-producer --topic read", piped="a\n")
     kcli("context set prod --read-only")
     before = contents(node)
@@ -226,7 +230,7 @@ def test_records_can_be_read_but_no_topic_is_created_for_it(kcli, node):
     assert contents(node) == before
 
 
-def test_the_refusal_comes_before_the_plan_and_the_question(kcli):
+def test_read_only_rejection_comes_before_the_plan_and_the_prompt(kcli):
     kcli("topics create --topic asked")
     kcli("context set prod --read-only")
     reset = "consumer-groups --reset-offsets --group asked --topic asked --to-latest"
@@ -239,7 +243,7 @@ def test_the_refusal_comes_before_the_plan_and_the_question(kcli):
     assert kcli("reassign --verify --reassignment-json-file plan.json --preserve-throttles").code == 0
 
 
-def test_the_mark_holds_under_any_name_of_the_cluster_until_it_is_lifted(kcli, node):
+def test_read_only_applies_to_any_address_of_the_cluster_until_lifted(kcli, node):
     other_address = f"localhost:{node.port}"
     kcli(f"context set other --bootstrap-server {other_address}")
     assert kcli("context set prod --read-only") == (
@@ -258,7 +262,7 @@ def test_the_mark_holds_under_any_name_of_the_cluster_until_it_is_lifted(kcli, n
     assert kcli("topics create --topic lifted").code == 0
 
 
-def test_a_cluster_that_is_down_is_marked_by_its_name_and_address(kcli):
+def test_offline_cluster_can_be_made_read_only_by_its_address(kcli):
     address = f"{HOST}:{free_port()}"
     result = kcli(f"context set prod --bootstrap-server {address} --read-only")
     assert (result.code, result.err.splitlines()[1]) == (
@@ -268,7 +272,7 @@ def test_a_cluster_that_is_down_is_marked_by_its_name_and_address(kcli):
     assert kcli(f"console-producer --topic t --bootstrap-server {address}") == (1, "", READ_ONLY)
 
 
-def test_the_variable_makes_every_cluster_read_only(kcli, monkeypatch):
+def test_kcli_read_only_variable_makes_every_cluster_read_only(kcli, monkeypatch):
     monkeypatch.setenv("KCLI_READ_ONLY", "1")
     refusal = "KCLI_READ_ONLY makes every cluster read-only. To allow changes: unset KCLI_READ_ONLY\n"
     assert kcli("topics create --topic variable") == (1, "", refusal)
@@ -278,7 +282,7 @@ def test_the_variable_makes_every_cluster_read_only(kcli, monkeypatch):
     assert kcli("topics create --topic variable").code == 0
 
 
-def test_a_protected_cluster_needs_its_name_at_a_terminal(kcli):
+def test_protected_context_prompts_for_its_name_on_a_terminal(kcli):
     kcli("context set prod --protected")
     wrong_name = f"{QUESTION}That is not the name of the context 'prod'\nNothing was changed.\n"
     assert kcli("topics create --topic named", typed="y\n") == (1, "", wrong_name)
@@ -305,7 +309,7 @@ def test_a_protected_cluster_needs_yes_without_a_terminal(kcli):
         assert kcli(f"{line} --yes", piped="a\n").code == 0, line
 
 
-def test_a_read_only_cluster_is_copied_and_cloned_but_is_no_target(kcli, node, tmp_path):
+def test_read_only_cluster_can_be_a_copy_source_but_not_a_target(kcli, node, tmp_path):
     kcli("console-producer --topic source", piped="a\n")
     kcli("context set prod --read-only")
     before, clone = contents(node), f"--dir {tmp_path / 'clone'}"
@@ -323,7 +327,7 @@ def test_a_read_only_cluster_is_copied_and_cloned_but_is_no_target(kcli, node, t
     assert contents(node) == before
 
 
-def test_the_registry_of_a_marked_context_is_guarded_from_another_cluster(kcli, node):
+def test_registry_of_a_read_only_context_is_guarded_in_other_contexts(kcli, node):
     url = f"http://{node.properties['schema.registry.listener']}"
     kcli(f"context set prod --schema-registry {url} --read-only")
     kcli(f"context set registry --bootstrap-server {HOST}:{free_port()} --schema-registry {url}/")
@@ -352,7 +356,7 @@ def test_the_hosts_of_a_read_only_cluster_are_not_changed(kcli, monkeypatch):
 
 @pytest.fixture
 def approve(kcli):
-    """Asks the guard of one command line about the cluster of a context."""
+    """Yield a function that requests approval for a context's cluster from the guard of one command line."""
     with guarding(click.Context(click.Command("kcli"))):
         yield lambda context: guard.approve_change(target.connection(None, None, context=context))
 
@@ -366,7 +370,7 @@ def test_the_approval_of_one_context_does_not_open_another_protected_cluster(kcl
         approve("prod")
 
 
-def test_each_cluster_of_a_command_has_its_own_mark(kcli, approve):
+def test_each_cluster_of_a_command_has_a_separate_protection_level(kcli, approve):
     address = f"{HOST}:{free_port()}"
     kcli(f"context set archive --bootstrap-server {address} --read-only")
     approve("prod")
@@ -381,7 +385,7 @@ def test_a_registry_is_guarded_by_the_cluster_that_stores_its_schemas(kcli, node
     assert kcli(f"schemas compatibility --set NONE --schema-registry {url} {other}") == (1, "", READ_ONLY)
 
 
-def test_the_commands_of_one_command_line_share_the_pin_of_their_cluster():
+def test_connections_of_one_command_line_share_the_cluster_id_pin():
     """kcli undo and kcli doctor --fix run other commands, which connect again."""
     with guarding(click.Context(click.Command("kcli"))):
         first, second, other = (use_connection(target.connection(f"{HOST}:{port}", None)) for port in (1, 1, 2))

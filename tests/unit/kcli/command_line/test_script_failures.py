@@ -28,7 +28,7 @@ def test_an_unknown_host_fails_the_creation_of_the_client() -> None:
     )
 
 
-def test_the_reason_of_a_failed_handshake_follows_the_lines_of_kafka() -> None:
+def test_tls_failure_reason_is_printed_after_kafkas_error_lines() -> None:
     reason = "TLS with kafka:9093 failed: certificate has expired"
     failure = NotAuthenticated(reason, exception="SslAuthenticationException", reason="SSL handshake failed")
     out, err = streams("kafka-topics --list", failure)
@@ -37,7 +37,7 @@ def test_the_reason_of_a_failed_handshake_follows_the_lines_of_kafka() -> None:
     assert err.endswith(f"\n{reason}")
 
 
-def test_every_name_of_a_script_has_its_failures() -> None:
+def test_all_names_of_a_kafka_script_print_the_same_failure_output() -> None:
     exists = Refused(ErrorCode.TOPIC_ALREADY_EXISTS, "Topic 'a' already exists.")
     expected = streams("kafka-topics.sh --create", exists)
     assert "TopicExistsException" in expected[1]
@@ -46,7 +46,7 @@ def test_every_name_of_a_script_has_its_failures() -> None:
     assert streams("topics --create", exists) == ("", "Topic 'a' already exists.")
 
 
-def test_standard_output_has_no_failure_if_it_is_for_data() -> None:
+def test_failure_is_not_printed_to_stdout_with_json_output() -> None:
     out, err = streams("kafka-acls.sh --list --output=json", Refused(ErrorCode.CLUSTER_AUTHORIZATION_FAILED))
     assert (out, "ClusterAuthorizationException" in err) == ("", True)
 
@@ -58,6 +58,6 @@ def test_a_server_that_cannot_start_logs_only_on_standard_output() -> None:
     assert (out.splitlines()[1], err) == (f"org.apache.kafka.common.config.ConfigException: {invalid}", "")
 
 
-def test_a_failure_repeats_no_password() -> None:
+def test_failure_output_does_not_repeat_a_password() -> None:
     call = "kafka-configs.sh --alter --user ann --add-config SCRAM-SHA-256=[password=hunter2]"
     assert "hunter2" not in streams(call, Refused(ErrorCode.CLUSTER_AUTHORIZATION_FAILED))[1]

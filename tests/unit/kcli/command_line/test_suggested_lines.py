@@ -41,7 +41,7 @@ def test_the_lines_that_the_golden_tests_print_parse():
 
 
 def lines_in_code(source):
-    """Lines as texts, and as the tuples and arguments from which they are put together. Values become `X`."""
+    """Yield the kcli command lines in source code, from strings, tuples and call arguments. Values become `X`."""
     for node in ast.walk(ast.parse(source)):
         if isinstance(node, ast.JoinedStr | ast.Constant):
             parts = node.values if isinstance(node, ast.JoinedStr) else [node]

@@ -1,4 +1,4 @@
-"""The cluster that printed command lines name."""
+"""The cluster options in the command lines that kcli suggests."""
 
 import click
 import pytest
@@ -13,7 +13,7 @@ from kcli.command_line import suggestions
         pytest.param("a.properties", "--bootstrap-server b:1 --command-config a.properties", id="typed"),
     ],
 )
-def test_private_options_are_shown_as_the_user_knows_the_cluster(monkeypatch, config: str, cluster: str) -> None:
+def test_suggestions_show_the_context_instead_of_private_options(monkeypatch, config: str, cluster: str) -> None:
     monkeypatch.setenv(suggestions.SHOWN_OPTIONS, "--context 'my prod'")
     with click.Context(click.Command("kcli")):
         suggestions.use_cluster("b:1", config)

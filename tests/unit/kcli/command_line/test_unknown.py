@@ -6,7 +6,7 @@ from kcli.errors import Refused
 from kcli_protocol.errors import ErrorCode
 
 
-def test_each_reason_has_a_line_with_a_few_names_and_a_count() -> None:
+def test_errors_are_grouped_by_reason_with_a_few_names_and_a_count() -> None:
     failed = {TopicPartition("orders", index): Refused(5) for index in range(20_000)} | {
         TopicPartition("gone", 0): Refused(3)
     }
@@ -16,7 +16,7 @@ def test_each_reason_has_a_line_with_a_few_names_and_a_count() -> None:
     )
 
 
-def test_a_specific_message_is_the_reason_unless_it_names_a_single_item() -> None:
+def test_errors_are_grouped_by_message_unless_it_mentions_one_item() -> None:
     failed: dict[tuple[str, int] | str, Refused] = {
         TopicPartition("t", 0): Refused(13, "Broker 2 closed the connection."),
         "g": Refused(69, "Group g not found."),

@@ -1,4 +1,4 @@
-"""The data of the smaller admin tools keeps to their schemas."""
+"""The JSON output of the smaller admin tools matches their schemas."""
 
 import json
 from pathlib import Path

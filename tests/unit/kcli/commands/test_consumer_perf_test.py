@@ -1,6 +1,6 @@
 """kcli consumer-perf-test as a process, against a small cluster.
 
-What it prints where Kafka's tool prints the same is in tests/golden/records/perf.record.
+The output that it shares with Kafka's tool is tested in tests/golden/records/perf.record.
 """
 
 import json
@@ -30,8 +30,8 @@ def test_records_and_bytes_are_counted(kcli: Kcli) -> None:
 def test_whole_polls_of_500_records_are_counted(kcli: Kcli) -> None:
     for _ in range(120):
         fill(kcli.cluster, *numbers(10))
-    for wanted, counted in (("15", "500"), ("501", "1000"), ("1001", "1200")):
-        (row,), _, code = perf(kcli, f"--topic t --num-records {wanted}")
+    for requested, counted in (("15", "500"), ("501", "1000"), ("1001", "1200")):
+        (row,), _, code = perf(kcli, f"--topic t --num-records {requested}")
         assert (row.split(", ")[4], code) == (counted, 0)
 
 
@@ -72,13 +72,13 @@ def test_internal_topics_are_read_on_request(kcli: Kcli) -> None:
         ("group.protocol=consumer", "Ignored without --group: group.protocol"),
     ],
 )
-def test_ignored_settings_are_reported(kcli: Kcli, setting: str, message: str) -> None:
+def test_ignored_client_configs_are_reported(kcli: Kcli, setting: str, message: str) -> None:
     fill(kcli.cluster, *numbers(10))
     _, err, code = perf(kcli, f"--topic t --num-records 10 --command-property {setting}")
     assert (err, code) == (f"{message}\n", 0)
 
 
-def test_a_damaged_batch_stops_the_run(kcli: Kcli) -> None:
+def test_corrupt_batch_stops_the_run(kcli: Kcli) -> None:
     fill(kcli.cluster, *numbers(10))
     log = kcli.cluster.logs["t", 0]
     ((base, data),) = log.batches
@@ -143,7 +143,7 @@ def test_invalid_options_are_reported_in_two_lines(kcli: Kcli, options: str, mes
     assert (out, len(err.splitlines()) <= 2, code) == ([], True, 1)
 
 
-def test_a_setting_without_its_option_is_ignored_as_by_kafkas_tool(kcli: Kcli) -> None:
+def test_config_without_command_property_is_ignored_as_in_kafkas_tool(kcli: Kcli) -> None:
     fill(kcli.cluster, *numbers(10))
     _, err, code = perf(kcli, "--topic t --num-records 10 fetch.min.bytes=1")
     assert (err, code) == ("'fetch.min.bytes=1' is ignored. Pass client configs with --command-property.\n", 0)

@@ -34,7 +34,7 @@ def test_commands_connect_to_the_current_context(tmp_path: Path, monkeypatch: py
     assert options.connect_to(None, None).bootstrap == (("h", 1),)
 
 
-def test_the_suggested_command_repairs_a_damaged_file(tmp_path: Path) -> None:
+def test_suggested_context_repair_command_fixes_a_corrupt_config_file(tmp_path: Path) -> None:
     (tmp_path / "kcli-kafka").mkdir()
     (tmp_path / "kcli-kafka/config.toml").write_text('[contexts.a]\nbootstrap-server = "a:1"\n[contexts.a]\n')
     for line in ("context set b --bootstrap-server b:1", "topics --list"):
@@ -44,13 +44,13 @@ def test_the_suggested_command_repairs_a_damaged_file(tmp_path: Path) -> None:
     assert run(["context", "set", "b", "--bootstrap-server", "b:1"], None, tmp_path)[2] == 0
 
 
-def test_the_files_in_the_docs_are_valid() -> None:
+def test_properties_examples_in_the_docs_use_only_known_configs() -> None:
     files = re.findall(r"```properties\n(.*?)```", PAGES, re.DOTALL)
     assert len(files) > 3
     assert not [
-        found
+        unknown
         for file in files
-        if (found := known_settings.unknown_settings(parse_to_dict(file), server_files.broker_settings))
+        if (unknown := known_settings.unknown_settings(parse_to_dict(file), server_files.broker_settings))
     ]
 
 

@@ -1,4 +1,4 @@
-"""kcli e2e-latency as a process, against a small cluster; its words are in tests/golden/records/e2e-latency.record."""
+"""kcli e2e-latency as a process, against a small cluster. tests/golden/records/e2e-latency.record has its output."""
 
 import json
 import signal
@@ -13,14 +13,14 @@ LINE = "e2e-latency --topic t --producer-acks 1 --record-size 10"
 
 
 def test_all_records_are_read_back(kcli: Kcli) -> None:
-    fill(kcli.cluster, *numbers(5))  # what is there already is not read
+    fill(kcli.cluster, *numbers(5))  # existing records are not read
     out, err, code = kcli(f"{LINE} --num-records 7")
     assert [line.split()[0] for line in out.decode().splitlines()] == ["0", "Avg", "Percentiles:"]
     assert (err, code) == ("", 0)
     assert len(kcli.cluster.values()) == 12
 
 
-def test_json(kcli: Kcli) -> None:
+def test_e2e_latency_json_output_matches_its_schema(kcli: Kcli) -> None:
     out, err, code = kcli(f"{LINE} --num-records 7 --output json")
     document = json.loads(out)
     schema = json.loads((SCHEMAS / "e2e-latency.schema.json").read_text())

@@ -58,7 +58,7 @@ def test_mistakes_are_reported_before_connecting(line: str, world: World, tmp_pa
 
 
 @pytest.mark.parametrize(("answer", "code", "start"), [("y\n", 0, 2), ("n\n", 1, 1)])
-def test_on_a_terminal_deletion_shows_a_preview_and_asks(
+def test_delete_records_on_a_terminal_shows_a_preview_and_prompts(
     answer: str, code: int, start: int, world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (tmp_path / "one.json").write_text('{"partitions": [{"topic": "t", "partition": 0, "offset": 2}]}')

@@ -23,7 +23,7 @@ commit billing orders 0 12"""
 
 @pytest.fixture
 def kcli(tmp_path):
-    """Runs a line on a cluster in memory. The JSON of `history` and `undo` is checked and parsed."""
+    """Return a function that runs a command line on an in-memory cluster, and validates and parses --json output."""
     script = Script(tmp_path)
     script(CLUSTER)
 
@@ -56,7 +56,7 @@ def journal_file(tmp_path, change):
     return path
 
 
-def test_changes_of_one_second_have_their_own_ids_and_are_listed_newest_first(kcli):
+def test_changes_within_one_second_get_distinct_ids_and_list_newest_first(kcli):
     assert kcli("history") == ("Nothing was changed from here.\n", "", 0)
     make_changes(kcli)
     changes = history(kcli)
@@ -70,7 +70,7 @@ def test_changes_of_one_second_have_their_own_ids_and_are_listed_newest_first(kc
     assert rows == [["ID", "TOOL"], [changes[0]["id"], "configs"]]
 
 
-def test_undo_takes_back_the_last_change_once_and_names_the_one_before(kcli):
+def test_undo_reverts_the_last_change_once_and_suggests_the_previous_one(kcli):
     make_changes(kcli)
     settings, reset, _ = history(kcli)
     assert kcli("undo --dry-run")[0].endswith("Nothing was changed.\n")
@@ -86,7 +86,7 @@ def test_undo_takes_back_the_last_change_once_and_names_the_one_before(kcli):
     assert [change["undone"] for change in history(kcli)] == [False, False, True, True, False]
 
 
-def test_the_moves_of_a_manifest_are_no_change_of_their_own(kcli, tmp_path):
+def test_reassignments_of_a_manifest_are_not_listed_as_separate_changes(kcli, tmp_path):
     kcli.script.world.steps = 1
     (tmp_path / "kafka.yaml").write_text("topics: {orders: {partitions: 1, replicas: 3}}")
     assert kcli("manifest apply kafka.yaml --yes --interval 1ms")[2] == 0
@@ -116,7 +116,7 @@ def test_undo_does_not_skip_an_entry_that_it_cannot_read(kcli, tmp_path):
     assert (len(out["changes"]), code) == (2, 1)
 
 
-def test_an_id_that_an_earlier_release_gave_to_two_tools_is_refused(kcli, tmp_path):
+def test_undo_rejects_an_ambiguous_id_that_two_tools_journals_share(kcli, tmp_path):
     make_changes(kcli)
     settings, reset, _ = history(kcli)
     path = journal_file(tmp_path, settings)
@@ -125,7 +125,7 @@ def test_an_id_that_an_earlier_release_gave_to_two_tools_is_refused(kcli, tmp_pa
     assert ([line.split()[1] for line in err.splitlines()[2:]], code) == (["configs", "consumer-groups"], 1)
 
 
-def test_changes_that_an_earlier_release_numbered_for_each_tool_keep_their_order(kcli, tmp_path):
+def test_changes_with_per_tool_ids_of_an_earlier_release_keep_their_order(kcli, tmp_path):
     for line in ("topics create a", "topics create b", "configs alter orders --add-config segment.ms=1h"):
         kcli(line)
     for seconds, (change, suffix) in enumerate(zip(reversed(history(kcli)), ("", "-2", ""), strict=True)):
@@ -135,7 +135,7 @@ def test_changes_that_an_earlier_release_numbered_for_each_tool_keep_their_order
     assert kcli("undo --dry-run --json")[0]["tool"] == "configs"
 
 
-def test_a_change_that_was_restored_is_not_listed_as_undone(kcli):
+def test_change_whose_undo_was_undone_is_not_listed_as_undone(kcli):
     kcli("configs alter orders --add-config segment.ms=1h")
     kcli("undo")
     kcli(f"undo {history(kcli)[0]['id']}")
@@ -144,7 +144,7 @@ def test_a_change_that_was_restored_is_not_listed_as_undone(kcli):
     assert [change["undone"] for change in history(kcli)] == [False, True, False, True]
 
 
-def test_undo_says_that_it_replaces_a_setting_of_somebody_else(kcli, tmp_path):
+def test_undo_warns_that_it_overwrites_another_clients_later_config_change(kcli, tmp_path):
     kcli("configs alter orders --add-config segment.ms=1h")
     assert "changed again" not in kcli("undo --dry-run")[1]
     kcli("configs alter orders --add-config segment.ms=2h")
@@ -154,7 +154,7 @@ def test_undo_says_that_it_replaces_a_setting_of_somebody_else(kcli, tmp_path):
     assert kcli("undo --dry-run")[1].splitlines()[-1] == warning
 
 
-def test_a_script_learns_the_id_of_its_entry_or_that_there_is_none(kcli):
+def test_json_output_has_the_journal_id_or_null_if_nothing_changed(kcli):
     line = "configs alter orders --add-config segment.ms=1h --json"
     assert kcli(line)[0]["journal"] == history(kcli)[0]["id"]
     assert kcli(line)[0]["journal"] is None
@@ -168,7 +168,7 @@ def test_undo_lists_a_secret_that_it_cannot_restore(kcli):
     assert (code, [change["partlyUndone"] for change in history(kcli)]) == (0, [False, True])
 
 
-def test_undo_does_not_take_another_topic_for_the_deleted_one(kcli):
+def test_undo_does_not_mistake_a_recreated_topic_for_the_deleted_one(kcli):
     kcli("topics create users --partitions 12 --replication-factor 1 --config cleanup.policy=compact")
     kcli("topics --delete --topic users|orders")
     kcli.script("topic users 1:1:1")
@@ -192,7 +192,7 @@ def test_a_resumed_manifest_is_newer_than_a_change_between_its_runs(kcli, tmp_pa
     assert kcli("undo --dry-run --json")[0]["tool"] == "manifest"
 
 
-def test_a_journal_that_cannot_be_listed_hides_no_other_one(kcli, tmp_path):
+def test_unreadable_journal_directory_does_not_hide_the_other_journals(kcli, tmp_path):
     make_changes(kcli)
     unlistable = journal_file(tmp_path, history(kcli)[0]).parent.with_name("acls")
     unlistable.touch()

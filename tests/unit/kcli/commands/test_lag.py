@@ -35,10 +35,10 @@ def test_json_matches_its_schema(line: str, world: World, tmp_path: Path) -> Non
     jsonschema.Draft202012Validator(SCHEMA).validate(json.loads(out))
 
 
-def test_few_requests_are_sent(world: World, tmp_path: Path) -> None:
+def test_lag_sends_only_the_necessary_requests(world: World, tmp_path: Path) -> None:
     run(["lag", "--interval", "0"], world, tmp_path)
-    look = ["list_groups", "describe_groups", "list_group_offsets", "list_offsets"]
-    assert world.asked == [*look, "list_offsets", "read_records"]
+    poll = ["list_groups", "describe_groups", "list_group_offsets", "list_offsets"]
+    assert world.asked == [*poll, "list_offsets", "read_records"]
 
 
 def test_groups_without_lag_need_no_records(world: World, tmp_path: Path) -> None:
@@ -59,7 +59,7 @@ def test_groups_with_close_offsets_share_the_records_that_are_read(tmp_path: Pat
     script(f"broker 1\ntopic t 1:1:1\nlog t 0 0 1000 1700000001000 5\nnow 1700000100000\n{groups}")
     out, _, _ = run(["lag", "--interval", "0", "--output", "json"], script.world, tmp_path)
     assert script.world.asked.count("read_records") <= 10
-    assert {row["group"]: row["lagSeconds"] for row in json.loads(out)["groups"]} == {
+    assert {group["group"]: group["lagSeconds"] for group in json.loads(out)["groups"]} == {
         f"g{at}": (99_000 - 5 * at) / 1000 for at in range(1000)
     }
 
@@ -71,7 +71,7 @@ def test_groups_with_distant_offsets_share_requests(tmp_path: Path) -> None:
     script(f"broker 1\ntopic t 1:1:1\nlog t 0 0 1000000 1700000001000 5\nnow 1700006000000\n{groups}")
     out, _, _ = run(["lag", "--interval", "0", "--output", "json"], script.world, tmp_path)
     assert script.world.asked.count("read_records") <= 6
-    assert {row["group"]: row["lagSeconds"] for row in json.loads(out)["groups"]} == {
+    assert {group["group"]: group["lagSeconds"] for group in json.loads(out)["groups"]} == {
         f"g{at}": (5_998_965 - 5000 * at) / 1000 for at in range(1000)
     }
 
@@ -83,12 +83,12 @@ def pieces(world: World, *offsets: int) -> tuple[Known, dict[object, Refused]]:
 
 
 @pytest.mark.parametrize(("offset", "left"), [(0, 9), (5, 4), (8, 1)])
-def test_the_time_of_a_record_is_exact_within_its_batch(world: World, offset: int, left: int) -> None:
+def test_timestamp_of_the_first_unread_record_is_exact_within_a_batch(world: World, offset: int, left: int) -> None:
     known, _ = pieces(world, offset)
     assert count_unread(known, offset) == UnreadRecords(left, True, 1000 + 5 * offset)
 
 
-def test_an_incomplete_batch_counts_with_its_first_time(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_truncated_batch_uses_its_base_timestamp_for_the_lag(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
     data = Log(0, 9, 1000, 5).batch(0)
     monkeypatch.setattr(world, "read_records", lambda places: {(ONE, 5): data[:70]})
     known, _ = pieces(world, 5)
@@ -126,8 +126,8 @@ def test_without_read_access_the_lag_is_in_offsets_only(
 ) -> None:
     monkeypatch.setattr(world, "read_records", lambda places: dict.fromkeys(places, Refused(29)))
     out, err, code = run(f"lag --interval 0 --output json{limit}".split(), world, tmp_path)
-    (row,) = json.loads(out)["groups"][0]["partitions"]
-    assert (row["lag"], row["lagIsExact"], row["lagSeconds"]) == (4, False, None)
+    (partition,) = json.loads(out)["groups"][0]["partitions"]
+    assert (partition["lag"], partition["lagIsExact"], partition["lagSeconds"]) == (4, False, None)
     assert (err[: len(message)], code) == (message, int(bool(message)))
 
 

@@ -41,7 +41,7 @@ def test_the_docs_show_the_output_of_explain(folder: Path, capfdbinary: pytest.C
 
 
 def test_a_time_is_looked_up_in_the_time_index(folder: Path, capfdbinary: pytest.CaptureFixture[bytes]) -> None:
-    """The record at 1700000030000 is the first that is not before :29.500; the one before it is of :22.000."""
+    """The record at 1700000030000 is the first at or after second 29.500; the previous record is at 22.000."""
     code, out, _ = kcli(capfdbinary, "log", "explain", "orders-0", "@1700000029500", "--dir", ".", "--output", "json")
     document = json.loads(out)
     assert code == 0
@@ -73,18 +73,18 @@ def test_replicas_are_compared_in_their_common_offsets(folder: Path, capfdbinary
     assert (code, out) == (0, "The same bytes from offset 0 to 14.\norders-0 continues to offset 22.\n")
 
 
-def test_the_damaged_replica_is_reported(folder: Path, capfdbinary: pytest.CaptureFixture[bytes]) -> None:
+def test_log_diff_reports_which_replica_is_corrupt(folder: Path, capfdbinary: pytest.CaptureFixture[bytes]) -> None:
     path = Path(f"replica/orders-0/{STEM}.log")
     data = bytearray(path.read_bytes())
     data[1145] ^= 1
     path.write_bytes(data)
     code, out, _ = kcli(capfdbinary, "log", "diff", "orders-0", "replica/orders-0")
     assert code == 2
-    same, parting, intact, other = out.splitlines()
+    same, divergence, intact, corrupt = out.splitlines()
     assert same == "The same bytes from offset 0 to 14."
-    assert parting.startswith("They differ at offset 15, in ")
+    assert divergence.startswith("They differ at offset 15, in ")
     assert "damaged" not in intact
-    assert other.endswith("(damaged: the CRC of the batch does not match its bytes)")
+    assert corrupt.endswith("(damaged: the CRC of the batch does not match its bytes)")
 
 
 def test_json_matches_its_schema(folder: Path, capfdbinary: pytest.CaptureFixture[bytes]) -> None:
@@ -94,7 +94,7 @@ def test_json_matches_its_schema(folder: Path, capfdbinary: pytest.CaptureFixtur
     decoders = {"metadata": "--cluster-metadata-decoder", "groups": "--offsets-decoder"}
     seen = 0
     for file in files:
-        decoder = [each for name, each in decoders.items() if f"/{name}/" in file]
+        decoder = [option for name, option in decoders.items() if f"/{name}/" in file]
         _, out, _ = kcli(capfdbinary, "dump-log", "--files", file, "--output", "json", *decoder)
         for line in out.splitlines():
             SCHEMA.validate(json.loads(line))

@@ -1,4 +1,4 @@
-"""With any word on its command line, a command works or explains the error in a sentence."""
+"""With any word on its command line, a command either works or explains the error in a sentence."""
 
 import random
 from pathlib import Path

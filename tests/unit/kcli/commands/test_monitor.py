@@ -1,4 +1,4 @@
-"""kcli monitor: a single poll, and refused command lines."""
+"""kcli monitor: a single poll, and rejected command lines."""
 
 import json
 import socket
@@ -21,20 +21,20 @@ commit g orders 0 13
 """
 
 
-def test_one_look_has_its_schema(tmp_path: Path) -> None:
+def test_monitor_once_json_matches_its_schema_despite_a_silent_broker(tmp_path: Path) -> None:
     script = Script(tmp_path)
     script(TROUBLE.strip())
-    unanswered = [
+    timeouts = [
         "broker 2: The broker at host2:9092 did not answer DescribeLogDirs within 30 s",
         "Unknown: groups, log directories, broker settings. broker 2: no answer",
     ]
     for interval in ("0", "0.01"):
         out, err, code = run(["monitor", "--once", "--interval", interval, "--output", "json"], script.world, tmp_path)
-        assert (err.splitlines(), code) == (unanswered, 0)
+        assert (err.splitlines(), code) == (timeouts, 0)
         validate(json.loads(out), SCHEMA)
 
 
-def test_the_lines_that_are_shown_name_the_same_cluster_and_no_password(tmp_path: Path) -> None:
+def test_suggested_commands_keep_the_connection_options_but_hide_secrets(tmp_path: Path) -> None:
     script = Script(tmp_path)
     script("broker 1\ntopic orders -:1:1")
     (tmp_path / "my client.properties").write_text("")
@@ -46,7 +46,7 @@ def test_the_lines_that_are_shown_name_the_same_cluster_and_no_password(tmp_path
     assert "secret" not in out
 
 
-def test_names_give_a_terminal_no_orders(tmp_path: Path) -> None:
+def test_control_characters_in_group_names_are_escaped(tmp_path: Path) -> None:
     script = Script(tmp_path)
     script("broker 1\ntopic orders 1:1:1\nlog orders 0 0 9 1 1\ngroup evil\x1b]0;x\x07 Classic consumer Stable")
     script("commit evil\x1b]0;x\x07 orders 0 1")
@@ -71,7 +71,7 @@ def test_names_give_a_terminal_no_orders(tmp_path: Path) -> None:
         ("--interval nan", "Cannot parse argument 'nan' of option interval"),
     ],
 )
-def test_a_page_that_would_not_be_safe_is_not_served(tmp_path: Path, line: str, message: str) -> None:
+def test_monitor_rejects_insecure_web_server_options(tmp_path: Path, line: str, message: str) -> None:
     (tmp_path / "notes").write_text("sesame")
     (tmp_path / "viewers").write_text("viewer:scrypt-15-8-1:00:00\r\n", encoding="utf-16")
     out, err, code = run(["monitor", *line.split()], World(), tmp_path)
@@ -79,7 +79,7 @@ def test_a_page_that_would_not_be_safe_is_not_served(tmp_path: Path, line: str, 
     assert (out, code) == ("", 1)
 
 
-def test_a_port_that_is_taken_is_named(tmp_path: Path) -> None:
+def test_monitor_reports_a_port_that_is_already_in_use(tmp_path: Path) -> None:
     with socket.create_server(("127.0.0.1", 0)) as other:
         port = other.getsockname()[1]
         _, err, code = run(["monitor", "--port", str(port)], World(), tmp_path)

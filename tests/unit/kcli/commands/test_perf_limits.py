@@ -28,11 +28,11 @@ def complaints(limits: Limits, latencies: Latencies = LATENCIES) -> tuple[tuple[
     return report.failures, report.exit_code
 
 
-def test_a_run_that_just_reaches_its_limits_meets_them() -> None:
+def test_results_exactly_at_the_perf_limits_pass() -> None:
     assert complaints(Limits(None, 80, Rate(50))) == ((), 0)
 
 
-def test_each_missed_limit_is_named() -> None:
+def test_each_missed_perf_limit_is_reported_with_exit_code_2() -> None:
     assert complaints(Limits(None, 79.5, Rate(60_000, BYTES_PER_S))) == (
         (
             "The 99th percentile was 80 ms, above --max-p99 79.5 ms.",
@@ -42,7 +42,7 @@ def test_each_missed_limit_is_named() -> None:
     )
 
 
-def test_an_unknown_latency_meets_no_limit() -> None:
+def test_unknown_latency_fails_the_max_p99_limit() -> None:
     assert complaints(Limits(None, 50, None), Latencies()) == (
         ("The 99th percentile is unknown, so --max-p99 50 ms is not met.",),
         2,
@@ -53,18 +53,18 @@ def test_an_unknown_latency_meets_no_limit() -> None:
     ("report", "exit_code"), [(Report("", {}, failed=True), 0), (Report("", {}, exit_code=130), 130)]
 )
 def test_a_failure_or_a_signal_keeps_its_exit_code(report: Report, exit_code: int) -> None:
-    """With 0, the failures of the report make the exit code 1."""
+    """An exit code of 0 in a failed report becomes 1 later."""
     assert with_checks(report, Limits(None, 1, None).check(LATENCIES, 1, 1, 1.0)).exit_code == exit_code
 
 
-def test_records_that_were_due_one_after_the_other_have_their_own_latencies() -> None:
+def test_paced_records_get_latencies_from_their_scheduled_times() -> None:
     slow, fast = Latencies(), Latencies()
     slow.add_paced(10.0, 2.0, range(3))
     fast.add_paced(10.0, 1 / 32, range(4))
     assert (slow.counts, fast.counts) == ({10_000: 1, 8000: 1, 6000: 1}, {10_000: 3, 9906: 1})
 
 
-def test_the_records_of_one_partition_were_due_with_gaps() -> None:
+def test_paced_latencies_allow_gaps_in_the_record_indexes() -> None:
     latencies = Latencies()
     latencies.add_paced(10.0, 1 / 32, [0, 2, 32, 64, 65])
     assert latencies.counts == {10_000: 2, 9000: 1, 8000: 2}
@@ -84,7 +84,7 @@ def test_a_tool_ends_after_its_duration_and_checks_its_limits(kcli: Kcli, tool: 
     assert code == 2
 
 
-def test_a_consumer_says_that_it_has_waited_at_the_end_of_the_topic(kcli: Kcli) -> None:
+def test_consumer_perf_test_reports_idle_time_at_the_end_of_the_topic(kcli: Kcli) -> None:
     fill(kcli.cluster, *numbers(5))
     _, err, code = kcli("consumer-perf-test --topic t --duration 2s")
     assert (err.startswith("No records arrived in the last "), code) == (True, 0)
@@ -96,7 +96,7 @@ def test_a_consumer_that_reads_nothing_fails_and_says_why(kcli: Kcli) -> None:
 
 
 @pytest.mark.parametrize("tool", ["producer-perf-test", "perf mixed"])
-def test_a_slow_pace_does_not_end_a_run_early_with_a_higher_rate(kcli: Kcli, tool: str) -> None:
+def test_low_throughput_run_lasts_its_full_duration_and_misses_min_rate(kcli: Kcli, tool: str) -> None:
     out, _, code = kcli(f"{tool} --topic t --duration 200ms --throughput 1 --min-rate 6 --output json")
     assert (json.loads(out)["records"], code) == (1, 2)
 
@@ -106,7 +106,7 @@ def test_the_number_of_records_ends_a_run_before_its_duration(kcli: Kcli) -> Non
     assert (len(kcli.cluster.values()), err, code) == (7, "", 0)
 
 
-def test_at_a_given_rate_the_limit_is_about_latencies_from_when_records_were_due(kcli: Kcli) -> None:
+def test_max_p99_uses_corrected_latency_when_throughput_is_set(kcli: Kcli) -> None:
     out, _, code = kcli("producer-perf-test --topic t --num-records 50 --throughput 1000 --max-p99 0 --output json")
     document = json.loads(out)
     assert (document["limits"][0]["measured"], code) == (document["corrected_latency_ms"]["p99"], 2)
@@ -132,6 +132,6 @@ def test_the_limits_leave_out_the_warm_up(kcli: Kcli) -> None:
         ("--d", "argument --num-records is required"),
     ],
 )
-def test_invalid_limits_are_refused(words: str, message: str, tmp_path: Path) -> None:
+def test_invalid_perf_limit_options_are_rejected(words: str, message: str, tmp_path: Path) -> None:
     out, err, code = run(["producer-perf-test", *words.split()], None, tmp_path)
     assert (out, message in err.splitlines(), code) == ("", True, 1)

@@ -1,6 +1,6 @@
 """kcli producer-perf-test as a process, against a small cluster that may misbehave.
 
-What it prints where Kafka's tool prints the same is in tests/golden/records/perf.record.
+Output that matches Kafka's tool is covered by tests/golden/records/perf.record.
 """
 
 import json
@@ -36,7 +36,7 @@ def test_all_records_are_written(kcli: Kcli) -> None:
     assert (len(values), {len(value or b"") for value in values}) == (2345, {77})
 
 
-def test_payloads_that_compress_unusually_well_are_pointed_out(kcli: Kcli, tmp_path: Path) -> None:
+def test_highly_compressible_payloads_cause_a_notice(kcli: Kcli, tmp_path: Path) -> None:
     (tmp_path / "one.json").write_text(json.dumps({"note": "the same text " * 70}))
     zstd = "--num-records 2000 --command-property compression.type=zstd linger.ms=100"
     _, err, code = perf(kcli, f"--payload-file {tmp_path}/one.json {zstd}")
@@ -102,7 +102,7 @@ def test_a_signal_ends_the_run_with_its_results(kcli: Kcli) -> None:
     assert process.returncode == 130
 
 
-def test_a_missing_topic_is_reported_if_brokers_create_none(kcli: Kcli) -> None:
+def test_missing_topic_is_reported_if_auto_creation_is_off(kcli: Kcli) -> None:
     out, err, code = kcli("producer-perf-test --topic other --num-records 5")
     assert (out, code) == (b"", 1)
     assert err.splitlines() == [
@@ -111,7 +111,7 @@ def test_a_missing_topic_is_reported_if_brokers_create_none(kcli: Kcli) -> None:
     ]
 
 
-def test_without_a_topic_one_is_created(kcli: Kcli) -> None:
+def test_perf_test_topic_is_created_if_no_topic_is_given(kcli: Kcli) -> None:
     delete = f"kcli topics delete perf-test --bootstrap-server {kcli.cluster.bootstrap}"
     notice = f"Creating topic perf-test. Delete it with: {delete}"
     for notices in ([notice], []):
@@ -130,7 +130,7 @@ def test_several_producers_share_the_records(kcli: Kcli) -> None:
 
 @pytest.mark.parametrize(("number", "code"), [(signal.SIGINT, 130), (signal.SIGTERM, 143)])
 def test_a_signal_ends_several_producers_with_their_results(kcli: Kcli, number: int, code: int) -> None:
-    """A terminal sends Ctrl-C to all of them."""
+    """A terminal sends Ctrl-C to all producer processes."""
     line = "producer-perf-test --topic t --num-records 100000 --throughput 500 --producers 2"
     with kcli.running(line, start_new_session=True) as process:
         until(lambda: len(kcli.cluster.values()) > 10, SECONDS, "some records")
@@ -159,7 +159,7 @@ def test_keys_and_seed_are_in_the_json(kcli: Kcli) -> None:
     assert kcli.cluster.values()[0] == b"YQHHN"
 
 
-def test_json(kcli: Kcli) -> None:
+def test_json_output_matches_its_schema_and_counts_all_records(kcli: Kcli) -> None:
     out, err, code = perf(
         kcli, "--num-records 500 --throughput 5000 --warmup-records 100 --print-metrics --output json"
     )
@@ -169,13 +169,13 @@ def test_json(kcli: Kcli) -> None:
     )
     assert (document["records"], document["failed"], document["steady"]["records"]) == (500, 0, 400)
     assert sum(count for _, count in hdr_histogram.decoded(document["histogram"]["hdr"])) == 500
-    assert sum(row["records"] for row in document["series"]) == 500
+    assert sum(interval["records"] for interval in document["series"]) == 500
     assert document["metrics"]["producer-metrics:record-send-total:{client-id=perf-producer-client}"] == 500
     assert err.startswith("Warmup first 100 records.")
     assert code == 0
 
 
-def test_unknown_settings_are_reported(kcli: Kcli) -> None:
+def test_unknown_client_configs_cause_a_warning(kcli: Kcli) -> None:
     _, err, code = perf(kcli, "--num-records 5 --command-property foo=1 linger.ms=0")
     assert (err, code) == ("Ignoring unknown client config 'foo'\n", 0)
 
@@ -218,7 +218,7 @@ def test_property_options_take_several_values() -> None:
 
 
 @pytest.mark.parametrize("producers", [1, 2])
-def test_metrics_belong_to_the_run(kcli: Kcli, producers: int) -> None:
+def test_print_metrics_reports_totals_over_all_producers(kcli: Kcli, producers: int) -> None:
     out, _, code = perf(kcli, f"--num-records 500 --record-size 100 --print-metrics --producers {producers}")
     rows = dict(line.rsplit(" : ", 1) for line in out.splitlines() if " : " in line)
     client = "{client-id=perf-producer-client"
@@ -229,6 +229,6 @@ def test_metrics_belong_to_the_run(kcli: Kcli, producers: int) -> None:
     assert code == 0
 
 
-def test_a_negative_warm_up_is_none(kcli: Kcli) -> None:
+def test_negative_warmup_records_disables_the_warmup(kcli: Kcli) -> None:
     out, _, code = perf(kcli, "--num-records 10 --record-size 10 --warmup-records -1")
     assert (LINE.match(out)[1], len(out.splitlines()), code) == ("10", 1, 0)

@@ -24,7 +24,7 @@ SECONDS = 60
 
 
 class Work:
-    """A folder with a formatted node, and calls of kcli in it."""
+    """A working directory with a server.properties file; calling the object runs kcli there."""
 
     def __init__(self, calls: Calls, folder: Path) -> None:
         self.calls, self.folder = calls, folder
@@ -101,7 +101,7 @@ def test_daemon_start_returns_without_a_majority_of_controllers(work: Work) -> N
     assert out.startswith("Server 5 has started, and waits until a majority of the controllers runs: process ")
 
 
-def test_three_zookeeper_files_form_one_cluster_after_following_the_advice(work: Work) -> None:
+def test_migration_advice_turns_three_zookeeper_configs_into_one_cluster(work: Work) -> None:
     first_port = free_ports(3)
     configs = {}
     for node in range(3):
@@ -151,14 +151,14 @@ def test_starting_a_daemon_twice_fails(work: Work) -> None:
     assert answers("127.0.0.1", work.port)
 
 
-def test_log_dir_sets_the_folder_of_a_daemons_log(work: Work) -> None:
+def test_log_dir_variable_sets_the_daemon_log_directory(work: Work) -> None:
     work.format()
     assert work("server-start", "-daemon", "server.properties", LOG_DIR="logs")[2] == 0
     assert "is ready" in (work.folder / "logs" / "kafkaServer.out").read_text()
 
 
 def test_a_foreground_server_accepts_overrides_and_signals(work: Work) -> None:
-    """The server replaces the process of kcli, so it gets its signals."""
+    """The server replaces the kcli process (exec), so it receives the signals directly."""
     work.format()
     process = work.foreground("--override", "node.id=5", "--override", "log.retention.hours=1")
     process.send_signal(signal.SIGTERM)
@@ -177,7 +177,7 @@ def test_server_stop_also_stops_servers_that_are_in_the_foreground_and_paused(wo
     assert process.wait(SECONDS) == 0
 
 
-def test_a_module_named_server_in_the_current_folder_is_not_imported(work: Work) -> None:
+def test_server_py_in_the_working_directory_is_not_imported(work: Work) -> None:
     work.format()
     (work.folder / "server.py").write_text("raise SystemExit('the wrong one')\n")
     assert work("server-start", "-daemon", "server.properties")[1:] == ("", 0)
@@ -209,13 +209,13 @@ def test_the_reason_why_a_foreground_server_does_not_start_is_shown(work: Work) 
         ("server-stop --node-id=1", "No kafka server to stop\n"),
     ],
 )
-def test_invalid_options(line: str, words: str, work: Work) -> None:
+def test_invalid_server_start_and_stop_options_are_rejected(line: str, words: str, work: Work) -> None:
     out, err, code = work(*line.split())
     assert (out, code) == ("", 1)
     assert err.startswith(words)
 
 
-def test_a_copy_of_a_local_clusters_node_has_its_own_data(work: Work) -> None:
+def test_copied_local_cluster_node_gets_log_dirs_rewritten_to_the_copy(work: Work) -> None:
     folder = work.folder / "copy" / "node-5"
     (folder / "data").mkdir(parents=True)
     (folder / "data" / "meta.properties").touch()
@@ -225,5 +225,5 @@ def test_a_copy_of_a_local_clusters_node_has_its_own_data(work: Work) -> None:
     assert f"log.dirs={folder}/data\n" in (folder / "server.properties").read_text()
 
 
-def test_an_unknown_signal(work: Work) -> None:
+def test_server_stop_rejects_an_unknown_signal_name(work: Work) -> None:
     assert work("server-stop", SIGNAL="NONE") == ("", "SIGNAL=NONE is not a signal.\n", 1)

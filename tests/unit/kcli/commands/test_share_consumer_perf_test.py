@@ -14,8 +14,11 @@ from tests.support.world import run
 SCHEMA = json.loads((Path(__file__).parents[4] / "schemas/output/share-consumer-perf-test.schema.json").read_text())
 
 
-def test_a_row_has_rates_before_the_count() -> None:
-    """As recorded: 20000 records of 100 bytes in 10815 ms; an interval has its own rates."""
+def test_result_row_lists_rates_before_the_record_count() -> None:
+    """As recorded from Kafka's tool: 20000 records of 100 bytes in 10815 ms.
+
+    An interval row uses that interval's rates.
+    """
     assert render.shared(2_000_000, 20_000, 10_815) == "1.9073, 0.1764, 1849.2834, 20000, 10815"
     assert render.shared(123_000, 1230, 331, (100, 1)) == "0.1173, 0.3541, 3712.9909, 1230, 331"
 
@@ -38,6 +41,6 @@ def test_json_matches_its_schema() -> None:
         ("--topic t --num-records 1 --reporting-interval 0", "Reporting interval must be greater than 0."),
     ],
 )
-def test_mistakes_are_reported_before_connecting(line: str, complaint: str, tmp_path: Path) -> None:
+def test_invalid_options_are_reported_before_connecting(line: str, complaint: str, tmp_path: Path) -> None:
     out, err, code = run(["share-consumer-perf-test", *line.split()], None, tmp_path)
     assert (out, err.splitlines()[0], code) == ("", complaint, 1)

@@ -70,7 +70,7 @@ def storage(work: Path, *line: str) -> tuple[str, str, int]:
 
 
 def without_times(data: bytes) -> bytes:
-    """`data` with the times of its batches, and the checksums over them, set to zero."""
+    """Return `data` with each batch's timestamps and CRC set to zero."""
     clean = bytearray(data)
     for at, _ in batch.headers(data):
         clean[at + 17 : at + 21] = bytes(4)
@@ -97,7 +97,7 @@ def write(work: Path, first: files.FirstMetadata | None = NEW_CLUSTER) -> Path:
 def test_the_first_snapshot_matches_kafkas(work: Path, first: files.FirstMetadata, kafkas: bytes) -> None:
     ours = without_times((write(work, first) / files.FIRST_CHECKPOINT).read_bytes())
     kafkas = without_times(kafkas)
-    # Its header holds a time as well, in the first record's value.
+    # The snapshot header record, which comes first, also contains a timestamp.
     time_at = slice(75, 83)
     assert ours[: time_at.start] + ours[time_at.stop :] == kafkas[: time_at.start] + kafkas[time_at.stop :]
 
@@ -144,7 +144,7 @@ def test_credentials_are_in_the_first_snapshot(work: Path) -> None:
     assert values[1] == b"\x01\x0b\x00\x04ann\x01\x05salt\x07stored\x07server" + (4096).to_bytes(4) + b"\0"
 
 
-def test_nothing_is_written_if_a_directory_belongs_to_another_cluster(work: Path) -> None:
+def test_format_writes_nothing_if_a_directory_belongs_to_another_cluster(work: Path) -> None:
     (work / "node.properties").write_text(NODE.replace("=data", "=data,more"))
     storage(work, "format", "-t", "other", "-c", "node.properties")
     (work / "more" / "meta.properties").unlink()
@@ -154,7 +154,7 @@ def test_nothing_is_written_if_a_directory_belongs_to_another_cluster(work: Path
     assert not (work / "more" / "meta.properties").exists()
 
 
-def test_a_missing_disk_is_reported_if_another_one_is_formatted(work: Path) -> None:
+def test_format_warns_about_a_missing_registered_log_directory(work: Path) -> None:
     """Playbooks format with --ignore-formatted at each boot."""
     (work / "node.properties").write_text(NODE.replace("=data", "=data,more"))
     line = ["format", "-t", CLUSTER, "-c", "node.properties", "-g"]
@@ -182,13 +182,13 @@ def test_an_unwritable_directory_is_reported(work: Path) -> None:
 
 
 def test_meta_properties_are_written_last(work: Path) -> None:
-    """A directory with this file counts as complete, so a copy that failed half way must not have it."""
+    """A directory with meta.properties counts as formatted, so a partly written one must not have that file."""
     (work / "data" / files.FIRST_CHECKPOINT).mkdir(parents=True)
     assert storage(work, "format", "-t", CLUSTER, "-c", "node.properties")[2] == 1
     assert not (work / "data" / "meta.properties").exists()
 
 
-def test_files_instead_of_directories_are_errors(work: Path) -> None:
+def test_format_fails_if_a_log_directory_is_a_regular_file(work: Path) -> None:
     (work / "data").touch()
     _, err, code = storage(work, "format", "-t", CLUSTER, "-c", "node.properties")
     assert (err.splitlines()[0], code) == ("No available log directories to format.", 1)
@@ -251,7 +251,7 @@ def test_json_matches_its_schema(work: Path) -> None:
 
 
 def test_random_ids_are_valid(work: Path) -> None:
-    """KIP-516: no reserved id, and none that a command line would read as an option."""
+    """KIP-516: a random ID is never a reserved ID, and never starts with a dash, like an option."""
     from kcli.server_files import new_id
 
     ids = {new_id() for _ in range(1000)}

@@ -1,4 +1,4 @@
-"""kcli tools: commands with the names of Kafka's scripts, in real folders."""
+"""kcli tools: commands with the names of Kafka's scripts, in real directories."""
 
 import json
 import os
@@ -17,11 +17,11 @@ ROOT = Path(__file__).parents[4]
 SCHEMA = json.loads((ROOT / "schemas/output/tools.schema.json").read_text())
 
 
-def called(line: str, folder: Path, path: str = "") -> "subprocess.CompletedProcess[str]":
-    """The output of a command line in a folder where `my env/bin/kcli` is this checkout's."""
+def run_shell(line: str, folder: Path, path: str = "") -> "subprocess.CompletedProcess[str]":
+    """Run a shell command in a directory where `my env/bin/kcli` runs this checkout."""
     program = folder / "my env" / "bin" / "kcli"
     program.parent.mkdir(parents=True, exist_ok=True)
-    # As pip writes it where the path has a blank: the first line cannot name the interpreter.
+    # As pip writes the script when the path contains a space: the shebang cannot name the interpreter.
     program.write_text(
         f"#!/bin/sh\n'''exec' \"{sys.executable}\" \"$0\" \"$@\"\n' '''\nfrom kcli.__main__ import main\nmain()\n"
     )
@@ -31,7 +31,7 @@ def called(line: str, folder: Path, path: str = "") -> "subprocess.CompletedProc
 
 
 def test_scripts_run_kcli(tmp_path: Path) -> None:
-    result = called("'my env/bin/kcli' tools install 'their bin' && 'their bin/kafka-topics.sh' --version", tmp_path)
+    result = run_shell("'my env/bin/kcli' tools install 'their bin' && 'their bin/kafka-topics.sh' --version", tmp_path)
     place = tmp_path / "their bin"
     assert result.stdout.splitlines() == [
         f"50 commands are in {place}: connect-distributed.sh to trogdor.sh.",
@@ -45,26 +45,26 @@ def test_installing_from_a_cache_prints_a_warning(tmp_path: Path) -> None:
     line = "'my env/bin/kcli' tools install new"
     (tmp_path / "my env").mkdir()
     (tmp_path / "my env" / "CACHEDIR.TAG").touch()
-    assert called(line, tmp_path, f"{tmp_path}/new:").stderr == ""
+    assert run_shell(line, tmp_path, f"{tmp_path}/new:").stderr == ""
     (tmp_path / "CACHEDIR.TAG").touch()
-    warning = called(line, tmp_path, f"{tmp_path}/new:").stderr
+    warning = run_shell(line, tmp_path, f"{tmp_path}/new:").stderr
     assert warning.startswith(f"Warning: the commands run kcli from the cache {tmp_path}, ")
 
 
-def test_advice_about_path_comes_after_the_result(tmp_path: Path) -> None:
-    first, second = called("'my env/bin/kcli' tools install new 2>&1", tmp_path).stdout.splitlines()
+def test_path_advice_is_printed_after_the_install_result(tmp_path: Path) -> None:
+    first, second = run_shell("'my env/bin/kcli' tools install new 2>&1", tmp_path).stdout.splitlines()
     assert first.startswith("50 commands are in ")
     assert second.startswith(f"{tmp_path}/new is not on your PATH. ")
 
 
-def test_an_earlier_directory_in_path_is_reported(tmp_path: Path) -> None:
+def test_install_warns_if_an_earlier_path_entry_shadows_the_scripts(tmp_path: Path) -> None:
     theirs = tmp_path / "kafka" / "connect-distributed.sh"
     theirs.parent.mkdir()
     theirs.write_text("#!/bin/sh\n")
     theirs.chmod(0o755)
     line = "'my env/bin/kcli' tools install new >/dev/null"
-    assert called(line, tmp_path, f"{tmp_path}/new:{theirs.parent}:").stderr == ""
-    assert called(line, tmp_path, f"{theirs.parent}:{tmp_path}/new:").stderr.startswith(f"{theirs} comes first on ")
+    assert run_shell(line, tmp_path, f"{tmp_path}/new:{theirs.parent}:").stderr == ""
+    assert run_shell(line, tmp_path, f"{theirs.parent}:{tmp_path}/new:").stderr.startswith(f"{theirs} comes first on ")
 
 
 def test_existing_files_are_kept_or_renamed(tmp_path: Path) -> None:
@@ -75,7 +75,7 @@ def test_existing_files_are_kept_or_renamed(tmp_path: Path) -> None:
     assert (out, code) == ("", 1)
     assert err.startswith(f"{place}/kafka-topics.sh exists and is not from kcli. Nothing was changed.\n")
     assert os.listdir(place) == ["kafka-topics.sh"]
-    for _ in range(2):  # the second time there is nothing of others
+    for _ in range(2):  # the second time, all files are kcli's own
         assert run(["tools", "install", "bin", "--force"], None, tmp_path)[2] == 0
     assert (place / "kafka-topics.sh.before-kcli").read_text() == "theirs"
     run(["tools", "install", "bin", "--no-suffix"], None, tmp_path)

@@ -18,7 +18,7 @@ group app Classic consumer Empty
 commit app t 0 3
 group queue Share share Empty
 begin queue t 0 3"""
-# A change of each tool, its undo, and what the undo says that it does.
+# For each tool: a command that makes a change, and text that its undo must print.
 CHANGES = {
     "acls": ("--add --allow-principal User:bob --operation Write --topic t", "User:bob"),
     "configs": ("--alter --topic t --add-config retention.ms=5000", "retention.ms: 5000 -> 1000"),
@@ -36,7 +36,7 @@ def world(tmp_path: Path) -> World:
 
 
 def state(world: World) -> object:
-    starts = {key: start and start.offset for key, start in world.begins["queue"].items()}
+    starts = {partition: start and start.offset for partition, start in world.begins["queue"].items()}
     return {*world.acls}, {**world.settings["t"]}, {**world.committed["app"]}, starts, {**world.features}
 
 
@@ -58,7 +58,9 @@ def test_the_last_change_is_undone_once(tool: str, world: World, tmp_path: Path)
 
 
 @pytest.mark.parametrize("tool", CHANGES)
-def test_undo_asks_on_a_terminal(tool: str, world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_undo_prompts_for_confirmation_on_a_terminal(
+    tool: str, world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     change, shown = CHANGES[tool]
     run([tool, *change.split()], world, tmp_path)
     after = state(world)
@@ -84,7 +86,7 @@ OLD = {
 
 
 @pytest.mark.parametrize("tool", OLD)
-def test_entries_of_version_0_2_can_be_undone(tool: str, world: World, tmp_path: Path) -> None:
+def test_journal_entries_from_version_0_2_can_be_undone(tool: str, world: World, tmp_path: Path) -> None:
     folder = tmp_path / "kcli-kafka/journal" / tool
     folder.mkdir(parents=True)
     (folder / "20260102-030405.json").write_text(json.dumps({**ENTRY, **OLD[tool]}))

@@ -20,17 +20,17 @@ def test_each_record_is_printed_with_its_offset(kcli: Kcli) -> None:
     kcli.cluster.troubles += [LOSE, MOVE]
     events, _, code = produce(kcli, "--max-messages 500 --value-prefix 7 --command-config /dev/null")
     assert code == 1, "Kafka's tool has no retries either"
-    sent = [row for row in events if row["name"] == "producer_send_success"]
+    sent = [event for event in events if event["name"] == "producer_send_success"]
     assert events[-1]["acked"] == len(sent) < events[-1]["sent"] == 500
     stored = kcli.cluster.logs["t", 0].values()
-    assert all(stored[row["offset"]] == row["value"].encode() for row in sent)
+    assert all(stored[event["offset"]] == event["value"].encode() for event in sent)
 
 
 def test_a_rejected_record_is_printed_with_its_java_exception(kcli: Kcli) -> None:
     kcli.cluster.troubles.append(INVALID_RECORD)
     events, _, code = produce(kcli, "--max-messages 1 --repeating-keys 3")
-    for row in events:
-        del row["timestamp"]
+    for event in events:
+        del event["timestamp"]
     assert events[1] == {
         "name": "producer_send_error",
         "topic": "t",
@@ -48,9 +48,9 @@ def test_a_signal_ends_the_run_cleanly(kcli: Kcli) -> None:
         process.send_signal(signal.SIGTERM)
         out, err = process.communicate(timeout=SECONDS)
     documents = [json.loads(line) for line in out.splitlines()]
-    sent = [row["value"] for row in documents if row["name"] == "producer_send_success"]
+    sent = [event["value"] for event in documents if event["name"] == "producer_send_success"]
     assert sent == [str(number) for number in range(len(kcli.cluster.values()))]
-    assert [row["name"] for row in documents[-2:]] == ["shutdown_complete", "tool_data"]
+    assert [event["name"] for event in documents[-2:]] == ["shutdown_complete", "tool_data"]
     assert (documents[-1]["sent"], documents[-1]["acked"]) == (len(sent), len(sent))
     assert (err, process.returncode) == (b"", 143)
 

@@ -1,4 +1,4 @@
-"""A rolling restart waits like `kcli brokers can-stop --wait`, but goes on where waiting cannot help."""
+"""A rolling restart waits like `kcli brokers can-stop --wait`, but continues when waiting cannot help."""
 
 from pathlib import Path
 
@@ -25,7 +25,7 @@ def restart_broker_1(script, *, timeout_s=0):
         wait_for_restart(Connection((("localhost", 9092),), {}), {1}, {1, 2, 3}, timeout_s)
 
 
-def test_it_waits_for_a_replica_that_catches_up_and_warns_of_a_single_replica(script, capsys):
+def test_rolling_restart_waits_for_isr_and_warns_about_single_replicas(script, capsys):
     script("topic orders 1:12:1\ntopic logs 1:1:1\nat 1 isr orders 0 1 2")
     restart_broker_1(script, timeout_s=60)
     assert capsys.readouterr().err == (
@@ -33,13 +33,13 @@ def test_it_waits_for_a_replica_that_catches_up_and_warns_of_a_single_replica(sc
     )
 
 
-def test_it_stops_no_node_when_the_time_is_over(script):
+def test_rolling_restart_fails_if_stopping_is_still_unsafe_at_timeout(script):
     script("topic orders 1:12:1")
     with pytest.raises(Failure, match="it is still not safe to stop node 1: 1 partition would be offline"):
         restart_broker_1(script)
 
 
-def test_it_does_not_wait_for_a_node_that_is_lost(script, capsys):
+def test_rolling_restart_does_not_wait_for_a_replica_on_a_lost_node(script, capsys):
     script("topic orders 1:14:1")
     restart_broker_1(script)
     assert capsys.readouterr().err == "Warning: without node 1, 1 partition would be offline.\n"

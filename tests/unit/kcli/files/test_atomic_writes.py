@@ -1,4 +1,4 @@
-"""Replacing a file as a whole."""
+"""Atomic file replacement."""
 
 import stat
 from pathlib import Path
@@ -6,7 +6,7 @@ from pathlib import Path
 from kcli.files.atomic_writes import replace_file
 
 
-def test_a_link_and_the_permissions_stay(tmp_path: Path) -> None:
+def test_replace_file_preserves_symlink_and_permissions(tmp_path: Path) -> None:
     target, link = tmp_path / "target", tmp_path / "link"
     target.write_text("old")
     target.chmod(0o640)
@@ -15,7 +15,7 @@ def test_a_link_and_the_permissions_stay(tmp_path: Path) -> None:
     assert (link.is_symlink(), target.read_text(), stat.S_IMODE(target.stat().st_mode)) == (True, "new", 0o640)
 
 
-def test_a_secret_is_for_the_owner_even_after_an_interrupted_write(tmp_path: Path) -> None:
+def test_secret_file_is_owner_only_even_after_an_interrupted_write(tmp_path: Path) -> None:
     path, leftover = tmp_path / "login", tmp_path / "login.tmp"
     leftover.touch(0o644)
     replace_file(str(path), "password", secret=True)

@@ -1,4 +1,4 @@
-"""Users' documents are checked against a schema; the error names every wrong place."""
+"""User-supplied documents are validated against a schema; the error lists every invalid location."""
 
 from pathlib import Path
 
@@ -11,7 +11,7 @@ SCHEMA = "output/topics"  # any will do
 BOMB = "a0: &a0 [x, x]\n" + "".join(f"a{n}: &a{n} [*a{n - 1}, *a{n - 1}]\n" for n in range(1, 40))
 
 
-def test_a_document_that_keeps_to_its_schema_is_read(tmp_path: Path) -> None:
+def test_document_that_matches_its_schema_is_loaded(tmp_path: Path) -> None:
     path = tmp_path / "x.json"
     path.write_text('{"deleted": ["a"], "dryRun": true}')
     assert documents.load(str(path), SCHEMA) == {"deleted": ["a"], "dryRun": True}
@@ -30,7 +30,7 @@ def test_a_document_that_keeps_to_its_schema_is_read(tmp_path: Path) -> None:
         (b'{"topics": [{"topic": 5}]}', "x is invalid\n"),
     ],
 )
-def test_a_document_that_does_not_is_refused(text: bytes, complaint: str) -> None:
+def test_invalid_json_document_is_rejected(text: bytes, complaint: str) -> None:
     with pytest.raises(Setup) as refused:
         documents.parse(text, SCHEMA, "x")
     assert refused.value.message.startswith(complaint)
@@ -60,7 +60,7 @@ def test_a_document_that_does_not_is_refused(text: bytes, complaint: str) -> Non
         ("a: \x07", "x.yaml: this is not YAML: "),
     ],
 )
-def test_yaml_that_means_something_else_is_refused(
+def test_ambiguous_yaml_such_as_a_duplicate_key_is_rejected(
     text: str, complaint: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
@@ -75,7 +75,7 @@ def test_a_file_that_is_not_there_is_reported() -> None:
         documents.load("no.json", SCHEMA)
 
 
-def test_a_whole_number_is_one_however_it_is_written() -> None:
+def test_whole_number_floats_are_parsed_as_integers() -> None:
     read = documents.parse(
         b'{"version": 1.0, "rules": [{"topics": "\\ud83d\\ude00", "brokers": [1e0, 2], "replication_factor": 2.0}]}',
         "placement-rules",
@@ -88,7 +88,7 @@ def test_a_whole_number_is_one_however_it_is_written() -> None:
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-le", "utf-32"])
-def test_a_document_is_read_in_the_encoding_that_it_has(encoding: str) -> None:
+def test_document_encoding_is_detected(encoding: str) -> None:
     assert documents.parse('{"deleted": ["größe"], "dryRun": true}'.encode(encoding), SCHEMA, "x")["deleted"] == [
         "größe"
     ]
@@ -114,7 +114,7 @@ def test_common_json_mistakes_get_advice(text: str, advice: str | None) -> None:
     assert refused.value.advice == advice
 
 
-def test_of_two_plans_the_proposed_one_is_named() -> None:
+def test_saved_generate_output_gets_advice_to_keep_the_proposed_plan() -> None:
     """--generate > out.json saves both, with their headings."""
     text = (
         'Current partition replica assignment\n{"version":1}\n\n'
@@ -127,12 +127,12 @@ def test_of_two_plans_the_proposed_one_is_named() -> None:
     )
 
 
-def test_a_file_past_any_size_is_refused_at_once() -> None:
+def test_document_larger_than_128_mb_is_rejected() -> None:
     with pytest.raises(Setup, match="/dev/zero is larger than 128 MB"):
         documents.load("/dev/zero", SCHEMA)
 
 
-def test_yaml_has_the_values_that_people_mean(tmp_path: Path) -> None:
+def test_yaml_keeps_dates_as_strings_and_accepts_utf_16(tmp_path: Path) -> None:
     """Dates can be names of racks; PowerShell writes UTF-16."""
     text = "version: 1\nrules:\n- &one {topics: 2026-02-30, brokers: [1]}\n- {<<: *one, topics: größe}\n"
     for encoding in ("utf-8", "utf-8-sig", "utf-16"):
@@ -148,10 +148,10 @@ def test_a_missing_field_is_reported() -> None:
         documents.check({"rules": [{"when": "lag", "topic": 5}], "command": ["x"]}, "monitor-alerts", "alerts.yaml")
 
 
-def test_complaints_about_a_large_document_come_soon() -> None:
-    rows = [{"topic": index} for index in range(100_000)]
+def test_validation_of_a_large_document_stops_after_100_errors() -> None:
+    partitions = [{"topic": index} for index in range(100_000)]
     with pytest.raises(Setup, match="and 90 more, at least"):
-        documents.check({"version": 1, "partitions": rows}, "reassignment", "x")
+        documents.check({"version": 1, "partitions": partitions}, "reassignment", "x")
 
 
 def test_fields_that_resemble_known_ones_cause_a_warning() -> None:

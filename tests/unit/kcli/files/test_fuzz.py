@@ -1,4 +1,4 @@
-"""Documents with random mistakes are either read or refused with a clear error."""
+"""Documents with random mistakes are either read or rejected with a clear error."""
 
 import contextlib
 import json
@@ -18,18 +18,18 @@ from kcli.reassignments.policy import read_rules
 from kcli.topics.plan import offsets
 from tests.support.thorough import seeds
 
-ROWS = [{"topic": "orders", "partition": 0}, {"topic": "größe", "partition": 12}]
+PARTITIONS = [{"topic": "orders", "partition": 0}, {"topic": "größe", "partition": 12}]
 READERS: dict[str, tuple[Any, Callable[[str], object]]] = {
     "reassignment": (
-        {"version": 1, "partitions": [row | {"replicas": [1, 2], "log_dirs": ["any", "/disk1"]} for row in ROWS]},
+        {"version": 1, "partitions": [row | {"replicas": [1, 2], "log_dirs": ["any", "/disk1"]} for row in PARTITIONS]},
         read_plan,
     ),
     "delete-records": (
-        {"version": 1, "partitions": [row | {"offset": 9} for row in ROWS]},
+        {"version": 1, "partitions": [row | {"offset": 9} for row in PARTITIONS]},
         lambda path: offsets.offsets_in_document(documents.load(path, "delete-records")),
     ),
     "leader-election": (
-        {"partitions": ROWS},
+        {"partitions": PARTITIONS},
         lambda path: elections.partitions_of(documents.load(path, "leader-election")),
     ),
     "placement-rules": (
@@ -70,7 +70,7 @@ PIECES = [
 
 
 def places(value: Any) -> list[tuple[Any, Any]]:
-    """Every place in a document: what has it, and its name or index."""
+    """Return every location in a document as a (container, key or index) pair."""
     if not isinstance(value, dict | list):
         return []
     keys = list(value) if isinstance(value, dict) else list(range(len(value)))
@@ -79,7 +79,7 @@ def places(value: Any) -> list[tuple[Any, Any]]:
 
 @pytest.mark.parametrize("kind", READERS)
 @pytest.mark.parametrize("seed", seeds(2, thorough=5))
-def test_a_document_with_mistakes_is_read_or_refused(kind: str, seed: int, tmp_path: Path) -> None:
+def test_mutated_document_is_loaded_or_rejected_with_a_clear_error(kind: str, seed: int, tmp_path: Path) -> None:
     rng, (sample, read) = random.Random(seed), READERS[kind]
     path = tmp_path / "x.json"
     path.write_text(json.dumps(sample))

@@ -9,7 +9,7 @@ from kcli.files import user_folders
 
 @pytest.fixture
 def alone(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """No XDG variable, a home, and a temporary folder of its own."""
+    """Unset the XDG variables, and use a private home and temporary directory."""
     for name in ("XDG_CONFIG_HOME", "XDG_STATE_HOME"):
         monkeypatch.delenv(name, raising=False)
     (tmp_path / "ann").mkdir()
@@ -18,20 +18,20 @@ def alone(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path
 
 
-def test_folders_are_those_of_the_specification(alone: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_user_directories_follow_the_xdg_specification(alone: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     assert user_folders.config_folder() == f"{alone}/ann/.config/kcli-kafka"
     assert user_folders.state_folder() == f"{alone}/ann/.local/state/kcli-kafka"
     monkeypatch.setenv("XDG_STATE_HOME", "/var/kcli")
     assert user_folders.state_folder() == "/var/kcli/kcli-kafka"
 
 
-def test_a_relative_path_is_left_aside(alone: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_relative_xdg_path_is_ignored(alone: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_STATE_HOME", "state")
     assert user_folders.state_folder() == f"{alone}/ann/.local/state/kcli-kafka"
 
 
 @pytest.mark.parametrize("home", ["", "ann", "/no/such/place"])
-def test_without_a_home_there_is_one_that_does_not_move(
+def test_unusable_home_falls_back_to_a_fixed_private_temp_directory(
     alone: Path, monkeypatch: pytest.MonkeyPatch, home: str
 ) -> None:
     monkeypatch.setenv("HOME", home)
@@ -39,7 +39,7 @@ def test_without_a_home_there_is_one_that_does_not_move(
     assert (alone / f"kcli-{os.getuid()}").stat().st_mode & 0o777 == 0o700
 
 
-def test_a_home_that_somebody_else_laid_there_is_refused(alone: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_fallback_home_that_is_a_symlink_is_rejected(alone: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("HOME", "")
     (alone / f"kcli-{os.getuid()}").symlink_to(alone / "ann")
     with pytest.raises(Setup, match="belongs to another user") as caught:

@@ -1,4 +1,4 @@
-"""Users' descriptions can be changed and keep their comments."""
+"""Edits of a user's YAML cluster description preserve its comments."""
 
 import re
 
@@ -26,27 +26,27 @@ hosts:  # each may have: rack
 
 
 def changed(text: str, **hosts: object) -> str:
-    """The text with other hosts; None takes one away."""
+    """Return the YAML with these hosts added or replaced; a value of None removes the host."""
     document = yaml_values.read_yaml(text)
     document["hosts"] = {name: host for name, host in {**document["hosts"], **hosts}.items() if host is not None}
     return apply_values(text, document, "it")
 
 
-def test_a_host_joins_and_another_leaves() -> None:
+def test_adding_and_removing_hosts_preserves_the_rest_of_the_yaml() -> None:
     text = changed(INIT, **{"2": None, "h4": {"id": 4, "roles": ["broker"]}})
     assert text == INIT.replace('  "2": {id: 2}  # near the door\n', "").replace(
         "# the end", "  h4: {id: 4, roles: [broker]}\n# the end"
     )
 
 
-def test_a_value_within_a_host_changes() -> None:
+def test_changing_a_host_value_preserves_the_rest_of_the_yaml() -> None:
     text = changed(INIT, h1={"id": 1, "roles": ["controller"]}, h3={"id": 3, "rack": "a"})
     assert text == re.sub(r"roles: .*]", "roles: [controller]", INIT).replace(
         "    settings:\n      num.partitions: 4\n", "    rack: a\n"
     )
 
 
-def test_a_new_name_at_the_top_stands_before_the_hosts() -> None:
+def test_new_top_level_key_is_inserted_before_hosts() -> None:
     assert apply_values(INIT, {**yaml.safe_load(INIT), "quorum": "dynamic"}, "it") == INIT.replace(
         "hosts:", "quorum: dynamic\nhosts:"
     )
@@ -67,8 +67,8 @@ hosts:
       - broker"""
 
 
-def test_lists_with_dashes() -> None:
-    """As in files of Ansible and Kubernetes, and as PyYAML writes them."""
+def test_block_sequences_are_edited_in_place() -> None:
+    """Ansible and Kubernetes files use this style, and PyYAML writes it."""
     text = changed(
         BLOCKS,
         h1={"id": 1, "roles": ["broker", "controller"], "directories": ["/disk2"], "rack": "2026-01-01"},
@@ -80,7 +80,7 @@ def test_lists_with_dashes() -> None:
 
 
 @pytest.mark.parametrize("ends", ["\n", "\r\n", ""])
-def test_forms_that_people_write(ends: str) -> None:
+def test_flow_style_crlf_bom_and_json_documents_can_be_edited(ends: str) -> None:
     for text in (
         f"hosts: {{a: {{id: 1}}, b: {{id: 2}} }}{ends}",
         f"{{hosts: {{a: {{id: 1}}}}}}{ends}",

@@ -40,7 +40,7 @@ STANDS = "Group G is stuck at offset 20 of P, with a lag of 20, while it has mad
 
 
 def log(changes=(), usual=AVRO, age_ms=60_000):
-    """Offsets 10 to 39; `changes` has the fields that differ, by offset."""
+    """Return records at offsets 10 to 39; `changes` has the fields that differ, by offset."""
     records = [RecordOutline(offset, NOW_MS - age_ms, 100, OTHER, usual) for offset in range(10, 40)]
     return Surroundings([record._replace(**dict(changes).get(record.offset, {})) for record in records], 40)
 
@@ -69,11 +69,11 @@ def commands(place, surroundings):
         ({"size": 900_000}, AVRO, "The size of that record is 900.0 kB; its neighbors are about 100 bytes."),
     ],
 )
-def test_a_record_that_differs_needs_no_watching(change, usual, sentence):
+def test_unusual_record_is_diagnosed_without_a_watch_interval(change, usual, sentence):
     assert explained(PLACE, log({20: change}, usual)) == sentence
 
 
-def test_an_ordinary_record_is_skipped_only_after_watching():
+def test_skipping_an_ordinary_record_is_advised_only_after_a_watch_interval():
     assert explained(PLACE, log()).startswith("Group G may be stuck at offset 20")
     assert commands(PLACE, log()) == ["lag --group billing --interval 10"]
     assert explained(WATCHED, log()) == "That record is similar to its neighbors in schema and size."
@@ -83,14 +83,14 @@ def test_an_ordinary_record_is_skipped_only_after_watching():
     ]
 
 
-def test_every_skipped_record_is_copied_if_the_odd_one_comes_later():
+def test_skip_advice_copies_all_records_up_to_a_later_unusual_record():
     surroundings = log({23: {"value": JSON}})
     assert explained(WATCHED, surroundings).startswith("The value of the record at offset 23 has no schema")
     copy, skip = commands(WATCHED, surroundings)
     assert ("--from-offset 20 --until-offset 24" in copy, "--to-offset 24" in skip) == (True, True)
 
 
-def test_skipping_is_no_advice_for_a_new_schema_or_an_open_transaction():
+def test_skipping_is_not_advised_for_a_new_schema_or_an_open_transaction():
     new_schema = log({offset: {"value": SchemaId(3)} for offset in range(20, 40)})
     assert explained(PLACE, new_schema).endswith("The same is true of later records, so skipping it will not help.")
     assert commands(PLACE, new_schema) == ["console-consumer --topic orders --partition 4 --offset 20 --max-messages 1"]
@@ -98,7 +98,7 @@ def test_skipping_is_no_advice_for_a_new_schema_or_an_open_transaction():
         assert commands(PLACE, blocked) == ["transactions describe-producers --topic orders --partition 4"]
 
 
-def test_without_the_right_to_read_the_place_is_named():
+def test_stuck_diagnosis_reports_missing_read_permission():
     forbidden = Surroundings(None, 40, "this user has no Read permission on the topic")
     expected = "That record cannot be compared with its neighbors: this user has no Read permission on the topic."
     assert explained(WATCHED, forbidden) == expected
@@ -114,7 +114,7 @@ def test_ordinary_records_are_not_reported_as_the_cause():
         assert explained(WATCHED._replace(end=21), surroundings) is None
 
 
-def test_the_doctor_raises_an_alarm_only_for_what_it_has_seen():
+def test_doctor_severity_of_a_stuck_group_depends_on_the_evidence():
     def severities(place, surroundings, named=()):
         group = GroupProgress("billing", "Stable", place.members, stuck=(diagnose(place, surroundings, NOW_MS),))
         snapshot = Snapshot(NOW_MS, groups=(group,))
@@ -134,7 +134,7 @@ def test_a_group_that_is_stuck_and_lags_behind_gets_one_finding():
         assert [(finding.severity, finding.facts["offset"]) for finding in findings] == [(severity, 20)]
 
 
-def test_a_group_without_members_is_never_told_to_skip_a_record():
+def test_group_without_members_is_never_advised_to_skip_a_record():
     stopped = PLACE._replace(members=0)
     assert explained(stopped, log()) == "Group G has no members, and has stopped at offset 20 of P, with a lag of 20."
     assert render.remedy(diagnose(stopped, log(), NOW_MS)) == ("Start its consumers.", ())
@@ -143,26 +143,26 @@ def test_a_group_without_members_is_never_told_to_skip_a_record():
     ]
 
 
-def test_an_odd_record_is_only_a_suspicion_while_the_group_is_as_far_behind_everywhere():
+def test_unusual_record_is_inconclusive_if_all_partitions_are_stuck():
     everywhere = PLACE._replace(ahead=0, standing=5)
     assert explained(everywhere, log()) is None
     assert commands(everywhere, log({20: {"value": JSON}})) == ["lag --group billing --interval 10"]
 
 
-def test_only_partitions_that_have_not_moved_are_examined():
-    keys = [TopicPartition("orders", index) for index in range(4)]
-    ends, committed = dict(zip(keys, (9, 9, 9, 0), strict=True)), dict(zip(keys, (9, 5, 5, 0), strict=True))
-    offsets = GroupOffsets("billing", 1, committed, committed | {keys[1]: 4}, 1000)
-    assert standstills(offsets, ends, dict.fromkeys(keys, (9,))) == [
-        Standstill("billing", 1, keys[2], 5, 9, 1000, ahead=2, standing=0)
+def test_only_partitions_without_commit_progress_can_be_stuck():
+    partitions = [TopicPartition("orders", index) for index in range(4)]
+    ends, committed = dict(zip(partitions, (9, 9, 9, 0), strict=True)), dict(zip(partitions, (9, 5, 5, 0), strict=True))
+    offsets = GroupOffsets("billing", 1, committed, committed | {partitions[1]: 4}, 1000)
+    assert standstills(offsets, ends, dict.fromkeys(partitions, (9,))) == [
+        Standstill("billing", 1, partitions[2], 5, 9, 1000, ahead=2, standing=0)
     ]
 
 
 def test_while_producers_write_partitions_are_compared_by_the_age_of_their_unread_records():
-    fresh, slow, stuck = keys = [TopicPartition("orders", index) for index in range(3)]
-    offsets = GroupOffsets("billing", 1, dict.fromkeys(keys, 5))
+    fresh, slow, stuck = partitions = [TopicPartition("orders", index) for index in range(3)]
+    offsets = GroupOffsets("billing", 1, dict.fromkeys(partitions, 5))
     old_ends = {fresh: (3,), slow: (8, 4), stuck: (9, 9, 9, 9, 0)}
-    places = standstills(offsets, dict.fromkeys(keys, 10), old_ends)
+    places = standstills(offsets, dict.fromkeys(partitions, 10), old_ends)
     assert [(place.partition, place.ahead, place.stands_out) for place in places] == [
         (slow, 1, False),
         (stuck, 2, True),
@@ -171,7 +171,7 @@ def test_while_producers_write_partitions_are_compared_by_the_age_of_their_unrea
 
 @contextmanager
 def live_group(bootstrap, group, topic, values, stuck_at):
-    """A group with a member. It is stuck among these old values in partition 0, and just behind in 1."""
+    """Run a group with one member, stuck at `stuck_at` among old `values` in partition 0, and slightly behind in 1."""
     producer = confluent_kafka.Producer({"bootstrap.servers": bootstrap})
     for value in values:
         producer.produce(topic, value, partition=0, timestamp=time.time_ns() // 1_000_000 - 3_600_000)
@@ -192,7 +192,7 @@ def live_group(bootstrap, group, topic, values, stuck_at):
     [("no-schema", b"plain"), ("other-schema", b"\0\0\0\3\xe7?"), ("size", b"\0\0\0\0\2" + b"x" * 300_000)],
     ids=lambda value: value if isinstance(value, str) else "",
 )
-def test_the_printed_lines_copy_the_record_and_skip_it(cause, value, broker, calls, tmp_path):
+def test_commands_advised_by_lag_copy_and_skip_the_blocking_record(cause, value, broker, calls, tmp_path):
     topic, group, cluster = f"stuck-{cause}", f"it's {cause}", ("--bootstrap-server", broker.bootstrap)
 
     def kcli(*words, stdin=b"", code=0):

@@ -1,4 +1,4 @@
-"""Reading a damaged file ends soon, with the readable part and an error that names the file and the position."""
+"""Reading a corrupt file ends promptly, with the readable part and an error that gives the file and the position."""
 
 import random
 from collections.abc import Iterator
@@ -20,7 +20,7 @@ CALLS = (
     *([f"--{name}-decoder"] for name in DECODERS),
 )
 FOLDERS = ("plain", "txn", "mixed", "metadata", "groups", "remote", "old")
-MOST_OUTPUT = 2_000_000
+MAX_OUTPUT_BYTES = 2_000_000
 
 
 @pytest.fixture(scope="module")
@@ -53,7 +53,9 @@ def damaged(data: bytes, rng: random.Random) -> bytes:
 
 
 def copies(sound: Path, folder: Path, rng: random.Random) -> Iterator[Path]:
-    """The files of one folder, with the changed one first."""
+    """Copy the files of a random fixture directory, corrupt one of them, and yield the copies, the corrupt one
+    first.
+    """
     files = sorted((sound / rng.choice(FOLDERS)).iterdir())
     chosen = rng.choice([file for file in files if file.stat().st_size])
     for file in (chosen, *files):
@@ -64,24 +66,24 @@ def copies(sound: Path, folder: Path, rng: random.Random) -> Iterator[Path]:
 
 
 @pytest.mark.parametrize("seed", seeds(24, thorough=120))
-def test_a_damaged_file_is_reported_in_lines(
+def test_dump_log_reports_a_corrupt_file_without_a_traceback(
     seed: int, sound: Path, tmp_path: Path, capfdbinary: pytest.CaptureFixture[bytes]
 ) -> None:
     rng = random.Random(seed)
     file, *_ = copies(sound, tmp_path, rng)
-    before = {each.name: each.read_bytes() for each in tmp_path.iterdir()}
+    before = {path.name: path.read_bytes() for path in tmp_path.iterdir()}
     code = run(["dump-log", "--files", str(file), *rng.choice(CALLS)])
     out, err = capfdbinary.readouterr()
     assert code in (0, 1)
-    assert len(out) + len(err) < MOST_OUTPUT
+    assert len(out) + len(err) < MAX_OUTPUT_BYTES
     assert b"Traceback" not in err
     if code:
         assert file.name.encode() in err or b"offset" in err
-    assert {each.name: each.read_bytes() for each in tmp_path.iterdir()} == before
+    assert {path.name: path.read_bytes() for path in tmp_path.iterdir()} == before
 
 
 @pytest.mark.parametrize("seed", seeds(12, thorough=60))
-def test_a_record_is_looked_for_and_replicas_are_compared_in_damaged_files(
+def test_log_explain_and_diff_survive_corrupt_files(
     seed: int, sound: Path, tmp_path: Path, capfdbinary: pytest.CaptureFixture[bytes]
 ) -> None:
     rng = random.Random(seed)

@@ -1,4 +1,4 @@
-"""The fast reader of batches has the result of the careful one, or leaves the batch to it."""
+"""The fast batch reader gives the same result as the checked reader, or leaves the batch to the checked reader."""
 
 import random
 
@@ -11,7 +11,7 @@ from kcli_protocol.records.batch import Record
 from tests.support.thorough import seeds
 
 
-def drawn(rng: random.Random) -> Record:
+def random_record(rng: random.Random) -> Record:
     def some() -> bytes | None:
         return rng.choice((None, b"", rng.randbytes(rng.choice((1, 63, 64, 127, 128, 9000)))))
 
@@ -26,9 +26,9 @@ def batches(data: bytes) -> list[SegmentBatch]:
 
 
 @pytest.mark.parametrize("seed", seeds(8, thorough=40))
-def test_both_ways_agree(seed: int) -> None:
+def test_fast_and_checked_record_readers_agree(seed: int) -> None:
     rng = random.Random(seed)
-    (batch,) = batches(build.build([drawn(rng) for _ in range(rng.choice((1, 2, 70)))], base_sequence=5))
+    (batch,) = batches(build.build([random_record(rng) for _ in range(rng.choice((1, 2, 70)))], base_sequence=5))
     head = batch.head()
     data = checked_records.decompressed_records(batch, head)
     quick = [
@@ -46,7 +46,7 @@ def test_both_ways_agree(seed: int) -> None:
 @pytest.mark.parametrize("seed", seeds(40, thorough=200))
 def test_a_batch_that_passes_the_quick_check_can_be_decoded(seed: int) -> None:
     rng = random.Random(seed)
-    (batch,) = batches(build.build([drawn(rng) for _ in range(3)]))
+    (batch,) = batches(build.build([random_record(rng) for _ in range(3)]))
     head = batch.head()
     data = bytearray(checked_records.decompressed_records(batch, head))
     data[rng.randrange(min(len(data), 40))] = rng.randrange(256)

@@ -5,7 +5,7 @@ import json
 from typing import Any, NamedTuple
 
 
-class Answer(NamedTuple):
+class Response(NamedTuple):
     status: int
     headers: dict[str, str]
     body: bytes
@@ -15,7 +15,7 @@ class Answer(NamedTuple):
         return json.loads(self.body)
 
 
-def get(application, path: str, form: object = None, **headers: str) -> Answer:
+def get(application, path: str, form: object = None, **headers: str) -> Response:
     """Send a request; with a form, as a POST of JSON. Underscores in header names become hyphens."""
     headers = headers if form is None else {"content_type": "application/json", **headers}
     path, _, query = path.partition("?")
@@ -42,4 +42,4 @@ def get(application, path: str, form: object = None, **headers: str) -> Answer:
     asyncio.run(application(scope, receive, send))
     first, *rest = sent
     body = b"".join(message.get("body", b"") for message in rest)
-    return Answer(first["status"], {name.decode(): value.decode() for name, value in first["headers"]}, body)
+    return Response(first["status"], {name.decode(): value.decode() for name, value in first["headers"]}, body)

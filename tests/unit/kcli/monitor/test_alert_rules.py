@@ -43,7 +43,7 @@ LAG, SYNC, LOST = Alert("lag", "g"), Alert("out of sync"), Alert("without leader
         (AlertRule("disk", 90), f"{WELL}room 2 1000 100", {}),
     ],
 )
-def test_a_rule_finds_values_above_its_limit(
+def test_alert_rule_fires_for_values_above_its_limit(
     tmp_path, rule: AlertRule, text: str, conditions: dict[Alert, str]
 ) -> None:
     assert find_conditions([rule], state_after(tmp_path, text, text)) == conditions
@@ -65,7 +65,7 @@ def test_an_alert_is_sent_once_when_its_condition_lasts_and_once_when_it_is_over
     assert sent == [(3, BEGUN, "c"), (7, OVER, "Over: e")]
 
 
-def test_a_rule_may_have_a_duration_of_its_own() -> None:
+def test_alert_rule_can_override_the_default_duration() -> None:
     slow = Alert("silent", "orders", 0.004)
     active, _ = update_alerts({}, {LAG: "a", slow: "b"}, 0, 0.002)
     active, news = update_alerts(active, {LAG: "a", slow: "b"}, 2, 0.002)
@@ -73,7 +73,7 @@ def test_a_rule_may_have_a_duration_of_its_own() -> None:
     assert [event.text for event in update_alerts(active, {LAG: "a", slow: "b"}, 4, 0.002)[1]] == ["b"]
 
 
-def test_alerts_of_quiet_hours_are_sent_afterwards_if_they_are_still_true() -> None:
+def test_alerts_from_quiet_hours_are_sent_afterwards_if_still_active() -> None:
     active, _ = update_alerts({}, {LAG: "a"}, 0, 0)
     active, news = update_alerts(active, {SYNC: "b", LOST: "c"}, 1, 0, is_quiet=True)
     assert news == []
@@ -103,7 +103,7 @@ def python(program: str) -> list[str]:
     return [sys.executable, "-c", program]
 
 
-def test_a_command_reads_alerts_from_standard_input(tmp_path: Path) -> None:
+def test_alert_command_receives_alerts_on_standard_input(tmp_path: Path) -> None:
     out = tmp_path / "alerts"
     command = json.dumps(python(f"import sys; open({str(out)!r}, 'a').write(sys.stdin.read())"))
     rules = tmp_path / "alerts.yaml"
@@ -123,7 +123,7 @@ def test_a_command_reads_alerts_from_standard_input(tmp_path: Path) -> None:
     ]
 
 
-def test_a_failed_delivery_is_repeated(tmp_path: Path) -> None:
+def test_failed_alert_delivery_is_retried(tmp_path: Path) -> None:
     flag, out = tmp_path / "ready", tmp_path / "alerts"
     command = python(f"import sys; open({str(flag)!r}); open({str(out)!r}, 'a').write(sys.stdin.read())")
     alerts = alerting.Alerting(alerting.AlertSettings((AlertRule("lag"),), 0, None, command), "here")
@@ -134,7 +134,7 @@ def test_a_failed_delivery_is_repeated(tmp_path: Path) -> None:
     assert len(out.read_text().splitlines()) == 1
 
 
-def test_a_delivery_is_repeated_only_for_the_receiver_that_failed(tmp_path: Path) -> None:
+def test_alert_delivery_is_retried_only_for_the_failed_receiver(tmp_path: Path) -> None:
     with webhook() as server:
         alerts = alerting.Alerting(
             alerting.AlertSettings((AlertRule("lag"),), 0, f"{server.url}/take", [str(tmp_path / "missing")]), "here"
@@ -145,7 +145,7 @@ def test_a_delivery_is_repeated_only_for_the_receiver_that_failed(tmp_path: Path
         assert (len(server.taken), len(alerts.sent)) == (1, 1)
 
 
-def test_a_delivery_with_an_endless_response_is_stopped(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_webhook_delivery_with_an_endless_response_times_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The response sends a byte from time to time and never ends. Polls and other deliveries must continue."""
     monkeypatch.setattr(alert_delivery, "DELIVERY_TIMEOUT_S", 1.0)
     out = tmp_path / "alerts"
@@ -159,7 +159,7 @@ def test_a_delivery_with_an_endless_response_is_stopped(tmp_path: Path, monkeypa
     assert len(out.read_text().splitlines()) == 1
 
 
-def test_a_command_may_leave_a_process_in_the_background(tmp_path: Path) -> None:
+def test_alert_command_may_leave_a_background_process(tmp_path: Path) -> None:
     command = ["sh", "-c", f"sleep 60 & echo $! > {tmp_path}/pid"]
     alerts = alerting.Alerting(alerting.AlertSettings((AlertRule("lag"),), 0, None, command), "here")
     alerts.update(state_after(tmp_path, LATE, LATE), None)
@@ -177,13 +177,13 @@ def test_a_command_may_leave_a_process_in_the_background(tmp_path: Path) -> None
         "rules: [{when: lag}]\nwebhook: file:///etc/passwd",
     ],
 )
-def test_invalid_rules_are_refused(tmp_path: Path, text: str) -> None:
+def test_invalid_alert_rules_are_rejected(tmp_path: Path, text: str) -> None:
     (tmp_path / "alerts.yaml").write_text(text)
     with pytest.raises(Setup):
         alerting.load_settings(str(tmp_path / "alerts.yaml"))
 
 
-def test_rules_without_a_receiver_are_refused(tmp_path: Path) -> None:
+def test_alert_rules_without_a_receiver_are_rejected(tmp_path: Path) -> None:
     (tmp_path / "alerts.yaml").write_text("rules: [{when: lag}]")
     with pytest.raises(Setup, match="the document: it needs one of webhook, command, mail"):
         alerting.load_settings(str(tmp_path / "alerts.yaml"))

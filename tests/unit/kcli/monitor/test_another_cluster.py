@@ -15,7 +15,7 @@ from tests.support.nodes import CLUSTER_ID
 OTHER_CLUSTER = "AAAAAAAAAAAAAAAAAAAAAQ"
 
 
-def test_the_monitor_sends_no_change_there_and_starts_over(tmp_path):
+def test_monitor_blocks_changes_and_resets_when_the_cluster_id_changes(tmp_path):
     with Broker(tmp_path / "broker") as broker:
         assert kcli("topics", "create", "old", "-b", broker.bootstrap).returncode == 0
         options = ("--bootstrap-server", broker.bootstrap)

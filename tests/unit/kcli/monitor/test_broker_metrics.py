@@ -1,4 +1,4 @@
-"""Reading the metrics of brokers, also if their metrics.listener is wrong or unreachable."""
+"""Reading the metrics of brokers, even if their metrics.listener is wrong or unreachable."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -16,9 +16,9 @@ WAIT_S = 30  # a poll has a short timeout for metrics, which can be exceeded on 
 
 @contextmanager
 def http_server(status: int, body: bytes) -> Iterator[int]:
-    """The port of a server that sends the same response to each request."""
+    """Run a server that sends the same response to each request, and yield its port."""
 
-    class Answer(BaseHTTPRequestHandler):
+    class Handler(BaseHTTPRequestHandler):
         def do_GET(self) -> None:
             self.send_response(status)
             self.end_headers()
@@ -27,7 +27,7 @@ def http_server(status: int, body: bytes) -> Iterator[int]:
         def log_message(self, format: str, *args: object) -> None:
             """Print nothing."""
 
-    with HTTPServer(("127.0.0.1", 0), Answer) as server:
+    with HTTPServer(("127.0.0.1", 0), Handler) as server:
         thread = Thread(target=server.serve_forever, args=(0.01,))
         thread.start()
         try:
@@ -38,7 +38,7 @@ def http_server(status: int, body: bytes) -> Iterator[int]:
 
 
 def brokers_with_metrics(tmp_path, listener: str) -> set[int]:
-    """The brokers whose metrics can be read. The only broker has this metrics.listener."""
+    """Return the ids of the brokers whose metrics can be read, in a one-broker cluster with this metrics.listener."""
     script = Script(tmp_path)
     script(f"broker 1\nset 1 metrics.listener={listener}")
     script.world.brokers[1] = script.world.brokers[1]._replace(host="127.0.0.1")
@@ -61,6 +61,6 @@ def test_metrics_are_read_at_the_address_of_the_broker(tmp_path) -> None:
         until(lambda: brokers_with_metrics(tmp_path, f"elsewhere.invalid:{port}") == {1}, WAIT_S, "the page")
 
 
-def test_a_metrics_listener_may_be_unreachable(tmp_path) -> None:
+def test_unreachable_metrics_listener_yields_no_metrics(tmp_path) -> None:
     for listener in (f"localhost:{free_port()}", "localhost:0", ""):
         assert brokers_with_metrics(tmp_path, listener) == set()

@@ -20,14 +20,14 @@ BEFORE = "broker 1 2 3\ntopic orders 1:123:123 2:231:231\ngroup g Classic consum
         ("group h Classic consumer Empty", []),
     ],
 )
-def test_each_kind_of_change_has_one_line(tmp_path, then: str, lines: list[str]) -> None:
+def test_each_kind_of_cluster_change_is_reported_in_one_line(tmp_path, then: str, lines: list[str]) -> None:
     changes = find_changes(poll(tmp_path, BEFORE), poll(tmp_path, f"{BEFORE}\n{then}"))
     text = [f"{change.tone} {change.text}" for change in changes]
     assert len(text) == len(lines)
     assert all(line.startswith(start) for line, start in zip(text, lines, strict=True)), text
 
 
-def test_a_recovery_is_good_news(tmp_path) -> None:
+def test_recoveries_are_reported_with_the_tone_good(tmp_path) -> None:
     trouble = poll(tmp_path, "broker 1 2\ntopic orders -:12:1 1:12:1\ngroup g Classic consumer Empty")
     well = "broker 1 2\ntopic orders 1:12:12 1:12:12\ngroup g Classic consumer Stable\nmember g m orders:0"
     assert [change.text for change in find_changes(trouble, poll(tmp_path, well)) if change.tone == "good"] == [

@@ -1,4 +1,4 @@
-"""Changes from their question to their lines in the audit log. A command's help stands for a change."""
+"""Commands run from the monitor, from confirmation prompt to audit log. A --help command stands in for a change."""
 
 from pathlib import Path
 
@@ -22,7 +22,7 @@ def start(runner: CommandRunner, number: int = 0) -> Change:
     return change
 
 
-def answer(change: Change, *, yes: bool) -> str:
+def reply_to_prompt(change: Change, *, yes: bool) -> str:
     change.answer(yes=yes)
     change.thread.join(60)
     return change.status.state
@@ -31,23 +31,23 @@ def answer(change: Change, *, yes: bool) -> str:
 def test_only_a_confirmed_command_runs_and_is_logged(tmp_path: Path) -> None:
     log, polls = AuditLog(str(tmp_path)), []
     runner = CommandRunner(log, lambda: polls.append("poll"))
-    assert answer(start(runner, 1), yes=False) == "declined"
+    assert reply_to_prompt(start(runner, 1), yes=False) == "declined"
     assert (log.commands("cluster"), polls) == ([], [])
     confirmed = start(runner, 2)
-    assert answer(confirmed, yes=True) == "done"
+    assert reply_to_prompt(confirmed, yes=True) == "done"
     assert confirmed.status.output.startswith("Usage: kcli topics")
-    assert [(row["id"], row["user"], row["event"]) for row in log.commands("cluster")] == [("2", "ann", "done")]
+    assert [(entry["id"], entry["user"], entry["event"]) for entry in log.commands("cluster")] == [("2", "ann", "done")]
     assert (log.commands("another"), polls) == ([], ["poll"])
 
 
 def test_nothing_runs_if_the_audit_log_cannot_be_written(tmp_path: Path) -> None:
     (tmp_path / "monitor").write_text("")
     change = start(CommandRunner(AuditLog(str(tmp_path)), list))
-    assert answer(change, yes=True) == "failed"
+    assert reply_to_prompt(change, yes=True) == "failed"
     assert change.status.output.startswith("The audit log ")
 
 
-def test_the_oldest_question_makes_room_and_all_are_declined_when_the_monitor_ends(tmp_path: Path) -> None:
+def test_pending_prompts_are_declined_on_overflow_and_on_shutdown(tmp_path: Path) -> None:
     runner = CommandRunner(AuditLog(str(tmp_path)), list)
     changes = [start(runner, number) for number in range(MAX_RUNNING + 1)]
     changes[0].thread.join(60)
@@ -56,13 +56,13 @@ def test_the_oldest_question_makes_room_and_all_are_declined_when_the_monitor_en
     assert {change.status.state for change in changes} == {"declined"}
 
 
-def test_a_line_that_a_full_disk_has_cut_costs_no_other(tmp_path: Path) -> None:
+def test_truncated_audit_log_line_does_not_corrupt_later_entries(tmp_path: Path) -> None:
     log = AuditLog(str(tmp_path))
     log.add(AuditedCommand("1", "ann", "", "cluster", "kcli a"), "started")
     with open(log.path, "a") as file:
         file.write('{"time":"20')
     log.add(AuditedCommand("2", "bob", "", "cluster", "kcli b"), "started")
-    assert [row["user"] for row in log.commands("cluster")] == ["bob", "ann"]
+    assert [entry["user"] for entry in log.commands("cluster")] == ["bob", "ann"]
 
 
 def test_a_carriage_return_replaces_the_current_line() -> None:

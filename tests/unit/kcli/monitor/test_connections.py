@@ -17,7 +17,7 @@ REQUEST = b"GET / HTTP/1.1\r\nhost: here\r\nconnection: close\r\n\r\n"
 
 @asynccontextmanager
 async def running_server() -> AsyncIterator[int]:
-    """The port of a server with one page."""
+    """Run a server with one page, and yield its port."""
     listener = socket.create_server(("127.0.0.1", 0))
     server = uvicorn.Server(server_settings(PlainTextResponse("the page")))
     serving = asyncio.create_task(server.serve([listener]))

@@ -68,12 +68,12 @@ def fetch(endpoints: Endpoints):
     return partial(get, create_application({"x": endpoints}, Access()))
 
 
-def test_before_the_first_poll_there_are_no_values(fetch) -> None:
+def test_data_endpoints_return_503_before_the_first_poll(fetch) -> None:
     assert (fetch("/").status, fetch("/api/overview").status, fetch("/metrics").status) == (200, 503, 503)
     assert fetch("/api/overview").data["message"] == "The first poll of the cluster has not finished yet"
 
 
-def test_findings_are_shown_for_a_cluster_that_has_never_answered(poll_loop: PollLoop, fetch) -> None:
+def test_findings_are_served_before_the_first_successful_poll(poll_loop: PollLoop, fetch) -> None:
     assert fetch("/api/findings").data["findings"] == []
     poll_loop.doctor_loop.run_once()
     assert [finding["check"] for finding in fetch("/api/findings").data["findings"]] == [
@@ -136,7 +136,7 @@ def test_a_list_can_be_filtered_sorted_and_paged(poll_loop: PollLoop, fetch) -> 
     assert names("from=1") == ["orders"]
 
 
-def test_a_topic_has_its_partitions_settings_and_groups(poll_loop: PollLoop, fetch) -> None:
+def test_topic_page_has_partitions_configs_and_groups(poll_loop: PollLoop, fetch) -> None:
     poll_loop.run_once()
     result = fetch("/api/topic?name=orders").data
     assert [(row["leader"], row["replicas"], row["isr"]) for row in result["rows"]] == [
@@ -148,7 +148,7 @@ def test_a_topic_has_its_partitions_settings_and_groups(poll_loop: PollLoop, fet
     assert result["commands"]["describe"] == "kcli topics --describe --topic orders --context x"
 
 
-def test_settings_that_differ_between_brokers_are_listed() -> None:
+def test_configs_that_differ_between_brokers_are_listed() -> None:
     def broker(**values: str) -> list[Setting]:
         return [Setting(name.replace("_", "."), value, "STATIC_BROKER_CONFIG") for name, value in values.items()]
 
@@ -160,14 +160,14 @@ def test_settings_that_differ_between_brokers_are_listed() -> None:
 
 
 @pytest.mark.parametrize("path", ["topic?name=none", "group?name=none", "topic", "nothing"])
-def test_an_unknown_name_is_reported(poll_loop: PollLoop, fetch, path: str) -> None:
+def test_unknown_topic_group_or_endpoint_returns_404(poll_loop: PollLoop, fetch, path: str) -> None:
     poll_loop.run_once()
     response = fetch(f"/api/{path}")
     assert response.status == 404
     assert response.data["message"].startswith("There is no ")
 
 
-def test_a_series_has_a_value_for_each_poll(poll_loop: PollLoop, fetch) -> None:
+def test_history_series_has_a_value_for_each_poll(poll_loop: PollLoop, fetch) -> None:
     poll_loop.run_once()
     result = fetch("/api/history?kind=topic&name=orders&measure=size&measure=none").data
     assert result["series"] == [[2000.0], [None]]
@@ -216,12 +216,12 @@ def as_user(application, role: str | None):
         (Access(True), "editor", "", None),
     ],
 )
-def test_changes_need_the_option_and_the_key_or_the_role(endpoints, endpoint, access, role, key, advice) -> None:
+def test_change_endpoints_need_allow_changes_and_a_key_or_role(endpoints, endpoint, access, role, key, advice) -> None:
     signed_in = as_user(create_application({"x": endpoints}, access), role)
     response = get(signed_in, f"/api/{endpoint}", {}, x_kcli_key=key)
     if advice:
         assert (response.status, response.data["advice"]) == (403, advice)
-    else:  # the empty form is wrong
+    else:  # access is granted, and the empty form is invalid
         assert response.status == 400
     assert get(signed_in, f"/api/{endpoint}", x_kcli_key=key).status == 404
     assert get(signed_in, f"/api/{endpoint}", {}, x_kcli_key=key, content_type="text/plain").status == 403
@@ -229,36 +229,36 @@ def test_changes_need_the_option_and_the_key_or_the_role(endpoints, endpoint, ac
 
 
 @pytest.mark.parametrize(("role", "status"), [("viewer", 401), ("editor", 303)])
-def test_a_viewer_who_signs_in_is_asked_for_another_password(endpoints, role: str, status: int) -> None:
+def test_sign_in_prompts_a_viewer_for_another_password(endpoints, role: str, status: int) -> None:
     application = as_user(create_application({"x": endpoints}, Access(True)), role)
     assert get(application, "/sign-in").status == status
 
 
 @pytest.mark.parametrize("form", [[], {"form": 1}, {"topic": "x" * (5 << 20)}], ids=["list", "number", "large"])
-def test_a_form_is_a_small_object_of_texts(fetch, form: object) -> None:
+def test_form_must_be_a_small_json_object_of_strings(fetch, form: object) -> None:
     assert fetch("/api/line", form).status == 400
 
 
-def test_acls_are_sentences_and_answer_questions(fetch, script: Script) -> None:
+def test_acl_endpoints_describe_acls_and_check_access(fetch, script: Script) -> None:
     script("acl TOPIC orders User:ann READ\nacl TOPIC orders User:ann DESCRIBE_CONFIGS\nacl GROUP * User:* READ")
     assert [row["sentence"] for row in fetch("/api/acls").data["rows"]] == [
         ["Everybody may consume in any group."],
         ["", "User:ann", " may describe the configs of and read the topic ", "orders", "."],
     ]
     assert len(fetch("/api/acls?kind=TOPIC&name=orders").data["rows"]) == 1
-    answer = fetch("/api/access?principal=ann&kind=TOPIC&name=orders&operation=DESCRIBE").data
-    assert answer["allowed"] is True
-    assert "".join(answer["sentence"]).endswith("This ACL decides: User:ann may read the topic orders.")
-    assert answer["line"] == "kcli acls check --principal User:ann --operation Describe --topic orders --context x"
+    decision = fetch("/api/access?principal=ann&kind=TOPIC&name=orders&operation=DESCRIBE").data
+    assert decision["allowed"] is True
+    assert "".join(decision["sentence"]).endswith("This ACL decides: User:ann may read the topic orders.")
+    assert decision["line"] == "kcli acls check --principal User:ann --operation Describe --topic orders --context x"
 
 
-def test_a_table_that_brokers_refuse_says_why(fetch, script: Script) -> None:
+def test_acl_table_shows_the_broker_error_if_describe_acls_fails(fetch, script: Script) -> None:
     script("refuse 54 describe_acls")
     response = fetch("/api/acls").data
     assert (response["rows"], response["refused"]) == (None, "Security features are disabled.")
 
 
-def test_a_changed_setting_has_the_default_that_a_reset_gives_it() -> None:
+def test_overridden_config_shows_the_default_it_would_revert_to() -> None:
     levels = (Synonym("retention.ms", "5", "DYNAMIC_TOPIC_CONFIG"), Synonym("log.retention.hours", "2", "STATIC"))
     changed = Setting("retention.ms", "5", "DYNAMIC_TOPIC_CONFIG", synonyms=levels)
     first, second = settings(
@@ -274,7 +274,7 @@ def test_each_cluster_has_its_own_data(poll_loop: PollLoop, cluster: MonitoredCl
     log = AuditLog(str(tmp_path))
     clusters = {"here": Endpoints(poll_loop, cluster, log), "there": Endpoints(other, cluster, log)}
     fetch = partial(get, create_application(clusters, Access()))
-    assert [row["name"] for row in fetch("/api/session").data["clusters"]] == ["here", "there"]
+    assert [entry["name"] for entry in fetch("/api/session").data["clusters"]] == ["here", "there"]
     assert fetch("/api/clusters").data == ["here", "there"]
     assert fetch("/api/overview").data == fetch("/api/overview?cluster=here").data
     assert (fetch("/api/overview?cluster=there").status, fetch("/api/overview?cluster=none").status) == (503, 404)
@@ -306,7 +306,9 @@ def test_the_delays_of_all_partitions_of_a_group_are_looked_up(poll_loop: PollLo
     assert [row["unreadSince"] for row in rows] == [1700000060000, 1700000120000]
 
 
-def test_a_reset_is_neither_consumption_nor_progress(poll_loop: PollLoop, script: Script, fetch, monkeypatch) -> None:
+def test_offset_reset_does_not_count_as_consumption_or_progress(
+    poll_loop: PollLoop, script: Script, fetch, monkeypatch
+) -> None:
     def poll_at(seconds: int) -> None:
         monkeypatch.setattr("time.monotonic_ns", lambda: seconds * 10**9)
         poll_loop.run_once()
@@ -327,20 +329,22 @@ def test_a_reset_is_neither_consumption_nor_progress(poll_loop: PollLoop, script
 @pytest.mark.parametrize(
     ("level", "typed", "status"), [("read-only", "prod", 403), ("protected", "y", 403), ("protected", "prod", 200)]
 )
-def test_a_mark_is_shown_and_guards_the_forms(level, typed, status, endpoints, poll_loop, tmp_path, monkeypatch):
+def test_context_protection_level_is_shown_and_enforced_on_forms(
+    level, typed, status, endpoints, poll_loop, tmp_path, monkeypatch
+):
     monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
     contexts.save(contexts.Contexts(None, {"prod": {"bootstrap-server": "host1:9092", "protection": level}}))
     poll_loop.run_once()
     fetch = partial(get, create_application({"x": endpoints}, Access(True, "key")), x_kcli_key="key")
     session = fetch("/api/session").data
     assert (session["mark"], bool(session["readOnly"])) == ({"level": level, "context": "prod"}, level == "read-only")
-    # The command of this form waits for an answer before it starts.
+    # The command of this form waits for a confirmation before it starts.
     response = fetch("/api/run", {"form": "delete-group", "group": "g", "contextName": typed})
     endpoints.commands.runner.stop()
     assert (response.status, level in response.data.get("message", level)) == (status, True)
 
 
-def test_a_group_is_shown_as_stuck_until_it_moves(script: Script, poll_loop: PollLoop, fetch) -> None:
+def test_group_is_shown_as_stuck_until_it_commits_a_new_offset(script: Script, poll_loop: PollLoop, fetch) -> None:
     script("group app Classic consumer Stable\nmember app m-1 orders:0,1")
     script("commit app orders 0 13\ncommit app orders 1 5")
     poll_loop.run_once()
@@ -354,10 +358,14 @@ def test_a_group_is_shown_as_stuck_until_it_moves(script: Script, poll_loop: Pol
     assert fetch("/api/group?name=app").data["stuckAt"] == []
 
 
-def test_a_replaced_topic_does_not_show_the_configs_of_the_former_one(script: Script, poll_loop: PollLoop) -> None:
+def test_recreated_topic_does_not_show_the_configs_of_the_old_topic(script: Script, poll_loop: PollLoop) -> None:
     def retention() -> list[str | None]:
         poll_loop.run_once()
-        return [row.value for row in poll_loop.current_state().poll.settings["orders"] if row.name == "retention.ms"]
+        return [
+            config.value
+            for config in poll_loop.current_state().poll.settings["orders"]
+            if config.name == "retention.ms"
+        ]
 
     script("set orders retention.ms=1000")
     assert retention() == ["1000"]

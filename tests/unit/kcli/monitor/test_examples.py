@@ -1,4 +1,4 @@
-"""The examples with which the form of a record begins."""
+"""The example values that prefill the form for producing a record."""
 
 import json
 
@@ -24,6 +24,6 @@ def test_the_example_of_an_avro_schema_can_be_encoded() -> None:
     assert AvroCodec(json.dumps(schema), (), Notation.READABLE, is_framed=True).encode(example)
 
 
-def test_the_example_of_a_json_schema_prefers_the_values_that_it_names() -> None:
+def test_json_schema_example_prefers_enum_and_default_values() -> None:
     properties = {"id": {"type": "integer"}, "status": {"enum": ["NEW"]}, "mail": {"type": "string", "default": "a@b"}}
     assert json_schema_example({"properties": properties}) == {"id": 0, "status": "NEW", "mail": "a@b"}

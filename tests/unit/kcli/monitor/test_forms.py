@@ -1,4 +1,4 @@
-"""The commands that the page's forms stand for."""
+"""The kcli commands that the monitor's forms run."""
 
 import shlex
 
@@ -12,7 +12,7 @@ from kcli.monitor.forms.command import milliseconds
 CLUSTER_OPTIONS = ("--context", "x")
 ELECT = ("leader-election", "--election-type", "preferred", "--all-topic-partitions")
 MORE = ("reassign", "balance")
-ASKS_BY_ITSELF = {"drain", "balance", "set-replicas", "stop-moves", "reset", "undo", "empty-topic", "replay"}
+PROMPTS_BY_ITSELF = {"drain", "balance", "set-replicas", "stop-moves", "reset", "undo", "empty-topic", "replay"}
 EXAMPLES = {
     "create-topic topic=a partitions=3 retention=2d 'settings=segment.bytes = 1MiB'": "topics --create --topic a "
     "--partitions 3 --config retention.ms=172800000 --config segment.bytes=1048576",
@@ -62,11 +62,11 @@ def fields_of(example: str) -> dict[str, str]:
 
 
 @pytest.mark.parametrize("example", EXAMPLES)
-def test_a_form_becomes_a_command_that_asks_before_it_changes_anything(example: str) -> None:
+def test_form_becomes_a_command_that_prompts_before_any_change(example: str) -> None:
     fields = fields_of(example)
     command = form_command(fields)
     assert " ".join(command.words) == EXAMPLES[example]
-    assert (command.question is None) == (fields["form"] in ASKS_BY_ITSELF)
+    assert (command.question is None) == (fields["form"] in PROMPTS_BY_ITSELF)
 
 
 def test_every_form_has_an_example() -> None:
@@ -86,7 +86,7 @@ def test_every_form_has_an_example() -> None:
         *("empty-topic topic=a which=old before=500", "reset group=g to=time time=1798283000"),
     ],
 )
-def test_an_incomplete_or_wrong_form_is_refused(example: str) -> None:
+def test_incomplete_or_invalid_form_is_rejected(example: str) -> None:
     with pytest.raises(Usage):
         form_command(fields_of(example))
 
@@ -97,12 +97,12 @@ def test_a_capital_m_is_not_taken_for_minutes() -> None:
         milliseconds("6M")
 
 
-def test_a_secret_setting_is_neither_shown_nor_taken_for_the_name_of_a_file() -> None:
+def test_secret_config_is_not_shown_or_treated_as_a_file_name() -> None:
     command = form_command(fields_of("broker-setting broker=1 scope=broker setting=ssl.key.password value=@/some/file"))
     assert (command.words[-1], command.secret) == ("ssl.key.password=@./secret.txt", "@/some/file")
 
 
-def test_the_line_of_a_record_pipes_it_into_the_producer() -> None:
+def test_send_form_command_pipes_the_record_into_console_producer() -> None:
     command = form_command(fields_of("send topic=a value=AP8= valueAs=base64 headers=h=1 partition=2"))
     assert command.line(CLUSTER_OPTIONS) == (
         """printf '%s\\n' '{"partition":2,"key":null,"value_base64":"AP8=","headers":[{"key":"h","value":"1"}]}' """
@@ -130,7 +130,7 @@ def test_only_commands_that_fix_a_finding_are_accepted() -> None:
         "quota user=ann setting=producer_byte_rate value=10",
     ],
 )
-def test_a_number_that_may_be_meant_in_another_unit_is_refused(example: str) -> None:
+def test_form_number_with_an_ambiguous_unit_is_rejected(example: str) -> None:
     with pytest.raises(Usage, match="Add a unit to"):
         form_command(fields_of(example))
 
@@ -151,11 +151,11 @@ def test_a_number_that_may_be_meant_in_another_unit_is_refused(example: str) -> 
         ),
     ],
 )
-def test_a_form_says_what_its_values_come_to(example: str, meaning: str) -> None:
+def test_form_explains_the_effect_of_its_values(example: str, meaning: str) -> None:
     assert " ".join(form_command(fields_of(example)).meaning) == meaning
 
 
 @pytest.mark.parametrize(("topic", "line"), [("a", '{"partition":3,"value":"v"}'), ("b", '{"value":"v"}')])
-def test_a_record_keeps_its_partition_only_in_its_own_topic(topic: str, line: str) -> None:
+def test_resent_record_keeps_its_partition_only_in_the_same_topic(topic: str, line: str) -> None:
     record = '{"topic":"a","partition":3,"offset":1,"value":"v"}'
     assert form_command({"form": "send-again", "topic": topic, "record": record}).stdin == line

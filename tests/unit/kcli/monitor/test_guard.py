@@ -15,7 +15,7 @@ VISIT = {"sec_fetch_site": "cross-site", "sec_fetch_mode": "navigate", "sec_fetc
 
 @pytest.fixture
 def cheap_hashes(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The tests of many logins at once have the real cost."""
+    """Make password hashing cheap. The tests of concurrent authentication keep the real cost."""
     monkeypatch.setattr("kcli.monitor.passwords.COST", 16)
 
 
@@ -38,11 +38,13 @@ def cheap_hashes(monkeypatch: pytest.MonkeyPatch) -> None:
         ("/", {**VISIT, "sec_fetch_dest": "iframe"}, 403),
     ],
 )
-def test_requests_from_other_sites_and_host_names_are_refused(path: str, headers: dict[str, str], status: int) -> None:
-    answer = get(Guard(PAGE, LOOPBACK, None), path, **headers)
-    assert answer.status == status
-    assert (b"the page" in answer.body) == (status == 200)
-    assert "default-src 'none'" in answer.headers["content-security-policy"]
+def test_cross_site_requests_and_foreign_host_names_are_rejected(
+    path: str, headers: dict[str, str], status: int
+) -> None:
+    response = get(Guard(PAGE, LOOPBACK, None), path, **headers)
+    assert response.status == status
+    assert (b"the page" in response.body) == (status == 200)
+    assert "default-src 'none'" in response.headers["content-security-policy"]
 
 
 @pytest.mark.usefixtures("cheap_hashes")
@@ -69,7 +71,7 @@ def basic(text: str) -> str:
     return f"Basic {base64.b64encode(text.encode()).decode()}"
 
 
-def test_many_logins_with_the_correct_password_succeed() -> None:
+def test_concurrent_authentications_with_the_correct_password_succeed() -> None:
     """Each page sends several requests at once, and each person uses another user name."""
     password = Passwords(hash_password("sesame"))
 
@@ -85,7 +87,7 @@ def test_the_correct_password_is_accepted_during_many_wrong_attempts() -> None:
     async def check_passwords() -> User | None:
         assert await password.user(basic("ann:sesame"))
         guesses = [asyncio.create_task(password.user(basic(f"eve:{number}"))) for number in range(MAX_WAITING + 1)]
-        await asyncio.sleep(0)  # let all of them begin
+        await asyncio.sleep(0)  # let all password checks begin
         accepted = await password.user(basic("ann:sesame"))
         for guess in guesses:
             guess.cancel()
@@ -103,7 +105,9 @@ def test_the_password_decides_the_role_and_an_editor_needs_a_name() -> None:
     )
 
     async def users() -> list[User | None]:
-        return [await passwords.user(basic(login)) for login in ("bob:look", "zoë:touch", ":touch", "eve:guess")]
+        return [
+            await passwords.user(basic(credentials)) for credentials in ("bob:look", "zoë:touch", ":touch", "eve:guess")
+        ]
 
     assert asyncio.run(users()) == [User("bob", "viewer"), User("zoë", "editor"), None, None]
 
@@ -115,7 +119,7 @@ def test_the_password_decides_the_role_and_an_editor_needs_a_name() -> None:
         ("editor:scrypt-15-8-1:00:00\neditor:scrypt-15-8-1:11:11", "two passwords for the role editor"),
     ],
 )
-def test_a_file_with_wrong_roles_is_refused(text: str, message: str) -> None:
+def test_password_file_with_invalid_roles_is_rejected(text: str, message: str) -> None:
     with pytest.raises(Setup, match=message):
         Passwords(text)
 

@@ -24,14 +24,14 @@ WRONG_LEADER = Finding("leaders", NOTE, "Led by another.")
         ),
     ],
 )
-def test_the_summary_names_brokers_that_are_down_or_else_the_worst_problem(
+def test_health_summary_lists_offline_brokers_or_else_the_worst_problem(
     tmp_path, then: str, findings: tuple[Finding, ...] | None, text: str
 ) -> None:
     cluster = f"broker 1 2\ntopic orders 1:12:12 2:21:21\n{then}"
     assert summary(state_after(tmp_path, cluster, cluster), findings) == text
 
 
-def test_the_summary_does_not_say_that_all_groups_keep_up_if_one_never_will(tmp_path) -> None:
+def test_health_summary_reports_a_group_that_does_not_catch_up(tmp_path) -> None:
     cluster = "broker 1\ntopic orders 1:1:1\nlog orders 0 0 9\ngroup billing Classic - Empty\ncommit billing orders 0 2"
     assert summary(state_after(tmp_path, cluster, cluster), ()) == (
         "The broker is up, and all replicas are in sync. Group 'billing' does not catch up."

@@ -29,13 +29,13 @@ def test_a_mean_ignores_unknown_values() -> None:
 
 
 @given(st.integers(0, 1000), st.integers(1, 50))
-def test_the_newest_time_is_kept_when_a_series_is_thinned_out(count: int, most: int) -> None:
+def test_downsampling_a_series_keeps_the_newest_point(count: int, most: int) -> None:
     points = thin_out(range(count), most)
     assert len(points) <= most
     assert points[-1:] == [*range(count)][-1:]
 
 
-def test_samples_are_summed_up_by_minute_and_hour_and_old_ones_are_deleted() -> None:
+def test_samples_are_aggregated_by_minute_and_hour_and_old_ones_are_deleted() -> None:
     history = History(":memory:")
     for at in range(BEGAN, BEGAN + 3 * HOUR, 30_000):
         history.add(at, {LAG_OF_G: (at - BEGAN) / MINUTE})
@@ -49,14 +49,14 @@ def test_samples_are_summed_up_by_minute_and_hour_and_old_ones_are_deleted() -> 
     assert (times, numbers) == ([BEGAN, BEGAN + HOUR], [29.75, 89.75])
 
 
-def test_an_unknown_value_stays_unknown() -> None:
+def test_missing_sample_is_returned_as_none() -> None:
     history = History(":memory:")
     history.add(BEGAN, {LAG_OF_G: 5})
     history.add(BEGAN + 1, {})
     assert history.values([LAG_OF_G, LAG_OF_G._replace(name="h")], BEGAN, BEGAN + 1)[1] == [[5, None], [None, None]]
 
 
-def test_monitors_share_a_history(tmp_path) -> None:
+def test_two_monitors_can_share_one_history_file(tmp_path) -> None:
     path = str(tmp_path / "monitor" / "x.sqlite")
     first, second = History(path), History(path)
     first.add(BEGAN, {LAG_OF_G: 5}, [ClusterChange(BEGAN, "bad", "Broker 1 is down")])
@@ -66,7 +66,7 @@ def test_monitors_share_a_history(tmp_path) -> None:
     assert [change.text for change in first.changes(BEGAN)] == ["Broker 1 is up", "Broker 1 is down"]
 
 
-def test_a_file_that_is_not_a_history_is_refused_and_not_changed(tmp_path) -> None:
+def test_file_that_is_not_a_history_is_rejected_and_left_unchanged(tmp_path) -> None:
     path = tmp_path / "x.sqlite"
     path.write_text("my own notes" * 100)
     with pytest.raises(Failure, match=str(path)):

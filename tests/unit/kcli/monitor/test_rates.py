@@ -36,19 +36,19 @@ def test_a_group_that_reads_faster_than_records_are_written_catches_up(tmp_path)
     assert (group_lag.lag, group_lag.rate_in, group_lag.rate_out, group_lag.catch_up_s) == (600, 10.0, 50.0, 15.0)
 
 
-def test_spread_and_skew_are_shares_of_brokers() -> None:
-    rows = [Partition(number, 1, (1, 2), (1, 2)) for number in range(3)]
-    assert replica_spread(Topic("orders", "", tuple(rows)), [1, 2, 3, 4]) == (0.5, 0.5, 0.25)
-    assert replica_spread(Topic("orders", "", tuple(rows)), []) == (0, 0, 0)
+def test_replica_spread_and_skew_are_fractions_of_all_brokers() -> None:
+    partitions = [Partition(number, 1, (1, 2), (1, 2)) for number in range(3)]
+    assert replica_spread(Topic("orders", "", tuple(partitions)), [1, 2, 3, 4]) == (0.5, 0.5, 0.25)
+    assert replica_spread(Topic("orders", "", tuple(partitions)), []) == (0, 0, 0)
 
 
-def test_a_trend_needs_more_than_a_few_records() -> None:
+def test_small_lag_changes_count_as_a_steady_trend() -> None:
     assert [trend(*lags) for lags in [(0, 100), (0, 101), (9000, 9900), (9000, 8000), (None, 5), (5, None)]] == [
         "steady", "growing", "steady", "shrinking", None, None,
     ]  # fmt: skip
 
 
-def test_bytes_are_estimated_unless_all_brokers_report_them(tmp_path) -> None:
+def test_byte_rates_are_estimated_unless_all_brokers_report_them(tmp_path) -> None:
     before, now = poll(tmp_path, ORDERS), poll(tmp_path, f"{ORDERS}log orders 0 0 50 1 1", 10_000)
     then = TrafficCounters(0, {ALL_TOPICS: 0}, {ALL_TOPICS: 0}, 0, None)
     later = TrafficCounters(10_000, {ALL_TOPICS: 5_000, "orders": 4_000}, {ALL_TOPICS: 0}, 70, None)

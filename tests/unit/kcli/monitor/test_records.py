@@ -1,4 +1,4 @@
-"""The records of the page: their order, the pages of a search, and its account of what was searched."""
+"""Record search in the monitor's web page: record order, pagination, and progress reports."""
 
 import random
 from collections.abc import Iterator
@@ -30,13 +30,13 @@ def search(cluster: LogCluster, selection: Selection, *leaderless: int, single: 
 
 
 def page(record_search: RecordSearch, cursor: str = "") -> tuple[list[dict], dict]:
-    """The records, and the last event with progress."""
+    """Run one page of a search, and return its records and its last progress event."""
     events = [event for event in record_search.events(cursor) if "records" in event]
     return [record for event in events for record in event["records"]], events[-1]
 
 
 def fill(cluster: LogCluster, rng: random.Random, count: int) -> list[str]:
-    """Record N has the time 1000 + N. Partitions get different shares, in batches of different sizes."""
+    """Append `count` records, spread unevenly over partitions and batches. Record N has the timestamp 1000 + N."""
     values = [f"{number}{' Rare' * (rng.random() < 0.1)}" for number in range(count)]
     weights, batches = [rng.random() ** 3 for _ in range(3)], {}
     for number, value in enumerate(values):
@@ -65,7 +65,7 @@ def test_pages_have_every_match_once_and_in_order_of_time(cluster, seed: int, or
     assert (progress["searched"], progress["total"]) == (count, count)
 
 
-def test_a_search_that_is_stopped_goes_on_from_any_event(cluster: LogCluster) -> None:
+def test_stopped_search_can_resume_from_the_cursor_of_any_event(cluster: LogCluster) -> None:
     expected = [value for value in fill(cluster, random.Random(1), 400) if "Rare" in value][::-1]
     selection, shown = Selection("t", text="Rare"), []
     for event in search(cluster, selection).events():
@@ -75,7 +75,7 @@ def test_a_search_that_is_stopped_goes_on_from_any_event(cluster: LogCluster) ->
             assert [record["value"]["text"] for record in (*shown, *rest)] == expected
 
 
-def test_a_partition_without_a_leader_is_named_and_the_others_are_read(cluster: LogCluster) -> None:
+def test_leaderless_partition_is_reported_and_the_others_are_searched(cluster: LogCluster) -> None:
     for log in cluster.logs.values():
         log.append(batch([b"a"]))
     events = list(search(cluster, Selection("t"), 1).events())
@@ -85,7 +85,7 @@ def test_a_partition_without_a_leader_is_named_and_the_others_are_read(cluster: 
     assert {record["partition"] for event in events for record in event.get("records", ())} == {0, 2}
 
 
-def test_a_large_record_is_cut_unless_it_is_requested_alone(cluster: LogCluster) -> None:
+def test_large_record_is_truncated_unless_it_is_requested_alone(cluster: LogCluster) -> None:
     cluster.logs["t", 0].append(batch([b"\xff" * 50_000, b"next"]))
     selection = selection_of({"name": "t", "partition": "0", "offset": "0"})
     (cut, _), _ = page(search(cluster, selection))
@@ -95,7 +95,7 @@ def test_a_large_record_is_cut_unless_it_is_requested_alone(cluster: LogCluster)
     assert whole["line"] == "kcli console-consumer --topic t --partition 0 --offset 0 --max-messages 1 --output json"
 
 
-def test_live_shows_the_newest_matches_and_counts_the_others(cluster: LogCluster) -> None:
+def test_live_search_shows_the_newest_matches_and_counts_the_skipped_ones(cluster: LogCluster) -> None:
     cluster.logs["t", 0].append(batch([b"old"]))
     with closing(search(cluster, Selection("t", "live")).events()) as events:
         next(event for event in events if "records" in event)
@@ -113,7 +113,7 @@ def test_live_shows_the_newest_matches_and_counts_the_others(cluster: LogCluster
         ({"order": "live", "partition": "1", "header": "a=b"}, "--partition 1 --header a=b"),
     ],
 )
-def test_a_selection_is_a_command_of_the_console_consumer(fields: dict[str, str], line: str) -> None:
+def test_record_selection_is_translated_to_a_console_consumer_command(fields: dict[str, str], line: str) -> None:
     assert " ".join(selection_of({"name": "t", **fields}).command()) == f"console-consumer --topic t {line}"
 
 
@@ -129,6 +129,6 @@ def test_a_selection_is_a_command_of_the_console_consumer(fields: dict[str, str]
         ({"cursor": "1,2"}, "not the cursor of a search"),
     ],
 )
-def test_a_wrong_selection_is_refused(cluster: LogCluster, fields: dict[str, str], message: str) -> None:
+def test_invalid_record_selection_is_rejected(cluster: LogCluster, fields: dict[str, str], message: str) -> None:
     with pytest.raises(Failure, match=message):
         page(search(cluster, selection_of({"name": "t", **fields})), fields.get("cursor", ""))

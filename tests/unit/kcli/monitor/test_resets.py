@@ -1,4 +1,4 @@
-"""Which moves of committed offsets count as consumption."""
+"""Which changes of committed offsets count as consumption, and which as an offset reset."""
 
 from itertools import pairwise
 
@@ -21,7 +21,9 @@ MEMBER = "member g m-1 orders:0\n"
         pytest.param("", [0, 10, 20], ("g",), [True, True], id="resets of the monitor"),
     ],
 )
-def test_a_move_is_a_reset_or_consumption(tmp_path, member: str, offsets, announced, expected) -> None:
+def test_committed_offset_change_is_classified_as_reset_or_consumption(
+    tmp_path, member: str, offsets, announced, expected
+) -> None:
     polls = [
         poll(tmp_path, f"{GROUP}{member}commit g orders 0 {offset}", 60_000 * minute)
         for minute, offset in enumerate(offsets)

@@ -60,7 +60,7 @@ def fetch(tmp_path):
 
 
 @pytest.mark.parametrize("paragraph", PARAGRAPHS, ids=lambda paragraph: paragraph[0])
-def test_a_route_has_its_fields(fetch, paragraph: list[str]) -> None:
+def test_api_route_returns_exactly_the_recorded_fields(fetch, paragraph: list[str]) -> None:
     route, *fields = paragraph
     response = fetch(route)
     assert response.status == 200
@@ -81,11 +81,11 @@ def test_a_route_has_its_fields(fetch, paragraph: list[str]) -> None:
         ),
     ],
 )
-def test_an_order_stands_for_a_command(fetch, query: str, words: str) -> None:
+def test_reassignment_request_from_the_page_maps_to_a_kcli_command(fetch, query: str, words: str) -> None:
     assert fetch(f"/api/line?order={query}").data["line"] == f"kcli {words} --context x"
 
 
-def test_the_output_of_the_pages_command_is_only_for_editors(fetch) -> None:
+def test_output_of_a_running_command_is_visible_only_to_editors(fetch) -> None:
     fetch("/api/run", {"form": "delete-group", "group": "billing"}, x_kcli_key="secret")
     running = until(lambda: (data := fetch("/api/running").data)["asks"] and data, 60, "the question")
     line = "kcli consumer-groups --delete --group billing --context x"

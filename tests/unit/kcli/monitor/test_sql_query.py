@@ -1,4 +1,4 @@
-"""What a query of the page gets of the monitor's machine."""
+"""What an SQL query from the monitor's web page can access on the monitor's machine."""
 
 import subprocess
 import sys
@@ -16,11 +16,11 @@ ENVIRONMENT = {"DB_PASSWORD": "a", "HTTP_PROXY": "b", "KAFKA_OPTS": "c", "PYTHON
     ("settings", "names"),
     [({}, {"PYTHONPATH"}), ({"security.protocol": "SASL_SSL"}, {"PYTHONPATH", "KAFKA_OPTS", "HTTP_PROXY"})],
 )
-def test_a_query_gets_only_the_variables_that_python_and_its_login_need(settings, names):
+def test_query_gets_only_the_env_vars_needed_for_python_and_authentication(settings, names):
     assert query_environment(ENVIRONMENT, settings).keys() & ENVIRONMENT.keys() == names
 
 
-def test_the_settings_of_the_database_tell_nothing_of_the_environment(monkeypatch):
+def test_duckdb_settings_reveal_nothing_about_the_environment(monkeypatch):
     monkeypatch.setenv("HTTP_PROXY", "http://ann:private@127.0.0.1:1")
     monkeypatch.setenv("HOME", "/home/private")
     with database.open_database(None, read_only=True) as duck:
@@ -28,7 +28,7 @@ def test_the_settings_of_the_database_tell_nothing_of_the_environment(monkeypatc
 
 
 @pytest.mark.skipif(sys.platform == "darwin", reason="macOS has no such limit")
-def test_the_system_refuses_more_memory():
+def test_query_process_cannot_allocate_more_than_the_memory_limit():
     program = [sys.executable, "-c", f"bytes({limited_process.MAX_MEMORY_BYTES})"]
     result = subprocess.run([sys.executable, "-m", limited_process.__name__, *program], capture_output=True, timeout=60)
     assert result.stderr.endswith(b"MemoryError\n")

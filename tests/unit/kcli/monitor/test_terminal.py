@@ -50,7 +50,7 @@ def test_the_overview_has_the_first_finding_rates_brokers_and_groups(screen: Scr
 
 
 @pytest.mark.parametrize("view", VIEWS)
-def test_every_view_fits(screen: Screen, view: str) -> None:
+def test_every_terminal_view_fits_the_window(screen: Screen, view: str) -> None:
     screen.show_view(view)
     assert 0 < len(lines(screen)) <= WINDOW.lines
     assert max(map(len, [screen.header(), *lines(screen), screen.footer()])) <= WINDOW.columns
@@ -83,7 +83,7 @@ def row(key: bytes | None, value: bytes) -> dict:
     return rows.row(0, False, Record(7, -1, key, value, [("source", b"\x1b")]))
 
 
-def test_values_begin_in_the_same_column() -> None:
+def test_record_list_aligns_values_in_one_column() -> None:
     assert details.records([row(b"a", b"1"), row(b"longer", b"2")]) == [
         "TIME  PLACE  KEY     VALUE",
         "-     0:7    a       1",

@@ -47,6 +47,6 @@ def test_the_traffic_of_a_topic_is_the_sum_of_all_brokers() -> None:
 
 
 @pytest.mark.parametrize("page", ["", "<html>", f"{IN} 5", f"{IN} much\n{OUT} 5", f'{IN}{{topic="a"}} 5\n{OUT} 5'])
-def test_a_page_without_traffic_metrics_is_refused(page: str) -> None:
+def test_metrics_page_without_traffic_metrics_is_rejected(page: str) -> None:
     with pytest.raises(ValueError):  # noqa: PT011 - the parser's words differ
         parse_counters(page, 0)

@@ -1,4 +1,4 @@
-"""What is said before a run about the bytes that it writes, and which runs a local cluster refuses."""
+"""The notice before a perf run about the bytes that it writes, and which runs a local cluster rejects."""
 
 import pytest
 
@@ -19,15 +19,15 @@ def room(writing: Writing, free_bytes: int | None, topic: TopicStorage = THREE_R
 
 
 @pytest.mark.parametrize("free_bytes", [16 * GB, None])
-def test_a_large_run_is_announced(free_bytes: int | None) -> None:
+def test_large_run_gets_a_notice_about_its_disk_use(free_bytes: int | None) -> None:
     assert room(FIVE_MILLION, free_bytes) == Room((NOTICE,))
 
 
-def test_a_small_run_is_not() -> None:
+def test_small_run_gets_no_disk_use_notice() -> None:
     assert room(Writing(300_000, 1000), GB) == Room()
 
 
-def test_a_run_whose_replicas_do_not_fit_is_refused() -> None:
+def test_run_whose_replicas_do_not_fit_on_the_disk_is_rejected() -> None:
     with pytest.raises(Setup) as refusal:
         room(FIVE_MILLION, 10 * GB)
     assert refusal.value.lines == (
@@ -36,12 +36,12 @@ def test_a_run_whose_replicas_do_not_fit_is_refused() -> None:
     )
 
 
-def test_the_duration_and_the_rate_give_the_size() -> None:
+def test_run_size_is_estimated_from_duration_and_throughput() -> None:
     assert room(Writing(ENDLESS, 1000, 20_000, 250_000), None) == Room((NOTICE,))
 
 
 @pytest.mark.parametrize("retention", [{"retention.bytes": "1000000"}, {"retention.ms": "1000"}])
-def test_retention_helps_only_a_run_that_is_slow_enough_for_its_checks(retention: dict[str, str]) -> None:
+def test_retention_counts_only_if_the_run_fits_between_retention_checks(retention: dict[str, str]) -> None:
     topic = TopicStorage.of(1, 3, {**retention, "segment.bytes": "1048576"})
     assert (
         room(FIVE_MILLION._replace(throughput=1000), GB, topic)
@@ -52,13 +52,13 @@ def test_retention_helps_only_a_run_that_is_slow_enough_for_its_checks(retention
         room(FIVE_MILLION._replace(throughput=10_000), GB, topic)
 
 
-def test_a_run_that_may_shrink_gets_a_warning() -> None:
+def test_oversized_compacted_or_compressed_run_gets_only_a_warning() -> None:
     compacted = TopicStorage.of(1, 3, {"cleanup.policy": "compact", "retention.bytes": "1"})
     assert room(FIVE_MILLION, GB, compacted).notices[1].endswith("the run fits only if compaction saves enough.")
     assert room(FIVE_MILLION._replace(is_compressed=True), GB).notices[1].endswith("if compression saves enough.")
 
 
-def test_a_run_without_a_size_ends_before_the_disk_is_full() -> None:
+def test_unbounded_run_stops_before_the_disk_is_full() -> None:
     endless = room(Writing(ENDLESS, 991, duration_ms=60_000), 10 * GB)
     assert endless.notices == (
         "This run writes as much as it can: at 100.0 MB/s that is 6.0 GB (18.0 GB with all replicas).",
@@ -68,7 +68,7 @@ def test_a_run_without_a_size_ends_before_the_disk_is_full() -> None:
 
 
 @pytest.mark.parametrize("command", ["producer-perf-test", "perf mixed"])
-def test_a_broker_of_this_machine_is_not_filled(broker: Node, command: str) -> None:
+def test_perf_run_that_would_fill_a_local_brokers_disk_is_rejected(broker: Node, command: str) -> None:
     """The records are too large to be sent, so that nothing is written even if the run is not refused."""
     size = ("--num-records", str(10**7), "--record-size", "10MB", "--throughput", "10000")
     done = kcli(*command.split(), *size, "--topic", "never-written", "--bootstrap-server", broker.bootstrap)

@@ -26,7 +26,7 @@ def test_a_histogram_survives_a_round_trip(counts: list[tuple[int, int]]) -> Non
 @pytest.mark.parametrize(
     "text", ["", "x", "HISTFAAA", "é", hdr_histogram.encoded(EDGES)[:-8], hdr_histogram.encoded(EDGES)[4:]]
 )
-def test_anything_else_is_reported(text: str) -> None:
+def test_decoding_an_invalid_histogram_raises_value_error(text: str) -> None:
     with pytest.raises(ValueError, match="no histogram"):
         hdr_histogram.decoded(text)
 
@@ -39,7 +39,7 @@ def test_a_histogram_with_fewer_digits_is_read_too() -> None:
 
 
 @pytest.mark.parametrize("counts", [EDGES, [(0, 1), (2, 1), (5, 1)], *map(measured, range(12))])
-def test_the_text_is_the_one_that_the_library_writes(counts: list[tuple[int, int]]) -> None:
+def test_encoded_histogram_equals_the_hdrhistogram_librarys_encoding(counts: list[tuple[int, int]]) -> None:
     histogram = HdrHistogram(1, hdr_histogram.HIGHEST_VALUE, hdr_histogram.DIGITS)
     for value, count in counts:
         histogram.record_value(value, count)
@@ -48,7 +48,7 @@ def test_the_text_is_the_one_that_the_library_writes(counts: list[tuple[int, int
 
 @pytest.mark.parametrize("digits", [1, 2, 3, 4, 5])
 @pytest.mark.parametrize("lowest", [1, 1000])
-def test_values_are_those_that_the_library_reads(lowest: int, digits: int) -> None:
+def test_decoded_values_match_the_hdrhistogram_library(lowest: int, digits: int) -> None:
     histogram, values = HdrHistogram(lowest, 10**10, digits), [0, 5_000, 1_234_567, 10**10]
     for value in values:
         histogram.record_value(value, 7)

@@ -1,4 +1,4 @@
-"""Java's random numbers: the expected ones are those of Kafka's tool."""
+"""Java's SplittableRandom in Python. The expected numbers are those of Kafka's tool."""
 
 import pytest
 
@@ -8,7 +8,7 @@ MASK = (1 << 64) - 1
 
 
 def java_draws(seed: int, count: int) -> list[int]:
-    """The same draws one by one: `nextInt()`, without its sign."""
+    """Compute Java's `nextInt()` results one at a time, as unsigned numbers."""
     draws = []
     for _ in range(count):
         seed = seed + 0x9E3779B97F4A7C15 & MASK
@@ -27,7 +27,7 @@ def test_letters_and_numbers_come_from_one_sequence() -> None:
 
 
 @pytest.mark.parametrize("seed", [0, 7, -1, -(1 << 63), (1 << 63) - 1])
-def test_long_runs_equal_single_draws(seed: int) -> None:
+def test_blockwise_random_letters_equal_one_at_a_time_draws(seed: int) -> None:
     draws = java_draws(seed, 5 * BLOCK)
     assert SplittableRandom(seed).letters(5 * BLOCK) == bytes(ord("A") + (draw >> 1) % 26 for draw in draws)
 
@@ -42,7 +42,7 @@ def test_all_numbers_below_a_bound_are_equally_likely(bound: int) -> None:
         assert numbers == usable[: len(numbers)]
 
 
-def test_a_draw_that_gives_no_letter_is_left_out() -> None:
-    """One of 90 million draws is that high, with this seed the third. Java prints the same letters."""
+def test_random_draw_above_the_last_multiple_of_26_is_skipped() -> None:
+    """One in 90 million draws is too high; with this seed it is the third. Java prints the same letters."""
     assert java_draws(-7506703762372030305, 3)[2] == 0xFFFFFFF0
     assert SplittableRandom(-7506703762372030305).letters(12) == b"POASRSBMSHLU"

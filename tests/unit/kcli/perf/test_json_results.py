@@ -1,4 +1,4 @@
-"""The result of a run as a document."""
+"""The result of a perf run as a JSON document."""
 
 from hdrh.histogram import HdrHistogram
 
@@ -11,10 +11,10 @@ def test_secrets_are_hidden() -> None:
     assert json_results.settings(texts) == {"acks": "1", "sasl.jaas.config": "(hidden)", "ssl.key.password": "(hidden)"}
 
 
-def test_latencies_of_nothing_are_null() -> None:
+def test_latencies_are_null_without_records() -> None:
     assert set(json_results.latency_data(Latencies()).values()) == {None}
 
 
-def test_the_histogram_is_one_for_the_tools_of_hdrhistogram() -> None:
+def test_json_histogram_can_be_decoded_by_hdrhistogram() -> None:
     read = HdrHistogram.decode(json_results.histogram(Latencies({200_000: 3, 1_500: 10}.items()))["hdr"])
     assert (read.get_total_count(), read.get_value_at_percentile(50)) == (13, 1_500)

@@ -1,4 +1,7 @@
-"""--print-metrics: what was counted, under Kafka's names; those that its own tools print are beside this file."""
+"""--print-metrics: the counters, under Kafka's metric names.
+
+The names that Kafka's tools print are in *-metrics.txt.
+"""
 
 from pathlib import Path
 
@@ -16,7 +19,7 @@ NODE = "node-id=node-0"
 
 
 def counted() -> dict[str, float | str]:
-    """A run of two seconds: three requests, of which one came back once for each of its 10 records."""
+    """Return the producer metrics of a two-second run with three requests, in which 10 records were retried once."""
     now = [0.0]
     meter = Meter(lambda: now[0])
     for size in (100, 300, 200):
@@ -32,13 +35,15 @@ def counted() -> dict[str, float | str]:
     return dict(producer_metrics(meter.rows, {"client.id": "perf-producer-client"}, 2000, 1_700_000_000_000))
 
 
-def test_the_names_are_kafkas() -> None:
+def test_producer_metric_names_are_a_subset_of_kafkas() -> None:
     assert set(counted()) <= KAFKAS
 
 
 def test_the_producer_metrics_count_records_and_requests() -> None:
-    found = {name.partition(":{")[0].partition(":")[2]: value for name, value in counted().items() if NODE not in name}
-    wanted = {
+    metrics = {
+        name.partition(":{")[0].partition(":")[2]: value for name, value in counted().items() if NODE not in name
+    }
+    expected = {
         "record-send-total": 30,
         "record-send-rate": 15,
         "record-retry-total": 10,
@@ -60,11 +65,11 @@ def test_the_producer_metrics_count_records_and_requests() -> None:
         "start-time-ms": "1700000000000",
         "count": len(counted()),
     }
-    assert {name: found[name] for name in wanted} == wanted
+    assert {name: metrics[name] for name in expected} == expected
 
 
 @pytest.mark.parametrize(("protocol", "expected"), [("PLAINTEXT", 0), ("SASL_SSL", 2)])
-def test_a_connection_that_stands_has_been_authenticated_if_that_is_asked_for(protocol: str, expected: int) -> None:
+def test_connections_count_as_authenticated_only_with_a_secure_protocol(protocol: str, expected: int) -> None:
     meter = Meter(lambda: 0.0)
     for _ in range(2):
         meter.add(CLIENT, "connection-creation")
@@ -75,21 +80,23 @@ def test_a_connection_that_stands_has_been_authenticated_if_that_is_asked_for(pr
 def test_an_operation_is_timed_only_if_there_is_a_meter() -> None:
     now = [5.0]
     meter = Meter(lambda: now[0])
-    for each in (meter, None):
-        with timing(each, "txn commit"):
+    for optional_meter in (meter, None):
+        with timing(optional_meter, "txn commit"):
             now[0] += 7
     metrics = producer_metrics(meter.rows, {"client.id": "me"}, 1000, 0)
     assert metrics["producer-metrics:txn-commit-time-ns-total:{client-id=me}"] == 7_000_000
 
 
-def test_nodes_have_their_own() -> None:
+def test_producer_reports_per_node_metrics() -> None:
     tags = f"{{client-id=perf-producer-client, {NODE}}}"
     assert counted()[f"producer-node-metrics:request-total:{tags}"] == 3
     assert counted()[f"producer-node-metrics:request-latency-max:{tags}"] == 30
 
 
 def consumed(protocol: str | None = None) -> dict[str, float | str]:
-    """Two fetches in two seconds: 30 records of 110 that are there, then 50 more; the log begins at 10."""
+    """Return the consumer metrics of two fetches in two seconds: 30 of 110 records, then 50 more; the log starts at
+    10.
+    """
     now = [0.0]
     meter = Meter(lambda: now[0])
     for api, size, latency in (
@@ -113,18 +120,18 @@ def consumed(protocol: str | None = None) -> dict[str, float | str]:
     return dict(consumer_metrics(meter.rows, client, 2000, 1_700_000_000_000, protocol=protocol))
 
 
-def test_the_names_are_those_of_kafkas_consumer() -> None:
+def test_consumer_metric_names_are_a_subset_of_kafkas() -> None:
     assert set(consumed()) < set(consumed(CONSUMER)) < set(consumed(CLASSIC)) <= CONSUMERS
 
 
 def test_the_consumer_metrics_count_records_and_fetches() -> None:
     group, tags = "consumer-fetch-manager-metrics", "{client-id=perf-consumer-client"
-    found = {
+    metrics = {
         name.removeprefix(f"{group}:").replace(f":{tags}", "").removesuffix("}"): value
         for name, value in consumed().items()
         if name.startswith(group)
     }
-    wanted = {
+    expected = {
         "bytes-consumed-total": 800,
         "records-consumed-total, topic=t": 80,
         "records-consumed-rate": 40,
@@ -141,12 +148,12 @@ def test_the_consumer_metrics_count_records_and_fetches() -> None:
         "records-lead, topic=t, partition=0": 80,
         "preferred-read-replica, topic=t, partition=0": 2,
     }
-    assert {name: found[name] for name in wanted} == wanted
+    assert {name: metrics[name] for name in expected} == expected
 
 
-def test_a_member_reports_its_group() -> None:
-    found = {name.split(":")[1]: value for name, value in consumed(CLASSIC).items() if "coordinator" in name}
-    wanted = {
+def test_group_member_reports_coordinator_metrics() -> None:
+    metrics = {name.split(":")[1]: value for name, value in consumed(CLASSIC).items() if "coordinator" in name}
+    expected = {
         "join-time-max": 8,
         "heartbeat-total": 1,
         "last-heartbeat-seconds-ago": 3,
@@ -155,13 +162,13 @@ def test_a_member_reports_its_group() -> None:
         "rebalance-latency-avg": 40,
         "last-rebalance-seconds-ago": 3,
     }
-    assert {name: found[name] for name in wanted} == wanted
+    assert {name: metrics[name] for name in expected} == expected
 
 
 def test_the_time_since_an_event_that_never_happened_is_minus_one() -> None:
     meter = Meter(lambda: 0.0)
     meter.close()
-    assert {what: row.total for (_, what), row in meter.rows.items()} == {
+    assert {what: counter.total for (_, what), counter in meter.rows.items()} == {
         "lived": 0,
         "poll ago": -1,
         "heartbeat ago": -1,

@@ -1,4 +1,4 @@
-"""Latencies against a sorted list, windows against sums."""
+"""Latency percentiles are checked against a sorted list, and reporting windows against sums."""
 
 import math
 import random
@@ -12,11 +12,11 @@ from tests.support.thorough import seeds
 @pytest.mark.parametrize("seed", seeds(8, thorough=20))
 def test_percentiles_are_those_of_the_sorted_latencies(seed: int) -> None:
     rng = random.Random(seed)
-    rows = [(rng.randrange(1 << rng.randrange(1, 14)), rng.randrange(1, 5)) for _ in range(rng.randrange(1, 300))]
+    samples = [(rng.randrange(1 << rng.randrange(1, 14)), rng.randrange(1, 5)) for _ in range(rng.randrange(1, 300))]
     latencies = Latencies()
-    for us, count in rows:
+    for us, count in samples:
         latencies.add(us / 1000, count)
-    plain = sorted(int(us / 1000 * 1000) for us, count in rows for _ in range(count))
+    plain = sorted(int(us / 1000 * 1000) for us, count in samples for _ in range(count))
     shares = (0.0, 0.5, 0.95, 0.99, 0.999)
     assert latencies.percentiles(shares) == [plain[int(share * len(plain))] / 1000 for share in shares]
     assert (latencies.records, latencies.max_us) == (len(plain), plain[-1])
@@ -53,12 +53,12 @@ def test_a_clock_that_is_set_back_gives_no_negative_latency() -> None:
     assert latencies.counts == {0: 1}
 
 
-def test_windows_follow_one_another() -> None:
+def test_reporting_windows_are_consecutive_and_sum_to_the_total() -> None:
     stats = RunStats(1000.0, 500.0)
     stats.add(4.0, 10, 100)
-    assert stats.turned(1499.0) is None
+    assert stats.close_if_due(1499.0) is None
     stats.add(6.0, 10, 100)
-    assert stats.turned(1510.0) == StatsWindow(0.0, 510.0, 20, 200, 100.0, 6.0)
+    assert stats.close_if_due(1510.0) == StatsWindow(0.0, 510.0, 20, 200, 100.0, 6.0)
     stats.add(1.0, 1, 5)
     assert stats.close(1600.0) == StatsWindow(510.0, 90.0, 1, 5, 1.0, 1.0)
     assert (stats.bytes, stats.latencies.records, len(stats.windows)) == (205, 21, 2)
@@ -69,12 +69,12 @@ def test_windows_of_two_processes_add_up() -> None:
     assert first.plus(second) == StatsWindow(0.0, 510.0, 21, 205, 109.0, 9.0)
 
 
-def test_the_size_of_some_of_the_records() -> None:
+def test_sent_records_sums_the_sizes_of_selected_records() -> None:
     assert SentRecords(0.0, 0, 100).bytes(range(3, 7)) == 400
     assert SentRecords(0.0, 0, [1, 2, 4, 8]).bytes([1, 3]) == 10
     assert SentRecords(0.0, 0, [1, 2, 4, 8]).bytes(range(1, 3)) == 6
 
 
-def test_rates_are_divided_as_in_java() -> None:
+def test_rate_over_zero_time_is_infinity_or_nan_as_in_java() -> None:
     assert (per_second(10, 500), per_second(1, 0)) == (20.0, math.inf)
     assert math.isnan(per_second(0, 0))

@@ -1,4 +1,4 @@
-"""What records hold."""
+"""The keys and values that perf tests produce."""
 
 from pathlib import Path
 
@@ -9,7 +9,7 @@ from kcli.perf import payloads
 
 
 @pytest.mark.parametrize("wide", [False, True])
-def test_letters_are_of_one_size_and_differ(wide: bool) -> None:
+def test_random_payloads_are_varied_uppercase_letters_of_a_fixed_size(wide: bool) -> None:
     letters = payloads.random_letters(50, wide=wide)
     values = letters.values(0, 500)
     assert {len(value) for value in values} == {50}
@@ -18,23 +18,23 @@ def test_letters_are_of_one_size_and_differ(wide: bool) -> None:
     assert (letters.size, letters.largest) == (50, 50)
 
 
-def test_a_value_may_be_larger_than_what_is_drawn() -> None:
+def test_payload_may_be_larger_than_the_random_pool() -> None:
     size = payloads.WIDE_POOL_BYTES + 5
     (value,) = payloads.random_letters(size).values(0, 1)
     assert (len(value), value.isupper()) == (size, True)
 
 
-def test_every_run_draws_the_same() -> None:
+def test_random_payloads_are_the_same_in_every_run() -> None:
     assert payloads.random_letters(30).values(0, 20) == payloads.random_letters(30).values(0, 20)
 
 
-def test_sizes_vary_between_two() -> None:
+def test_payload_sizes_vary_between_minimum_and_maximum() -> None:
     letters = payloads.random_letters(3, 6)
     assert {len(value) for value in letters.values(0, 500)} == {3, 4, 5, 6}
     assert (letters.size, letters.largest) == (None, 6)
 
 
-def test_numbers_rise() -> None:
+def test_monotonic_payloads_count_up_from_the_start_value() -> None:
     assert payloads.rising_numbers(20, 8).values(0, 3) == [b"8", b"9", b"10"]
     assert payloads.rising_numbers(20, 8).values(2, 1) == [b"10"]
 
@@ -49,7 +49,7 @@ def test_with_a_seed_values_and_keys_are_those_of_kafkas_tool() -> None:
     ]
 
 
-def test_drawn_values_repeat_in_long_runs_and_keys_go_on(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_seeded_values_repeat_in_long_runs_but_keys_stay_random(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(payloads, "DRAWN_BYTES", 100)
     drawn = payloads.drawn_letters(18, 1000, 0, 1000)
     assert drawn.keys
@@ -60,12 +60,12 @@ def test_drawn_values_repeat_in_long_runs_and_keys_go_on(monkeypatch: pytest.Mon
     assert (len(keys), len(set(keys)) > 300) == (500, True)
 
 
-def test_keys_are_numbers_in_turn() -> None:
+def test_sequential_keys_cycle_through_the_key_range() -> None:
     assert payloads.keys_in_turn(3, 4)(0, 4) == [b"1", b"2", b"0", b"1"]
     assert payloads.keys_in_turn(3, pattern=b"key-%d")(2, 2) == [b"key-2", b"key-0"]
 
 
-def test_lines_of_a_file(tmp_path: Path) -> None:
+def test_payload_file_is_split_at_the_delimiter_byte_for_byte(tmp_path: Path) -> None:
     (tmp_path / "payloads").write_bytes("ä\nb\r\n".encode() + b"\0\xff\xfe\n")
     pieces = payloads.read_pieces(str(tmp_path / "payloads"), "\\n")
     assert pieces == ["ä".encode(), b"b\r", b"\0\xff\xfe"]
@@ -73,7 +73,7 @@ def test_lines_of_a_file(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("content", [None, b"", b"\n"])
-def test_a_file_without_payloads_is_refused(tmp_path: Path, content: bytes | None) -> None:
+def test_missing_or_empty_payload_file_is_rejected(tmp_path: Path, content: bytes | None) -> None:
     if content is not None:
         (tmp_path / "payloads").write_bytes(content)
     with pytest.raises(Failure):

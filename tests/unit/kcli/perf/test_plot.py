@@ -1,4 +1,4 @@
-"""The axis of percentiles gives the tail as much room as the rest."""
+"""The plot's percentile axis gives the tail as much room as the rest."""
 
 from kcli.perf.model import Latencies
 from kcli.perf.plot import PERCENTILE_TICKS, percentile_curve

@@ -10,17 +10,17 @@ from kcli.perf.progress import ProgressBar
 from tests.support.terminal import TerminalText
 
 
-def test_a_terminal_sees_how_far_it_is(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_progress_bar_is_drawn_on_a_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
     terminal = TerminalText()
     monkeypatch.setattr(sys, "stderr", terminal)
     bar = ProgressBar(200)
     bar.update(100, 1 << 20, 500.0)
-    bar.update(101, 1 << 20, 500.0)  # at once: it does not flicker
+    bar.update(101, 1 << 20, 500.0)  # an immediate update is skipped, to avoid flicker
     bar.clear()
     assert terminal.getvalue() == f"\r\x1b[K[{'#' * 15}{'.' * 15}]  50%  2.0 MB/sec\r\x1b[K"
 
 
-def test_a_file_sees_no_bar(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_progress_bar_is_not_written_to_a_file(monkeypatch: pytest.MonkeyPatch) -> None:
     file = io.StringIO()
     monkeypatch.setattr(sys, "stderr", file)
     bar = ProgressBar(200)
@@ -29,7 +29,7 @@ def test_a_file_sees_no_bar(monkeypatch: pytest.MonkeyPatch) -> None:
     assert file.getvalue() == ""
 
 
-def test_a_trouble_of_several_connections_is_reported_once(capsys: pytest.CaptureFixture[str]) -> None:
+def test_warning_repeated_within_a_few_seconds_is_printed_once(capsys: pytest.CaptureFixture[str]) -> None:
     now = [100.0]
     bar = ProgressBar(200, clock=lambda: now[0])
     for later, text in ((0, "gone"), (0, "late"), (1, "gone"), (7, "gone")):

@@ -31,12 +31,12 @@ def test_decimals_are_rounded_as_java_does(value: float, places: int, text: str)
     assert perf.decimal(value, places) == text
 
 
-def test_the_line_of_a_window() -> None:
+def test_producer_interval_line_has_kafkas_format() -> None:
     line = "2223 records sent, 1111.5 records/sec (0.11 MB/sec), 112.7 ms avg latency, 254.9 ms max latency."
     assert perf.window(StatsWindow(0, 2000, 2223, 222_300, 2223 * 112.7, 254.9)) == line
 
 
-def test_the_line_at_the_end() -> None:
+def test_producer_summary_line_has_kafkas_format() -> None:
     latencies = Latencies({4_000: 50, 9_999: 45, 20_500: 5}.items())
     assert perf.total(latencies, 100 << 20, 2000.0) == (
         "100 records sent, 50.000000 records/sec (50.00 MB/sec), 7.52 ms avg latency, 20.50 ms max latency, "
@@ -44,7 +44,7 @@ def test_the_line_at_the_end() -> None:
     )
 
 
-def test_the_line_of_a_test_without_records() -> None:
+def test_summary_line_without_records_shows_nan_average_latency() -> None:
     assert perf.total(Latencies(), 0, 10.0, steady=True) == (
         "0 steady state records sent, 0.000000 records/sec (0.00 MB/sec), NaN ms avg latency, 0.00 ms max latency, "
         "0 ms 50th, 0 ms 95th, 0 ms 99th, 0 ms 99.9th."
@@ -59,7 +59,7 @@ def test_the_metrics_are_printed_as_by_kafka() -> None:
     assert perf.metrics({}) == ""
 
 
-def test_the_rows_of_the_consumer() -> None:
+def test_consumer_result_rows_have_kafkas_format() -> None:
     """As printed by Kafka's tool for 80042 records of 100 bytes."""
     assert perf.consumed(8_004_200, 80_042, 3636, 1865) == (
         "7.6334, 2.0994, 80042, 22013.7514, 1865, 1771, 4.3102, 45195.9345"
@@ -85,7 +85,7 @@ def test_dates_as_javas_simple_date_format(pattern: str, text: str) -> None:
 
 
 @pytest.mark.parametrize("pattern", ["bbb", "yyyy 'open"])
-def test_a_wrong_date_pattern_is_refused(pattern: str) -> None:
+def test_invalid_date_pattern_is_rejected(pattern: str) -> None:
     with pytest.raises(Setup):
         format_date(TIME, pattern)
 
@@ -107,7 +107,7 @@ def test_doubles_are_written_as_java_does(value: float, text: str) -> None:
     assert perf.plain_double(value) == text
 
 
-def test_the_last_lines_of_the_end_to_end_latency_test() -> None:
+def test_end_to_end_latency_summary_has_average_and_percentiles() -> None:
     latencies = Latencies({1_500: 18, 20_000: 1, 191_000: 1}.items())
     assert perf.latency_summary(latencies, 387_590_000) == (
         "Avg latency: 19.3795 ms\nPercentiles: 50th = 1, 99th = 191, 99.9th = 191\n"

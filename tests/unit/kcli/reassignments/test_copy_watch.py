@@ -1,4 +1,4 @@
-"""What a run does about the sizes of replicas, as time passes."""
+"""How a running reassignment reacts to replica sizes over time."""
 
 import pytest
 
@@ -42,7 +42,7 @@ class BusyCluster(World):
         return (LogDirectory("/data", 0, (StoredReplica(*KEY, self.sizes[broker], 0, False),)),)
 
     def step(self, *, follower_rate=2 * MB):
-        """Let five seconds pass; one round measures, and the next acts. Returns the throttle in MB/s."""
+        """Advance five seconds, run one round to measure and one to act, and return the throttle in MB/s."""
         self.now_ms += 5000
         for broker, rate in zip(BROKERS, (2 * MB, follower_rate, self.rate), strict=True):
             self.sizes[broker] += 5 * rate
@@ -62,14 +62,14 @@ def test_an_automatic_throttle_rises_until_a_follower_lags(tmp_path):
 
 
 @pytest.mark.parametrize("megabytes", [80, 15])
-def test_an_automatic_throttle_never_overwrites_the_rate_of_the_user(megabytes, tmp_path):
+def test_automatic_throttle_never_overwrites_a_rate_set_by_the_user(megabytes, tmp_path):
     cluster = BusyCluster(tmp_path, throttle="auto")
     assert cluster.step() == 15
     cluster.set_rate(megabytes * MB)
     assert [cluster.step(), cluster.step(follower_rate=0)] == [megabytes, megabytes]
 
 
-def test_a_move_that_cannot_end_is_named_once_and_no_more_after_the_throttle_was_raised(tmp_path):
+def test_move_that_cannot_finish_warns_once_and_recovers_with_a_higher_throttle(tmp_path):
     cluster = BusyCluster(tmp_path, throttle=MB, watch=True)
     for _ in range(8):
         cluster.step()

@@ -11,7 +11,9 @@ DRAIN = "kcli reassign drain 2 --yes --interval 1"
 
 
 class LateController(World):
-    """Its controller refuses so many reassignments, because it has not heard yet that a cordon is lifted."""
+    """A cluster whose controller rejects `refusals_left` reassignments, because it has not yet seen a cordon being
+    lifted.
+    """
 
     refusals_left = 0
 

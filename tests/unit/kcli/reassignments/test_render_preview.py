@@ -1,4 +1,4 @@
-"""The picture of a plan, for clusters that are too large for a golden text."""
+"""The rendered preview of a plan, for clusters that are too large for a golden test."""
 
 import pytest
 
@@ -11,7 +11,10 @@ from kcli.reassignments.render_preview import preview_text
 
 
 def lines(racks, size=10**9, rate=10**6, has_disks=True):
-    """Each broker has a partition; that of the first one moves to the last. Other files take a fifth of a disk."""
+    """Render a preview: each broker has one partition, and the first broker's moves to the last.
+
+    Other files use 20% of a disk.
+    """
     brokers = {broker: Broker(broker, "", 0, rack) for broker, rack in enumerate(racks)}
     partitions = {("t", broker): (broker,) for broker in brokers}
     layout = ReplicaLayout(
@@ -23,7 +26,7 @@ def lines(racks, size=10**9, rate=10**6, has_disks=True):
     return preview_text("Plan", preview(layout, moves), comparison, [], None).splitlines()
 
 
-def test_more_than_20_brokers_are_summed_up_by_rack():
+def test_more_than_20_brokers_are_summarized_by_rack():
     assert lines("ab" * 11)[2:11] == [
         "BROKER              DISK            FULL  TRAFFIC           LEADERS    REPLICAS",
         "rack a      before  ###... 11.0 GB  30%   ###... 11.0 MB/s  ###... 11  11",
@@ -40,7 +43,7 @@ def test_more_than_20_brokers_are_summed_up_by_rack():
 @pytest.mark.parametrize(
     "racks", [["eu-central-1-the-longest-name-of-a-rack"] * 3, [None] * 30, [*map(str, range(99))]]
 )
-def test_the_picture_fits_a_terminal(racks):
+def test_plan_preview_fits_an_80_by_24_terminal(racks):
     text = lines(racks, size=333 * 10**12, rate=333 * 10**6)
     assert max(map(len, text)) <= 80
     assert len(text) <= 24

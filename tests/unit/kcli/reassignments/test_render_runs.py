@@ -1,11 +1,11 @@
-"""The texts for progress."""
+"""Rendering of reassignment progress."""
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import PlanProgress
 from kcli.reassignments import render_runs
 
 
-def test_progress_as_a_line_and_as_a_bar() -> None:
+def test_progress_is_rendered_as_a_line_and_as_a_bar() -> None:
     halfway = PlanProgress(1, 3, 500, 1000, 50, 10)
     line = "1 of 3 partitions, 500 bytes of 1.0 kB copied (50%), 50 bytes/s, 10 s left"
     assert render_runs.progress(halfway) == line
@@ -18,13 +18,13 @@ def test_progress_is_below_100_percent_until_all_partitions_are_in_place() -> No
     assert render_runs.progress(PlanProgress(0, 1, 900, 900, None, 0)).endswith("copied (99%)")
 
 
-def test_progress_has_no_time_while_replicas_fall_behind() -> None:
+def test_progress_shows_no_remaining_time_while_replicas_fall_behind() -> None:
     assert render_runs.progress(PlanProgress(0, 1, 500, 900, 50, None, falling_behind=True)).endswith(
         "(55%), 50 bytes/s, falling behind"
     )
 
 
-def test_only_the_first_partitions_are_named() -> None:
+def test_long_partition_list_is_truncated_after_ten() -> None:
     assert render_runs.names([TopicPartition("t", index) for index in range(12)]).endswith("t-9 and 2 more")
 
 

@@ -1,4 +1,4 @@
-"""The last N records of a partition are N records, whatever else has offsets there."""
+"""Reading the last N records of a partition returns N records, despite transaction markers and offset gaps."""
 
 import random
 
@@ -14,16 +14,16 @@ from tests.support.readers import T0, Reader, reader
 
 
 def printed(consumer: Reader, last: int) -> list[bytes | None]:
-    """What a run with --offset -LAST --until latest would print."""
+    """Return the values that a run with --offset -LAST --until latest would print."""
     read_range = ReadRange(plan.StartOffset(last=last), until_end=True)
     consumer.fetcher.assign(read_range.starts(consumer.fetcher, [T0]))
-    found: list[bytes | None] = []
+    values: list[bytes | None] = []
     while read_range.pending or not read_range.is_complete(consumer.fetcher):
         read_range.look_up(consumer.fetcher, consumer.network.now_ms())
         for chunk in consumer.fetcher.poll_chunks(10)[0]:
             if read_range.limit(chunk):
-                found += [record.value for record in chunk.records()]
-    return found
+                values += [record.value for record in chunk.records()]
+    return values
 
 
 @pytest.mark.parametrize("seed", range(12))
@@ -32,7 +32,7 @@ def test_last_n_finds_exactly_n_records(seed: int) -> None:
     with LogCluster({"t": 1}) as cluster, reader(cluster) as consumer:
         log = cluster.logs[T0]
         fill(log, rng, batches=rng.randint(0, 12))
-        data = [each for _, each in log.batches if not header(each).is_control]
-        values = [record.value for each in data for record in of_batch(each)]
+        data = [encoded for _, encoded in log.batches if not header(encoded).is_control]
+        values = [record.value for encoded in data for record in of_batch(encoded)]
         for last in (1, 2, 4, len(values), len(values) + 3):
             assert printed(consumer, last) == (values[-last:] if last else [])

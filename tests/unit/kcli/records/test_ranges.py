@@ -1,4 +1,4 @@
-"""Ranges of partitions: which offsets bounds stand for, how large they are, and what is read of them."""
+"""Offset ranges: resolving bounds to offsets, estimating their size, and reading them."""
 
 import random
 from uuid import UUID
@@ -36,7 +36,7 @@ def offsets_read(source: RangeSource, ranges: list[OffsetRange]) -> list[int]:
         (Bounds(from_offset=99), 50, 50),
     ],
 )
-def test_bounds_become_offsets_and_exactly_these_are_read(bounds: Bounds, start: int, end: int) -> None:
+def test_bounds_resolve_to_an_offset_range_that_is_read_exactly(bounds: Bounds, start: int, end: int) -> None:
     with LogCluster({"t": 1}) as cluster, opened(cluster) as source:
         filled(cluster)
         ranges = source.resolve(source.partitions(["t"]), bounds)
@@ -47,7 +47,7 @@ def test_bounds_become_offsets_and_exactly_these_are_read(bounds: Bounds, start:
 
 
 @pytest.mark.parametrize("seed", range(8))
-def test_last_counts_records_among_gaps_markers_and_deleted_ones(seed: int) -> None:
+def test_last_n_skips_gaps_markers_and_deleted_records(seed: int) -> None:
     rng = random.Random(seed)
     with LogCluster({"t": 1}) as cluster, opened(cluster) as source:
         log = cluster.logs[T0]
@@ -67,7 +67,7 @@ def test_a_large_range_is_estimated_from_samples() -> None:
         assert source.estimate(source.resolve([T0])) == {T0: Estimate(900, 90 * len(data), is_exact=False)}
 
 
-def test_records_that_are_deleted_meanwhile_are_reported() -> None:
+def test_records_deleted_during_the_read_are_reported() -> None:
     notices: list[str] = []
     with LogCluster({"t": 1}) as cluster, opened(cluster, notices) as source:
         filled(cluster)
@@ -79,14 +79,14 @@ def test_records_that_are_deleted_meanwhile_are_reported() -> None:
     assert notices == ["The records of t-0 from offset 0 to 11 were deleted before they could be read."]
 
 
-def test_a_log_that_ends_before_the_position_is_not_read_again() -> None:
+def test_read_fails_if_the_log_ends_before_the_position() -> None:
     with LogCluster({"t": 1}) as cluster, opened(cluster) as source:
         filled(cluster)
         with pytest.raises(Failure, match="t-0 ends before offset 60"):
             offsets_read(source, [OffsetRange("t", 0, 60, 70)])
 
 
-def test_a_topic_that_is_created_again_ends_the_reading() -> None:
+def test_read_fails_if_the_topic_is_recreated() -> None:
     with LogCluster({"t": 1}) as cluster, opened(cluster) as source:
         reader = source.read(source.resolve([T0]), follow=True)
         cluster.ids["t"] = UUID(int=99)
@@ -104,7 +104,7 @@ def test_following_reads_beyond_the_end_until_it_is_stopped() -> None:
         assert reader.position(T0) == 1
 
 
-def test_a_partition_without_a_leader_is_named_after_the_time_out() -> None:
+def test_leaderless_partition_is_reported_after_the_timeout() -> None:
     with LogCluster({"t": 1}) as cluster, opened(cluster, default_api_timeout_ms="500") as source:
         filled(cluster)
         ranges = source.resolve([T0])
@@ -113,7 +113,7 @@ def test_a_partition_without_a_leader_is_named_after_the_time_out() -> None:
             offsets_read(source, ranges)
 
 
-def test_missing_topics_and_partitions_are_named() -> None:
+def test_missing_topics_and_partitions_are_reported_with_hints() -> None:
     with LogCluster({"orders": 2}) as cluster, opened(cluster) as source:
         with pytest.raises(UnknownTopic) as missing:
             source.partitions(["order"])
@@ -122,7 +122,7 @@ def test_missing_topics_and_partitions_are_named() -> None:
             source.partitions(["orders"], only=[2])
 
 
-def test_options_that_make_no_sense_are_refused() -> None:
+def test_invalid_time_bounds_and_rate_limit_are_rejected() -> None:
     assert parse_bounds("earliest", "latest") == Bounds()
     assert parse_bytes("--limit-rate", "20MB") == 20_000_000
     with pytest.raises(Setup, match="--since -1h is not before --until -2h"):
@@ -131,12 +131,12 @@ def test_options_that_make_no_sense_are_refused() -> None:
         parse_bytes("--limit-rate", "fast")
 
 
-def test_the_bar_shows_the_rate_and_the_time_left() -> None:
+def test_progress_bar_shows_the_rate_and_the_time_left() -> None:
     line = progress_line(ReadProgress(250, 1000, 240, 50_000_000), elapsed_s=10)
     assert line == "[#####...............] 25%  240 records, 5.0 MB/s, 30 s left"
 
 
 @pytest.mark.parametrize("number", ["1798275395", "1798275395000000"])
-def test_a_time_in_another_unit_decides_no_change(number: str) -> None:
+def test_timestamp_not_in_milliseconds_is_rejected_for_changes(number: str) -> None:
     with pytest.raises(Setup, match="a number is a time in milliseconds"):
         parse_time(number, changes=True)

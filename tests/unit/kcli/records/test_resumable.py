@@ -1,4 +1,4 @@
-"""A second process finds out what the first one has written, and continues without a duplicate."""
+"""Resuming an interrupted write: a second process finds what the first one wrote, and continues without duplicates."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -46,7 +46,7 @@ def test_records_of_other_producers_are_not_counted() -> None:
         assert (arrived.count, arrived.has_others, arrived.is_known) == (6, True, True)
 
 
-def test_batches_that_are_in_the_log_but_not_visible_yet_are_not_appended_again() -> None:
+def test_resume_does_not_duplicate_batches_above_the_high_watermark() -> None:
     with LogCluster({"t": 1}) as cluster, process(cluster) as writer:
         starts = interrupted_write(cluster)
         cluster.ends[T0] = 2  # the high watermark waits for a follower
@@ -58,7 +58,7 @@ def test_batches_that_are_in_the_log_but_not_visible_yet_are_not_appended_again(
 
 
 @pytest.mark.parametrize(("log_start", "count", "is_known"), [(4, 6, True), (6, 0, False)])
-def test_the_count_is_known_while_the_last_batch_is_there(log_start: int, count: int, is_known: bool) -> None:
+def test_written_count_is_known_until_the_last_batch_is_deleted(log_start: int, count: int, is_known: bool) -> None:
     with LogCluster({"t": 1}) as cluster, process(cluster) as writer:
         starts = interrupted_write(cluster)
         cluster.log_start[T0] = log_start
@@ -66,7 +66,7 @@ def test_the_count_is_known_while_the_last_batch_is_there(log_start: int, count:
         assert (arrived.count, arrived.is_known) == (count, is_known)
 
 
-def test_nothing_is_written_to_another_topic_of_the_same_name() -> None:
+def test_nothing_is_written_to_a_recreated_topic() -> None:
     with LogCluster({"t": 1}) as cluster, process(cluster) as writer:
         writer.starts([T0])
         cluster.ids["t"] = UUID(int=99)
@@ -84,7 +84,7 @@ def test_another_cluster_at_the_same_address_is_noticed() -> None:
 
 
 @pytest.mark.parametrize("later_batches", [0, 5])
-def test_lost_writes_are_noticed_also_if_the_log_has_grown_again(later_batches: int) -> None:
+def test_log_truncation_is_detected_even_if_the_log_has_grown_again(later_batches: int) -> None:
     with LogCluster({"t": 1}, nodes=2) as cluster, process(cluster) as writer:
         writer.starts([T0])
         writer.write_until_refused({T0: BATCHES})
@@ -95,21 +95,21 @@ def test_lost_writes_are_noticed_also_if_the_log_has_grown_again(later_batches: 
             writer.starts([T0])
 
 
-def test_a_refused_record_ends_only_its_partition_and_the_next_write_continues_the_numbers() -> None:
+def test_rejected_record_stops_only_its_partition_and_write_can_resume() -> None:
     mixed = encode_values([b"2", bytes(500), b"3"], [1, 500, 1], 1000, 0, None)
     other = TopicPartition("t", 1)
     with LogCluster({"t": 2}, max_message_bytes=200) as cluster, process(cluster) as writer:
         starts = writer.starts([T0, other])
         refusals = writer.write_until_refused({T0: [BATCHES[0], mixed, *BATCHES[2:]], other: BATCHES})
-        assert {key: (refused.delivered, refused.code, *refused.reasons) for key, refused in refusals.items()} == {
-            T0: (3, ErrorCode.MESSAGE_TOO_LARGE, 3)
-        }
+        assert {
+            partition: (refused.delivered, refused.code, *refused.reasons) for partition, refused in refusals.items()
+        } == {T0: (3, ErrorCode.MESSAGE_TOO_LARGE, 3)}
         writer.write_until_refused({T0: [encode_values([b"3"], [1], 1000, 0, None), *BATCHES[2:]]})
         assert cluster.values() == VALUES * 2
         assert writer.read_back(starts)[T0].count == 8
 
 
-def test_a_refused_batch_that_cannot_be_divided_is_refused_as_a_whole() -> None:
+def test_rejected_batch_that_cannot_be_split_fails_as_a_whole() -> None:
     undecodable = BATCHES[1]._replace(codec=GZIP)
     with (
         LogCluster({"t": 1}, troubles=[None, *[ErrorCode.CORRUPT_MESSAGE.value] * 3]) as cluster,
@@ -121,12 +121,14 @@ def test_a_refused_batch_that_cannot_be_divided_is_refused_as_a_whole() -> None:
         assert refused.reasons[2].startswith("A record batch cannot be decompressed (gzip)")
 
 
-def test_settings_without_idempotence_are_refused() -> None:
+def test_producer_configs_that_disable_idempotence_are_rejected() -> None:
     with pytest.raises(Setup, match="disable idempotence"):
         producer_settings({"acks": "1"})
 
 
-def test_two_runs_with_one_subject_exclude_each_other(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_run_journal_lock_excludes_a_second_run_on_the_same_records(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
     with (
         RunJournal("copy", {"topic": "a"}).locked(),

@@ -10,24 +10,24 @@ from kcli.server_files import features
 def started(
     release: str | None = None, *levels: str, unstable: bool = False, dynamic: bool = False
 ) -> tuple[FeatureLevel, ...]:
-    asked = {name: int(level) for name, level in (text.split("=") for text in levels)}
-    return features.new_cluster_levels(release, asked, unstable=unstable, dynamic_quorum=dynamic)
+    requested = {name: int(level) for name, level in (text.split("=") for text in levels)}
+    return features.new_cluster_levels(release, requested, unstable=unstable, dynamic_quorum=dynamic)
 
 
-def test_a_release_means_its_last_level() -> None:
+def test_release_version_maps_to_its_latest_metadata_version() -> None:
     assert started("3.9") == (FeatureLevel("metadata.version", 21, "3.9-IV0"),)
     assert started("4.0")[0] == FeatureLevel("metadata.version", 25, "4.0-IV3")
 
 
-def test_levels_that_were_asked_for_win_and_zero_is_left_out() -> None:
+def test_explicit_feature_levels_override_defaults_and_zero_is_omitted() -> None:
     assert started("4.0", "group.version=0", "transaction.version=1")[1:] == (FeatureLevel("transaction.version", 1),)
 
 
-def test_kraft_version_is_never_among_the_metadatas() -> None:
+def test_kraft_version_is_not_among_the_bootstrap_feature_levels() -> None:
     assert started(None, "kraft.version=1", dynamic=True) == started(dynamic=True)
 
 
-def test_unfinished_releases_may_be_allowed() -> None:
+def test_unstable_metadata_versions_are_accepted_when_enabled() -> None:
     assert started("4.5-IV0", unstable=True)[0].level == 34
     assert started(None, "metadata.version=34", unstable=True)[0].release == "4.5-IV0"
 
@@ -53,13 +53,15 @@ def test_unfinished_releases_may_be_allowed() -> None:
         ),
     ],
 )  # fmt: skip
-def test_levels_that_cannot_be_are_refused(release: str | None, asked: str, dynamic: bool, words: str) -> None:
+def test_unsupported_releases_and_feature_levels_are_rejected(
+    release: str | None, asked: str, dynamic: bool, words: str
+) -> None:
     with pytest.raises(Failure) as refused:
         started(release, *asked.split(), dynamic=dynamic)
     assert refused.value.message.startswith(words)
 
 
-def test_an_unfinished_release_is_not_named_where_it_may_not_be_taken() -> None:
+def test_error_lists_unstable_releases_only_where_they_are_allowed() -> None:
     with pytest.raises(Failure) as refused:
         started("banana")
     assert refused.value.message.endswith(", 4.4-IV2")

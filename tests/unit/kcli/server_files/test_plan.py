@@ -52,21 +52,21 @@ def test_initial_controllers_are_parsed(text: str, voters: tuple[FirstVoter, ...
         (f"1@localhost:9093:{A}x", "Failed to parse directory ID in dynamic voter string."),
     ],
 )
-def test_a_wrong_initial_controller_is_refused_with_kafkas_message(text: str, words: str) -> None:
+def test_invalid_initial_controller_is_rejected_with_kafkas_message(text: str, words: str) -> None:
     with pytest.raises(Failure, match=f"^{words}$".replace("[", "\\[")):
         plan.parse_first_voters(text)
 
 
 def test_a_password_becomes_a_credential() -> None:
-    """What StorageTool 4.3.1 stored for ann, password `secret`, salt N3E=."""
+    """The expected keys are what StorageTool 4.3.1 stored for user ann, password `secret`, salt N3E=."""
     credential = plan.parse_credential('SCRAM-SHA-256=[name=ann,salt="N3E=",password="secret"]', no_salt)
     stored = bytes.fromhex("28cd5f6e1f8937767549de21a636c3e62535ebce27d12bfbbd148aed4e3b7676")
     server = bytes.fromhex("aae1aa1397be089f7c6885e1deb12c68071dc63e237d1f767e84e3bd09727b94")
     assert credential == ScramCredential("ann", 1, b"7q", stored, server, 4096)
 
 
-def test_a_salted_password_needs_no_password() -> None:
-    """What StorageTool 4.3.1 stored for bob."""
+def test_scram_credential_can_be_built_from_a_salted_password() -> None:
+    """The expected keys are what StorageTool 4.3.1 stored for user bob."""
     credential = plan.parse_credential(
         'SCRAM-SHA-512=[name=bob,iterations=8192,salt="N3E=",saltedpassword="YCE="]', no_salt
     )
@@ -82,7 +82,7 @@ def test_a_password_may_come_from_a_file() -> None:
 
 
 @pytest.mark.parametrize("password", ["", " ", "secret\udce4"])
-def test_an_empty_password_or_one_that_is_not_utf_8_is_refused(password: str) -> None:
+def test_empty_or_non_utf8_password_is_rejected(password: str) -> None:
     with pytest.raises(Failure, match=r"(?i)password"):
         plan.parse_credential("SCRAM-SHA-256=[name=ann,password=@/file]", lambda: b"salt", lambda _: password)
 
@@ -116,7 +116,7 @@ def test_a_missing_salt_is_generated() -> None:
         ("[name=ann,password=x,foo=1,bar=2]", "Unknown SCRAM configurations: bar, foo"),
     ],
 )
-def test_a_wrong_credential_is_refused_with_kafkas_message(config: str, words: str) -> None:
+def test_invalid_scram_credential_is_rejected_with_kafkas_message(config: str, words: str) -> None:
     with pytest.raises(Failure) as refused:
         plan.parse_credential(f"SCRAM-SHA-256={config}", no_salt)
     assert refused.value.message == words
@@ -138,7 +138,7 @@ def test_feature_levels_are_parsed(texts: list[str], levels: dict[str, int]) -> 
         ("a=32768", "Can't parse feature=level string a=32768: unable to parse 32768 as a short."),
     ],
 )
-def test_a_wrong_feature_level_is_refused(text: str, words: str) -> None:
+def test_invalid_feature_level_is_rejected(text: str, words: str) -> None:
     with pytest.raises(Failure) as refused:
         plan.parse_feature_levels([text])
     assert refused.value.message == words
@@ -158,17 +158,17 @@ def test_a_wrong_feature_level_is_refused(text: str, words: str) -> None:
         ({"is_controller": False}, None),
     ],
 )
-def test_the_quorum_options_must_fit_the_settings_file(flags: dict[str, bool], words: str | None) -> None:
-    given = {"is_controller": True, "static": False, "standalone": False, "voters": False, "no_voters": False} | flags
+def test_quorum_options_must_match_the_server_config(flags: dict[str, bool], words: str | None) -> None:
+    options = {"is_controller": True, "static": False, "standalone": False, "voters": False, "no_voters": False} | flags
     if words is None:
-        plan.check_quorum(**given)
+        plan.check_quorum(**options)
         return
     with pytest.raises(Failure) as refused:
-        plan.check_quorum(**given)
+        plan.check_quorum(**options)
     assert refused.value.message == words
 
 
-def test_the_message_names_the_formatted_directories() -> None:
+def test_format_message_describes_the_kind_of_each_directory() -> None:
     voters = (FirstVoter(3, "a", 1, A),)
     assert [
         plan.kind_of("data", "meta", 3, voters),
@@ -197,7 +197,9 @@ def test_the_message_names_the_formatted_directories() -> None:
         ),
     ],
 )
-def test_formatted_directories_must_be_of_this_node(metas: list[DirectoryMeta], words: str | None) -> None:
+def test_formatted_directories_must_belong_to_this_node_and_cluster(
+    metas: list[DirectoryMeta], words: str | None
+) -> None:
     directories = [formatted(f"d{number}", meta) for number, meta in enumerate(metas)]
     if words is None:
         plan.check_formatted(directories, CLUSTER, 1)
@@ -207,7 +209,7 @@ def test_formatted_directories_must_be_of_this_node(metas: list[DirectoryMeta], 
     assert refused.value.message == words
 
 
-def test_each_directory_is_compared_with_the_first() -> None:
+def test_unusable_and_mismatched_log_directories_are_reported() -> None:
     directories = [
         LogDir("a", "missing"),
         LogDir("b", "file"),

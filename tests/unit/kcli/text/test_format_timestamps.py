@@ -6,7 +6,7 @@ from kcli.text.typed_timestamp import TypedTimestamp
 HOUR_MS = 3_600_000
 
 
-def test_a_note_names_the_local_time_zone_if_it_is_not_utc() -> None:
+def test_timestamp_note_suggests_the_local_time_zone_if_it_is_not_utc() -> None:
     """A user in Shanghai types local time, which is eight hours ahead of UTC."""
     assert timestamp_notes("2026-12-22T14:25", TypedTimestamp(8 * HOUR_MS, has_zone=False), 0, 480) == (
         "2026-12-22T14:25 is read as UTC. For local time write 2026-12-22T14:25+08:00.",

@@ -36,7 +36,7 @@ def test_iso_timestamps_are_parsed(ms: int, zone_minutes: int) -> None:
         ("2 hours ago", "2023-11-14T20:13:20Z"),
     ],
 )
-def test_times_as_people_say_them_are_shown_as_they_were_read(text: str, utc: str) -> None:
+def test_informal_times_get_a_note_with_their_utc_interpretation(text: str, utc: str) -> None:
     assert timestamp_notes(text, parse_timestamp(text, NOW), NOW, 0) == (f"{text} is read as {utc}.",)
 
 
@@ -72,7 +72,7 @@ def test_without_a_time_zone_the_time_is_utc(text: str, ms: int) -> None:
     assert parse_timestamp(text, NOW) == TypedTimestamp(ms, has_zone=False)
 
 
-def test_a_number_is_milliseconds() -> None:
+def test_bare_number_is_parsed_as_epoch_milliseconds() -> None:
     assert parse_timestamp(str(MS), NOW) == TypedTimestamp(MS)
 
 
@@ -80,7 +80,7 @@ def test_a_number_is_milliseconds() -> None:
     "text",
     ["", "noon", "2023-02-29", "2023-13-01", "2023-01-01T24:00", "2023-01-01T00:60", "2023-0101", "-5", "T12:00", "١٢"],
 )
-def test_other_text_is_not_a_timestamp(text: str) -> None:
+def test_malformed_dates_are_not_parsed_as_timestamps(text: str) -> None:
     assert parse_timestamp(text, NOW) is None
 
 
@@ -92,7 +92,7 @@ def test_a_timestamp_may_be_relative_to_now(text: str, seconds: int) -> None:
 
 
 @pytest.mark.parametrize("text", ["-", "5m", "-5", "-m", "+5m", "-5M", "--5m", f"-{10**18}d"])
-def test_a_wrong_relative_time_is_not_a_timestamp(text: str) -> None:
+def test_malformed_relative_time_is_not_parsed_as_a_timestamp(text: str) -> None:
     assert parse_timestamp(text, NOW) is None
 
 
@@ -120,19 +120,19 @@ def test_timestamps_of_records_may_be_in_any_year(ms: int, text: str) -> None:
 
 
 @given(st.integers(1, 365 * 86_400_000 - 1))
-def test_every_number_that_means_1970_is_in_doubt(number: int) -> None:
-    doubt = doubtful_text(str(number), "--to-offset")
-    assert doubt.message.startswith(f"{number} means 1970-")
-    assert doubt.advice.endswith(f" For an offset, use --to-offset {number}.")
+def test_numeric_timestamp_in_1970_gets_a_warning(number: int) -> None:
+    warning = doubtful_text(str(number), "--to-offset")
+    assert warning.message.startswith(f"{number} means 1970-")
+    assert warning.advice.endswith(f" For an offset, use --to-offset {number}.")
 
 
 @given(st.integers(-(2**63), 0) | st.integers(10**12, 10**13 - 1))
-def test_special_values_and_times_of_our_days_are_not_in_doubt(number: int) -> None:
+def test_special_values_and_current_timestamps_get_no_warning(number: int) -> None:
     assert doubtful_number(number) is None
 
 
 @given(st.integers(946_684_800, 4_102_444_799))
-def test_the_advice_for_seconds_and_dates_is_the_time_that_was_meant(seconds: int) -> None:
+def test_timestamp_typed_as_seconds_or_date_digits_gets_a_correction(seconds: int) -> None:
     time = datetime.fromtimestamp(seconds, UTC)
     assert doubtful_number(seconds).advice == f"If it is in seconds, write {seconds}000, which is {time:%FT%T}Z."
     for typed, meant in (("%Y%m%d", "%F"), ("%Y%m%d%H%M", "%FT%R"), ("%Y%m%d%H%M%S", "%FT%T")):
@@ -140,7 +140,7 @@ def test_the_advice_for_seconds_and_dates_is_the_time_that_was_meant(seconds: in
 
 
 @pytest.mark.parametrize("text", ["1970-01-02", "1970-01-01T00:00:01Z", "now", "-5m", "-2", "0", "latest"])
-def test_only_a_bare_number_is_in_doubt(text: str) -> None:
+def test_only_bare_numbers_get_a_timestamp_warning(text: str) -> None:
     assert doubtful_text(text) is None
 
 
@@ -152,10 +152,10 @@ def test_only_a_bare_number_is_in_doubt(text: str) -> None:
         (17982753950000, 2539, "Write a time as 2026-01-31T12:00"),
     ],
 )
-def test_a_number_with_too_many_digits_is_in_doubt(number: int, year: int, advice: str) -> None:
-    doubt = doubtful_number(number, "--before-offset")
-    assert doubt.message.startswith(f"{number} means the year {year}:")
-    assert doubt.advice.startswith(advice)
+def test_timestamp_with_too_many_digits_gets_a_warning(number: int, year: int, advice: str) -> None:
+    warning = doubtful_number(number, "--before-offset")
+    assert warning.message.startswith(f"{number} means the year {year}:")
+    assert warning.advice.startswith(advice)
 
 
 @pytest.mark.parametrize("text", ["-99999999w", "1969-12-31T23:59:59.999", "1970-01-01T00:00+01:00"])

@@ -1,4 +1,4 @@
-"""Durations, sizes and rates are read alike wherever users type them."""
+"""Durations, sizes and rates are parsed the same way wherever users type them."""
 
 import pytest
 from hypothesis import given, settings
@@ -39,12 +39,12 @@ def test_a_size_means_the_same_in_options_manifests_and_forms(number: int, blank
 
 
 @pytest.mark.parametrize(("text", "duration_ms"), [("1.5h", 90 * MINUTE), ("0.001s", 1), (" 1h 30m ", 90 * MINUTE)])
-def test_a_duration_may_have_a_fraction_and_blanks(text: str, duration_ms: int) -> None:
+def test_duration_may_have_a_fraction_and_spaces(text: str, duration_ms: int) -> None:
     assert parse_duration_ms(text) == duration_ms
 
 
 @pytest.mark.parametrize("text", ["", "5", "m", "-5m", "7x", "1h30", "0.5ms", "1,5h", "1M", "1 month", "\u0665s"])
-def test_a_wrong_or_ambiguous_duration_is_refused(text: str) -> None:
+def test_invalid_or_ambiguous_duration_is_rejected(text: str) -> None:
     with pytest.raises(ValueError, match=f"^{text}$"):
         parse_duration_ms(text)
 
@@ -62,11 +62,11 @@ def test_a_wrong_or_ambiguous_duration_is_refused(text: str) -> None:
         ("group.max.size", "1kB", "1kB"),
     ],
 )
-def test_a_setting_takes_the_units_that_fit_its_name(name: str, value: str, plain: str) -> None:
+def test_config_value_accepts_the_units_that_fit_its_name(name: str, value: str, plain: str) -> None:
     assert plain_setting(name, value) == plain
 
 
-def test_a_rate_of_records_may_count_thousands_and_millions() -> None:
+def test_record_rate_accepts_k_and_m_suffixes() -> None:
     assert [plain_record_rate(text) for text in ("5000/s", "20k", "1.5M/s", "0.5/s")] == [
         "5000",
         "20000",
@@ -88,6 +88,6 @@ def test_a_rate_of_records_may_count_thousands_and_millions() -> None:
         ("min.insync.replicas", "1024", "1024"),
     ],
 )
-def test_a_setting_is_shown_with_a_unit_that_can_be_typed_again(name, value, shown):
+def test_config_value_shown_with_a_unit_parses_back_to_the_same_value(name, value, shown):
     assert setting_with_unit(name, value) == shown
     assert plain_setting(name, shown) == value

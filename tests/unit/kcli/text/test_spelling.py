@@ -19,9 +19,9 @@ OPTIONS = (
         ("--bootstrap-sever", "--bootstrap-server"),
         ("-tpoic", "--topic"),
         ("--Topic", "--topic"),
-        ("--server", "--bootstrap-server"),  # a part of it
+        ("--server", "--bootstrap-server"),  # a substring of the option
         ("--timeout", "--timeout-ms"),
-        ("--broker-list", None),  # no look-alike
+        ("--broker-list", None),  # nothing similar
         ("--whitelist", None),
         ("--x", None),
         ("--", None),
@@ -47,18 +47,18 @@ TOPICS = ("__consumer_offsets", "Payments", "orders", "orders.eu", "users")
         ("", None),
     ],
 )
-def test_the_suggestion_for_a_mistyped_topic(typed: str, meant: str | None) -> None:
+def test_nearest_topic_is_suggested_for_a_mistyped_name(typed: str, meant: str | None) -> None:
     assert spelling.nearest(typed, TOPICS) == meant
     assert spelling.did_you_mean(typed, TOPICS) == (meant and f"Did you mean {meant}?")
 
 
-def test_only_the_first_of_very_many_names_are_compared() -> None:
+def test_spelling_suggestions_compare_only_a_limited_number_of_names() -> None:
     many = [f"x{number}" for number in range(spelling.MAX_COMPARED)]
     assert spelling.nearest("ordrs", [*many[1:], "orders"]) == "orders"
     assert spelling.nearest("ordrs", [*many, "orders"]) is None
 
 
-def test_bytes_in_another_encoding_are_not_text() -> None:
+def test_non_utf8_arguments_are_detected_and_escaped() -> None:
     word = b"k\xf6ln".decode(errors="surrogateescape")
     assert not spelling.is_text(word)
     assert spelling.escaped(word) == r"'k\xf6ln'"

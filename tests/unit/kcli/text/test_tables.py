@@ -44,7 +44,7 @@ def test_a_table_that_fits_a_terminal_is_the_same_as_in_a_pipe() -> None:
     assert fitted(80, spacious=True) == table_lines(HEADINGS, ROWS, right={1, 2}, spacious=True)
 
 
-def test_spare_room_and_optional_columns_go_first() -> None:
+def test_narrow_table_drops_padding_and_optional_columns_first() -> None:
     assert fitted(70, spacious=True, optional={2}) == [
         "TOPIC                       UNDER-REPL  WHY",
         "payments.authorized.europe          12  not in sync on brokers 1, 2",
@@ -61,7 +61,7 @@ def test_the_widest_cells_are_wrapped_between_words_or_parts_of_names() -> None:
     ]
 
 
-def test_cells_are_below_each_other_if_the_columns_would_be_too_narrow() -> None:
+def test_cells_are_stacked_if_the_columns_would_be_too_narrow() -> None:
     assert fitted(40)[:5] == [
         "TOPIC       payments.authorized.europe",
         "UNDER-REPL  12",
@@ -72,7 +72,7 @@ def test_cells_are_below_each_other_if_the_columns_would_be_too_narrow() -> None
     assert fitted(30, None)[:4] == ["payments.authorized.europe", "  12", "  4711", "  not in sync on brokers 1, 2"]
 
 
-def test_a_text_continues_below_its_beginning_only_on_a_terminal() -> None:
+def test_labeled_line_wraps_with_a_hanging_indent_only_on_a_terminal() -> None:
     text = "the disk of /var/lib/kafka has less than 1 GB free"
     assert labelled_lines("h1  ", text) == [f"h1  {text}"]
     with on_terminal(40):
@@ -85,7 +85,7 @@ CELLS = st.text("ab1 ,.-/注", max_size=60)
 @settings(derandomize=True, max_examples=tries(50, thorough=150), deadline=None)
 @given(st.integers(1, 6).flatmap(lambda count: st.lists(st.tuples(*[CELLS] * count), min_size=2, max_size=4)))
 @pytest.mark.parametrize("columns", [30, 80])
-def test_every_table_fits_and_loses_nothing(columns: int, rows: list[tuple[str, ...]]) -> None:
+def test_any_table_fits_the_terminal_without_losing_characters(columns: int, rows: list[tuple[str, ...]]) -> None:
     with on_terminal(columns):
         lines = table_lines(None, rows, right={1})
         lines_with_headings = table_lines(rows[0], rows[1:], right={1})

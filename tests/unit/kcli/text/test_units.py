@@ -21,5 +21,5 @@ def test_durations_have_their_two_largest_units(seconds: float, text: str) -> No
     assert format_duration(seconds) == text
 
 
-def test_a_duration_may_have_one_unit() -> None:
+def test_duration_can_be_formatted_with_only_its_largest_unit() -> None:
     assert format_duration(3_700, 1) == "1h"

@@ -1,4 +1,4 @@
-"""The header, the checks of a produced batch, the records inside."""
+"""Record batches: the header, the validation of produced batches, and the records inside."""
 
 import struct
 import subprocess
@@ -16,13 +16,13 @@ LIMIT = 1 << 20
 NOW = 1_700_000_000_000
 
 
-def plain(count: int = 3, **given: Any) -> bytearray:
+def plain(count: int = 3, **options: Any) -> bytearray:
     records = [Record(0, NOW + i, b"k%d" % i, b"v%d" % i) for i in range(count)]
-    return bytearray(build.build(records, **given))
+    return bytearray(build.build(records, **options))
 
 
 def patched(data: bytearray, at: int, form: str, value: int) -> bytearray:
-    """Change a field, and make the CRC right again."""
+    """Change a header field, and recompute the CRC."""
     struct.pack_into(form, data, at, value)
     struct.pack_into(">I", data, 17, batch.crc32c(bytes(data[21:])))
     return data
@@ -53,7 +53,7 @@ def test_header_is_decoded_at_an_offset() -> None:
         ({"delete_horizon_ms": 5}, {"has_delete_horizon": True, "base_timestamp": 5}),
     ],
 )
-def test_attributes_of_a_batch(given: dict[str, Any], what: dict[str, Any]) -> None:
+def test_batch_attributes_are_decoded_from_the_header(given: dict[str, Any], what: dict[str, Any]) -> None:
     head = batch.header(plain(**given))
     names = ("codec", "timestamp_type", "is_transactional", "is_control", "has_delete_horizon")
     unset = {name: 0 for name in names if name not in what}
@@ -79,7 +79,7 @@ def test_headers_stop_before_an_incomplete_batch() -> None:
 
 
 @pytest.mark.parametrize("walk", [batch.headers, batch.frames])
-def test_an_invalid_length_raises(walk: Callable[[bytes], Any]) -> None:
+def test_invalid_batch_length_raises_corrupt_message(walk: Callable[[bytes], Any]) -> None:
     with pytest.raises(Rejected, match="CORRUPT_MESSAGE"):
         list(walk(struct.pack(">qi", 0, 48) + bytes(100)))
 
@@ -111,7 +111,7 @@ def test_a_valid_batch_is_accepted() -> None:
         (plain(transactional=True), ErrorCode.INVALID_RECORD),
     ],
 )
-def test_an_invalid_batch_is_refused(data: bytes, expected: ErrorCode) -> None:
+def test_invalid_batch_is_rejected_with_the_right_error_code(data: bytes, expected: ErrorCode) -> None:
     assert code(data) is expected
 
 
@@ -124,7 +124,7 @@ def test_every_flipped_bit_after_the_crc_is_detected() -> None:
             assert code(data) is not ErrorCode.NONE
 
 
-def test_the_size_of_a_batch_is_limited() -> None:
+def test_batch_over_the_size_limit_gets_message_too_large() -> None:
     data = plain()
     assert code(data, limit=len(data)) is ErrorCode.NONE
     assert code(data, limit=len(data) - 1) is ErrorCode.MESSAGE_TOO_LARGE
@@ -164,7 +164,7 @@ def test_a_stored_batch_may_lack_compacted_records() -> None:
         (patched(plain(), 8, ">i", 48), ErrorCode.CORRUPT_MESSAGE),
     ],
 )
-def test_a_damaged_stored_batch_is_detected(data: bytes, expected: ErrorCode) -> None:
+def test_corrupt_stored_batch_is_detected(data: bytes, expected: ErrorCode) -> None:
     with pytest.raises(Rejected) as refused:
         batch.verify(data)
     assert refused.value.code is expected
@@ -178,6 +178,6 @@ def test_with_append_time_every_record_has_the_timestamp_of_the_batch() -> None:
 
 
 def test_decoding_headers_imports_no_large_modules() -> None:
-    """`kcli dump-log` and the like must start fast; CRC-32C and the codecs are bound at first use."""
+    """`kcli dump-log` and similar tools must start fast; CRC-32C and the codecs are imported at first use."""
     script = "import sys, kcli_protocol.records.batch; print({'crc32c', 'cramjam', 'asyncio'} & set(sys.modules))"
     assert subprocess.run([sys.executable, "-c", script], capture_output=True, text=True).stdout == "set()\n"

@@ -1,4 +1,4 @@
-"""The records inside a batch: read whole, or refused."""
+"""The records inside a batch are either decoded completely or rejected."""
 
 from collections.abc import Callable
 
@@ -26,7 +26,7 @@ def test_varints_survive_a_round_trip(value: int) -> None:
 
 
 def test_varints_are_zigzag() -> None:
-    """0, -1, 1, -2 are 0, 1, 2, 3; seven bits a byte, the lowest first."""
+    """0, -1, 1, -2 are encoded as 0, 1, 2, 3, with seven bits per byte, lowest bits first."""
     out = bytearray()
     for value in (0, -1, 1, -2, 63, -64, 64, 300):
         body.put_varint(out, value)
@@ -38,7 +38,7 @@ def header_for(count: int) -> batch.Header:
 
 
 def damaged(change: Callable[[bytearray], object]) -> bytes:
-    """The body of one record `key`, `value`, one header; damaged."""
+    """Return the encoded body of one record with a key, a value and a header, after `change` has corrupted it."""
     data = bytearray()
     body.put_record(data, 0, 0, b"key", b"value", [("name", b"content")])
     change(data)
@@ -64,14 +64,14 @@ def damaged(change: Callable[[bytearray], object]) -> bytes:
         (lambda d: d.clear(), 1),
     ],
 )
-def test_a_damaged_record_is_refused(change: Callable[[bytearray], object], count: int) -> None:
+def test_corrupt_record_is_rejected_with_corrupt_message(change: Callable[[bytearray], object], count: int) -> None:
     with pytest.raises(Rejected) as refused:
         list(body.records(damaged(change), header_for(count)))
     assert refused.value.code is ErrorCode.CORRUPT_MESSAGE
 
 
 @given(st.binary(max_size=80), st.integers(-2, 5))
-def test_any_bytes_are_decoded_or_refused(data: bytes, count: int) -> None:
+def test_arbitrary_record_bytes_are_decoded_or_rejected(data: bytes, count: int) -> None:
     head = header_for(1)._replace(count=count)
     outcome: ErrorCode | int
     try:
@@ -81,8 +81,8 @@ def test_any_bytes_are_decoded_or_refused(data: bytes, count: int) -> None:
     assert outcome in (count, ErrorCode.CORRUPT_MESSAGE)
 
 
-def test_any_negative_length_is_null() -> None:
-    """As Java reads it, not only -1."""
+def test_any_negative_key_or_value_length_is_null() -> None:
+    """Java's reader treats every negative length as null, not only -1."""
     data = bytes((12, 0, 0, 0, 3, 5, 0))
     assert list(body.records(data, header_for(1))) == [Record(0, 0, None, None)]
 

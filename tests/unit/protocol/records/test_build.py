@@ -1,4 +1,4 @@
-"""Building: beside kafka-python's builder, and beside what Apache Kafka wrote."""
+"""Building record batches, compared with kafka-python's builder and with batches that Apache Kafka wrote."""
 
 from typing import Any
 
@@ -14,10 +14,10 @@ from tests.support.record_strategies import RECORD
 NOW = 1_700_000_000_000
 
 
-def theirs(records: list[Record], codec: int, **given: Any) -> bytes:
-    """What kafka-python makes of the same records; place and leader epoch are the broker's, and set as ours."""
+def kafka_python_batch(records: list[Record], codec: int, **options: Any) -> bytes:
+    """Return kafka-python's batch of these records, with the same base offset and leader epoch as our builder sets."""
     fields: dict[str, Any] = {"producer_id": -1, "producer_epoch": -1, "base_sequence": -1, "is_transactional": False}
-    builder = DefaultRecordBatchBuilder(magic=2, compression_type=codec, batch_size=1 << 30, **(fields | given))
+    builder = DefaultRecordBatchBuilder(magic=2, compression_type=codec, batch_size=1 << 30, **(fields | options))
     for offset, record in enumerate(records):
         builder.append(offset, record.timestamp, record.key, record.value, list(record.headers))
     out = builder.build()
@@ -27,25 +27,29 @@ def theirs(records: list[Record], codec: int, **given: Any) -> bytes:
 
 @given(st.lists(RECORD, min_size=1, max_size=12))
 def test_uncompressed_batches_equal_those_of_kafka_python(records: list[Record]) -> None:
-    assert build.build(records) == theirs(records, 0)
+    assert build.build(records) == kafka_python_batch(records, 0)
 
 
 def test_producer_fields_equal_those_of_kafka_python() -> None:
     records = [Record(0, NOW, b"k", b"v")] * 3
     ours = build.build(records, producer_id=7, producer_epoch=2, base_sequence=40, transactional=True)
-    assert ours == theirs(records, 0, producer_id=7, producer_epoch=2, base_sequence=40, is_transactional=True)
+    assert ours == kafka_python_batch(
+        records, 0, producer_id=7, producer_epoch=2, base_sequence=40, is_transactional=True
+    )
 
 
 @pytest.mark.parametrize("codec", [batch.GZIP])
 def test_kafka_python_reads_compressed_batches(codec: int) -> None:
-    """The other codecs need libraries that are no dependency of ours; Kafka's tools read them in `make conformance`."""
+    """The other codecs need libraries that we do not depend on; Kafka's tools read them in `make conformance`."""
     records = [Record(0, NOW + i, b"k%d" % i, b"v" * 50, (("h", b"x"),)) for i in range(50)]
     read = DefaultRecordBatch(build.build(records, codec=codec))
     assert read.validate_crc()
     assert [(r.offset, r.timestamp, r.key, r.value, r.headers) for r in read] == [
         (i, r.timestamp, r.key, r.value, list(r.headers)) for i, r in enumerate(records)
     ]
-    assert list(body.of_batch(theirs(records, codec))) == [r._replace(offset=i) for i, r in enumerate(records)]
+    assert list(body.of_batch(kafka_python_batch(records, codec))) == [
+        r._replace(offset=i) for i, r in enumerate(records)
+    ]
 
 
 @given(st.lists(RECORD, min_size=1, max_size=12), st.sampled_from(range(5)), st.integers(0, 1 << 40))
@@ -95,7 +99,7 @@ def test_recompressing_changes_only_the_codec(old: int, new: int) -> None:
 
 
 def test_append_time_does_not_change_the_base_timestamp() -> None:
-    """As a broker does it: only the largest timestamp and the type change."""
+    """As in a broker, only the max timestamp and the timestamp type change."""
     data = bytearray(b"before") + build.build([Record(0, NOW, None, b"v")], codec=batch.ZSTD)
     build.restamp_append_time(data, NOW + 9, at=6)
     head = batch.verify(data, 6)

@@ -1,4 +1,4 @@
-"""Compression: framings that other clients read and write, and bombs."""
+"""Compression: the framings that other clients read and write, and decompression bombs."""
 
 import gzip
 import struct
@@ -10,7 +10,7 @@ from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.records import compression
 from kcli_protocol.records.batch import GZIP, LZ4, SNAPPY, ZSTD
 
-TEXT = b"the quick brown fox " * 9000  # beyond one block of every framing
+TEXT = b"the quick brown fox " * 9000  # larger than one block of every framing
 
 
 @pytest.mark.parametrize("codec", [GZIP, SNAPPY, LZ4, ZSTD])
@@ -35,7 +35,7 @@ def test_compression_levels_are_accepted(codec: int, level: int) -> None:
 
 
 def test_snappy_is_read_with_and_without_frames_and_written_with_frames() -> None:
-    """Java writes xerial's frame, librdkafka one bare block."""
+    """Java writes xerial's framing; librdkafka writes one unframed block."""
     bare = bytes(cramjam.snappy.compress_raw(TEXT))
     assert compression.decompress(SNAPPY, bare) == TEXT
     framed = compression.compress(SNAPPY, TEXT)
@@ -44,12 +44,12 @@ def test_snappy_is_read_with_and_without_frames_and_written_with_frames() -> Non
 
 
 def test_lz4_blocks_are_independent() -> None:
-    """Java's reader refuses linked blocks. Flags 0x60: version 1, independent; 0x40: 64 KB."""
+    """Java's reader rejects linked blocks. Flags 0x60: version 1, independent; 0x40: 64 KB."""
     assert compression.compress(LZ4, TEXT)[:7].hex() == "04224d18604082"
 
 
 @pytest.mark.parametrize("codec", [GZIP, SNAPPY, LZ4, ZSTD])
-def test_data_that_decompresses_to_too_much_is_refused(codec: int) -> None:
+def test_data_that_decompresses_beyond_the_limit_is_rejected(codec: int) -> None:
     bomb = compression.compress(codec, bytes(3 << 20))
     assert len(compression.decompress(codec, bomb, limit=3 << 20)) == 3 << 20
     with pytest.raises(Rejected) as refused:
@@ -57,14 +57,14 @@ def test_data_that_decompresses_to_too_much_is_refused(codec: int) -> None:
     assert refused.value.code is ErrorCode.CORRUPT_MESSAGE
 
 
-def test_a_snappy_block_with_a_huge_decompressed_size_is_refused() -> None:
+def test_snappy_block_with_a_huge_decompressed_size_is_rejected() -> None:
     with pytest.raises(Rejected, match="CORRUPT_MESSAGE"):
         compression.decompress(SNAPPY, b"\xff\xff\xff\xff\x0f" + b"x" * 20)
 
 
 @pytest.mark.parametrize("codec", [GZIP, SNAPPY, LZ4, ZSTD])
 @pytest.mark.parametrize("damage", ["cut", "noise", "nothing"])
-def test_broken_streams_are_refused(codec: int, damage: str) -> None:
+def test_corrupt_compressed_streams_are_rejected(codec: int, damage: str) -> None:
     packed = compression.compress(codec, TEXT)
     broken = {"cut": packed[:-9], "noise": b"\x01\x02\x03" * 30, "nothing": packed[:3]}[damage]
     with pytest.raises(Rejected) as refused:
@@ -72,7 +72,7 @@ def test_broken_streams_are_refused(codec: int, damage: str) -> None:
     assert refused.value.code is ErrorCode.CORRUPT_MESSAGE
 
 
-def test_unknown_codecs_are_refused() -> None:
+def test_unknown_compression_codecs_are_rejected() -> None:
     with pytest.raises(Rejected, match="CORRUPT_MESSAGE"):
         compression.decompress(5, b"x")
     with pytest.raises(Rejected, match="UNSUPPORTED_COMPRESSION_TYPE"):

@@ -1,4 +1,4 @@
-"""Control records, both ways."""
+"""Encoding and decoding of control records."""
 
 from uuid import UUID
 
@@ -37,19 +37,19 @@ def test_control_records_survive_a_round_trip(record: control.Control) -> None:
     assert control.decode(*control.encode(record)) == record
 
 
-def test_the_bytes_equal_those_of_kafka() -> None:
-    """Read from a metadata log that Apache Kafka 4.3.1 wrote."""
+def test_encoded_control_records_equal_those_of_kafka() -> None:
+    """The expected bytes come from a metadata log that Apache Kafka 4.3.1 wrote."""
     change = LeaderChange(0, (VoterId(0),), (VoterId(0),))
     assert [part.hex() for part in control.encode(change)] == ["00000002", "00000000000002000000000002000000000000"]
     assert [part.hex() for part in control.encode(EndTxn(True, 0))] == ["00000001", "000000000000"]
 
 
-def test_an_unknown_type_is_decoded_to_none() -> None:
+def test_unknown_control_record_type_is_decoded_to_none() -> None:
     assert control.decode(b"\x00\x00\x00\x63", b"whatever") is None
 
 
 @pytest.mark.parametrize(("key", "value"), [(None, b""), (b"\0\0\0\1", None), (b"\0", b""), (b"\0\0\0\2", b"\0")])
-def test_broken_control_records_are_refused(key: bytes | None, value: bytes | None) -> None:
+def test_corrupt_control_records_are_rejected(key: bytes | None, value: bytes | None) -> None:
     with pytest.raises(Rejected, match="CORRUPT_MESSAGE"):
         control.decode(key, value)
 

@@ -1,4 +1,4 @@
-"""Records read by the compiled library, beside the Python reader; and batches that lose some of them."""
+"""The compiled record reader, compared with the Python reader; and filtering records out of batches."""
 
 import subprocess
 import sys
@@ -14,7 +14,7 @@ from kcli_protocol.records.fast_reader import LIST_SIZE
 NOW = 1_700_000_000_000
 
 
-def drawn(rng: Random, count: int) -> list[Record]:
+def random_records(rng: Random, count: int) -> list[Record]:
     def text() -> bytes | None:
         return None if rng.random() < 0.1 else rng.randbytes(rng.choice([0, 3, 63, 64, 200, 9000]))
 
@@ -33,9 +33,9 @@ def read_records(data: bytes) -> list[tuple[int, int, bytes | None, bytes | None
 
 
 @pytest.mark.parametrize("codec", range(5))
-def test_both_readers_return_the_same_records(codec: int) -> None:
+def test_compiled_and_python_readers_return_the_same_records(codec: int) -> None:
     for seed in range(20):
-        data = build.build(drawn(Random(seed), 1 + seed % 7), codec=codec, base_offset=seed)
+        data = build.build(random_records(Random(seed), 1 + seed % 7), codec=codec, base_offset=seed)
         assert read_records(data) == [record[:4] for record in body.of_batch(data)]
 
 
@@ -47,7 +47,7 @@ def test_a_large_batch_is_returned_in_several_lists(count: int) -> None:
     assert read_records(data) == [(n, NOW + n, b"k", b"") for n in range(count)]
 
 
-def test_lists_of_large_records_are_short() -> None:
+def test_record_lists_are_shorter_for_large_records() -> None:
     data = build.build([Record(n, NOW, None, bytes(10_000)) for n in range(20)])
     parts = [len(part) for part in fast_reader.record_lists(body_of(data), batch.header(data))]
     assert parts == [6, 6, 6, 2]
@@ -55,16 +55,16 @@ def test_lists_of_large_records_are_short() -> None:
 
 @pytest.mark.parametrize("codec", range(5))
 def test_a_batch_can_be_read_with_its_header(codec: int) -> None:
-    log = build.build(drawn(Random(codec), 5), codec=codec) * 2
+    log = build.build(random_records(Random(codec), 5), codec=codec) * 2
     data = memoryview(log)[len(log) // 2 :]
     read = [record for part in fast_reader.record_lists_of_batch(data, batch.header(data)) for record in part]
     assert [record.key for record in read] == [record.key for record in body.of_batch(data)]
 
 
-def test_a_summary_has_each_record_once() -> None:
+def test_summarize_sees_each_record_exactly_once() -> None:
     """The compiled reader cannot decode the header names of some of these records."""
     for seed in range(20):
-        records = drawn(Random(seed), 1 + seed % 7)
+        records = random_records(Random(seed), 1 + seed % 7)
         keys = fast_reader.summarize(build.build(records), lambda decoded: [record.key for record in decoded])
         assert keys == [record.key for record in records]
 
@@ -88,37 +88,37 @@ def test_a_record_without_a_timestamp_has_minus_one() -> None:
 def test_invalid_records_raise_the_errors_of_the_python_reader() -> None:
     for seed in range(60):
         rng = Random(seed)
-        data = bytearray(build.build(drawn(rng, 3)))
+        data = bytearray(build.build(random_records(rng, 3)))
         data[rng.randrange(HEADER_SIZE, min(len(data), HEADER_SIZE + 12))] ^= 1 << rng.randrange(8)
-        answers = []
+        outcomes = []
         for read in (read_records, lambda broken: [record[:4] for record in body.of_batch(broken)]):
             try:
-                answers.append(read(bytes(data)))
+                outcomes.append(read(bytes(data)))
             except Rejected as refusal:
-                answers.append(refusal.message)
-        assert answers[0] == answers[1], seed
+                outcomes.append(refusal.message)
+        assert outcomes[0] == outcomes[1], seed
 
 
 @pytest.mark.parametrize("horizon_ms", [None, NOW + 86_400_000])
 def test_a_filtered_batch_equals_one_built_from_the_remaining_records(horizon_ms: int | None) -> None:
     for seed in range(60):
         rng = Random(seed)
-        records = drawn(rng, 6)
-        given = {"codec": rng.choice([0, 4]), "timestamp_type": rng.choice([0, 0, 1]), "base_offset": 7}
-        data = build.build(records, **given)
+        records = random_records(rng, 6)
+        options = {"codec": rng.choice([0, 4]), "timestamp_type": rng.choice([0, 0, 1]), "base_offset": 7}
+        data = build.build(records, **options)
         head, read = batch.header(data), list(body.of_batch(data))
         stays = bytes(rng.randrange(2) for _ in records)
-        kept = [record for record, stay in zip(read, stays, strict=True) if stay]
-        if not kept:
+        remaining = [record for record, stay in zip(read, stays, strict=True) if stay]
+        if not remaining:
             continue
         filtered = filtering.filter_records(head, body_of(data), stays, horizon_ms)
         assert batch.verify(filtered).last_offset == head.last_offset
-        assert list(body.of_batch(filtered)) == kept
-        assert filtered == build.rebuild(head, kept, delete_horizon_ms=horizon_ms) or given["timestamp_type"]
+        assert list(body.of_batch(filtered)) == remaining
+        assert filtered == build.rebuild(head, remaining, delete_horizon_ms=horizon_ms) or options["timestamp_type"]
 
 
 @pytest.mark.parametrize("horizon_ms", [None, 1_000_000])
-def test_records_are_filtered_whose_lengths_take_one_two_and_three_bytes(horizon_ms: int | None) -> None:
+def test_filtering_handles_length_varints_of_one_to_three_bytes(horizon_ms: int | None) -> None:
     sizes = [*range(200), *range(8_170, 8_200)]
     records = [batch.Record(offset, 5, b"k", bytes(size), ()) for offset, size in enumerate(sizes)]
     data = build.build(records)
@@ -141,7 +141,7 @@ def DefaultRecordBatch(data):
 
 
 @pytest.mark.parametrize(("reader", "reason"), [("", "ImportError"), (WRONG_READER, "it decodes records differently")])
-def test_an_aiokafka_whose_reader_has_changed_is_replaced_with_one_notice(tmp_path, reader, reason) -> None:
+def test_incompatible_aiokafka_reader_falls_back_with_one_notice(tmp_path, reader, reason) -> None:
     package = tmp_path / "aiokafka"
     (package / "record/_crecords").mkdir(parents=True)
     (package / "__init__.py").touch()
@@ -154,5 +154,5 @@ def test_an_aiokafka_whose_reader_has_changed_is_replaced_with_one_notice(tmp_pa
     assert (result.stdout, reason in notice) == ("[b'value']\n" * 2, True)
 
 
-def test_the_installed_aiokafka_passes_the_check() -> None:
+def test_installed_aiokafka_reader_is_used_without_a_notice() -> None:
     assert subprocess.run([sys.executable, "-c", READ_A_BATCH], capture_output=True, check=True).stderr == b""

@@ -1,4 +1,4 @@
-"""What Apache Kafka 4.3.1 wrote is read, checked, and written again byte for byte.
+"""Log files that Apache Kafka 4.3.1 wrote are read, verified, and rebuilt byte for byte.
 
 `kafka/` holds logs of its brokers: one batch per codec (librdkafka's), transactions and their markers, LogAppendTime,
 offsets, transaction state, and a metadata snapshot.
@@ -24,7 +24,7 @@ def test_every_batch_of_kafka_is_valid_and_can_be_rebuilt(path: Path) -> None:
         records = list(body.of_batch(data, at))
         assert [record.offset for record in records] == list(range(head.base_offset, head.next_offset))
         again = build.rebuild(head, records)
-        if head.codec or head.timestamp_type:  # other compressors, and deltas that LogAppendTime hides
+        if head.codec or head.timestamp_type:  # compressors differ, and LogAppendTime hides the timestamp deltas
             assert list(body.of_batch(again)) == records
         else:
             assert again == data[at : at + head.size]
@@ -49,13 +49,13 @@ def test_records_with_append_time_have_the_timestamp_of_the_batch() -> None:
 
 
 def test_control_records_of_kafka_survive_a_round_trip() -> None:
-    found = []
+    types = []
     for path in FILES:
         data = path.read_bytes()
         for at, head in batch.headers(data):
             for record in body.of_batch(data, at) if head.is_control else ():
-                said = control.decode(record.key, record.value)
-                assert said is not None
-                assert control.encode(said) == (record.key, record.value)
-                found.append(type(said))
-    assert {EndTxn, SnapshotHeader, SnapshotFooter} <= set(found)
+                decoded = control.decode(record.key, record.value)
+                assert decoded is not None
+                assert control.encode(decoded) == (record.key, record.value)
+                types.append(type(decoded))
+    assert {EndTxn, SnapshotHeader, SnapshotFooter} <= set(types)

@@ -1,4 +1,4 @@
-"""What is inside a batch: a record that nobody could read is refused, by its number."""
+"""Validation of the records in a batch: a malformed record is rejected, and reported by its index."""
 
 from random import Random
 from typing import Any
@@ -18,7 +18,7 @@ PLAIN = build.build([Record(0, NOW, None, b"x"), Record(0, NOW, None, b"y")])
 
 
 def errors(data: bytes, *, keyed: bool = False) -> list[int]:
-    """Which records are refused."""
+    """Return the indexes of the rejected records."""
     head = batch.header(data)
     try:
         check_records(data, head, keyed=keyed)
@@ -33,27 +33,27 @@ def errors(data: bytes, *, keyed: bool = False) -> list[int]:
         ({}, []),
         ({"put": {0: 1}}, [0]),  # a negative length
         ({"put": {0: 12}}, [0]),  # shorter than its fields
-        ({"put": {8: 32}}, [1]),  # longer than what there is
+        ({"put": {8: 32}}, [1]),  # longer than the remaining bytes
         ({"put": {4: 3}}, []),  # every negative length of a key or value means null
         ({"put": {5: 60}}, [0]),  # a value longer than its record
         ({"put": {7: 60}}, [0]),  # headers that are not there
-        ({"put": {15: 1}}, [1]),  # a negative number of them
-        ({"put": {9: 1}}, []),  # attributes, which nobody uses
-        ({"put": {11: 0}}, [1]),  # the offset of the one before
+        ({"put": {15: 1}}, [1]),  # a negative header count
+        ({"put": {9: 1}}, []),  # record attributes, which are unused
+        ({"put": {11: 0}}, [1]),  # the same offset as the previous record
         ({"put": {11: 8}}, [1]),  # a gap
         ({"more": b"a"}, [1]),
         ({"cut": 1}, [1]),
-        ({"cut": 8}, [1]),  # one is missing
-        ({"count": 1, "last_offset_delta": 0}, [0]),  # one too many
+        ({"cut": 8}, [1]),  # one record is missing
+        ({"count": 1, "last_offset_delta": 0}, [0]),  # one record too many
     ],
     ids=str,
 )
-def test_malformed_records_are_refused(how: dict[str, Any], refused: list[int]) -> None:
-    """As Apache Kafka 4.3.1 does it, save for offsets, which it looks at in compressed batches only."""
+def test_malformed_records_are_rejected_by_index(how: dict[str, Any], refused: list[int]) -> None:
+    """Same as Apache Kafka 4.3.1, except that Kafka checks offsets only in compressed batches."""
     assert errors(damaged(PLAIN, **how)) == refused
 
 
-def test_a_compacted_topic_needs_keys() -> None:
+def test_compacted_topic_rejects_records_without_a_key() -> None:
     data = build.build([Record(0, NOW, key, b"v") for key in (b"k", None, b"", None)])
     assert errors(data, keyed=True) == [1, 3]
     assert errors(data) == []
@@ -105,13 +105,13 @@ def test_header_names_need_not_be_utf8() -> None:
     assert errors(data) == []
 
 
-def test_the_base_offset_of_a_client_does_not_matter() -> None:
+def test_record_validation_ignores_the_base_offset_sent_by_the_client() -> None:
     assert errors(((1 << 63) - 1).to_bytes(8) + PLAIN[8:]) == []
 
 
 @pytest.mark.parametrize("seed", seeds(8, thorough=20))
-def test_accepted_records_can_be_decoded(seed: int) -> None:
-    """Any byte may be another one: the compiled reader and `body` agree on what is broken."""
+def test_validation_accepts_exactly_the_batches_that_can_be_decoded(seed: int) -> None:
+    """With random bytes changed, the compiled reader and `body` agree on which batches are corrupt."""
     rng = Random(seed)
     sizes = [rng.choice((0, 3, 70, 9_000)) for _ in range(rng.randrange(1, 90))]
     records = [
@@ -121,11 +121,11 @@ def test_accepted_records_can_be_decoded(seed: int) -> None:
     data = build.build(records)
     assert errors(data) == []
     for _ in range(100):
-        other = damaged(
+        mutated = damaged(
             data, {rng.randrange(len(data) - HEADER_SIZE): rng.randrange(256) for _ in range(rng.choice((1, 3)))}
         )
         try:
-            offsets = [record.offset for record in body.records(other[HEADER_SIZE:], batch.header(other))]
+            offsets = [record.offset for record in body.records(mutated[HEADER_SIZE:], batch.header(mutated))]
         except Rejected:
             offsets = []
-        assert (errors(other) == []) == (offsets == list(range(len(records))))
+        assert (errors(mutated) == []) == (offsets == list(range(len(records))))

@@ -1,4 +1,4 @@
-"""Reassignments of many partitions: decided in parts, answered as one."""
+"""AlterPartitionReassignments with many partitions: processed in parts, with a single response."""
 
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
@@ -16,10 +16,10 @@ HERE, NOWHERE = (0,), (9,)
 
 
 def topic(name: str, *replicas: tuple[int, ...]) -> ReassignableTopic:
-    return ReassignableTopic(name, [ReassignablePartition(index, each) for index, each in enumerate(replicas)])
+    return ReassignableTopic(name, [ReassignablePartition(index, brokers) for index, brokers in enumerate(replicas)])
 
 
-async def test_results_have_the_order_of_the_request() -> None:
+async def test_reassignment_results_keep_the_order_of_the_request() -> None:
     world = OneNode()
     await world.start()
     await world.ask(ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic("one", 1, 1)], timeout_ms=60_000))
@@ -27,7 +27,10 @@ async def test_results_have_the_order_of_the_request() -> None:
     response = await world.ask(ApiKey.ALTER_PARTITION_REASSIGNMENTS, AlterPartitionReassignmentsRequest(topics=topics))
     unknown, refused = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.INVALID_REPLICA_ASSIGNMENT
     assert [
-        (topic_result.name, [(row.partition_index, row.error_code) for row in topic_result.partitions])
+        (
+            topic_result.name,
+            [(partition.partition_index, partition.error_code) for partition in topic_result.partitions],
+        )
         for topic_result in response.responses
     ] == [
         ("one", [(0, ErrorCode.NONE)]),

@@ -1,4 +1,4 @@
-"""Elections of many partitions: decided in parts, answered as one."""
+"""ElectLeaders with many partitions: processed in parts, with a single response."""
 
 import pytest
 
@@ -14,14 +14,14 @@ PREFERRED, NONSENSE = 0, 7
 NEEDLESS, UNKNOWN = ErrorCode.ELECTION_NOT_NEEDED, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 
 
-def rows(response: ElectLeadersResponse) -> dict[str, list[tuple[int, int]]]:
+def errors_by_topic(response: ElectLeadersResponse) -> dict[str, list[tuple[int, int]]]:
     return {
-        topic.topic: [(row.partition_id, row.error_code) for row in topic.partition_result]
+        topic.topic: [(partition.partition_id, partition.error_code) for partition in topic.partition_result]
         for topic in response.replica_election_results
     }
 
 
-async def test_results_have_the_order_of_the_request() -> None:
+async def test_elect_leaders_results_keep_the_order_of_the_request() -> None:
     world = OneNode()
     await world.start()
     topics = [CreatableTopic("large", MANY, 1), CreatableTopic("small", 1, 1)]
@@ -31,13 +31,13 @@ async def test_results_have_the_order_of_the_request() -> None:
         TopicPartitions("none", [0]),
         TopicPartitions("small", [0]),
     ]
-    answered = await world.ask(ApiKey.ELECT_LEADERS, ElectLeadersRequest(PREFERRED, named))
-    assert rows(answered) == {
+    response = await world.ask(ApiKey.ELECT_LEADERS, ElectLeadersRequest(PREFERRED, named))
+    assert errors_by_topic(response) == {
         "large": [*((index, NEEDLESS) for index in range(MANY)), (MANY, UNKNOWN)],
         "none": [(0, UNKNOWN)],
         "small": [(0, NEEDLESS)],
     }
-    assert rows(await world.ask(ApiKey.ELECT_LEADERS, ElectLeadersRequest(PREFERRED, None))) == {
+    assert errors_by_topic(await world.ask(ApiKey.ELECT_LEADERS, ElectLeadersRequest(PREFERRED, None))) == {
         "large": [],
         "small": [],
     }

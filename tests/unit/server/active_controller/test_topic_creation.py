@@ -1,4 +1,4 @@
-"""Requests for many topics: decided in parts, answered as one."""
+"""CreateTopics with many topics: processed in parts, with a single response."""
 
 from typing import Any
 
@@ -12,53 +12,53 @@ from tests.support.one_node import OneNode
 MANY = 2 * TOPICS_A_PIECE + 1
 
 
-def wanted(count: int = MANY) -> list[CreatableTopic]:
+def new_topics(count: int = MANY) -> list[CreatableTopic]:
     return [CreatableTopic(f"t{number:04}", 1, 1) for number in range(count)]
 
 
 async def create(world: OneNode, topics: list[CreatableTopic], **options: Any) -> dict[str, int]:
     response = await world.ask(ApiKey.CREATE_TOPICS, CreateTopicsRequest(topics, timeout_ms=60_000, **options))
-    return {row.name: row.error_code for row in response.topics}
+    return {topic.name: topic.error_code for topic in response.topics}
 
 
-async def test_all_topics_are_created_and_answered_in_the_order_of_the_request() -> None:
+async def test_create_topics_creates_all_and_responds_in_request_order() -> None:
     world = OneNode()
     node = await world.start()
-    assert list((await create(world, wanted())).items()) == [(topic.name, 0) for topic in wanted()]
-    assert set(node.broker.image.topics) == {topic.name for topic in wanted()}
+    assert list((await create(world, new_topics())).items()) == [(topic.name, 0) for topic in new_topics()]
+    assert set(node.broker.image.topics) == {topic.name for topic in new_topics()}
     await world.node.stop()
 
 
-async def test_the_limit_of_partitions_is_that_of_the_whole_request() -> None:
+async def test_create_topics_partition_limit_applies_to_the_whole_request() -> None:
     world = OneNode()
     await world.start()
     last = CreatableTopic("last", MAX_PARTITIONS_A_REQUEST - MANY + 1, 1)
-    assert (await create(world, [*wanted(), last]))["last"] == ErrorCode.POLICY_VIOLATION
+    assert (await create(world, [*new_topics(), last]))["last"] == ErrorCode.POLICY_VIOLATION
     await world.node.stop()
 
 
-async def test_a_repeated_name_is_refused_anywhere_in_the_request() -> None:
+async def test_duplicate_topic_name_is_rejected_anywhere_in_the_request() -> None:
     world = OneNode()
     await world.start()
-    answers = await create(world, [*wanted(), wanted(1)[0]])
-    assert answers["t0000"] == ErrorCode.INVALID_REQUEST
-    assert sum(answers.values()) == ErrorCode.INVALID_REQUEST
+    errors = await create(world, [*new_topics(), new_topics(1)[0]])
+    assert errors["t0000"] == ErrorCode.INVALID_REQUEST
+    assert sum(errors.values()) == ErrorCode.INVALID_REQUEST
     await world.node.stop()
 
 
-async def test_colliding_names_are_refused_anywhere_in_the_request() -> None:
-    """Even if nothing is created, and the controller decides on some topics at a time."""
+async def test_colliding_topic_names_are_rejected_anywhere_in_the_request() -> None:
+    """The collision is found even with validate_only, though the controller processes only some topics at a time."""
 
     world = OneNode()
     await world.start()
-    colliding = [CreatableTopic("a.b", 1, 1), *wanted(), CreatableTopic("a_b", 1, 1)]
+    colliding = [CreatableTopic("a.b", 1, 1), *new_topics(), CreatableTopic("a_b", 1, 1)]
     assert (await create(world, colliding, validate_only=True))["a_b"] == ErrorCode.INVALID_TOPIC_EXCEPTION
     await world.node.stop()
 
 
-async def test_topics_are_not_created_if_only_validated() -> None:
+async def test_create_topics_with_validate_only_creates_nothing() -> None:
     world = OneNode()
     node = await world.start()
-    assert set((await create(world, wanted(), validate_only=True)).values()) == {0}
+    assert set((await create(world, new_topics(), validate_only=True)).values()) == {0}
     assert not node.broker.image.topics
     await world.node.stop()

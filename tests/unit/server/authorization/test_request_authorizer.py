@@ -23,9 +23,9 @@ from kcli_server.metadata.image import Image
 from kcli_server.metadata.metadata_records import AccessControlEntryRecord
 from tests.support import samples
 
-# Who may do nothing may still say hello, and log in; and gets answers that leave out what it may not see.
+# A principal without permissions may still connect and authenticate, and gets responses without what it may not see.
 FREE = {"api_versions", "sasl_handshake", "sasl_authenticate", "get_telemetry_subscriptions", "push_telemetry"}
-FREE |= {"renew_delegation_token", "expire_delegation_token"}  # a token says itself who may change it
+FREE |= {"renew_delegation_token", "expire_delegation_token"}  # a token itself determines who may change it
 LEFT_OUT = {"metadata", "describe_cluster", "list_groups", "list_transactions", "describe_delegation_token"}
 HANDLERS = [(api, api.handler) for api in TABLE.values()] + [
     (api, api.controller_handler) for api in TABLE.values() if api.controller_handler and api.planes & CONTROLLER
@@ -95,7 +95,7 @@ def test_only_super_users_are_allowed_before_metadata_is_loaded() -> None:
 
 
 @pytest.mark.parametrize("wanted", [None, ["seen-1", "seen-2", "hidden-1", "hidden-2"]])
-def test_metadata_responses_are_filtered_the_same_in_portions(wanted: list[str] | None) -> None:
+def test_metadata_is_filtered_the_same_whole_or_in_portions(wanted: list[str] | None) -> None:
     entry = AccessControlEntryRecord(
         UUID(int=1), Resource.TOPIC, "seen-", Pattern.PREFIXED, "User:ann", "*", Operation.DESCRIBE, Permission.ALLOW
     )
@@ -108,13 +108,15 @@ def test_metadata_responses_are_filtered_the_same_in_portions(wanted: list[str] 
     )
     assert ruling is not None
     assert ruling.complete_portion is not None
-    visible_topics = ["seen-1", "hidden-1", "seen-2"] if wanted is None else [row.name for row in ruling.request.topics]
-    rows = [MetadataResponseTopic(0, name, topic_authorized_operations=-1) for name in visible_topics]
-    response = ruling.complete_response(MetadataResponse(topics=rows, cluster_id="c"))
-    parts = [ruling.complete_portion(MetadataResponse(topics=[row], cluster_id="c")) for row in rows]
+    visible_topics = (
+        ["seen-1", "hidden-1", "seen-2"] if wanted is None else [topic.name for topic in ruling.request.topics]
+    )
+    topics = [MetadataResponseTopic(0, name, topic_authorized_operations=-1) for name in visible_topics]
+    response = ruling.complete_response(MetadataResponse(topics=topics, cluster_id="c"))
+    parts = [ruling.complete_portion(MetadataResponse(topics=[topic], cluster_id="c")) for topic in topics]
     last = ruling.complete_response(MetadataResponse(topics=[], cluster_id="c"))
-    assert [row for part in (*parts, last) for row in part.topics] == response.topics
-    assert [row.name for row in response.topics] == (wanted or ["seen-1", "seen-2"])
+    assert [topic for part in (*parts, last) for topic in part.topics] == response.topics
+    assert [topic.name for topic in response.topics] == (wanted or ["seen-1", "seen-2"])
 
 
 def test_the_audit_log_counts_partitions_like_apache_kafka(caplog: pytest.LogCaptureFixture) -> None:

@@ -1,4 +1,4 @@
-"""Long work of many, a piece at a time."""
+"""Long work of many tasks is split into pieces across turns of the event loop."""
 
 import asyncio
 from itertools import count
@@ -11,7 +11,7 @@ from tests.sim.loop import SimLoop
 
 
 def turn() -> int:
-    """Which turn of the loop this is."""
+    """Return the number of the event loop's current turn."""
     loop = asyncio.get_running_loop()
     assert isinstance(loop, Counting)
     return loop.turn
@@ -25,7 +25,7 @@ class Counting(SimLoop):
         super()._run_once()
 
 
-def test_each_turn_of_the_loop_has_room_for_one_large_piece() -> None:
+def test_each_event_loop_turn_runs_at_most_one_turn_of_rows() -> None:
     async def main() -> None:
         loop_turns, turns = LoopTurns(), list[int]()
 
@@ -38,7 +38,7 @@ def test_each_turn_of_the_loop_has_room_for_one_large_piece() -> None:
         assert len(turns) == len(set(turns)) == 15
         turns.clear()
         await asyncio.gather(*(work(ROWS_PER_TURN // 5, 1) for _ in range(23)))
-        assert [turns.count(each) for each in sorted(set(turns))] == [5, 5, 5, 5, 3]
+        assert [turns.count(number) for number in sorted(set(turns))] == [5, 5, 5, 5, 3]
 
     loop = Counting()
     loop.run_until_complete(main())
@@ -62,12 +62,14 @@ async def test_a_cancelled_task_does_not_block_the_others() -> None:
 async def test_gather_returns_results_in_the_order_of_its_arguments() -> None:
     loop_turns, begun = LoopTurns(), count()
 
-    async def answer(number: int) -> tuple[int, int]:
+    async def delayed_result(number: int) -> tuple[int, int]:
         place = next(begun)
         await asyncio.sleep(1 / (1 + number))
         return number, place
 
-    assert await loop_turns.gather(answer(number) for number in range(200)) == [(each, each) for each in range(200)]
+    assert await loop_turns.gather(delayed_result(number) for number in range(200)) == [
+        (number, number) for number in range(200)
+    ]
 
 
 def test_gather_releases_finished_tasks_while_it_starts_others() -> None:

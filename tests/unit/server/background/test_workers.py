@@ -1,4 +1,4 @@
-"""Heavy work beside the loop: results come on it in order, and whoever dies takes nobody along."""
+"""Jobs in worker processes: results reach the event loop in order, and a worker's death does not affect other jobs."""
 
 import asyncio
 import os
@@ -19,7 +19,7 @@ SAME = BatchRequirements(False, None, None, None)
 
 
 class Counting(NamedTuple):
-    """Yields its process id and the numbers up to `end`, then ends as it is told."""
+    """A job that yields its process id and the numbers up to `end`, then ends as `last` specifies."""
 
     end: int
     last: str = ""
@@ -27,7 +27,7 @@ class Counting(NamedTuple):
     def steps(self, disk: Disk) -> Iterator[object]:
         yield str(os.getpid())
         for number in range(self.end):
-            yield number  # bytes, which nobody is told of
+            yield number  # a byte count, which is not passed to the callback
             yield str(number)
         if self.last == "die":
             os.kill(os.getpid(), signal.SIGKILL)
@@ -38,15 +38,15 @@ class Counting(NamedTuple):
 
 
 def run(*works: ProcessJob) -> list[tuple[list[Any], Exception | None]]:
-    """What came of each, and how it ended, one after the other."""
+    """Run the jobs one after another, and return the results and the final error of each."""
 
     async def live() -> list[tuple[list[Any], Exception | None]]:
         workers, results = SystemWorkers(OsDisk()), []
         try:
             for work in works:
-                came, ended = list[Any](), asyncio.get_running_loop().create_future()
-                workers.start_in_process(work, 1e9, came.append, ended.set_result)
-                results.append((came, await ended))
+                outputs, ended = list[Any](), asyncio.get_running_loop().create_future()
+                workers.start_in_process(work, 1e9, outputs.append, ended.set_result)
+                results.append((outputs, await ended))
         finally:
             workers.close()
         return results
@@ -54,7 +54,7 @@ def run(*works: ProcessJob) -> list[tuple[list[Any], Exception | None]]:
     return asyncio.run(live())
 
 
-def test_a_process_is_reused_until_it_dies() -> None:
+def test_a_worker_process_is_reused_until_it_dies() -> None:
     first, second, third = run(Counting(3), Counting(0, "die"), Counting(1))
     assert (first[0][1:], first[1]) == (["0", "1", "2"], None)
     assert second[0] == first[0][:1]
@@ -63,21 +63,21 @@ def test_a_process_is_reused_until_it_dies() -> None:
     assert third[0][0] != first[0][0]
 
 
-def test_exceptions_of_a_job_are_passed_on() -> None:
+def test_exceptions_of_a_worker_job_reach_the_caller() -> None:
     (_, refusal), (_, error) = run(Counting(0, "refuse"), Counting(0, "/none"))
     assert isinstance(refusal, Rejected)
     assert refusal.message == "It is broken."
     assert isinstance(error, FileNotFoundError)
 
 
-def test_errors_of_individual_records_are_passed_on_completely() -> None:
+def test_per_record_errors_from_a_worker_reach_the_caller_intact() -> None:
     data = build([Record(0, 0, key, b"") for key in (b"k", None)])
-    (_, refusal), (found, _) = run(
+    (_, refusal), (examined, _) = run(
         ExamineBatch(data, BatchRequirements(True, None, None, None), ANY_TIME), ExamineBatch(data, SAME, ANY_TIME)
     )
     assert isinstance(refusal, RecordsRejected)
     assert refusal.record_errors == ((1, "Compacted topic cannot accept message without key"),)
-    assert found == [ExaminedBatch(SAME, None, max_timestamp=0)]
+    assert examined == [ExaminedBatch(SAME, None, max_timestamp=0)]
 
 
 def test_a_stopped_job_calls_no_callback() -> None:

@@ -10,13 +10,13 @@ def test_the_longest_delay_and_the_99th_percentile_are_reported_once_a_minute(
     longest: int, level: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level(logging.DEBUG)
-    punctuality = EventLoopDelay(now_ms=5)
+    loop_delay = EventLoopDelay(now_ms=5)
     for now_ms in range(100):
-        punctuality.note(now_ms / 10, now_ms)
-    punctuality.note(longest, 60_004)
+        loop_delay.note(now_ms / 10, now_ms)
+    loop_delay.note(longest, 60_004)
     assert caplog.records == []
-    punctuality.note(0, 60_005)
-    punctuality.note(0, 60_006)
+    loop_delay.note(0, 60_005)
+    loop_delay.note(0, 60_006)
     (warning,) = caplog.records
     assert (warning.levelname, warning.getMessage()) == (
         level,

@@ -1,4 +1,4 @@
-"""Lines about many partitions."""
+"""Log messages about many partitions are grouped by reason."""
 
 import asyncio
 from collections.abc import Collection
@@ -9,14 +9,14 @@ from kcli_server.model.name_summary import summarize_names
 from tests.sim.loop import simulate
 
 
-def test_names_with_a_reason_in_common_are_reported_together_after_a_moment() -> None:
+def test_partitions_with_the_same_reason_are_logged_together_after_a_delay() -> None:
     messages: list[tuple[list[str], str]] = []
 
-    def tell(names: Collection[str], reason: str) -> None:
+    def record(names: Collection[str], reason: str) -> None:
         messages.append((list(names), reason))
 
     async def main() -> None:
-        summary = GroupedLogMessages(tell)
+        summary = GroupedLogMessages(record)
         for name, reason in (("a", "x"), ("b", "y"), ("c", "x"), ("a", "x")):
             summary.add(name, reason)
         assert messages == []
@@ -29,6 +29,6 @@ def test_names_with_a_reason_in_common_are_reported_together_after_a_moment() ->
     simulate(main(), Random(0))
 
 
-def test_of_many_names_some_are_said() -> None:
+def test_summarize_names_lists_three_and_counts_the_rest() -> None:
     assert summarize_names(["b", "a"]) == "a, b"
     assert summarize_names([f"t-{index}" for index in range(5000)]) == "t-0, t-1, t-10 and 4,997 more partitions"

@@ -1,4 +1,4 @@
-"""Large metadata changes are applied in small steps: the broker's responses during and after them."""
+"""Large metadata changes are applied in small steps: the broker's behavior during and after them."""
 
 import asyncio
 from uuid import UUID
@@ -19,13 +19,13 @@ def opened(p: DataPlane, topic: str) -> int:
     return len(p.broker.replica_manager.partitions.get(topic_id(topic), ()))
 
 
-async def test_a_small_change_is_done_at_once() -> None:
+async def test_small_metadata_change_is_applied_immediately() -> None:
     p = plane()
     p.create("a", PARTITIONS_A_TURN)
     assert (opened(p, "a"), p.broker.applied_offset) == (PARTITIONS_A_TURN, p.broker.image.offset)
 
 
-async def test_a_large_change_takes_turns_and_what_is_not_open_yet_is_not_led_here_yet() -> None:
+async def test_large_metadata_change_opens_partitions_over_several_loop_turns() -> None:
     p = plane()
     before = p.broker.image.offset
     p.create("a", MANY)
@@ -39,7 +39,7 @@ async def test_a_large_change_takes_turns_and_what_is_not_open_yet_is_not_led_he
     assert (opened(p, "a"), p.broker.applied_offset) == (MANY, p.broker.image.offset)
 
 
-async def test_later_changes_wait_for_their_turn_and_the_latest_applies() -> None:
+async def test_metadata_changes_queue_behind_a_large_one_and_the_latest_wins() -> None:
     """Old logs are deleted before new ones of the same name are created; topics that are deleted meanwhile are not
     created at all."""
 
@@ -52,7 +52,7 @@ async def test_later_changes_wait_for_their_turn_and_the_latest_applies() -> Non
     assert (opened(p, "a"), opened(p, "b"), [log.topic for log in p.logs]) == (0, 1, ["b"])
 
 
-async def test_closing_ends_it() -> None:
+async def test_closing_the_broker_stops_applying_queued_partition_changes() -> None:
     p = plane()
     p.create("a", MANY)
     p.broker.close()
@@ -60,7 +60,7 @@ async def test_closing_ends_it() -> None:
     assert opened(p, "a") == PARTITIONS_A_TURN
 
 
-async def test_urgent_changes_go_first_and_are_reported_when_done() -> None:
+async def test_urgent_partition_changes_go_first_and_are_reported_when_done() -> None:
     finished, events = asyncio.Event(), list[object]()
     backlog = PartitionChangeQueue(
         SimClock(),
@@ -72,31 +72,31 @@ async def test_urgent_changes_go_first_and_are_reported_when_done() -> None:
     for index in range(MANY):
         backlog.add(UUID(int=1), index, new=False, urgent=index >= PARTITIONS_A_TURN)
     backlog.add(UUID(int=1), 7, new=True, urgent=True)
-    backlog.add(UUID(int=1), MANY - 1, new=True)  # it presses still
+    backlog.add(UUID(int=1), MANY - 1, new=True)  # it stays urgent
     backlog.start()
     await finished.wait()
-    pressing = [(index, False) for index in range(PARTITIONS_A_TURN, MANY - 1)]
+    urgent = [(index, False) for index in range(PARTITIONS_A_TURN, MANY - 1)]
     others = [(index, False) for index in range(PARTITIONS_A_TURN) if index != 7]
-    assert [event for event in events if type(event) is tuple] == [*pressing, (MANY - 1, True), (7, True), *others]
-    assert [at for at, each in enumerate(events) if each == "turn"] == [50, 101, 104]
+    assert [event for event in events if type(event) is tuple] == [*urgent, (MANY - 1, True), (7, True), *others]
+    assert [at for at, event in enumerate(events) if event == "turn"] == [50, 101, 104]
     assert events.index("relieved") == 102
 
 
-def test_a_partition_that_fails_does_not_keep_the_others_waiting(caplog: pytest.LogCaptureFixture) -> None:
+def test_failing_partition_change_does_not_block_the_other_partitions(caplog: pytest.LogCaptureFixture) -> None:
     async def main() -> None:
         done: list[int] = []
 
-        def do(_: UUID, index: int, new: bool) -> None:
+        def apply_change(_: UUID, index: int, new: bool) -> None:
             if index % 7 == 3:
                 raise KeyError(index)
             done.append(index)
 
-        backlog = PartitionChangeQueue(SimClock(), do, lambda: None, lambda: None, finished.set)
+        backlog = PartitionChangeQueue(SimClock(), apply_change, lambda: None, lambda: None, finished.set)
         for index in range(MANY):
             backlog.add(UUID(int=1), index, new=True)
         backlog.start()
         await finished.wait()
-        assert done == [each for each in range(MANY) if each % 7 != 3]
+        assert done == [index for index in range(MANY) if index % 7 != 3]
 
     finished = asyncio.Event()
     run(main)

@@ -1,4 +1,4 @@
-"""The fast path gives a consumer the response of the normal path, or leaves the request to it."""
+"""The fast path gives a consumer the same Fetch response as the normal path, or falls back to it."""
 
 from typing import Any
 
@@ -10,16 +10,16 @@ from kcli_protocol.frames import RequestHeader
 from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchTopic
 from kcli_protocol.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 from kcli_server.fast_paths.consumer_fetch import ConsumerFetch
-from kcli_server.net.service import Answer
+from kcli_server.net.service import ServiceResult
 from tests.support.data_plane import DataPlane, topic_id
-from tests.unit.server.handlers.worlds import ask_again, plane
+from tests.unit.server.handlers.worlds import plane, serve_frame
 
 RECORDS = 90
 
 
 def _request(offset: int = 0, *, at_most: int = 300, epoch: int = -1, **fields: Any) -> FetchRequest:
-    want = FetchPartition(0, fetch_offset=offset, partition_max_bytes=at_most, current_leader_epoch=epoch)
-    return FetchRequest(session_epoch=-1, topics=[FetchTopic("", topic_id("a"), [want])], **fields)
+    partition = FetchPartition(0, fetch_offset=offset, partition_max_bytes=at_most, current_leader_epoch=epoch)
+    return FetchRequest(session_epoch=-1, topics=[FetchTopic("", topic_id("a"), [partition])], **fields)
 
 
 def _frame(key: int, version: int, request: Any) -> memoryview:
@@ -27,18 +27,20 @@ def _frame(key: int, version: int, request: Any) -> memoryview:
     return memoryview(bytearray(frames.request_frame(header, api.encode_request(key, version, request))))[4:]
 
 
-def _bytes(answer: Answer) -> bytes:
-    assert isinstance(answer, list)
-    return b"".join(map(bytes, answer))
+def _bytes(response: ServiceResult) -> bytes:
+    assert isinstance(response, list)
+    return b"".join(map(bytes, response))
 
 
 def _filled() -> DataPlane:
-    """A topic of batches with three records each."""
+    """Return a data plane with a topic whose batches have three records each."""
     data_plane = plane(a=1)
     for number in range(RECORDS // 3):
-        rows = [PartitionProduceData(0, data_plane.batch(*[b"%d" % number * 20] * 3))]
+        partitions = [PartitionProduceData(0, data_plane.batch(*[b"%d" % number * 20] * 3))]
         data_plane.connect()(
-            _frame(ApiKey.PRODUCE, 12, ProduceRequest(None, 1, 1000, [TopicProduceData("a", partition_data=rows)]))
+            _frame(
+                ApiKey.PRODUCE, 12, ProduceRequest(None, 1, 1000, [TopicProduceData("a", partition_data=partitions)])
+            )
         )
         data_plane.broker.staged_writes.flush()
     return data_plane
@@ -46,7 +48,7 @@ def _filled() -> DataPlane:
 
 @pytest.mark.parametrize("version", [15, 17])
 @pytest.mark.parametrize(("at_most", "min_bytes"), [(1, 1), (300, 1), (2000, 400), (1 << 20, 1)])
-async def test_both_ways_give_the_same(version: int, at_most: int, min_bytes: int) -> None:
+async def test_fast_and_normal_fetch_paths_return_identical_bytes(version: int, at_most: int, min_bytes: int) -> None:
     data_plane = _filled()
     reading = ConsumerFetch.of(data_plane.broker, version, _request(at_most=at_most, min_bytes=min_bytes, epoch=0))
     assert reading
@@ -55,22 +57,24 @@ async def test_both_ways_give_the_same(version: int, at_most: int, min_bytes: in
         frame = _frame(ApiKey.FETCH, version, _request(offset, at_most=at_most, min_bytes=min_bytes, epoch=0))
         expected = _bytes(data_plane.connect()(frame))
         assert _bytes(reading.serve(7, -1, offset)) == expected
-        assert _bytes(ask_again(reads_on, frame)) == expected
+        assert _bytes(serve_frame(reads_on, frame)) == expected
 
 
-async def test_what_came_just_before_in_the_same_read_is_given_too() -> None:
+async def test_fast_path_fetch_includes_records_produced_just_before_it() -> None:
     data_plane = _filled()
-    service, rows = data_plane.connect(), [PartitionProduceData(0, data_plane.batch(b"new"))]
+    service, partitions = data_plane.connect(), [PartitionProduceData(0, data_plane.batch(b"new"))]
     last = _frame(ApiKey.FETCH, 17, _request(RECORDS - 3, at_most=2000))
-    before = [_bytes(ask_again(service, last)) for _ in range(3)]
-    service(_frame(ApiKey.PRODUCE, 12, ProduceRequest(None, 1, 1000, [TopicProduceData("a", partition_data=rows)])))
-    after = _bytes(ask_again(service, last))
+    before = [_bytes(serve_frame(service, last)) for _ in range(3)]
+    service(
+        _frame(ApiKey.PRODUCE, 12, ProduceRequest(None, 1, 1000, [TopicProduceData("a", partition_data=partitions)]))
+    )
+    after = _bytes(serve_frame(service, last))
     assert before == [before[0]] * 3
     assert len(after) > len(before[0])
     assert after == _bytes(data_plane.connect()(last))
 
 
-async def test_what_is_more_than_a_read_is_left_to_the_normal_way() -> None:
+async def test_fetch_that_needs_more_than_a_plain_read_uses_the_normal_path() -> None:
     data_plane = _filled()
     reading = ConsumerFetch.of(data_plane.broker, 17, _request())
     assert reading
@@ -86,6 +90,6 @@ async def test_what_is_more_than_a_read_is_left_to_the_normal_way() -> None:
 
 
 @pytest.mark.parametrize("fields", [{"isolation_level": 1}, {"rack_id": "r"}, {"session_id": 5}, {"epoch": 3}])
-async def test_a_fetch_that_may_need_a_longer_response_goes_the_normal_way(fields: dict[str, Any]) -> None:
+async def test_fetch_that_may_need_extra_response_fields_uses_the_normal_path(fields: dict[str, Any]) -> None:
     data_plane = _filled()
     assert ConsumerFetch.of(data_plane.broker, 17, _request(**fields)) is None

@@ -59,8 +59,11 @@ class Following:
         batch.stamp(data, 0, offset, epoch)
         return data
 
-    def hears(self, records: bytes, hw: int, log_start: int = 0) -> tuple[int, int, int] | None:
-        """The next request: correlation id, session epoch, offset."""
+    def receive_response(self, records: bytes, hw: int, log_start: int = 0) -> tuple[int, int, int] | None:
+        """Pass a Fetch response to the fast path.
+
+        Return the next request's (correlation id, session epoch, offset), or None.
+        """
         pieces = FetchResponseTemplate(VERSION, SESSION, ID, 0).frame(1, hw, hw, log_start, records)
         assert self.path is not None
         following = self.path.next_request(memoryview(bytearray(b"".join(map(bytes, pieces))))[4:], 50)
@@ -72,18 +75,18 @@ class Following:
 
     @property
     def state(self) -> tuple[int, int, int, int]:
-        """LEO, high watermark, the partition in the session, responses."""
+        """The log end offset, the high watermark, the session's fetch offset, and the number of responses processed."""
         p: Partition = self.partition
         return p.leo, p.hw, self.session.partitions[ID, 0].fetch_offset, self.answers
 
 
-async def test_batches_are_in_the_log_and_the_next_ones_asked_for_when_they_are_heard() -> None:
+async def test_fast_path_appends_fetched_batches_and_requests_the_next_offset() -> None:
     f = Following()
-    assert f.hears(bytes(f.batch(1) + f.batch(2)), hw=1) == (50, 2, 3)
+    assert f.receive_response(bytes(f.batch(1) + f.batch(2)), hw=1) == (50, 2, 3)
     assert f.state == (3, 1, 3, 1)
     assert f.partition.log.read(1, 1 << 20, 3).next_offset == 3
-    assert f.hears(bytes(f.batch(3)), hw=3) == (50, 3, 4)
-    assert f.hears(b"", hw=4) == (50, 4, 4), "a new high watermark is news"
+    assert f.receive_response(bytes(f.batch(3)), hw=3) == (50, 3, 4)
+    assert f.receive_response(b"", hw=4) == (50, 4, 4), "a new high watermark is news"
     assert f.state == (4, 4, 4, 3)
     assert not f.session.has_changes
 
@@ -102,9 +105,9 @@ LEFT: dict[str, Callable[[Following], tuple[bytes, int, int]]] = {
 
 
 @pytest.mark.parametrize("what", LEFT)
-async def test_all_else_is_left_as_it_is(what: str) -> None:
+async def test_unsuitable_fetch_response_leaves_the_follower_state_unchanged(what: str) -> None:
     f = Following()
-    assert f.hears(*LEFT[what](f)) is None
+    assert f.receive_response(*LEFT[what](f)) is None
     assert f.state == (1, 0, 1, 0)
 
 
@@ -113,16 +116,16 @@ async def test_all_else_is_left_as_it_is(what: str) -> None:
     [(lambda f: f.batch(2), 3), (lambda f: f.batch(1, epoch=5), 1), (lambda f: f.batch(1)[:-1], 1)],
     ids=["a gap", "an epoch after the leader's", "an incomplete batch"],
 )
-async def test_unusual_batches_are_treated_as_in_the_normal_way(records, next_offset) -> None:
+async def test_fast_path_treats_gaps_and_bad_batches_like_the_normal_path(records, next_offset) -> None:
     f = Following()
-    assert f.hears(bytes(records(f)), hw=0) == (50, 2, next_offset)
+    assert f.receive_response(bytes(records(f)), hw=0) == (50, 2, next_offset)
     assert f.partition.leo == next_offset
 
 
 async def test_after_a_batch_of_a_new_epoch_the_fetcher_makes_the_next_request() -> None:
-    """It names the epoch of the last batch."""
+    """The next Fetch request must have a new last fetched epoch, which the fast path cannot change."""
     f = Following(first_epoch=3)
-    assert f.hears(bytes(f.batch(1)), hw=0) is None
+    assert f.receive_response(bytes(f.batch(1)), hw=0) is None
     assert f.state == (2, 0, 1, 0)
 
 
@@ -146,14 +149,14 @@ CHANGES: dict[str, Callable[[Following], Any]] = {
 
 
 @pytest.mark.parametrize("change", CHANGES)
-async def test_whatever_changes_ends_it(change: str) -> None:
+async def test_leader_session_or_log_change_disables_the_follower_fast_path(change: str) -> None:
     f = Following()
     CHANGES[change](f)
-    assert f.hears(bytes(f.batch(1)), hw=0) is None
+    assert f.receive_response(bytes(f.batch(1)), hw=0) is None
     assert f.partition.leo == 1
 
 
-async def test_only_a_request_for_one_partition_in_a_session_can_come_again() -> None:
+async def test_follower_fast_path_needs_an_incremental_fetch_of_one_partition() -> None:
     f = Following()
     assert f.asks() is None, "nothing has changed, and nothing is listed"
     f.session.add_partition(ID, FetchPartition(0, 4, 1, 4, 0, 1))

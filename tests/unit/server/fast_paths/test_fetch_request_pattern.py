@@ -1,4 +1,4 @@
-"""Fetch requests that are recognised by their bytes, compared with the codec."""
+"""Fetch requests that are recognized by their bytes, compared with the codec."""
 
 from dataclasses import replace
 from random import Random
@@ -51,29 +51,29 @@ def learned(request: FetchRequest, version: int = NEWEST) -> FetchRequestPattern
 
 
 def found(requests: FetchRequestPattern[str], data: memoryview) -> tuple[int, int, int] | None:
-    """The correlation id, session epoch and offset of a single frame."""
+    """Return the correlation id, session epoch and offset of a single frame if the pattern matches it, else None."""
     received = memoryview(pack(">i", len(data)) + data)
     read = requests.next(received, 0, len(received))
     assert read is None or read[3] == len(received)
     return None if read is None else read[:3]
 
 
-def wanting(**changes: Any) -> FetchRequest:
+def with_partition_fields(**changes: Any) -> FetchRequest:
     return replace(LAST, topics=[FetchTopic("", UUID(int=1), [replace(WANT, **changes)])])
 
 
 @pytest.mark.parametrize("version", range(FIRST_VERSION, NEWEST + 1))
-def test_what_is_recognised_is_what_the_codec_reads(version: int) -> None:
+def test_recognized_fetch_request_yields_the_same_values_as_the_codec(version: int) -> None:
     requests, rng = learned(LAST, version), Random(version)
     for number in range(50):
         epoch, offset = rng.randrange(1, 2**31), rng.randrange(2**63)
-        request = replace(wanting(fetch_offset=offset), session_epoch=epoch)
+        request = replace(with_partition_fields(fetch_offset=offset), session_epoch=epoch)
         assert found(requests, frame(request, version, correlation_id=number)) == (number, epoch, offset)
         assert learn(requests, request, version)
 
 
-def test_only_a_whole_frame_is_taken_from_what_was_received() -> None:
-    requests, data = learned(LAST), frame(wanting(fetch_offset=1234), NEWEST, correlation_id=9)
+def test_fetch_pattern_matches_only_complete_frames() -> None:
+    requests, data = learned(LAST), frame(with_partition_fields(fetch_offset=1234), NEWEST, correlation_id=9)
     whole = pack(">i", len(data)) + data
     received = memoryview(b"x" + whole + whole)
     stop = 1 + len(whole)
@@ -83,9 +83,9 @@ def test_only_a_whole_frame_is_taken_from_what_was_received() -> None:
 
 
 OTHERS = {
-    "a new epoch": wanting(last_fetched_epoch=6),
-    "a new log start": wanting(log_start_offset=8),
-    "another partition": wanting(partition=4),
+    "a new epoch": with_partition_fields(last_fetched_epoch=6),
+    "a new log start": with_partition_fields(log_start_offset=8),
+    "another partition": with_partition_fields(partition=4),
     "another session": replace(LAST, session_id=98),
     "another registration": replace(LAST, replica_state=ReplicaState(2, 78)),
     "a forgotten one": replace(LAST, forgotten_topics_data=[ForgottenTopic("", UUID(int=1), [3])]),
@@ -96,7 +96,7 @@ OTHERS = {
 
 
 @pytest.mark.parametrize("other", OTHERS)
-def test_what_differs_in_anything_else_is_for_the_codec_and_ends_what_was_known(other: str) -> None:
+def test_fetch_differing_in_other_fields_is_unmatched_and_resets_the_pattern(other: str) -> None:
     requests = learned(LAST)
     requests.answers = "somebody"
     assert found(requests, frame(OTHERS[other], NEWEST)) is None
@@ -104,20 +104,20 @@ def test_what_differs_in_anything_else_is_for_the_codec_and_ends_what_was_known(
 
 
 @pytest.mark.parametrize("first", [OTHERS["nothing"], OTHERS["two topics"], replace(LAST, session_epoch=0)])
-def test_other_kinds_are_not_remembered(first: FetchRequest) -> None:
+def test_empty_multi_topic_and_full_fetch_requests_are_not_learned(first: FetchRequest) -> None:
     requests = learned(first)
     assert found(requests, frame(first, NEWEST)) is None
     assert not learn(requests, first)
 
 
-def test_another_version_or_client_is_for_the_codec() -> None:
+def test_fetch_with_another_version_or_client_id_is_not_matched() -> None:
     assert found(learned(LAST), frame(LAST, NEWEST - 1)) is None
     assert found(learned(LAST), frame(LAST, NEWEST, "b-client")) is None
 
 
 @pytest.mark.parametrize("version", range(FIRST_VERSION, NEWEST + 1))
 @pytest.mark.parametrize("client_id", [None, "", "broker-1-fetcher-0"])
-def test_what_a_follower_asks_again_is_what_the_codec_writes(version: int, client_id: str | None) -> None:
+def test_fetch_request_template_writes_the_same_bytes_as_the_codec(version: int, client_id: str | None) -> None:
     def whole(request: FetchRequest, correlation_id: int) -> bytes:
         header = RequestHeader(ApiKey.FETCH, version, correlation_id, client_id)
         return frames.request_frame(header, api.encode_request(ApiKey.FETCH, version, request))
@@ -126,11 +126,11 @@ def test_what_a_follower_asks_again_is_what_the_codec_writes(version: int, clien
     assert again is not None
     for _ in range(20):
         correlation_id, epoch, offset = rng.randrange(2**31), rng.randrange(1, 2**31), rng.randrange(2**63)
-        asked = replace(wanting(fetch_offset=offset), session_epoch=epoch)
-        assert again.frame(correlation_id, epoch, offset) == whole(asked, correlation_id)
+        expected = replace(with_partition_fields(fetch_offset=offset), session_epoch=epoch)
+        assert again.frame(correlation_id, epoch, offset) == whole(expected, correlation_id)
 
 
-def test_a_version_that_names_a_follower_elsewhere_is_for_the_codec() -> None:
+def test_no_fetch_request_template_for_versions_without_replica_state() -> None:
     header = RequestHeader(ApiKey.FETCH, FIRST_VERSION - 1, 1, "a-client")
     assert (
         FetchRequestTemplate.of(frames.request_frame(header, api.encode_request(ApiKey.FETCH, FIRST_VERSION - 1, LAST)))

@@ -1,4 +1,4 @@
-"""The response that a follower waits for has the new partition at once."""
+"""WaitingResponse, the future for a follower's delayed Fetch, calls its first callback synchronously."""
 
 import asyncio
 from typing import Any
@@ -7,25 +7,25 @@ from kcli_server.fast_paths.follower_fetch import WaitingResponse
 
 
 async def test_the_first_waiter_is_woken_at_once_and_all_others_in_the_next_turn() -> None:
-    answer, heard = WaitingResponse(loop=asyncio.get_running_loop()), list[str]()
-    answer.add_done_callback(lambda done: heard.append(f"first: {done.result()}"))
-    answer.add_done_callback(lambda done: heard.append("second"))
-    waiting = asyncio.shield(answer)
+    response, events = WaitingResponse(loop=asyncio.get_running_loop()), list[str]()
+    response.add_done_callback(lambda done: events.append(f"first: {done.result()}"))
+    response.add_done_callback(lambda done: events.append("second"))
+    waiting = asyncio.shield(response)
     await asyncio.sleep(0)
-    answer.set_result([b"answer"])
-    assert heard == ["first: [b'answer']"]
+    response.set_result([b"answer"])
+    assert events == ["first: [b'answer']"]
     assert await waiting == [b"answer"]
-    assert heard == ["first: [b'answer']", "second"]
+    assert events == ["first: [b'answer']", "second"]
 
 
-async def test_what_goes_wrong_there_is_reported_to_the_loop_and_not_to_who_had_the_answer() -> None:
+async def test_exception_in_first_callback_goes_to_the_loop_not_to_set_result() -> None:
     loop, events = asyncio.get_running_loop(), list[Any]()
     loop.set_exception_handler(lambda _, context: events.append(context["exception"]))
-    answer, wrong = WaitingResponse(loop=loop), RuntimeError("closed")
+    response, error = WaitingResponse(loop=loop), RuntimeError("closed")
 
     def fails(_: object) -> None:
-        raise wrong
+        raise error
 
-    answer.add_done_callback(fails)
-    answer.set_result([])
-    assert events == [wrong]
+    response.add_done_callback(fails)
+    response.set_result([])
+    assert events == [error]

@@ -1,4 +1,4 @@
-"""Produce requests that are recognised by their bytes, compared with the decoder."""
+"""Produce requests that are recognized by their bytes, compared with the decoder."""
 
 from uuid import UUID
 
@@ -28,8 +28,8 @@ def framed(
     partitions: int = 1,
     correlation_id: int = 5,
 ) -> bytearray:
-    rows = [PartitionProduceData(index + n, records) for n in range(partitions)]
-    request = ProduceRequest(None, acks, timeout_ms, [TopicProduceData(topic, UUID(int=len(topic)), rows)])
+    partition_data = [PartitionProduceData(index + n, records) for n in range(partitions)]
+    request = ProduceRequest(None, acks, timeout_ms, [TopicProduceData(topic, UUID(int=len(topic)), partition_data)])
     header = RequestHeader(ApiKey.PRODUCE, version, correlation_id, client)
     return bytearray(frames.request_frame(header, api.encode_request(ApiKey.PRODUCE, version, request))[4:])
 
@@ -46,7 +46,7 @@ def learn(requests: ProduceRequestPatterns[str], frame: bytearray) -> KnownReque
 
 
 def learned(*frames: bytearray) -> ProduceRequestPatterns[str]:
-    """Each request came twice, so the fast path answers further ones like it."""
+    """Return patterns that have seen each frame twice, so that the fast path handles further requests like it."""
     requests = ProduceRequestPatterns[str]()
     for frame in frames:
         learn(requests, frame)
@@ -57,7 +57,7 @@ def learned(*frames: bytearray) -> ProduceRequestPatterns[str]:
 
 
 def records(frame: bytearray) -> bytes | None:
-    """The expected result."""
+    """Return a frame's record bytes as the decoder reads them, or None if it is malformed or has none."""
     try:
         data = decoded(frame).topic_data[0].partition_data[0].records
     except Malformed:
@@ -66,7 +66,7 @@ def records(frame: bytearray) -> bytes | None:
 
 
 @pytest.mark.parametrize("version", VERSIONS)
-def test_the_second_of_a_kind_is_known(version: int) -> None:
+def test_produce_pattern_is_learned_from_the_second_similar_request(version: int) -> None:
     requests = ProduceRequestPatterns[str]()
     first = learn(requests, framed(version))
     second = learn(requests, framed(version, b"x" * 200, correlation_id=99))
@@ -89,7 +89,7 @@ OTHERS = [
 
 
 @pytest.mark.parametrize("other", OTHERS)
-def test_a_request_that_differs_in_more_than_its_records_is_not(other: bytearray) -> None:
+def test_produce_that_differs_in_more_than_its_records_is_not_matched(other: bytearray) -> None:
     requests = learned(framed())
     assert runs(requests, received(other)) == []
     assert learn(requests, other) is None
@@ -102,11 +102,11 @@ def test_requests_without_records_or_for_several_partitions_are_not_learned(vers
 
 
 @pytest.mark.parametrize("version", VERSIONS)
-def test_bytes_behind_the_message_keep_it_from_being_learned(version: int) -> None:
+def test_produce_with_trailing_bytes_is_not_learned(version: int) -> None:
     assert runs(learned(framed(version) + b"\1\2\3"), received(framed(version))) == []
 
 
-def test_several_partitions_are_known_and_not_too_many() -> None:
+def test_produce_patterns_are_kept_per_partition_up_to_a_limit() -> None:
     requests = learned(*(framed(index=index) for index in range(3)))
     assert all(runs(requests, received(framed(index=index))) for index in range(3))
     for index in range(3, MAX_KNOWN + 1):
@@ -122,13 +122,13 @@ def received(*frames: bytearray) -> memoryview:
 def runs(
     requests: ProduceRequestPatterns[str], data: memoryview, longest: int = LONGEST_RUN
 ) -> list[tuple[int, bytes]]:
-    """(correlation id, record data) of a request that the fast path recognises."""
-    found = requests.run(data, 0, len(data), longest)
-    return [] if found is None else [(number, bytes(data[begin:end])) for number, begin, end in found[2]]
+    """Return (correlation id, record data) for each leading request in `data` that the fast path recognizes."""
+    match = requests.run(data, 0, len(data), longest)
+    return [] if match is None else [(number, bytes(data[begin:end])) for number, begin, end in match[2]]
 
 
 @pytest.mark.parametrize("version", VERSIONS)
-def test_requests_that_came_together_are_recognised_together(version: int) -> None:
+def test_consecutive_produce_requests_in_one_read_are_matched_as_one_run(version: int) -> None:
     sizes = [1, 61, 126, 127, 128, 16_382, 16_383, 16_384, 100_000]
     frames = [framed(version, b"x" * size, correlation_id=size) for size in sizes]
     whole = [(size, b"x" * size) for size in sizes]
@@ -140,7 +140,7 @@ def test_requests_that_came_together_are_recognised_together(version: int) -> No
     assert runs(requests, received(framed(version, index=1), *frames)) == []
 
 
-def test_nothing_is_recognised_that_nobody_answers() -> None:
+def test_produce_pattern_without_a_handler_is_not_matched() -> None:
     requests = ProduceRequestPatterns[str]()
     for _ in range(2):
         assert runs(requests, received(framed())) == []
@@ -149,7 +149,7 @@ def test_nothing_is_recognised_that_nobody_answers() -> None:
 
 
 @given(st.sampled_from([3, 8, 9, 12, 13]), st.binary(min_size=1, max_size=300), st.data())
-def test_damaged_frames_are_read_as_the_decoder_reads_them_or_not(
+def test_corrupt_produce_frames_match_the_decoder_or_are_not_recognized(
     version: int, data: bytes, draw: st.DataObject
 ) -> None:
     frames = [framed(version, data) for _ in range(3)]

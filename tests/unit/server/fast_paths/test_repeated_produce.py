@@ -14,7 +14,7 @@ from kcli_protocol.ids import NodeId
 from kcli_protocol.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 from kcli_server.fast_paths.repeated_produce import RepeatedProduce
 from kcli_server.log.partition_log import AppendOrigin
-from kcli_server.net.service import AfterWrite, Answer, Bytes, RepeatingService, Service
+from kcli_server.net.service import AfterWrite, Bytes, RepeatingService, Service, ServiceResult
 from tests.support.data_plane import DataPlane, topic_id
 from tests.support.logs import content
 from tests.support.produced_batches import CONFIGS, Producers, log_state
@@ -33,8 +33,8 @@ def produce(data: bytes, version: int = 9, acks: int = 1, correlation_id: int = 
 
 def produce_to_all(batches: list[bytes], version: int, acks: int, correlation_id: int) -> memoryview:
     """A request with a batch for each partition."""
-    rows = [PartitionProduceData(index, data) for index, data in enumerate(batches)]
-    request = ProduceRequest(None, acks, TIMEOUT_MS, [TopicProduceData("a", topic_id("a"), rows)])
+    partitions = [PartitionProduceData(index, data) for index, data in enumerate(batches)]
+    request = ProduceRequest(None, acks, TIMEOUT_MS, [TopicProduceData("a", topic_id("a"), partitions)])
     header = RequestHeader(ApiKey.PRODUCE, version, correlation_id, "a-client")
     return memoryview(bytearray(frames.request_frame(header, api.encode_request(ApiKey.PRODUCE, version, request))[4:]))
 
@@ -42,18 +42,18 @@ def produce_to_all(batches: list[bytes], version: int, acks: int, correlation_id
 def send(p: DataPlane, service: Service, *frames: memoryview) -> Any:
     """Pass frames to a connection together; return the bytes of the responses, or the Future of them."""
     received = memoryview(bytearray(b"".join(pack(">i", len(frame)) + frame for frame in frames)))
-    start, answers = 0, list[Answer]()
+    start, responses = 0, list[ServiceResult]()
     while start < len(received):
         served = cast(RepeatingService, service).serve_repeated(received, start, len(received))
         if served is None:
             stop = start + 4 + int.from_bytes(received[start : start + 4])
             served = service(received[start + 4 : stop]), stop
-        answers.append(served[0])
+        responses.append(served[0])
         start = served[1]
     p.broker.staged_writes.flush()
-    settled = [answer.settle() if isinstance(answer, AfterWrite) else answer for answer in answers]
-    if all(isinstance(each, list) for each in settled):
-        return b"".join(bytes(piece) for each in settled for piece in cast(Bytes, each))
+    settled = [response.settle() if isinstance(response, AfterWrite) else response for response in responses]
+    if all(isinstance(response, list) for response in settled):
+        return b"".join(bytes(piece) for response in settled for piece in cast(Bytes, response))
     assert len(settled) == 1, "only what waits is one answer"
     return settled[0]
 
@@ -62,8 +62,8 @@ def replicated(p: DataPlane) -> None:
     p.publish(p.registration("a", epoch=1, replicas=(1, 2), isr=(1, 2), partition_epoch=1))
 
 
-def error(answer: list[bytes], version: int = 9) -> ErrorCode:
-    whole = b"".join(answer)
+def error(response: list[bytes], version: int = 9) -> ErrorCode:
+    whole = b"".join(response)
     _, at = frames.decode_response_header(whole, 1, 4)
     return ErrorCode(
         api.decode_response(ApiKey.PRODUCE, version, whole, at).responses[0].partition_responses[0].error_code
@@ -72,7 +72,7 @@ def error(answer: list[bytes], version: int = 9) -> ErrorCode:
 
 @pytest.mark.parametrize("version", range(3, 14))
 @pytest.mark.parametrize("acks", [1, ALL])
-async def test_the_fast_path_answers_with_the_same_bytes(version: int, acks: int) -> None:
+async def test_produce_fast_path_responds_with_the_same_bytes_as_the_normal_path(version: int, acks: int) -> None:
     p, oracle = plane(a=1), plane(a=1, properties=WITHOUT_FAST_PATH)
     service = p.connect()
     corrupt = p.batch(b"x")
@@ -88,7 +88,7 @@ async def test_the_fast_path_answers_with_the_same_bytes(version: int, acks: int
 
 
 @pytest.mark.parametrize("acks", [1, ALL])
-async def test_what_came_together_is_answered_as_if_it_had_come_one_by_one(acks: int) -> None:
+async def test_pipelined_produce_requests_get_the_same_responses_as_single_ones(acks: int) -> None:
     p, oracle = plane(a=1), plane(a=1, properties=WITHOUT_FAST_PATH)
     service = p.connect()
     corrupt = p.batch(b"x")
@@ -117,7 +117,7 @@ async def test_valid_and_invalid_batches_lead_to_the_same_responses_log_and_metr
         assert results[0] == results[1]
 
 
-async def test_of_what_waits_together_what_is_replicated_in_time_is_acknowledged() -> None:
+async def test_pipelined_acks_all_requests_succeed_only_if_replicated_in_time() -> None:
     p = plane(a=1)
     replicated(p)
     service = p.connect()
@@ -125,13 +125,13 @@ async def test_of_what_waits_together_what_is_replicated_in_time_is_acknowledged
         send(p, service, produce(bytes(p.batch(b"x")), acks=ALL))
     waiting = send(p, service, *(produce(bytes(p.batch(b"x", b"y")), acks=ALL, correlation_id=n) for n in range(3)))
     p.partition("a").follower_fetched(TWO, 5)
-    answers = b"".join(await waiting)
-    size = 4 + int.from_bytes(answers[:4])
-    codes = [error([answers[at : at + size]]) for at in range(0, len(answers), size)]
+    responses = b"".join(await waiting)
+    size = 4 + int.from_bytes(responses[:4])
+    codes = [error([responses[at : at + size]]) for at in range(0, len(responses), size)]
     assert codes == [ErrorCode.NONE, ErrorCode.REQUEST_TIMED_OUT, ErrorCode.REQUEST_TIMED_OUT]
 
 
-async def test_requests_that_wait_are_answered_once_they_are_replicated() -> None:
+async def test_acks_all_produce_requests_complete_once_replicated() -> None:
     p = plane(a=1)
     replicated(p)
     service = p.connect()
@@ -139,13 +139,15 @@ async def test_requests_that_wait_are_answered_once_they_are_replicated() -> Non
     p.partition("a").follower_fetched(TWO, 3)
     await asyncio.sleep(0)
     await asyncio.sleep(0.001)
-    assert [each.done() for each in waiting] == [True, True, True, False]
+    assert [future.done() for future in waiting] == [True, True, True, False]
     p.partition("a").follower_fetched(TWO, 4)
-    answers = [b"".join(await each) for each in waiting]
-    assert [(answer[4:8], error([answer])) for answer in answers] == [(bytes((0, 0, 0, n)), 0) for n in range(4)]
+    responses = [b"".join(await future) for future in waiting]
+    assert [(response[4:8], error([response])) for response in responses] == [
+        (bytes((0, 0, 0, n)), 0) for n in range(4)
+    ]
 
 
-async def test_they_time_out_in_their_order() -> None:
+async def test_waiting_acks_all_produce_requests_time_out_in_order() -> None:
     p = plane(a=1)
     replicated(p)
     service = p.connect()
@@ -163,7 +165,7 @@ async def test_they_time_out_in_their_order() -> None:
 
 
 @pytest.mark.parametrize("isr", [(1,), (1, 2)])
-async def test_who_loses_the_leadership_says_so(isr: tuple[int, ...]) -> None:
+async def test_waiting_produce_fails_with_not_leader_after_leadership_is_lost(isr: tuple[int, ...]) -> None:
     p = plane(a=1)
     replicated(p)
     service = p.connect()
@@ -175,7 +177,7 @@ async def test_who_loses_the_leadership_says_so(isr: tuple[int, ...]) -> None:
     assert error([again]) == ErrorCode.NONE, "the fast path serves the new epoch"
 
 
-async def test_a_write_that_fails_is_reported() -> None:
+async def test_failed_write_on_produce_fast_path_returns_kafka_storage_error() -> None:
     p = plane(a=1)
     service = p.connect()
     send(p, service, produce(bytes(p.batch(b"x"))))
@@ -190,23 +192,23 @@ async def test_a_write_that_fails_is_reported() -> None:
     assert error([send(p, service, produce(bytes(p.batch(b"x"))))]) == ErrorCode.KAFKA_STORAGE_ERROR
 
 
-async def test_only_what_can_go_the_fast_path_has_one() -> None:
+async def test_produce_fast_path_exists_only_for_eligible_requests() -> None:
     p = plane(a=1, __consumer_offsets=1)
 
     def again(topic: str = "a", acks: int = 1, txn: str | None = None, version: int = 9) -> RepeatedProduce | None:
-        rows = [TopicProduceData(topic, partition_data=[PartitionProduceData(0)])]
-        return RepeatedProduce.of(p.broker, version, ProduceRequest(txn, acks, 1, rows))
+        topics = [TopicProduceData(topic, partition_data=[PartitionProduceData(0)])]
+        return RepeatedProduce.of(p.broker, version, ProduceRequest(txn, acks, 1, topics))
 
     assert again() is not None
-    for other in (again("b"), again("__consumer_offsets"), again(acks=0), again(txn="t"), again(version=6)):
-        assert other is None
+    for fast_path in (again("b"), again("__consumer_offsets"), again(acks=0), again(txn="t"), again(version=6)):
+        assert fast_path is None
     first = cast(RepeatedProduce, again())
     assert not first.closed
     p.partition("a").close()
     assert first.closed
 
 
-async def test_too_few_replicas_take_the_normal_way_and_hear_of_it() -> None:
+async def test_produce_below_min_isr_falls_back_and_gets_not_enough_replicas() -> None:
     p = plane()
     p.create("a", min_insync_replicas="2")
     p.publish(p.registration("a", epoch=1, replicas=(1, 2), isr=(1, 2), partition_epoch=1))
@@ -218,11 +220,11 @@ async def test_too_few_replicas_take_the_normal_way_and_hear_of_it() -> None:
     assert p.partition("a").log.append(p.batch(b"y"), 1, 0, origin=AppendOrigin.COORDINATOR).base_offset == 1
 
 
-async def test_it_is_an_answer_that_waits_for_the_write() -> None:
+async def test_fast_path_produce_response_waits_for_the_staged_write() -> None:
     p = plane(a=1)
     service = p.connect()
-    answers: list[Answer] = [service(produce(bytes(p.batch(b"x")))) for _ in range(3)]
-    assert [isinstance(answer, AfterWrite) for answer in answers] == [True] * 3
+    responses: list[ServiceResult] = [service(produce(bytes(p.batch(b"x")))) for _ in range(3)]
+    assert [isinstance(response, AfterWrite) for response in responses] == [True] * 3
     assert p.partition("a").leo == 0
     p.broker.staged_writes.flush()
     assert p.partition("a").leo == 3

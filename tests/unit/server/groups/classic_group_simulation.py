@@ -1,4 +1,5 @@
-"""A shard of the group coordinator in virtual time, without a broker: records are replayed at once, timers are kept.
+"""A group coordinator shard in virtual time, without a broker: records are replayed immediately, and timers are
+simulated.
 
 Each request has a short method. The response of a waiting request is stored under the name of the request.
 """
@@ -22,7 +23,7 @@ from kcli_protocol.messages.sync_group import SyncGroupRequest, SyncGroupRequest
 from kcli_server.groups.classic.classic_group_requests import JoinGroupCaller
 from kcli_server.groups.group_coordinator_shard import GroupCoordinatorShard
 from kcli_server.groups.group_settings import GroupSettings
-from kcli_server.model.coordination import Answer, Cancel, Decision, Entry, Now, Timer
+from kcli_server.model.coordination import Cancel, Decision, Entry, Now, Respond, Timer
 
 R = TypeVar("R")
 START_TIMESTAMP_MS = 1_000_000
@@ -31,7 +32,10 @@ RANGE = (("range", b"\x00\x00\x00\x00\x00\x01\x00\x01t\xff\xff\xff\xff"),)  # su
 
 
 class ClassicGroupSimulation:
-    """now_ms: virtual; log: (entry, producer id) of everything that was appended."""
+    """Drives a group coordinator shard with classic group requests in virtual time.
+
+    `log` has (entry, producer id) for everything that was appended.
+    """
 
     def __init__(self, settings: GroupSettings | None = None) -> None:
         self.settings = settings or GroupSettings()
@@ -74,7 +78,7 @@ class ClassicGroupSimulation:
                 case Cancel(key, if_recorded):
                     if error is None or not if_recorded:
                         self.timers.pop(key, None)
-                case Answer(token, response):
+                case Respond(token, response):
                     assert token not in self.responses, "answered twice"
                     self.responses[token] = response if error is None else error
         if error is not None:
@@ -113,11 +117,14 @@ class ClassicGroupSimulation:
         rebalance_ms: int = 60_000,
         version: int = 9,
     ) -> JoinGroupResponse | None:
-        """The response, or None if the request waits: then `response_of(name)` returns it later."""
+        """Send a JoinGroup request.
+
+        Return its response, or None if it waits; `response_of(name)` then returns it later.
+        """
         self.ids += 1
         token = self.tokens[name] = self.ids
-        rows = [JoinGroupRequestProtocol(*row) for row in protocols]
-        request = JoinGroupRequest(group, session_ms, rebalance_ms, member_id, instance, protocol_type, rows)
+        protocol_list = [JoinGroupRequestProtocol(*protocol) for protocol in protocols]
+        request = JoinGroupRequest(group, session_ms, rebalance_ms, member_id, instance, protocol_type, protocol_list)
         caller = JoinGroupCaller("c", "/1.2.3.4", f"{instance or 'c'}-{token}", version)
         return self.apply(self.shard.join_group(request, caller, self.now, token))
 
@@ -134,8 +141,8 @@ class ClassicGroupSimulation:
     ) -> Any:
         self.ids += 1
         token = self.tokens[name] = self.ids
-        rows = [SyncGroupRequestAssignment(*row) for row in (given or {}).items()]
-        request = SyncGroupRequest("g", generation, member_id, assignments=rows, **fields)
+        assignment_list = [SyncGroupRequestAssignment(*assignment) for assignment in (given or {}).items()]
+        request = SyncGroupRequest("g", generation, member_id, assignments=assignment_list, **fields)
         return self.apply(self.shard.sync_group(request, self.now, token))
 
     def response_of(self, name: str) -> Any:
@@ -152,9 +159,9 @@ class ClassicGroupSimulation:
         return ErrorCode(response.error_code)
 
     def leave(self, *members: tuple[str, str | None], group: str = "g") -> list[ErrorCode]:
-        request = LeaveGroupRequest(group, members=[MemberIdentity(*row) for row in members])
+        request = LeaveGroupRequest(group, members=[MemberIdentity(*member) for member in members])
         response = self.apply(self.shard.leave_group(request, self.now))
-        return [ErrorCode(row.error_code) for row in response.members]
+        return [ErrorCode(member.error_code) for member in response.members]
 
     def start_stable_group(self, *names: str, **fields: Any) -> list[str]:
         """Create a stable group. The first member leads, and each assignment is the name of its member."""
@@ -163,10 +170,10 @@ class ClassicGroupSimulation:
         while self.response_of(names[0]) is None:
             self.advance_ms(self.settings.initial_rebalance_delay_ms)
         generation = self.response_of(names[0]).generation_id
-        given = {id_: name.encode() for id_, name in zip(ids, names, strict=True)}
+        assignments = {id_: name.encode() for id_, name in zip(ids, names, strict=True)}
         for name, id_ in zip(names[1:], ids[1:], strict=True):
             self.sync(f"{name} syncs", id_, generation)
-        self.sync(f"{names[0]} syncs", ids[0], generation, given)
+        self.sync(f"{names[0]} syncs", ids[0], generation, assignments)
         return ids
 
     # offsets
@@ -185,8 +192,8 @@ class ClassicGroupSimulation:
         instance: str | None = None,
         topic_id: UUID = ZERO_UUID,
     ) -> ErrorCode:
-        rows = [OffsetCommitRequestPartition(0, offset, 3, metadata)]
-        topics = [OffsetCommitRequestTopic(topic, topic_id, rows)]
+        partitions = [OffsetCommitRequestPartition(0, offset, 3, metadata)]
+        topics = [OffsetCommitRequestTopic(topic, topic_id, partitions)]
         request = OffsetCommitRequest(group, generation, member_id, instance, retention_ms, topics)
         try:
             response = self.apply(self.shard.commit_offsets(request, version, self.now))
@@ -197,7 +204,7 @@ class ClassicGroupSimulation:
     def fetch_offset(
         self, topic: str = "t", group: str = "g", *, require_stable: bool = False, topic_id: UUID = ZERO_UUID
     ) -> Any:
-        """The offset, or the error."""
+        """Return the committed offset of the topic's partition 0, or the error code."""
         request = OffsetFetchRequestGroup(group, topics=[OffsetFetchRequestTopics(topic, topic_id, [0])])
-        row = self.shard.fetch_offsets(request, require_stable=require_stable).topics[0].partitions[0]
-        return ErrorCode(row.error_code) if row.error_code else row.committed_offset
+        partition = self.shard.fetch_offsets(request, require_stable=require_stable).topics[0].partitions[0]
+        return ErrorCode(partition.error_code) if partition.error_code else partition.committed_offset

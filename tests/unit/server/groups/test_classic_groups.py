@@ -17,9 +17,9 @@ def state(sim: ClassicGroupSimulation) -> str:
     return sim.shard.describe_classic_group("g", 5).group_state
 
 
-def code(answer: JoinGroupResponse | SyncGroupResponse | None) -> ErrorCode:
-    assert answer is not None
-    return ErrorCode(answer.error_code)
+def code(response: JoinGroupResponse | SyncGroupResponse | None) -> ErrorCode:
+    assert response is not None
+    return ErrorCode(response.error_code)
 
 
 def sync_code(sim: ClassicGroupSimulation, member_id: str, generation: int, **fields: str) -> ErrorCode:
@@ -48,8 +48,8 @@ def test_a_new_group_waits_for_more_members_and_the_first_one_leads() -> None:
     assert state(sim) == "CompletingRebalance"
 
 
-def test_a_member_that_only_received_its_id_extends_the_initial_wait() -> None:
-    """It will soon join with that id. If it does not, the other members wait only one more delay."""
+def test_member_id_required_response_extends_the_initial_rebalance_delay() -> None:
+    """The client will soon join with that member id. If it does not, the other members wait only one more delay."""
     sim = ClassicGroupSimulation()
     sim.join_new_member("a")
     assert code(sim.join("b", "")) is ErrorCode.MEMBER_ID_REQUIRED
@@ -59,7 +59,7 @@ def test_a_member_that_only_received_its_id_extends_the_initial_wait() -> None:
     assert sim.response_of("a").generation_id == 1
 
 
-def test_a_member_can_join_after_the_first_one_left_during_the_initial_wait() -> None:
+def test_member_can_join_after_the_first_left_during_the_initial_delay() -> None:
     sim = ClassicGroupSimulation()
     a = sim.join_new_member("a")
     assert sim.leave((a, None)) == [ErrorCode.NONE]
@@ -70,7 +70,7 @@ def test_a_member_can_join_after_the_first_one_left_during_the_initial_wait() ->
     assert (sim.response_of("b").leader, sim.response_of("b").generation_id) == (b, 1)
 
 
-def test_the_initial_wait_ends_with_the_rebalance_timeout() -> None:
+def test_initial_rebalance_delay_is_capped_by_the_rebalance_timeout() -> None:
     sim = ClassicGroupSimulation()
     sim.join_new_member("m0", rebalance_ms=7_000)
     for number in range(1, 8):
@@ -81,7 +81,7 @@ def test_the_initial_wait_ends_with_the_rebalance_timeout() -> None:
     assert sim.response_of("m0").generation_id == 1
 
 
-def test_the_assignment_of_the_leader_reaches_all_members_and_the_log() -> None:
+def test_sync_group_persists_and_delivers_the_leaders_assignment() -> None:
     sim = ClassicGroupSimulation(QUICK)
     a, b = sim.join_new_member("a"), sim.join_new_member("b")
     sim.advance_ms(1)
@@ -126,11 +126,11 @@ def test_joining_requires_a_protocol_type_and_a_protocol(
     protocol_type: str, protocols: tuple[tuple[str, bytes], ...]
 ) -> None:
     sim = ClassicGroupSimulation()
-    answer = sim.join("a", protocol_type=protocol_type, protocols=protocols)
-    assert code(answer) is ErrorCode.INCONSISTENT_GROUP_PROTOCOL
+    response = sim.join("a", protocol_type=protocol_type, protocols=protocols)
+    assert code(response) is ErrorCode.INCONSISTENT_GROUP_PROTOCOL
 
 
-# who comes later
+# members that join later
 
 
 def test_a_new_member_starts_a_rebalance_and_heartbeats_report_it() -> None:
@@ -171,7 +171,7 @@ def test_a_member_whose_session_expires_is_removed_and_its_partitions_move() -> 
     assert sim.heartbeat(a, 1) is ErrorCode.REBALANCE_IN_PROGRESS
     assert sim.heartbeat(b, 1) is ErrorCode.UNKNOWN_MEMBER_ID
     assert sim.join("a", a) is None or sim.response_of("a") is not None
-    assert [row.member_id for row in sim.response_of("a").members] == [a]
+    assert [member.member_id for member in sim.response_of("a").members] == [a]
 
 
 def test_a_member_that_joined_but_never_syncs_is_removed() -> None:
@@ -184,7 +184,7 @@ def test_a_member_that_joined_but_never_syncs_is_removed() -> None:
     assert sim.heartbeat(a, 1) is ErrorCode.REBALANCE_IN_PROGRESS
 
 
-def test_a_session_does_not_expire_while_a_request_waits() -> None:
+def test_session_does_not_expire_while_sync_group_is_pending() -> None:
     sim = ClassicGroupSimulation(QUICK)
     a, b = sim.join_new_member("a"), sim.join_new_member("b")
     sim.advance_ms(1)
@@ -213,7 +213,7 @@ def test_a_leader_that_rejoins_starts_a_rebalance() -> None:
     assert state(sim) == "PreparingRebalance"
 
 
-# who goes
+# members that leave
 
 
 def test_a_leave_request_for_several_members_has_a_result_for_each() -> None:
@@ -247,7 +247,7 @@ def test_an_empty_group_keeps_its_generation_number() -> None:
 # limits and errors
 
 
-def test_only_generated_member_ids_are_accepted() -> None:
+def test_member_id_not_issued_by_the_coordinator_gets_unknown_member_id() -> None:
     sim = ClassicGroupSimulation()
     assert code(sim.join("a", "made up")) is ErrorCode.UNKNOWN_MEMBER_ID
     sim.join_new_member("b")
@@ -256,7 +256,7 @@ def test_only_generated_member_ids_are_accepted() -> None:
     assert sync_code(sim, "made up", 1) is ErrorCode.UNKNOWN_MEMBER_ID
 
 
-def test_old_clients_join_without_a_member_id() -> None:
+def test_join_group_v3_succeeds_without_a_member_id() -> None:
     sim = ClassicGroupSimulation(QUICK)
     assert sim.join("a", version=3) is None
     sim.advance_ms(1)
@@ -274,7 +274,7 @@ def test_an_unused_member_id_delays_a_rebalance_only_until_its_session_expires()
     assert sim.response_of("again").generation_id == 2
 
 
-def test_generation_and_protocol_must_match() -> None:
+def test_heartbeat_and_sync_group_reject_a_wrong_generation_or_protocol() -> None:
     sim = ClassicGroupSimulation(QUICK)
     (a,) = sim.start_stable_group("a")
     assert sim.heartbeat(a, 2) is ErrorCode.ILLEGAL_GENERATION
@@ -305,7 +305,7 @@ def test_a_group_shrinks_to_a_lowered_size_limit() -> None:
 
 
 def test_a_static_member_returns_without_a_rebalance() -> None:
-    """KIP-345; KIP-814: a leader is told to skip the assignment."""
+    """KIP-345; KIP-814: the JoinGroup response makes a returning leader skip the assignment."""
     sim = ClassicGroupSimulation(QUICK)
     assert sim.join("a", instance="i") is None
     b = sim.join_new_member("b")
@@ -346,7 +346,7 @@ def test_a_rebalance_keeps_absent_static_members() -> None:
     sim.sync("a syncs", a, 1, {}, group_instance_id="i")
     assert sim.join("b", b, protocols=(("range", b"other"),)) is None
     sim.advance_ms(60_000)
-    assert {row.member_id for row in sim.response_of("b").members} == {a, b}
+    assert {member.member_id for member in sim.response_of("b").members} == {a, b}
 
 
 def test_a_static_member_is_removed_by_its_instance_id() -> None:
@@ -361,7 +361,7 @@ def test_the_member_id_of_a_static_member_must_match_its_instance_id() -> None:
     sim = ClassicGroupSimulation(QUICK)
     sim.join("a", instance="i")
     sim.advance_ms(1)
-    answer = sim.join("b", "another", instance="i")
-    assert answer is not None
-    assert (code(answer), answer.protocol_name) == (ErrorCode.FENCED_INSTANCE_ID, None)
+    response = sim.join("b", "another", instance="i")
+    assert response is not None
+    assert (code(response), response.protocol_name) == (ErrorCode.FENCED_INSTANCE_ID, None)
     assert code(sim.join("b", "another", instance="unknown")) is ErrorCode.UNKNOWN_MEMBER_ID

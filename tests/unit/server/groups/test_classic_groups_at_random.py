@@ -66,15 +66,15 @@ class ClassicClients:
         self.instances[name], self.ids[name] = f"i-{name}", ""
 
     def sync(self, name: str) -> None:
-        given = {member: f"{name}-{member}".encode() for member in self.ids.values() if member}
+        assignments = {member: f"{name}-{member}".encode() for member in self.ids.values() if member}
         response = self.sim.sync(
-            f"{name} syncs", self.ids[name], self.generations[name], given, group_instance_id=self.instances[name]
+            f"{name} syncs", self.ids[name], self.generations[name], assignments, group_instance_id=self.instances[name]
         )
         if response is not None:
             self.on_assigned(self.generations[name], response)
 
     def on_assigned(self, generation: int, response: object) -> None:
-        """Record which leader made the assignment: there must be one per generation."""
+        """Record which group leader made the assignment: each generation must have only one leader."""
         assignment = getattr(response, "assignment", b"")
         if assignment:
             self.owners.setdefault(generation, set()).add(assignment.split(b"-")[0].decode())
@@ -138,8 +138,8 @@ def test_a_group_is_consistent_after_any_sequence_of_events(events: list[tuple[s
 
 @settings(max_examples=40, deadline=None)
 @given(EVENTS)
-def test_healthy_members_finally_form_a_stable_group(events: list[tuple[str, str | int]]) -> None:
-    """After any sequence of events, clients that follow the protocol finally form a stable group."""
+def test_healthy_members_eventually_form_a_stable_group(events: list[tuple[str, str | int]]) -> None:
+    """After any sequence of events, clients that follow the protocol eventually form a stable group."""
     clients = ClassicClients()
     for event, client in events:
         clients.act(event, client)

@@ -1,4 +1,4 @@
-"""Cleaning up many groups happens in portions, and finally covers all of them."""
+"""Cleanup of many groups runs in batches, and eventually covers every group."""
 
 from collections.abc import Iterable
 from typing import Any
@@ -15,7 +15,7 @@ GROUPS = 2 * MAX_VISITED
 OLD = Now(0, SETTINGS.retention_ms + 1)
 
 
-def many(topics: Iterable[str]) -> GroupCoordinatorShard:
+def shard_with_many_groups(topics: Iterable[str]) -> GroupCoordinatorShard:
     core = GroupCoordinatorShard(SETTINGS)
     for number in range(GROUPS):
         for topic in topics:
@@ -25,7 +25,7 @@ def many(topics: Iterable[str]) -> GroupCoordinatorShard:
 
 
 def count_runs(core: GroupCoordinatorShard, key: str, now: Now) -> int:
-    """Run a timer until it sets no new one, and count the runs."""
+    """Fire a timer until it no longer reschedules itself to run immediately, and count the runs."""
     for turn in range(1, 100):
         decision: Decision[Any] = core.on_timer(key, now)
         assert len(decision.records) <= 2 * MAX_VISITED
@@ -36,14 +36,14 @@ def count_runs(core: GroupCoordinatorShard, key: str, now: Now) -> int:
     raise AssertionError("it does not end")
 
 
-def test_expired_groups_are_removed_in_portions() -> None:
-    core = many(["orders"])
+def test_expired_groups_are_removed_in_batches() -> None:
+    core = shard_with_many_groups(["orders"])
     assert count_runs(core, EXPIRE_OFFSETS, OLD) == 4
     assert not core.groups
 
 
 def test_topics_deleted_during_a_cleanup_are_cleaned_up_in_all_groups() -> None:
-    core = many(["orders", "prices"])
+    core = shard_with_many_groups(["orders", "prices"])
     core.on_topics_deleted({"orders": UUID(int=1)}, OLD)
     core.on_timer(DELETE_TOPIC_OFFSETS, OLD)
     core.on_topics_deleted({"prices": UUID(int=2)}, OLD)

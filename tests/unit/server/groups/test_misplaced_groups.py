@@ -1,4 +1,4 @@
-"""Groups stored in the wrong partition: how they are found, and which records are moved."""
+"""Groups stored in the wrong __consumer_offsets partition: how they are found, and which records are moved."""
 
 from kcli_protocol.hashing import partition_for
 from kcli_protocol.records import batch, build, control
@@ -59,13 +59,14 @@ def committed(offset: int, group: str = STRAY, partition: int = 0) -> Entry:
     return offset_record(group, "t", partition, StoredOffset(offset, -1, "", 0))
 
 
-def moved_entries(scan: MisplacedRecordScan, own: MisplacedRecordScan | None = None) -> list[Entry]:
+def moved_entries(scan: MisplacedRecordScan, home_scan: MisplacedRecordScan | None = None) -> list[Entry]:
     return [
-        Entry(record.key or b"", record.value) for record in scan.records_missing_in(own or MisplacedRecordScan(()))
+        Entry(record.key or b"", record.value)
+        for record in scan.records_missing_in(home_scan or MisplacedRecordScan(()))
     ]
 
 
-def test_only_groups_misplaced_by_version_0_1_are_found() -> None:
+def test_only_groups_that_kcli_0_1_put_in_the_wrong_partition_are_found() -> None:
     misplaced, own_keys = MisplacedGroupKeys(LIES_IN, PARTITIONS), MisplacedGroupKeys(BELONGS, PARTITIONS)
     assert committed(1).key in misplaced
     assert committed(1).key not in own_keys
@@ -100,7 +101,7 @@ def test_committed_transactional_offsets_are_moved_unless_a_later_record_exists(
     assert scan.takeover_record(LIES_IN) == TAKEOVER_RECORDS.entry(TakeoverKey(LIES_IN), TakeoverValue(log.end))
 
 
-def test_moved_groups_are_not_found_again() -> None:
+def test_misplaced_group_scan_skips_records_that_were_already_moved() -> None:
     log = Log()
     log.put(committed(1), committed(1, partition=1))
     assert log.scanned(MisplacedRecordScan(MisplacedGroupKeys(LIES_IN, PARTITIONS), log.end)).latest_records == {}
@@ -108,8 +109,8 @@ def test_moved_groups_are_not_found_again() -> None:
     assert moved_entries(log.scanned(MisplacedRecordScan(MisplacedGroupKeys(LIES_IN, PARTITIONS), 2))) == [committed(2)]
 
 
-def test_apache_kafka_may_expire_misplaced_groups_that_are_still_in_use() -> None:
-    """It coordinates them in the wrong partition: its records there are newer than those of the group itself."""
+def test_kafka_expiring_a_misplaced_copy_does_not_affect_the_live_group() -> None:
+    """Apache Kafka expires the copy in the wrong partition, writing records that are newer than the live group's."""
     log, home = Log(), Log()
     home.put(committed(5), GROUP, at_ms=100)
     log.put(committed(1), at_ms=50)
@@ -118,7 +119,7 @@ def test_apache_kafka_may_expire_misplaced_groups_that_are_still_in_use() -> Non
     assert moved_entries(scan, home.scanned(MisplacedRecordScan(scan.latest_records))) == []
 
 
-def test_the_later_of_two_offsets_wins() -> None:
+def test_misplaced_offset_is_moved_only_if_newer_than_the_home_offset() -> None:
     log, home = Log(), Log()
     log.put(*(committed(1, partition=index) for index in range(4)), at_ms=100)
     home.put(committed(5), at_ms=99)

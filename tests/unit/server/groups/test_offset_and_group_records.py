@@ -57,12 +57,12 @@ def test_groups_are_read_in_every_version(version: int) -> None:
     assert record[1].generation == 3
 
 
-def test_offsets_of_the_first_key_version_are_read() -> None:
+def test_offset_commit_key_version_0_is_read() -> None:
     entry = OFFSET_TYPES.entry(OffsetCommitKey("g", "t", 1), None)
     assert OFFSET_TYPES.read(Entry(b"\x00\x00" + entry.key[2:], None)) == (OffsetCommitKey("g", "t", 1), None)
 
 
-def test_a_record_type_of_a_later_version_is_ignored() -> None:
+def test_unknown_offsets_topic_record_type_is_ignored() -> None:
     assert OFFSET_TYPES.read(Entry(b"\x00\x63whatever", b"")) is None
 
 

@@ -55,7 +55,7 @@ def delete_group(sim: ClassicGroupSimulation, group: str = "g") -> ErrorCode:
 
 
 def live_keys(sim: ClassicGroupSimulation) -> set[bytes]:
-    """The keys that remain after compaction."""
+    """Return the record keys that would remain after compaction."""
     values = {entry.key: entry.value for entry, _ in sim.log if isinstance(entry, Entry)}
     return {key for key, value in values.items() if value is not None}
 
@@ -85,7 +85,7 @@ def test_only_members_of_the_current_generation_can_commit() -> None:
     assert sim.fetch_offset() == 5
 
 
-def test_a_tool_can_commit_for_an_empty_or_missing_group() -> None:
+def test_non_member_can_commit_for_an_empty_or_missing_group() -> None:
     sim = ClassicGroupSimulation(QUICK)
     assert sim.commit(5) is ErrorCode.NONE
     assert sim.shard.list_groups((), ())[0].group_state == "Empty"
@@ -111,16 +111,16 @@ def test_commit_metadata_has_a_size_limit() -> None:
     assert sim.commit(5, metadata="x" * 10) is ErrorCode.NONE
 
 
-def test_a_fetch_without_topics_returns_all_offsets_of_the_group() -> None:
+def test_offset_fetch_without_topics_returns_all_offsets_of_the_group() -> None:
     sim = ClassicGroupSimulation()
     sim.commit(5)
     sim.commit(6, topic="u")
     response = sim.shard.fetch_offsets(OffsetFetchRequestGroup("g", topics=None), require_stable=False)
-    rows = [
-        (topic.name, [(row.committed_offset, row.committed_leader_epoch) for row in topic.partitions])
+    offsets = [
+        (topic.name, [(partition.committed_offset, partition.committed_leader_epoch) for partition in topic.partitions])
         for topic in response.topics
     ]
-    assert rows == [("t", [(5, 3)]), ("u", [(6, 3)])]
+    assert offsets == [("t", [(5, 3)]), ("u", [(6, 3)])]
 
 
 # transactions
@@ -152,7 +152,7 @@ def test_a_later_plain_commit_wins_over_an_earlier_transactional_one() -> None:
 
 
 @pytest.mark.parametrize(("version", "code"), [(5, "ILLEGAL_GENERATION"), (6, "GROUP_ID_NOT_FOUND")])
-def test_a_transaction_of_a_member_without_a_group_commits_nothing(version: int, code: str) -> None:
+def test_txn_offset_commit_with_a_generation_fails_for_a_missing_group(version: int, code: str) -> None:
     sim = ClassicGroupSimulation()
     with pytest.raises(Rejected, match=code):
         commit_in_transaction(sim, 7, 10, generation=3, version=version)
@@ -216,14 +216,14 @@ def test_offsets_of_a_recreated_topic_are_kept_when_the_old_ones_are_deleted() -
     sim.commit(5, topic_id=OLD_TOPIC)
     sim.commit(6, group="h", topic_id=OLD_TOPIC)
     sim.apply(sim.shard.on_topics_deleted({"t": OLD_TOPIC}, sim.now))
-    sim.commit(1, topic_id=NEW_TOPIC)  # before the timer has come to this group
+    sim.commit(1, topic_id=NEW_TOPIC)  # before the cleanup timer has reached this group
     sim.advance_ms(1)
     assert (sim.fetch_offset(), sim.fetch_offset(group="h")) == (1, -1)
 
 
 def test_offsets_of_a_deleted_topic_do_not_apply_to_a_recreated_one() -> None:
     sim = ClassicGroupSimulation()
-    sim.commit(5, topic_id=OLD_TOPIC)  # nobody coordinated the group when its topic was deleted
+    sim.commit(5, topic_id=OLD_TOPIC)  # the group had no coordinator when its topic was deleted
     sim.restart()
     assert (sim.fetch_offset(topic_id=NEW_TOPIC), sim.fetch_offset(topic_id=OLD_TOPIC)) == (-1, 5)
 
@@ -287,9 +287,12 @@ def test_groups_are_listed_by_state_and_type() -> None:
     sim = ClassicGroupSimulation(QUICK)
     sim.commit(5, group="h")
     sim.start_stable_group("a")
-    rows = [(row.group_id, row.protocol_type, row.group_state, row.group_type) for row in sim.shard.list_groups((), ())]
-    assert rows == [("h", "", "Empty", "classic"), ("g", "consumer", "Stable", "classic")]
-    assert [row.group_id for row in sim.shard.list_groups(["stable"], ["CLASSIC"])] == ["g"]
+    groups = [
+        (group.group_id, group.protocol_type, group.group_state, group.group_type)
+        for group in sim.shard.list_groups((), ())
+    ]
+    assert groups == [("h", "", "Empty", "classic"), ("g", "consumer", "Stable", "classic")]
+    assert [group.group_id for group in sim.shard.list_groups(["stable"], ["CLASSIC"])] == ["g"]
     assert sim.shard.list_groups([], ["consumer"]) == sim.shard.list_groups(["Dead"], []) == []
 
 

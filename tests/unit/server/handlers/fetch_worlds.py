@@ -1,4 +1,4 @@
-"""Shared by tests of Fetch: brokers in racks, as leader or follower, and ACLs."""
+"""Helpers for Fetch tests: brokers in racks, as leader or follower, and ACLs."""
 
 from uuid import UUID
 
@@ -16,7 +16,7 @@ TWO = NodeId(2)
 
 
 def rack_aware(selector: str | None = RACK_AWARE_SELECTOR) -> DataPlane:
-    """Broker 1 (this one) in rack east, broker 2 in rack west, where nobody fetches from."""
+    """Return a data plane for broker 1 in rack east, with a broker 2 in rack west that has no endpoint."""
     p = plane(properties={"replica.selector.class": selector} if selector else {}, a=1)
     for node, rack in ((1, "east"), (2, "west")):
         p.publish(
@@ -45,7 +45,7 @@ def follows(p: DataPlane, hw: int = 2) -> DataPlane:
 
 
 def feed(p: DataPlane, *values: bytes, hw: int) -> None:
-    """The records of the leader's response, in batches of epoch 1."""
+    """Give the follower a fetch response from the leader, with these values in a batch of epoch 1."""
     partition = p.partition("a")
     assert partition.follower is not None
     data = p.batch(*values)

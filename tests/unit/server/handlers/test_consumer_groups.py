@@ -1,4 +1,4 @@
-"""ConsumerGroupHeartbeat and -Describe on a broker in memory: what requests are refused, and what the metadata does."""
+"""ConsumerGroupHeartbeat and ConsumerGroupDescribe on an in-memory broker: rejected requests, and metadata changes."""
 
 import asyncio
 from typing import Any
@@ -68,7 +68,7 @@ async def beat(plane: DataPlane, member_id: str, epoch: int, **fields: Any) -> A
         ),
     ],
 )
-async def test_a_request_that_makes_no_sense_is_refused_in_kafkas_words(
+async def test_invalid_heartbeat_is_rejected_with_kafkas_message(
     request_: ConsumerGroupHeartbeatRequest, version: int, message: str
 ) -> None:
     with pytest.raises(Rejected) as caught:
@@ -76,14 +76,14 @@ async def test_a_request_that_makes_no_sense_is_refused_in_kafkas_words(
     assert (caught.value.code, caught.value.message) == (ErrorCode.INVALID_REQUEST, message)
 
 
-async def test_an_unknown_assignor_is_refused() -> None:
+async def test_unknown_assignor_is_rejected_with_unsupported_assignor() -> None:
     with pytest.raises(Rejected) as caught:
         await beat(await coordinating(t=1), "a", 0, server_assignor="best", **JOIN)
     words = "ServerAssignor best is not supported. Supported assignors: uniform, range."
     assert (caught.value.code, caught.value.message) == (ErrorCode.UNSUPPORTED_ASSIGNOR, words)
 
 
-async def test_a_cluster_without_the_feature_refuses_the_protocol() -> None:
+async def test_group_version_0_rejects_the_consumer_protocol() -> None:
     data_plane = await coordinating(0, t=1)
     with pytest.raises(Rejected) as caught:
         await beat(data_plane, "a", 0, **JOIN)
@@ -92,35 +92,35 @@ async def test_a_cluster_without_the_feature_refuses_the_protocol() -> None:
     assert described.groups == [DescribedGroup(ErrorCode.UNSUPPORTED_VERSION, None, "g")]
 
 
-async def test_a_member_follows_the_metadata_and_the_groups_own_settings() -> None:
+async def test_heartbeat_reflects_new_topics_and_group_config_changes() -> None:
     data_plane = await coordinating(t=1)
     data_plane.publish(r.ConfigRecord(32, "g", "consumer.heartbeat.interval.ms", "7000"))
     first = await beat(data_plane, "a", 0, **(JOIN | {"subscribed_topic_names": ["t", "u"]}))
-    rows = [TopicPartitions(topic_id("t"), [0])]
-    assert first == ConsumerGroupHeartbeatResponse(0, 0, None, "a", 2, 100, Assignment(rows))
-    await asyncio.sleep(10)  # in which the assignment gets old
+    assigned = [TopicPartitions(topic_id("t"), [0])]
+    assert first == ConsumerGroupHeartbeatResponse(0, 0, None, "a", 2, 100, Assignment(assigned))
+    await asyncio.sleep(10)  # let the assignment age
     assert await beat(data_plane, "a", 2) == ConsumerGroupHeartbeatResponse(0, 0, None, "a", 2, 7000, None)
     data_plane.create("u", 1)
     data_plane.publish(r.ConfigRecord(32, "g", "consumer.assignment.interval.ms", "0"))
     second = await beat(data_plane, "a", 2)
     assert second.member_epoch == 3
-    given = second.assignment.topic_partitions
-    assert sorted(row.topic_id for row in given) == sorted([topic_id("t"), topic_id("u")])
+    assignment = second.assignment.topic_partitions
+    assert sorted(topic.topic_id for topic in assignment) == sorted([topic_id("t"), topic_id("u")])
 
 
 async def test_a_group_is_described_with_its_epochs_and_assignments() -> None:
     data_plane = await coordinating(t=2)
     await beat(data_plane, "a", 0, rack_id="r", **JOIN)
     description = Described([DescribedPartitions(topic_id("t"), "t", [0, 1])])
-    answered = await data_plane.ask(ConsumerGroupDescribeRequest(["g", "h"]), NEWEST)
-    group, other = answered.groups
+    response = await data_plane.ask(ConsumerGroupDescribeRequest(["g", "h"]), NEWEST)
+    group, missing = response.groups
     (member,) = group.members
     assert member == Member(
         "a", None, "r", 2, member.client_id, member.client_host, ["t"], "", description, description, 1
     )
     expected = DescribedGroup(0, None, "g", "Stable", 2, 2, "uniform", [member])
     assert group == expected
-    assert other == DescribedGroup(ErrorCode.GROUP_ID_NOT_FOUND, "Group h not found.", "h")
+    assert missing == DescribedGroup(ErrorCode.GROUP_ID_NOT_FOUND, "Group h not found.", "h")
 
 
 async def test_a_regular_expression_is_resolved_between_two_heartbeats() -> None:
@@ -133,7 +133,7 @@ async def test_a_regular_expression_is_resolved_between_two_heartbeats() -> None
     await asyncio.sleep(1)
     second = await beat(data_plane, "a", 1)
     assert second.member_epoch == 2
-    assert {row.topic_id for row in second.assignment.topic_partitions} == {
+    assert {topic.topic_id for topic in second.assignment.topic_partitions} == {
         topic_id("orders"),
         topic_id("payments"),
     }
@@ -151,7 +151,7 @@ async def test_a_regular_expression_is_resolved_between_two_heartbeats() -> None
         ("[[:foo:]]", "invalid character class range"),
     ],
 )
-async def test_an_invalid_regular_expression_is_refused_in_kafkas_words(regex: str, words: str) -> None:
+async def test_invalid_subscription_regex_is_rejected_with_kafkas_message(regex: str, words: str) -> None:
     data_plane = await coordinating(t=1)
     with pytest.raises(Rejected) as caught:
         await beat(data_plane, "a", 0, **(JOIN | {"subscribed_topic_regex": regex}))

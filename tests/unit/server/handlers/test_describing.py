@@ -46,11 +46,11 @@ def append(p: DataPlane, topic: str = "a", index: int = 0, **options: int) -> in
     return len(data)
 
 
-async def test_log_dirs_tell_sizes() -> None:
+async def test_describe_log_dirs_reports_partition_sizes() -> None:
     p = plane(a=2)
     size = append(p)
-    (found,) = (await p.ask(DescribeLogDirsRequest(None), 5)).results
-    assert found == DescribeLogDirsResult(
+    (result,) = (await p.ask(DescribeLogDirsRequest(None), 5)).results
+    assert result == DescribeLogDirsResult(
         0,
         "/data",
         [DescribeLogDirsTopic("a", [DescribeLogDirsPartition(0, size), DescribeLogDirsPartition(1, 0)])],
@@ -58,21 +58,21 @@ async def test_log_dirs_tell_sizes() -> None:
     )
 
 
-async def test_log_dirs_tell_what_is_asked_for() -> None:
+async def test_describe_log_dirs_reports_only_the_requested_partitions() -> None:
     p = plane(a=2, b=1)
     request = DescribeLogDirsRequest([DescribableLogDirTopic("a", [1]), DescribableLogDirTopic("c", [0])])
-    (found,) = (await p.ask(request, 5)).results
-    assert found.topics == [DescribeLogDirsTopic("a", [DescribeLogDirsPartition(1, 0)])]
+    (result,) = (await p.ask(request, 5)).results
+    assert result.topics == [DescribeLogDirsTopic("a", [DescribeLogDirsPartition(1, 0)])]
 
 
-async def test_the_metadata_log_is_not_listed() -> None:
+async def test_describe_log_dirs_omits_the_metadata_log() -> None:
     p = plane(a=1)
     p.logs.open_metadata_log(p.partition("a").log.settings)
-    (found,) = (await p.ask(DescribeLogDirsRequest(None), 5)).results
-    assert [topic.name for topic in found.topics] == ["a"]
+    (result,) = (await p.ask(DescribeLogDirsRequest(None), 5)).results
+    assert [topic.name for topic in result.topics] == ["a"]
 
 
-async def test_a_failed_directory_says_so_and_the_others_go_on() -> None:
+async def test_describe_log_dirs_reports_storage_error_only_for_the_failed_dir() -> None:
     p = plane(dirs=("/d1", "/d2"), a=2)
     lost = p.partition("a", 0)
     failed, alive = ("/d1", "/d2") if lost.log.path.startswith("/d1") else ("/d2", "/d1")
@@ -80,18 +80,21 @@ async def test_a_failed_directory_says_so_and_the_others_go_on() -> None:
     with pytest.raises(Rejected):
         append(p)
     results = (await p.ask(DescribeLogDirsRequest(None), 5)).results
-    assert {each.log_dir: each.error_code for each in results} == {failed: ErrorCode.KAFKA_STORAGE_ERROR, alive: 0}
+    assert {result.log_dir: result.error_code for result in results} == {
+        failed: ErrorCode.KAFKA_STORAGE_ERROR,
+        alive: 0,
+    }
 
 
 @pytest.mark.parametrize(("level", "is_cordoned"), [(CORDONED_SINCE, True), (CORDONED_SINCE - 1, False)])
-async def test_cordoned_directories(level: int, is_cordoned: bool) -> None:
+async def test_describe_log_dirs_reports_cordoning_if_metadata_version_has_it(level: int, is_cordoned: bool) -> None:
     p = plane(dirs=("/d1", "/d2"), properties={"cordoned.log.dirs": "/d2"})
     p.publish(FeatureLevelRecord("metadata.version", level))
     results = (await p.ask(DescribeLogDirsRequest(None), 5)).results
-    assert {each.log_dir: each.is_cordoned for each in results} == {"/d1": False, "/d2": is_cordoned}
+    assert {result.log_dir: result.is_cordoned for result in results} == {"/d1": False, "/d2": is_cordoned}
 
 
-async def test_producers_of_a_partition() -> None:
+async def test_describe_producers_returns_state_on_leaders_and_followers() -> None:
     """KIP-664."""
 
     p = plane(a=1)
@@ -109,35 +112,35 @@ async def test_producers_of_a_partition() -> None:
     assert strange.error_code == ErrorCode.INVALID_TOPIC_EXCEPTION
 
 
-async def test_an_idempotent_producer_gets_an_id_of_its_own() -> None:
+async def test_init_producer_id_gives_each_idempotent_producer_a_new_id() -> None:
     p = plane()
     for expected in (1000, 1001):
-        answered = await p.ask(InitProducerIdRequest(None, 60_000), 4)
-        assert answered == InitProducerIdResponse(producer_id=expected, producer_epoch=0)
+        response = await p.ask(InitProducerIdRequest(None, 60_000), 4)
+        assert response == InitProducerIdResponse(producer_id=expected, producer_epoch=0)
 
 
 async def versions(p: DataPlane, version: int, name: str = "a-client", release: str = "1.0") -> ApiVersionsResponse:
-    answered = await p.ask(ApiVersionsRequest(name, release), version)
-    assert isinstance(answered, ApiVersionsResponse)
-    return answered
+    response = await p.ask(ApiVersionsRequest(name, release), version)
+    assert isinstance(response, ApiVersionsResponse)
+    return response
 
 
-async def test_api_versions_are_those_of_the_table() -> None:
+async def test_api_versions_lists_the_broker_apis_for_each_kind_of_client() -> None:
     p = plane()
     table = [
         ApiVersion(key, *((0, 13) if key == ApiKey.PRODUCE else api.versions))
         for key, api in sorted(apis.TABLE.items())
         if api.planes & apis.BROKER
     ]
-    answered = await versions(p, 3)
+    response = await versions(p, 3)
     for software, unlisted in (
         ("a-client", {ApiKey.GET_REPLICA_LOG_INFO, ApiKey.READ_TELEMETRY}),
         (COMMANDS, {ApiKey.GET_REPLICA_LOG_INFO}),
         (NODES, {FORMER_GET_REPLICA_LOG_INFO, ApiKey.READ_TELEMETRY}),
     ):
-        expected = [row for row in table if row.api_key not in unlisted | CLIENT_METRICS_APIS]
+        expected = [entry for entry in table if entry.api_key not in unlisted | CLIENT_METRICS_APIS]
         assert list((await versions(p, 3, software)).api_keys) == expected
-    assert {(row.api_key, row.min_version, row.max_version) for row in answered.api_keys} >= {
+    assert {(entry.api_key, entry.min_version, entry.max_version) for entry in response.api_keys} >= {
         (0, 0, 13),
         (1, 4, 18),
         (18, 0, 5),
@@ -146,7 +149,7 @@ async def test_api_versions_are_those_of_the_table() -> None:
 
 
 async def test_the_apis_for_client_metrics_are_listed_while_a_subscription_exists() -> None:
-    """librdkafka logs a line at its start if it finds them."""
+    """librdkafka logs a line at startup if the broker advertises these APIs."""
     p = plane()
     for metrics, expected in (
         (None, set()),
@@ -154,22 +157,24 @@ async def test_the_apis_for_client_metrics_are_listed_while_a_subscription_exist
         (None, set()),
     ):
         p.publish(ConfigRecord(ResourceType.CLIENT_METRICS, "all", "metrics", metrics))
-        listed = {row.api_key for row in (await versions(p, 3)).api_keys}
+        listed = {entry.api_key for entry in (await versions(p, 3)).api_keys}
         assert listed & {71, 72, ApiKey.READ_TELEMETRY} == expected
 
 
-async def test_features() -> None:
+async def test_api_versions_reports_supported_and_finalized_features() -> None:
     p = plane()
     p.publish(FeatureLevelRecord("metadata.version", 30))
-    answered = await versions(p, 4)
-    assert answered.supported_features == [SupportedFeatureKey(n, *levels) for n, levels in sorted(SUPPORTED.items())]
-    assert answered.finalized_features == [FinalizedFeatureKey("metadata.version", 30, 30)]
-    assert answered.finalized_features_epoch == p.broker.image.offset
+    response = await versions(p, 4)
+    assert response.supported_features == [SupportedFeatureKey(n, *levels) for n, levels in sorted(SUPPORTED.items())]
+    assert response.finalized_features == [FinalizedFeatureKey("metadata.version", 30, 30)]
+    assert response.finalized_features_epoch == p.broker.image.offset
     before = await versions(p, 3)
-    assert all(row.min_version > 0 for row in before.supported_features), "KIP-1022: clients of v3 stumble over 0"
+    assert all(feature.min_version > 0 for feature in before.supported_features), (
+        "KIP-1022: clients of v3 stumble over 0"
+    )
 
 
-async def test_a_client_says_what_it_is() -> None:
+async def test_api_versions_records_client_software_name_and_version() -> None:
     """KIP-511."""
 
     p = plane()
@@ -180,11 +185,11 @@ async def test_a_client_says_what_it_is() -> None:
 
 
 @pytest.mark.parametrize("name", ["", "-x", "x-", "a b", "\u00e4", "x" * 10 + "\n", "a" * 5000 + "!"])
-async def test_a_client_may_not_be_called_anything(name: str) -> None:
+async def test_invalid_client_software_name_or_version_gets_invalid_request(name: str) -> None:
     p = plane()
-    for given in ((name, "1.0"), ("a-client", name)):
+    for software in ((name, "1.0"), ("a-client", name)):
         with pytest.raises(Rejected) as caught:
-            await versions(p, 3, *given)
+            await versions(p, 3, *software)
         assert caught.value.code == ErrorCode.INVALID_REQUEST
     assert p.client.software_name == "unknown"
 
@@ -198,7 +203,7 @@ async def test_a_client_may_not_be_called_anything(name: str) -> None:
         (None, 0, ErrorCode.INVALID_REQUEST),
     ],
 )
-async def test_a_client_that_expects_another_broker_is_refused(
+async def test_api_versions_with_wrong_cluster_or_node_id_is_rejected(
     is_same_cluster: bool | None, node_id: int, code: ErrorCode
 ) -> None:
     """KIP-1242."""
@@ -211,8 +216,10 @@ async def test_a_client_that_expects_another_broker_is_refused(
     assert caught.value.code == code
 
 
-async def test_resources_with_settings_are_listed_by_kind() -> None:
-    """KIP-1142: topics and brokers always, the others where one has a setting; v0 knows client metrics."""
+async def test_list_config_resources_filters_by_resource_type() -> None:
+    """KIP-1142: topics and brokers are always listed, other resources only with a config; v0 has only client
+    metrics.
+    """
 
     p = plane(a=1, b=1)
     p.publish(
@@ -220,9 +227,9 @@ async def test_resources_with_settings_are_listed_by_kind() -> None:
         ConfigRecord(definition.ResourceType.CLIENT_METRICS, "m", "interval.ms", "1000"),
     )
 
-    async def listed(version: int, *wanted: int) -> list[tuple[int, str]]:
-        rows = (await p.ask(ListConfigResourcesRequest(wanted), version)).config_resources
-        return [(row.resource_type, row.resource_name) for row in rows]
+    async def listed(version: int, *resource_types: int) -> list[tuple[int, str]]:
+        resources = (await p.ask(ListConfigResourcesRequest(resource_types), version)).config_resources
+        return [(resource.resource_type, resource.resource_name) for resource in resources]
 
     assert await listed(0) == [(16, "m")]
     assert await listed(1) == [(32, "g"), (16, "m"), (8, "1"), (4, "1"), (2, "a"), (2, "b")]
@@ -231,36 +238,36 @@ async def test_resources_with_settings_are_listed_by_kind() -> None:
         await listed(1, 2, 99)
 
 
-async def test_a_topic_that_cannot_be_is_not_waited_for() -> None:
+async def test_metadata_for_an_invalid_topic_name_gets_invalid_topic_exception() -> None:
     """Clients retry UNKNOWN_TOPIC_OR_PARTITION for a minute, so Kafka uses another error here."""
 
     topics = [MetadataRequestTopic(name=name) for name in ("not-yet", "a b", "")]
-    rows = (await plane().ask(MetadataRequest(topics, allow_auto_topic_creation=False), 12)).topics
-    assert [(row.name, ErrorCode(row.error_code).name) for row in rows] == [
+    results = (await plane().ask(MetadataRequest(topics, allow_auto_topic_creation=False), 12)).topics
+    assert [(topic.name, ErrorCode(topic.error_code).name) for topic in results] == [
         ("not-yet", "UNKNOWN_TOPIC_OR_PARTITION"),
         ("a b", "INVALID_TOPIC_EXCEPTION"),
         ("", "INVALID_TOPIC_EXCEPTION"),
     ]
 
 
-async def test_metadata_of_many_topics_come_in_portions() -> None:
+async def test_metadata_response_for_many_topics_is_built_in_portions() -> None:
     p = plane(a=PORTION, b=2)
     everything = await p.ask(MetadataRequest(None), 12)
     assert isinstance(everything, Portions)
-    assert [(row.name, len(row.partitions)) for row in everything.whole().topics] == [("a", PORTION), ("b", 2)]
+    assert [(topic.name, len(topic.partitions)) for topic in everything.whole().topics] == [("a", PORTION), ("b", 2)]
     names = MetadataRequest([MetadataRequestTopic(name=f"t{n}") for n in range(2 * PORTION)], False)
-    rows = (await p.ask(names, 9)).whole().topics
-    assert [(row.name, row.error_code) for row in rows[-1:]] == [(f"t{2 * PORTION - 1}", 3)]
-    assert len(rows) == 2 * PORTION
+    topics = (await p.ask(names, 9)).whole().topics
+    assert [(topic.name, topic.error_code) for topic in topics[-1:]] == [(f"t{2 * PORTION - 1}", 3)]
+    assert len(topics) == 2 * PORTION
 
 
-async def test_many_names_are_described_in_pages() -> None:
+async def test_describe_topic_partitions_pages_through_many_topic_names() -> None:
     p = plane(t5=3)
-    asked = [Named(f"t{n}") for n in range(SORTED_AT_ONCE + 1)] * 2
-    found: list[str] = []
+    requested = [Named(f"t{n}") for n in range(SORTED_AT_ONCE + 1)] * 2
+    names: list[str] = []
     cursor = None
-    while cursor is not None or not found:
-        page = await p.ask(DescribeTopicPartitionsRequest(asked, 2000, cursor), 0)
-        found += [row.name for row in page.topics]
+    while cursor is not None or not names:
+        page = await p.ask(DescribeTopicPartitionsRequest(requested, 2000, cursor), 0)
+        names += [topic.name for topic in page.topics]
         cursor = page.next_cursor
-    assert found == sorted({row.name for row in asked})
+    assert names == sorted({topic.name for topic in requested})

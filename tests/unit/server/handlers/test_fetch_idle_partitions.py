@@ -1,4 +1,4 @@
-"""Idle partitions of a consumer's fetch session rest, and wake on everything that changes their result."""
+"""Idle partitions of a consumer's fetch session are not read, until an event that changes their result wakes them."""
 
 import asyncio
 import errno
@@ -15,7 +15,7 @@ from kcli_server.log.partition_log import AppendOrigin
 from kcli_server.metadata.metadata_records import RemoveAccessControlEntryRecord, RemoveTopicRecord
 from kcli_server.model.settings.broker_replication import LEADER_SELECTOR
 from tests.support.data_plane import topic_id
-from tests.support.fetch_requests import append, bases, fetch, request, row, rows, want
+from tests.support.fetch_requests import append, bases, fetch, only_partition, partitions_of, request, want
 from tests.support.thorough import seeds
 from tests.unit.server.handlers.fetch_worlds import TWO, allow, feed, follows, leads, rack_aware
 from tests.unit.server.handlers.worlds import plane
@@ -24,7 +24,7 @@ TRANSACTION = {"producer_id": 7, "producer_epoch": 0, "transactional": True}
 
 
 class Consumer:
-    """A client with a fetch session. `fields` are those of all its requests."""
+    """A client with a fetch session. `fields` are set in all its requests."""
 
     def __init__(self, p, **fields):
         self.plane = p
@@ -40,9 +40,9 @@ class Consumer:
         return response
 
     async def rest(self, *topics):
-        """Fetch these partitions until all of them rest."""
+        """Fetch these partitions until the session treats all of them as idle."""
         await self.fetch(*topics, wait_ms=0)
-        assert rows(await self.fetch(wait_ms=0)) == []
+        assert partitions_of(await self.fetch(wait_ms=0)) == []
         assert self.awake == 0
         return self
 
@@ -80,18 +80,18 @@ async def test_a_fetch_reads_only_the_partition_that_got_records():
     reads_before = metrics.fetches
     response = await consumer.waiting_fetch()
     append(p, index=7)
-    records = row(await response)
+    records = only_partition(await response)
     assert (records.partition_index, bases(records), p.clock.now_ms()) == (7, [0], 100)
     assert metrics.fetches - reads_before == 1
 
 
-async def test_a_fetch_waits_although_all_partitions_rest():
+async def test_fetch_waits_max_wait_ms_if_all_session_partitions_are_idle():
     p = plane(a=1)
     consumer = await Consumer(p).rest(want())
-    assert (rows(await consumer.fetch()), p.clock.now_ms()) == ([], 500)
+    assert (partitions_of(await consumer.fetch()), p.clock.now_ms()) == ([], 500)
 
 
-async def test_each_advance_of_the_high_watermark_ends_a_wait():
+async def test_each_high_watermark_advance_completes_a_waiting_fetch():
     p = replicated()
     append(p, n=2)
     consumer = await Consumer(p).rest(want())
@@ -99,36 +99,36 @@ async def test_each_advance_of_the_high_watermark_ends_a_wait():
         response = await consumer.waiting_fetch()
         committed_ms = p.clock.now_ms()
         p.partition("a").follower_fetched(TWO, offset + 1)
-        assert (bases(row(await response)), p.clock.now_ms()) == ([offset], committed_ms)
+        assert (bases(only_partition(await response)), p.clock.now_ms()) == ([offset], committed_ms)
         await consumer.rest(want(offset=offset + 1))
 
 
-async def test_the_end_of_a_transaction_wakes_a_reader_of_committed_records():
+async def test_transaction_commit_wakes_a_read_committed_fetch():
     p = plane(a=1)
     append(p, base_sequence=0, **TRANSACTION)
     consumer = await Consumer(p, isolation_level=1).rest(want())
     response = await consumer.waiting_fetch()
     commit_transaction(p)
-    records = row(await response)
+    records = only_partition(await response)
     assert (records.last_stable_offset, bases(records), p.clock.now_ms()) == (2, [0, 1], 100)
 
 
-async def test_another_isolation_level_wakes():
+async def test_changed_isolation_level_wakes_an_idle_fetch_partition():
     p = plane(a=1)
     append(p, base_sequence=0, **TRANSACTION)
     consumer = await Consumer(p, isolation_level=1).rest(want())
-    assert bases(row(await consumer.fetch(isolation_level=0))) == [0]
+    assert bases(only_partition(await consumer.fetch(isolation_level=0))) == [0]
 
 
-async def test_deleted_records_wake():
+async def test_delete_records_wakes_an_idle_fetch_partition():
     p = plane(a=1)
     append(p, n=2)
     consumer = await Consumer(p).rest(want(offset=2))
     p.partition("a").delete_records(1)
-    assert row(await consumer.fetch()).log_start_offset == 1
+    assert only_partition(await consumer.fetch()).log_start_offset == 1
 
 
-async def test_retention_wakes():
+async def test_retention_wakes_an_idle_fetch_partition():
     p = plane()
     p.create("a", retention_ms="1000")
     append(p, n=2)
@@ -138,7 +138,7 @@ async def test_retention_wakes():
         await asyncio.sleep(1)
         log.flush()
         log.tick(p.clock.now_ms(), p.clock.timestamp_ms(), hw=2)
-    assert row(await consumer.fetch()).log_start_offset == 2
+    assert only_partition(await consumer.fetch()).log_start_offset == 2
 
 
 @pytest.mark.parametrize(
@@ -153,29 +153,29 @@ async def test_retention_wakes():
     ],
     ids=["new leader epoch", "moved away", "deleted"],
 )
-async def test_a_change_of_metadata_ends_a_wait(change, code):
+async def test_metadata_change_completes_a_waiting_fetch_with_an_error(change, code):
     p = plane(a=1)
     consumer = await Consumer(p).rest(want(current_leader_epoch=0))
     response = await consumer.waiting_fetch()
     p.publish(change(p))
-    assert (row(await response).error_code, p.clock.now_ms()) == (code, 100)
+    assert (only_partition(await response).error_code, p.clock.now_ms()) == (code, 100)
 
 
-async def test_an_offline_directory_wakes():
+async def test_offline_log_dir_wakes_an_idle_fetch_partition():
     p = plane(a=1)
     consumer = await Consumer(p).rest(want())
     p.logs.dir_of(p.partition("a").log).fail(OSError(errno.EIO, "Input/output error"))
-    assert row(await consumer.fetch()).error_code == ErrorCode.KAFKA_STORAGE_ERROR
+    assert only_partition(await consumer.fetch()).error_code == ErrorCode.KAFKA_STORAGE_ERROR
 
 
-async def test_another_fetch_offset_wakes():
+async def test_changed_fetch_offset_wakes_an_idle_fetch_partition():
     p = plane(a=1)
     append(p, n=2)
     consumer = await Consumer(p).rest(want(offset=2))
-    assert bases(row(await consumer.fetch(want(offset=1)))) == [1]
+    assert bases(only_partition(await consumer.fetch(want(offset=1)))) == [1]
 
 
-async def test_a_removed_acl_wakes_and_later_records_are_not_sent():
+async def test_removed_acl_stops_records_of_an_idle_fetch_partition():
     p = plane(a=1, b=1)
     of_a, _ = with_acls(p, "a", "b")
     consumer = await Consumer(p).rest(want("a"), want("b"))
@@ -187,13 +187,13 @@ async def test_a_removed_acl_wakes_and_later_records_are_not_sent():
     assert results == [("b", 0), ("a", ErrorCode.TOPIC_AUTHORIZATION_FAILED)]
 
 
-async def test_a_waiting_fetch_does_not_read_a_partition_that_a_later_one_has_added():
+async def test_waiting_fetch_ignores_a_partition_added_by_a_later_fetch():
     p = plane(a=1, b=1)
     append(p, "b")
     with_acls(p, "a")
     consumer = await Consumer(p).rest(want("a"))
     overtaken = await consumer.waiting_fetch()
-    assert row(await consumer.fetch(want("b"), wait_ms=0)).error_code == ErrorCode.TOPIC_AUTHORIZATION_FAILED
+    assert only_partition(await consumer.fetch(want("b"), wait_ms=0)).error_code == ErrorCode.TOPIC_AUTHORIZATION_FAILED
     append(p, "a")
     assert "b" not in [topic.topic for topic in (await overtaken).responses]
 
@@ -211,43 +211,43 @@ async def test_records_that_a_quota_has_withheld_are_sent_later():
     context = replace(p.context(12), meter=UsedUpQuota())
     throttled = handle(p.broker, context, request(session_id=consumer.session_id, session_epoch=consumer.epoch))
     consumer.epoch += 1
-    assert (throttled.throttle_time_ms, rows(throttled)) == (250, [])
-    assert bases(row(await consumer.fetch())) == [0]
+    assert (throttled.throttle_time_ms, partitions_of(throttled)) == (250, [])
+    assert bases(only_partition(await consumer.fetch())) == [0]
 
 
-async def test_a_consumer_is_referred_to_a_nearer_replica_as_soon_as_that_has_its_offset():
+async def test_preferred_read_replica_is_returned_once_it_has_the_fetch_offset():
     p = leads(rack_aware())
     append(p)
     consumer = Consumer(p, rack_id="west", wait_ms=0)
     await consumer.fetch(want(offset=3))
-    assert rows(await consumer.fetch()) == []
+    assert partitions_of(await consumer.fetch()) == []
     p.partition("a").follower_fetched(TWO, 3, 0)
-    assert row(await consumer.fetch()).preferred_read_replica == 2
+    assert only_partition(await consumer.fetch()).preferred_read_replica == 2
 
 
 @pytest.mark.parametrize("selector", [None, LEADER_SELECTOR])
-async def test_a_rack_does_not_keep_partitions_awake_if_consumers_are_never_referred(selector):
+async def test_rack_id_does_not_keep_partitions_awake_without_a_rack_selector(selector):
     consumer = await Consumer(leads(rack_aware(selector)), rack_id="west").rest(want(offset=2))
     assert consumer.awake == 0
 
 
-async def test_another_rack_wakes():
+async def test_changed_rack_id_wakes_an_idle_fetch_partition():
     consumer = await Consumer(leads(rack_aware()), rack_id="east").rest(want(offset=2))
-    assert row(await consumer.fetch(rack_id="west")).preferred_read_replica == 2
+    assert only_partition(await consumer.fetch(rack_id="west")).preferred_read_replica == 2
 
 
-async def test_at_a_follower_the_high_watermark_and_a_truncation_wake():
+async def test_high_watermark_and_truncation_wake_idle_partitions_on_a_follower():
     p = follows(rack_aware())
     consumer = await Consumer(p, rack_id="east").rest(want(offset=2))
     response = await consumer.waiting_fetch()
     feed(p, b"z", hw=3)
-    assert (bases(row(await response)), p.clock.now_ms()) == ([2], 100)
+    assert (bases(only_partition(await response)), p.clock.now_ms()) == ([2], 100)
     await consumer.rest(want(offset=3))
     p.partition("a").log.truncate_to(2)
-    assert row(await consumer.fetch()).error_code == ErrorCode.OFFSET_OUT_OF_RANGE
+    assert only_partition(await consumer.fetch()).error_code == ErrorCode.OFFSET_OUT_OF_RANGE
 
 
-async def test_an_append_between_two_turns_of_a_long_fetch_is_noticed():
+async def test_append_between_loop_turns_of_a_large_fetch_is_noticed():
     count = PARTITIONS_A_TURN + 1
     p = plane(a=count)
     await p.broker.replica_manager.wait_until_applied()
@@ -258,11 +258,11 @@ async def test_an_append_between_two_turns_of_a_long_fetch_is_noticed():
         await p.broker.loop_turns.next_turn()
     assert consumer.awake == 1
     append(p)
-    assert bases(row(await response)) == [0]
+    assert bases(only_partition(await response)) == [0]
     assert p.clock.now_ms() < 500
 
 
-async def test_a_session_that_ends_leaves_nothing_in_its_partitions():
+async def test_closed_fetch_session_is_unregistered_from_its_partitions():
     p = plane(a=1)
     consumer = await Consumer(p).rest(want())
     overtaken = await consumer.waiting_fetch()
@@ -273,7 +273,7 @@ async def test_a_session_that_ends_leaves_nothing_in_its_partitions():
 
 @pytest.mark.parametrize("isolation_level", [0, 1])
 @pytest.mark.parametrize("seed", seeds(4, thorough=50))
-async def test_a_session_knows_what_a_fetch_without_a_session_returns(seed, isolation_level):
+async def test_fetch_session_state_matches_a_sessionless_fetch(seed, isolation_level):
     def summarize(result):
         offsets = result.high_watermark, result.last_stable_offset, result.log_start_offset
         return result.error_code, offsets, bases(result)
@@ -287,9 +287,9 @@ async def test_a_session_knows_what_a_fetch_without_a_session_returns(seed, isol
     wants = {index: want(index=index) for index in indexes}
     changed, known = dict(wants), {}
     for step in range(2, 150):
-        for result in rows(await consumer.fetch(*changed.values())):
+        for result in partitions_of(await consumer.fetch(*changed.values())):
             known[result.partition_index] = summarize(result)
-        expected = rows(await fetch(p, *wants.values(), session_epoch=-1, **consumer.fields))
+        expected = partitions_of(await fetch(p, *wants.values(), session_epoch=-1, **consumer.fields))
         assert known == {result.partition_index: summarize(result) for result in expected}
         known = {index: (code, offsets, []) for index, (code, offsets, _) in known.items()}
         index, changed = rng.choice(indexes), {}

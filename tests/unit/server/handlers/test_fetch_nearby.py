@@ -29,18 +29,18 @@ def row(response: FetchResponse) -> PartitionData:
     return response.responses[0].partitions[0]
 
 
-def summarize(answer: FetchResponse) -> tuple[int, int, int, int]:
-    """(error, preferred replica, high watermark, bytes)."""
-    answer_row = row(answer)
+def summarize(response: FetchResponse) -> tuple[int, int, int, int]:
+    """Return the error code, preferred read replica, high watermark and size of the records."""
+    partition = row(response)
     return (
-        answer_row.error_code,
-        answer_row.preferred_read_replica,
-        answer_row.high_watermark,
-        len(answer_row.records or b""),
+        partition.error_code,
+        partition.preferred_read_replica,
+        partition.high_watermark,
+        len(partition.records or b""),
     )
 
 
-async def test_a_leader_sends_a_consumer_to_the_replica_in_its_rack_at_once_and_without_records() -> None:
+async def test_leader_redirects_consumer_to_the_replica_in_its_rack_at_once() -> None:
     p = leads(rack_aware())
     assert summarize(await p.ask(asked(wait_ms=500), 11)) == (0, 2, 2, 0)
     assert summarize(await p.ask(asked(2, wait_ms=500), 18)) == (0, 2, 2, 0)
@@ -50,25 +50,25 @@ async def test_a_leader_sends_a_consumer_to_the_replica_in_its_rack_at_once_and_
 @pytest.mark.parametrize(
     ("version", "rack", "offset"), [(10, "west", 0), (11, "", 0), (11, "east", 0), (11, "north", 0)]
 )
-async def test_a_leader_answers_itself(version: int, rack: str, offset: int) -> None:
+async def test_leader_serves_the_fetch_if_no_follower_matches_the_rack(version: int, rack: str, offset: int) -> None:
     p = leads(rack_aware())
     code, preferred, _, size = summarize(await p.ask(asked(offset, rack), version))
     assert (code, preferred) == (0, -1)
     assert size > 0
 
 
-async def test_without_a_selector_racks_do_not_matter() -> None:
+async def test_no_preferred_read_replica_without_a_replica_selector() -> None:
     assert summarize(await leads(rack_aware(None)).ask(asked(), 11))[1] == -1
 
 
-async def test_a_replica_that_lacks_the_offset_is_not_named() -> None:
+async def test_replica_without_the_fetch_offset_is_not_preferred() -> None:
     p = leads(rack_aware())
     p.partition("a").append(p.batch(b"z"), all_replicas=False, origin=AppendOrigin.COORDINATOR)
     assert summarize(await p.ask(asked(3), 11))[1] == -1
     assert summarize(await p.ask(asked(2), 11))[1] == 2
 
 
-async def test_epochs_come_first() -> None:
+async def test_leader_epoch_is_validated_before_selecting_a_read_replica() -> None:
     p = leads(rack_aware())
     assert summarize(await p.ask(asked(current_leader_epoch=0), 11))[0] == ErrorCode.FENCED_LEADER_EPOCH
     assert summarize(await p.ask(asked(current_leader_epoch=2), 11))[0] == ErrorCode.UNKNOWN_LEADER_EPOCH
@@ -79,7 +79,7 @@ async def test_epochs_come_first() -> None:
 
 
 @pytest.mark.parametrize("rack", ["", "east", "west"])
-async def test_a_follower_gives_a_consumer_what_it_knows_to_be_committed(rack: str) -> None:
+async def test_follower_serves_consumers_up_to_its_high_watermark(rack: str) -> None:
     p = follows(rack_aware())
     code, preferred, hw, size = summarize(await p.ask(asked(rack=rack), 11))
     assert (code, preferred, hw) == (0, -1, 2)
@@ -88,8 +88,8 @@ async def test_a_follower_gives_a_consumer_what_it_knows_to_be_committed(rack: s
 
 
 @pytest.mark.parametrize("version", [4, 12])
-async def test_a_follower_answers_who_compares_replicas(version: int) -> None:
-    """kafka-replica-verification.sh gives -2 for its id, and names no rack."""
+async def test_follower_serves_fetches_with_the_debugging_replica_id(version: int) -> None:
+    """kafka-replica-verification.sh sends replica id -2 and no rack."""
 
     request = asked(rack="")
     request.replica_id = -2
@@ -102,22 +102,22 @@ async def test_a_consumer_waits_at_a_follower_for_the_high_watermark() -> None:
     know that it is committed."""
 
     p = follows(rack_aware(), hw=0)
-    answer = p.start(asked(0, wait_ms=500), 11)
-    assert isinstance(answer, asyncio.Task)
+    pending = p.start(asked(0, wait_ms=500), 11)
+    assert isinstance(pending, asyncio.Task)
     await asyncio.sleep(0.1)
     feed(p, b"z", hw=2)
-    code, _, hw, size = summarize(await answer)
+    code, _, hw, size = summarize(await pending)
     assert (code, hw, size > 0) == (0, 2, True)
     assert p.clock.now_ms() == 100
 
 
-async def test_a_follower_does_not_know_what_lies_beyond_its_end() -> None:
+async def test_fetch_beyond_the_log_end_of_a_follower_gets_offset_out_of_range() -> None:
     p = follows(rack_aware())
     assert summarize(await p.ask(asked(3), 11))[0] == ErrorCode.OFFSET_OUT_OF_RANGE
     assert summarize(await p.ask(asked(2), 11)) == (0, -1, 2, 0)
 
 
-async def test_consumers_from_before_racks_and_followers_read_from_the_leader_only() -> None:
+async def test_follower_rejects_fetches_before_v11_and_from_other_replicas() -> None:
     p = follows(rack_aware())
     assert summarize(await p.ask(asked(), 10))[0] == ErrorCode.NOT_LEADER_OR_FOLLOWER
     request = asked()
@@ -125,7 +125,7 @@ async def test_consumers_from_before_racks_and_followers_read_from_the_leader_on
     assert summarize(await p.ask(request, 11))[0] == ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 
-async def test_a_replica_without_a_leader_serves_nobody() -> None:
+async def test_replica_of_a_leaderless_partition_rejects_fetches() -> None:
     p = follows(rack_aware())
     p.publish(p.registration("a", leader=-1, epoch=2, replicas=(1, 2), isr=(), partition_epoch=2))
     assert summarize(await p.ask(asked(), 11))[0] == ErrorCode.NOT_LEADER_OR_FOLLOWER
@@ -138,7 +138,7 @@ async def test_a_replica_without_a_leader_serves_nobody() -> None:
         (10, {}, ErrorCode.NOT_LEADER_OR_FOLLOWER),
     ],
 )
-async def test_losing_the_leadership_ends_a_poll_and_names_the_next_leader(
+async def test_losing_leadership_ends_a_waiting_fetch_with_the_new_leader(
     version: int, known: dict[str, Any], code: ErrorCode
 ) -> None:
     """From version 11 on, a consumer without a leader epoch may continue to read from a broker that is a
@@ -146,10 +146,10 @@ async def test_losing_the_leadership_ends_a_poll_and_names_the_next_leader(
     """
 
     p = plane(a=1)
-    answer = p.start(asked(rack="", wait_ms=500, **known), version)
+    pending = p.start(asked(rack="", wait_ms=500, **known), version)
     await asyncio.sleep(0.1)
     p.publish(p.registration("a", 0, leader=2, epoch=5, replicas=(1, 2), isr=(1, 2), partition_epoch=1))
-    answered = await answer
-    assert row(answered).error_code == code
-    assert version < 16 or row(answered).current_leader == LeaderIdAndEpoch(2, 5)
+    response = await pending
+    assert row(response).error_code == code
+    assert version < 16 or row(response).current_leader == LeaderIdAndEpoch(2, 5)
     assert p.clock.now_ms() == 100

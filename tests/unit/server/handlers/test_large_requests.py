@@ -24,8 +24,8 @@ MANY = 5_000
 LEADER_EPOCHS = 23
 
 
-async def ask_beside_others(world: OneNode, key: int, request: Any) -> tuple[Any, int]:
-    """The response, and how often other clients were served before it came."""
+async def request_counting_turns(world: OneNode, key: int, request: Any) -> tuple[Any, int]:
+    """Return the response, and how many event loop turns other tasks got before it arrived."""
     turns = 0
 
     async def others() -> None:
@@ -35,9 +35,9 @@ async def ask_beside_others(world: OneNode, key: int, request: Any) -> tuple[Any
             turns += 1
 
     beside = asyncio.ensure_future(others())
-    answer = await world.ask(key, request)
+    response = await world.ask(key, request)
     beside.cancel()
-    return answer, turns
+    return response, turns
 
 
 REQUESTS = {
@@ -57,28 +57,32 @@ REQUESTS = {
 
 
 @pytest.mark.parametrize("key", REQUESTS)
-async def test_others_are_served_while_a_large_request_is(key: int) -> None:
+async def test_large_request_does_not_block_other_clients(key: int) -> None:
     world = OneNode()
     await world.start()
-    _, turns = await ask_beside_others(world, key, REQUESTS[key])
+    _, turns = await request_counting_turns(world, key, REQUESTS[key])
     assert turns >= MANY // ROWS_PER_TURN - 1
     await world.node.stop()
 
 
-async def test_a_topic_that_was_cut_in_pieces_has_one_row() -> None:
-    """Clients that store rows in a map would keep only one row of a topic."""
+async def test_topic_processed_in_pieces_appears_once_in_the_response() -> None:
+    """Clients that store the topics of a response in a map would keep only one entry of each topic."""
 
     world = OneNode()
     await world.start()
-    rows = [DeleteRecordsPartition(index) for index in range(MANY)]
-    topics = [DeleteRecordsTopic("a", rows[:300]), DeleteRecordsTopic("b", rows), DeleteRecordsTopic("c", rows[:1])]
-    answer = await world.ask(ApiKey.DELETE_RECORDS, DeleteRecordsRequest(topics))
-    assert [(topic.name, len(topic.partitions)) for topic in answer.topics] == [("a", 300), ("b", MANY), ("c", 1)]
-    assert [row.partition_index for row in answer.topics[1].partitions] == list(range(MANY))
+    partitions = [DeleteRecordsPartition(index) for index in range(MANY)]
+    topics = [
+        DeleteRecordsTopic("a", partitions[:300]),
+        DeleteRecordsTopic("b", partitions),
+        DeleteRecordsTopic("c", partitions[:1]),
+    ]
+    response = await world.ask(ApiKey.DELETE_RECORDS, DeleteRecordsRequest(topics))
+    assert [(topic.name, len(topic.partitions)) for topic in response.topics] == [("a", 300), ("b", MANY), ("c", 1)]
+    assert [partition.partition_index for partition in response.topics[1].partitions] == list(range(MANY))
     await world.node.stop()
 
 
-async def test_a_topic_that_is_named_twice_is_answered_once() -> None:
+async def test_topic_listed_twice_in_metadata_request_is_returned_once() -> None:
     world = OneNode()
     await world.start()
     request = MetadataRequest([MetadataRequestTopic(name=name) for name in ("a", "b", "a")], False)
@@ -86,7 +90,7 @@ async def test_a_topic_that_is_named_twice_is_answered_once() -> None:
     await world.node.stop()
 
 
-async def test_topics_behind_one_that_is_named_twice_are_created_on_demand_again() -> None:
+async def test_topic_listed_after_a_duplicate_can_be_auto_created_again() -> None:
     world = OneNode()
     node = await world.start()
     topics = CreatableTopic("a", 1, 1), CreatableTopic("a", 1, 1), CreatableTopic("b", 1, 1)

@@ -29,19 +29,19 @@ def append(p: DataPlane, *timestamps: int, topic: str = "a", **options: Any) -> 
 
 
 async def find(p: DataPlane, timestamp: int, version: int = 11, **fields: Any) -> tuple[int, int, int, int]:
-    """(error code, timestamp, offset, leader epoch)."""
+    """Send ListOffsets, and return the error code, timestamp, offset and leader epoch."""
     epoch = fields.pop("current_leader_epoch", -1)
     request = ListOffsetsRequest(-1, topics=[ListOffsetsTopic("a", [ListOffsetsPartition(0, epoch, timestamp)])])
     for name, value in fields.items():
         setattr(request, name, value)
     response = await p.ask(request, version)
     (topic,) = response.topics
-    (row,) = topic.partitions
-    assert (topic.name, row.partition_index) == ("a", 0)
-    return row.error_code, row.timestamp, row.offset, row.leader_epoch
+    (partition,) = topic.partitions
+    assert (topic.name, partition.partition_index) == ("a", 0)
+    return partition.error_code, partition.timestamp, partition.offset, partition.leader_epoch
 
 
-async def test_places_with_a_name() -> None:
+async def test_list_offsets_resolves_the_special_timestamps() -> None:
     p = plane(a=1)
     append(p, 100, 300, 200)
     p.publish(p.registration("a", epoch=2, partition_epoch=1))
@@ -55,7 +55,7 @@ async def test_places_with_a_name() -> None:
     assert await find(p, -6) == NOWHERE
 
 
-async def test_an_empty_log() -> None:
+async def test_list_offsets_on_an_empty_log() -> None:
     p = plane(a=1)
     assert await find(p, -1) == (0, -1, 0, 0)
     assert (await find(p, -2))[:3] == (0, -1, 0)
@@ -64,14 +64,16 @@ async def test_an_empty_log() -> None:
 
 
 @pytest.mark.parametrize(("timestamp", "expected"), [(0, (100, 0)), (100, (100, 0)), (101, (300, 1)), (300, (300, 1))])
-async def test_a_time_gives_the_first_record_as_young(timestamp: int, expected: tuple[int, int]) -> None:
+async def test_list_offsets_returns_the_first_record_at_or_after_a_timestamp(
+    timestamp: int, expected: tuple[int, int]
+) -> None:
     p = plane(a=1)
     append(p, 100, 300, 200)
     assert await find(p, timestamp) == (0, *expected, 0)
     assert await find(p, 301) == NOWHERE
 
 
-async def test_records_above_the_high_watermark_are_not_found() -> None:
+async def test_list_offsets_hides_records_above_the_high_watermark() -> None:
     p = plane(a=1)
     p.publish(p.registration("a", epoch=1, replicas=(1, 2), isr=(1, 2), partition_epoch=1))
     append(p, 100, 200, 300)
@@ -83,7 +85,7 @@ async def test_records_above_the_high_watermark_are_not_found() -> None:
     assert (await find(p, 200, replica_id=2))[2] == 1
 
 
-async def test_read_committed_ends_at_the_open_transaction() -> None:
+async def test_read_committed_list_offsets_stops_at_the_last_stable_offset() -> None:
     p = plane(a=1)
     append(p, 100)
     append(p, 200, producer_id=7, producer_epoch=0, base_sequence=0, transactional=True)
@@ -93,8 +95,8 @@ async def test_read_committed_ends_at_the_open_transaction() -> None:
     assert await find(p, 200, isolation_level=1) == NOWHERE
 
 
-async def test_a_new_leader_does_not_know_yet_what_is_committed() -> None:
-    """KIP-207: or else the latest offset would go back at a failover."""
+async def test_new_leader_returns_offset_not_available_until_hw_catches_up() -> None:
+    """KIP-207: otherwise the latest offset would go backward after a failover."""
 
     p = plane(a=1)
     p.publish(p.registration("a", epoch=1, replicas=(1, 2), isr=(1, 2), partition_epoch=1))
@@ -107,7 +109,7 @@ async def test_a_new_leader_does_not_know_yet_what_is_committed() -> None:
     assert await find(p, -1) == (0, -1, 2, 2)
 
 
-async def test_errors_of_list_offsets() -> None:
+async def test_list_offsets_rejects_wrong_epochs_versions_and_unknown_topics() -> None:
     p = plane(a=1)
     p.publish(p.registration("a", epoch=3, partition_epoch=1))
     assert (await find(p, -1, current_leader_epoch=2))[0] == ErrorCode.FENCED_LEADER_EPOCH
@@ -128,8 +130,8 @@ async def end_of(p: DataPlane, epoch: int, topic: str = "a", current: int = -1) 
     return partition
 
 
-async def test_where_an_epoch_ends() -> None:
-    """KIP-279: an epoch that did not exist ends where the one before it ends."""
+async def test_offset_for_leader_epoch_returns_the_end_offset_of_an_epoch() -> None:
+    """KIP-279: an epoch that did not exist ends where the previous epoch ends."""
 
     p = plane(a=1)
     append(p, 100, 200)
@@ -146,8 +148,8 @@ async def test_where_an_epoch_ends() -> None:
 async def delete(p: DataPlane, offset: int, topic: str = "a") -> tuple[int, int]:
     request = DeleteRecordsRequest([DeleteRecordsTopic(topic, [DeleteRecordsPartition(0, offset)])], 1000)
     response = await p.ask(request, 2)
-    row = response.topics[0].partitions[0]
-    return row.error_code, row.low_watermark
+    partition = response.topics[0].partitions[0]
+    return partition.error_code, partition.low_watermark
 
 
 async def test_deleting_records_moves_the_log_start() -> None:

@@ -1,4 +1,4 @@
-"""Produce: one batch for each partition, each with its own result."""
+"""Produce: one batch for each partition, each with a separate result."""
 
 import asyncio
 import errno
@@ -48,7 +48,7 @@ def request(rows: Rows, acks: int = 1, timeout_ms: int = 1000, txn: str | None =
 
 
 def rows(response: ProduceResponse) -> list[PartitionProduceResponse]:
-    return [row for topic in response.responses for row in topic.partition_responses]
+    return [partition for topic in response.responses for partition in topic.partition_responses]
 
 
 def row(response: ProduceResponse) -> PartitionProduceResponse:
@@ -60,7 +60,7 @@ async def produce(p: DataPlane, data: Any, version: int = 9, **options: Any) -> 
     return row(await p.ask(request({("a", 0): data}, **options), version))
 
 
-async def test_each_partition_has_its_own_offsets_and_its_own_error() -> None:
+async def test_produce_returns_a_separate_offset_and_error_for_each_partition() -> None:
     p = plane(a=2)
     await produce(p, p.batch(b"x", b"y"))
     corrupt = p.batch(b"z")
@@ -68,7 +68,7 @@ async def test_each_partition_has_its_own_offsets_and_its_own_error() -> None:
     response = await p.ask(
         request({("a", 0): p.batch(b"z"), ("a", 1): p.batch(b"z"), ("a", 2): p.batch(b"z"), ("b", 0): corrupt}), 9
     )
-    assert [(each.error_code, each.base_offset) for each in rows(response)] == [
+    assert [(result.error_code, result.base_offset) for result in rows(response)] == [
         (0, 2),
         (0, 0),
         (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, -1),
@@ -79,21 +79,21 @@ async def test_each_partition_has_its_own_offsets_and_its_own_error() -> None:
 
 
 @pytest.mark.parametrize("acks", [2, -2, 32767])
-async def test_other_acks_are_refused(acks: int) -> None:
+async def test_invalid_acks_value_gets_invalid_required_acks(acks: int) -> None:
     p = plane(a=1)
     refused = PartitionProduceResponse(0, ErrorCode.INVALID_REQUIRED_ACKS, -1)
     assert await produce(p, p.batch(b"x"), acks=acks) == refused
     assert p.partition("a").leo == 0
 
 
-async def test_acks_0_gets_no_answer() -> None:
+async def test_produce_with_acks_0_gets_no_response() -> None:
     p = plane(a=1)
     assert await p.ask(request({("a", 0): p.batch(b"x")}, acks=0), 9) is None
     p.broker.staged_writes.flush()
     assert p.partition("a").leo == 1
 
 
-async def test_acks_0_learns_of_an_error_by_losing_the_connection() -> None:
+async def test_produce_error_with_acks_0_closes_the_connection() -> None:
     p = plane(a=1)
     with pytest.raises(Disconnect, match="UNKNOWN_TOPIC_OR_PARTITION"):
         await p.ask(request({("b", 0): p.batch(b"x")}, acks=0), 9)
@@ -108,7 +108,7 @@ async def test_acks_all_waits_for_the_replicas_of_the_slowest_partition() -> Non
     await asyncio.sleep(0.5)
     assert not response.done()
     p.partition("a", 1).follower_fetched(TWO, 1)
-    assert [each.error_code for each in rows(await response)] == [0, 0]
+    assert [result.error_code for result in rows(await response)] == [0, 0]
     assert p.clock.now_ms() == 500
 
 
@@ -116,7 +116,7 @@ async def test_acks_all_that_takes_too_long_times_out_and_stays_in_the_log() -> 
     p = plane(a=2)
     p.publish(p.registration("a", 0, epoch=1, replicas=(1, 2), isr=(1, 2), partition_epoch=1))
     response = await p.ask(request({("a", 0): p.batch(b"x"), ("a", 1): p.batch(b"y")}, acks=ALL, timeout_ms=700), 9)
-    assert [(each.error_code, each.base_offset) for each in rows(response)] == [
+    assert [(result.error_code, result.base_offset) for result in rows(response)] == [
         (ErrorCode.REQUEST_TIMED_OUT, -1),
         (0, 0),
     ]
@@ -132,8 +132,8 @@ async def test_acks_all_whose_leader_steps_down_is_not_acknowledged() -> None:
     assert p.clock.now_ms() == 0
 
 
-async def test_a_leader_of_a_later_epoch_acknowledges_nothing_of_an_earlier_one() -> None:
-    """Meanwhile another leader may have truncated the records that wait."""
+async def test_reelected_leader_does_not_acknowledge_writes_of_an_earlier_epoch() -> None:
+    """In between, another leader may have caused the pending records to be truncated."""
 
     p = plane(a=1)
     p.publish(p.registration("a", 0, epoch=1, replicas=(1, 2), isr=(1, 2), partition_epoch=1))
@@ -146,7 +146,7 @@ async def test_a_leader_of_a_later_epoch_acknowledges_nothing_of_an_earlier_one(
     assert row(await response).error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 
-async def test_too_few_replicas_in_sync() -> None:
+async def test_acks_all_below_min_isr_gets_not_enough_replicas() -> None:
     p = plane()
     p.create("a", 0, min_insync_replicas="2")
     p.publish(p.registration("a", 0, replicas=(1, 2), isr=(1,)))
@@ -154,15 +154,15 @@ async def test_too_few_replicas_in_sync() -> None:
     assert (await produce(p, p.batch(b"x"), acks=1)).base_offset == 0
 
 
-async def test_a_failed_write_is_no_success() -> None:
+async def test_failed_disk_write_gets_kafka_storage_error() -> None:
     p = plane(a=1)
     memory(p).fail(errno.ENOSPC, "write", "*.log")
-    answered = await produce(p, p.batch(b"x"))
-    assert (answered.error_code, answered.base_offset) == (ErrorCode.KAFKA_STORAGE_ERROR, -1)
+    result = await produce(p, p.batch(b"x"))
+    assert (result.error_code, result.base_offset) == (ErrorCode.KAFKA_STORAGE_ERROR, -1)
     assert (await produce(p, p.batch(b"x"))).error_code == ErrorCode.KAFKA_STORAGE_ERROR
 
 
-async def test_not_the_leader_says_who_is() -> None:
+async def test_not_leader_or_follower_response_has_the_current_leader() -> None:
     """KIP-951."""
 
     p = plane(a=1)
@@ -177,8 +177,8 @@ async def test_not_the_leader_says_who_is() -> None:
     assert response.node_endpoints == [NodeEndpoint(1, "host1", 9092, "")]
 
 
-async def test_topics_by_id() -> None:
-    """KIP-516: version 13 names topics by id."""
+async def test_produce_by_unknown_topic_id_gets_unknown_topic_id() -> None:
+    """KIP-516: version 13 identifies topics by id."""
 
     p = plane(a=1)
     message = request({("a", 0): p.batch(b"x"), ("b", 0): p.batch(b"x")})
@@ -199,7 +199,7 @@ async def test_a_repeated_batch_of_an_idempotent_producer_gets_its_old_offset() 
     p = plane(a=1)
     sent = [p.batch(b"x", producer_id=7, producer_epoch=0, base_sequence=n) for n in range(3)]
     again = bytearray(sent[1])
-    assert [(await produce(p, each)).base_offset for each in sent] == [0, 1, 2]
+    assert [(await produce(p, data)).base_offset for data in sent] == [0, 1, 2]
     assert (await produce(p, again)).base_offset == 1
     gap = p.batch(b"x", producer_id=7, producer_epoch=0, base_sequence=9)
     assert (await produce(p, gap)).error_code == ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
@@ -211,7 +211,7 @@ async def test_a_repeated_batch_waits_for_replication_like_the_first() -> None:
     p.publish(p.registration("a", 0, epoch=1, replicas=(1, 2), isr=(1, 2), partition_epoch=1))
     first, second = (p.batch(b"x", producer_id=7, producer_epoch=0, base_sequence=n) for n in range(2))
     again = bytearray(first)
-    responses = [p.start(request({("a", 0): each}, acks=ALL, timeout_ms=9_000), 9) for each in (first, second, again)]
+    responses = [p.start(request({("a", 0): data}, acks=ALL, timeout_ms=9_000), 9) for data in (first, second, again)]
     p.partition("a").follower_fetched(TWO, 1)
     assert row(await responses[0]).base_offset == row(await responses[2]).base_offset == 0
     assert not responses[1].done()
@@ -219,20 +219,20 @@ async def test_a_repeated_batch_waits_for_replication_like_the_first() -> None:
     assert row(await responses[1]).base_offset == 1
 
 
-async def test_a_transactions_batch_needs_its_transactional_id() -> None:
+async def test_transactional_batch_without_transactional_id_is_rejected() -> None:
     p = plane(a=1)
     batch_of_txn = p.batch(b"x", producer_id=7, producer_epoch=0, base_sequence=0, transactional=True)
     assert (await produce(p, batch_of_txn)).error_code == ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
 
 
-async def test_nobody_writes_to_the_coordinators_topics() -> None:
+async def test_client_produce_to_consumer_offsets_is_rejected() -> None:
     p = plane(__consumer_offsets=1)
     response = await p.ask(request({("__consumer_offsets", 0): p.batch(b"x")}), 9)
     assert row(response).error_code == ErrorCode.INVALID_TOPIC_EXCEPTION
 
 
 @pytest.mark.parametrize(("version", "code"), [(6, ErrorCode.UNSUPPORTED_COMPRESSION_TYPE), (7, 0)])
-async def test_zstd_is_for_clients_that_know_it(version: int, code: int) -> None:
+async def test_zstd_batch_requires_produce_v7(version: int, code: int) -> None:
     """KIP-110."""
 
     p = plane(a=1)
@@ -246,31 +246,31 @@ async def test_data_that_is_not_a_batch_is_rejected(data: bytes | None) -> None:
     assert p.partition("a").leo == 0
 
 
-async def test_too_large_for_the_topic() -> None:
+async def test_batch_over_max_message_bytes_gets_message_too_large() -> None:
     p = plane()
     p.create("a", max_message_bytes="1000")
     assert (await produce(p, p.batch(b"x" * 1000))).error_code == ErrorCode.MESSAGE_TOO_LARGE
     assert (await produce(p, p.batch(b"x" * 900))).error_code == 0
 
 
-async def test_records_that_are_wrong_are_named() -> None:
+async def test_produce_response_lists_the_indexes_of_invalid_records() -> None:
     """KIP-467."""
 
     p = plane()
     p.create("a", cleanup_policy="compact")
-    answered = await produce(p, p.batch(b"x", b"y"))
-    assert answered.error_code == ErrorCode.INVALID_RECORD
-    assert [error.batch_index for error in answered.record_errors] == [0, 1]
-    assert answered.error_message
+    result = await produce(p, p.batch(b"x", b"y"))
+    assert result.error_code == ErrorCode.INVALID_RECORD
+    assert [error.batch_index for error in result.record_errors] == [0, 1]
+    assert result.error_message
 
 
 def many(p: DataPlane, key: bytes | None = b"k", **options: Any) -> bytes:
-    """Enough records that a worker process checks them."""
+    """Return a batch with so many records that a worker process validates it."""
     now = p.clock.timestamp_ms()
     return build([Record(0, now, key, b"")] * (MAX_RECORDS + 1), codec=ZSTD, **options)
 
 
-async def test_a_large_batch_is_looked_at_beside_the_loop() -> None:
+async def test_large_batch_is_validated_off_the_event_loop() -> None:
     p = plane()
     p.create("a", cleanup_policy="compact")
     large = p.start(request({("a", 0): many(p)}), 9)
@@ -284,34 +284,34 @@ async def test_a_large_batch_is_looked_at_beside_the_loop() -> None:
     assert len(refused.record_errors) == MAX_ERRORS
 
 
-async def test_a_request_with_very_many_records_is_checked_in_several_turns() -> None:
+async def test_produce_with_many_records_is_validated_over_several_loop_turns() -> None:
     p = plane(b=6)
     full = build([Record(0, p.clock.timestamp_ms(), None, b"")] * (RECORDS_PER_TURN // 2))
     batches: Rows = {("b", index): full for index in range(5)} | {("b", 5): damaged(full, cut=1)}
-    answer = p.start(request(batches), 9)
+    pending = p.start(request(batches), 9)
     p.broker.staged_writes.flush()
     assert [p.partition("b", index).leo > 0 for index in range(6)] == [True] * 2 + [False] * 4
-    assert [each.error_code for each in rows((await answer).response)] == [0] * 5 + [ErrorCode.INVALID_RECORD]
+    assert [result.error_code for result in rows((await pending).response)] == [0] * 5 + [ErrorCode.INVALID_RECORD]
     assert [p.partition("b", index).leo for index in range(6)] == [RECORDS_PER_TURN // 2] * 5 + [0]
 
 
-async def test_a_large_batch_comes_back_to_a_partition_that_has_changed() -> None:
+async def test_leadership_lost_while_a_large_batch_is_validated_fails_produce() -> None:
     p = plane(b=1)
     p.create("a", cleanup_policy="compact")
     both = {("b", 0): p.batch(b"x"), ("a", 0): many(p)}
-    answer = p.start(request(both, acks=ALL), 9)
+    pending = p.start(request(both, acks=ALL), 9)
     p.broker.staged_writes.flush()
     assert p.partition("b").leo == 1
     for topic in "ab":
         p.publish(p.registration(topic, leader=TWO, epoch=1, replicas=(1, 2), isr=(1, 2), partition_epoch=1))
-    answered = await answer
-    if isinstance(answered, AfterWrite):
-        answered = answered.settle()
-    assert [each.error_code for each in rows(answered)] == [ErrorCode.NOT_LEADER_OR_FOLLOWER] * 2
+    response = await pending
+    if isinstance(response, AfterWrite):
+        response = response.settle()
+    assert [result.error_code for result in rows(response)] == [ErrorCode.NOT_LEADER_OR_FOLLOWER] * 2
     assert p.partition("a").leo == 0
 
 
-async def test_a_compacted_topic_is_synced_beside_the_loop_before_it_rolls() -> None:
+async def test_compacted_topic_is_synced_off_the_event_loop_before_it_rolls() -> None:
     p = plane()
     p.create("a", cleanup_policy="compact", segment_bytes=str(1 << 20))
     data = build([Record(0, p.clock.timestamp_ms(), b"k", bytes(600_000))])
@@ -320,12 +320,12 @@ async def test_a_compacted_topic_is_synced_beside_the_loop_before_it_rolls() -> 
     first = p.start(request({("a", 0): data}), 9)
     second = p.start(request({("a", 0): data}), 9)
     assert (log.leo, len(log.segments)) == (1, 1)
-    assert [row((await each).response).base_offset for each in (first, second)] == [1, 2]
+    assert [row((await pending).response).base_offset for pending in (first, second)] == [1, 2]
     assert [segment.base for segment in log.segments] == [0, 1, 2]
     assert log.recovery_point == 2, "what is in closed segments is on disk"
 
 
-async def test_a_compacted_topic_that_cannot_be_synced_takes_nothing() -> None:
+async def test_failed_sync_before_a_compacted_roll_gets_kafka_storage_error() -> None:
     p = plane()
     p.create("a", cleanup_policy="compact", segment_bytes=str(1 << 20))
     data = build([Record(0, p.clock.timestamp_ms(), b"k", bytes(600_000))])
@@ -334,7 +334,7 @@ async def test_a_compacted_topic_that_cannot_be_synced_takes_nothing() -> None:
     assert (await produce(p, data)).error_code == ErrorCode.KAFKA_STORAGE_ERROR
 
 
-async def test_the_compression_of_a_topic_may_change_while_a_large_batch_is_checked() -> None:
+async def test_topic_config_changed_during_large_batch_validation_is_applied() -> None:
     p = plane()
     p.create("a", compression_type="lz4")
     data = p.batch(bytes(MAX_RECODED_BYTES))
@@ -346,24 +346,24 @@ async def test_the_compression_of_a_topic_may_change_while_a_large_batch_is_chec
     assert row(await late).error_code == ErrorCode.INVALID_RECORD, "now each record needs a key"
 
 
-async def test_the_time_of_an_append() -> None:
+async def test_produce_returns_log_append_time_only_for_log_append_time_topics() -> None:
     p = plane(a=1)
     p.create("b", message_timestamp_type="LogAppendTime")
     assert (await produce(p, p.batch(b"x", timestamp_ms=12345))).log_append_time_ms == -1
-    answered = row(await p.ask(request({("b", 0): p.batch(b"x", timestamp_ms=12345)}), 9))
-    assert answered.log_append_time_ms == p.clock.timestamp_ms()
+    result = row(await p.ask(request({("b", 0): p.batch(b"x", timestamp_ms=12345)}), 9))
+    assert result.log_append_time_ms == p.clock.timestamp_ms()
 
 
-async def test_a_producer_goes_on_in_a_topic_that_was_made_anew() -> None:
-    """KIP-360. Clients of librdkafka would end there."""
+async def test_idempotent_producer_continues_its_sequence_in_a_recreated_topic() -> None:
+    """KIP-360. librdkafka clients would treat a rejection as fatal."""
 
     p = plane(a=1)
     assert (await produce(p, idempotent(7, 1000))).base_offset == 0
     assert (await produce(p, idempotent(7, 1001))).base_offset == 1
 
 
-async def test_no_batch_overtakes_one_that_was_refused_for_the_moment() -> None:
-    """KAFKA-15591: the first producer would be fenced for ever."""
+async def test_later_sequence_cannot_overtake_a_batch_with_a_retriable_error() -> None:
+    """KAFKA-15591: the first producer would be fenced permanently."""
 
     p = plane()
     assert (await produce(p, idempotent(7, 40))).error_code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
@@ -384,7 +384,7 @@ async def test_a_rejected_sequence_is_not_awaited_forever() -> None:
 
 
 @pytest.mark.parametrize("codec", range(5))
-async def test_a_record_that_nobody_could_read_is_not_stored(codec: int) -> None:
+async def test_malformed_record_gets_invalid_record_and_is_not_stored(codec: int) -> None:
     """The response has the index of the record, so that the client can find it."""
 
     p = plane(a=1)

@@ -1,4 +1,4 @@
-"""StreamsGroupHeartbeat and -Describe on a broker in memory: what is refused, and which topics are made."""
+"""StreamsGroupHeartbeat and StreamsGroupDescribe on an in-memory broker: validation and internal topic creation."""
 
 import asyncio
 from typing import Any
@@ -47,7 +47,7 @@ def topology(**fields: Any) -> Topology:
         ("a", -3, {}, "MemberEpoch is -3, but must be greater than or equal to -2."),
     ],
 )  # fmt: skip
-async def test_a_request_that_makes_no_sense_is_refused_in_kafkas_words(
+async def test_invalid_streams_heartbeat_is_rejected_with_kafkas_message(
     member_id: str, epoch: int, fields: dict[str, Any], message: str
 ) -> None:
     with pytest.raises(Rejected) as caught:
@@ -65,13 +65,13 @@ async def test_a_request_that_makes_no_sense_is_refused_in_kafkas_words(
          "Changelog topic log must have an undefined partition count, but it is set to 3."),
     ],
 )  # fmt: skip
-async def test_a_topology_with_topics_that_cannot_be_is_refused(wrong: Topology, message: str) -> None:
+async def test_topology_with_forbidden_topics_gets_streams_invalid_topology(wrong: Topology, message: str) -> None:
     with pytest.raises(Rejected) as caught:
         await beat(await coordinating(lines=1), "a", 0, **(JOIN | {"topology": wrong}))
     assert (caught.value.code, caught.value.message) == (ErrorCode.STREAMS_INVALID_TOPOLOGY, message)
 
 
-async def test_a_cluster_without_the_feature_refuses_the_protocol() -> None:
+async def test_streams_apis_get_unsupported_version_without_the_feature() -> None:
     data_plane = await coordinating(0, lines=1)
     with pytest.raises(Rejected) as caught:
         await beat(data_plane, "a", 0, **JOIN)
@@ -80,7 +80,7 @@ async def test_a_cluster_without_the_feature_refuses_the_protocol() -> None:
     assert described.groups == [DescribedGroup(ErrorCode.UNSUPPORTED_VERSION, None, "g")]
 
 
-async def test_topics_are_made_and_the_group_is_described() -> None:
+async def test_joining_creates_internal_topics_and_the_group_can_be_described() -> None:
     data_plane = await coordinating(lines=2)
     first = await beat(data_plane, "a", 0, **JOIN)
     assert (first.heartbeat_interval_ms, first.active_tasks) == (100, [])
@@ -101,18 +101,18 @@ async def test_topics_are_made_and_the_group_is_described() -> None:
     assert other == DescribedGroup(ErrorCode.GROUP_ID_NOT_FOUND, "Group h not found.", "h")
 
 
-async def test_topics_that_cannot_be_made_are_reported_with_the_reason() -> None:
+async def test_failed_internal_topic_creation_is_reported_in_the_status() -> None:
     data_plane = await coordinating(lines=2)
     source = Subtopology("0", ["lines"], state_changelog_topics=[TopicInfo("log", replication_factor=3)])
-    answer = await beat(data_plane, "a", 0, **(JOIN | {"topology": Topology(0, [source])}))
+    response = await beat(data_plane, "a", 0, **(JOIN | {"topology": Topology(0, [source])}))
     detail = "Internal topics are missing: log; Creation failed: log (INVALID_REPLICATION_FACTOR)."
-    assert [row.status_detail for row in answer.status] == [detail]
-    assert answer.heartbeat_interval_ms == 5_000
+    assert [status.status_detail for status in response.status] == [detail]
+    assert response.heartbeat_interval_ms == 5_000
 
 
-async def test_topics_are_made_for_those_who_may_create_them() -> None:
+async def test_internal_topics_are_not_created_without_create_permission() -> None:
     data_plane = await coordinating(properties=AUTHORIZER, lines=2)
-    answer = await beat(data_plane, "a", 0, **JOIN)
+    response = await beat(data_plane, "a", 0, **JOIN)
     detail = "Internal topics are missing: totals, words; Unauthorized to CREATE on topics totals, words."
-    assert [row.status_detail for row in answer.status] == [detail]
+    assert [status.status_detail for status in response.status] == [detail]
     assert "words" not in data_plane.broker.image.topics

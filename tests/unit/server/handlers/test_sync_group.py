@@ -25,13 +25,13 @@ async def join(world, member_id=""):
 
 
 async def sync(world, member):
-    assignments = [SyncGroupRequestAssignment(other.member_id, b"partitions") for other in member.members]
+    assignments = [SyncGroupRequestAssignment(peer.member_id, b"partitions") for peer in member.members]
     request = SyncGroupRequest("billing", member.generation_id, member.member_id, assignments=assignments)
     return await world.ask(ApiKey.SYNC_GROUP, request, version=3)
 
 
 async def group_of_two():
-    """A node, and the JoinGroup responses of the leader and of the other member."""
+    """Return a node, and the JoinGroup responses of the group leader and of the other member."""
     world = OneNode(properties=PROPERTIES)
     await world.start()
     await world.ask(ApiKey.FIND_COORDINATOR, FindCoordinatorRequest(coordinator_keys=["billing"]))

@@ -1,4 +1,6 @@
-"""The description of a streams topology: when members are asked for it, who gets it, and when it goes."""
+"""Streams topology descriptions: when the broker requests one from a member, how it is served, and when it is
+deleted.
+"""
 
 import asyncio
 from typing import Any
@@ -40,7 +42,7 @@ async def describe(plane: DataPlane) -> Any:
     return (await plane.ask(request, 1)).groups[0]
 
 
-async def test_a_member_is_asked_once_and_its_description_is_shown() -> None:
+async def test_topology_description_is_requested_once_and_then_described() -> None:
     plane = await coordinating(lines=2, **KEPT)
     await beat(plane, "a", 0, version=1, **JOIN)
     assert (await beat(plane, "a", 0, version=1, **JOIN)).topology_description_required
@@ -58,26 +60,26 @@ async def test_a_member_is_asked_once_and_its_description_is_shown() -> None:
     assert not again.topology_description_required
 
 
-async def test_a_member_that_does_not_answer_is_asked_less_and_less_often() -> None:
+async def test_topology_description_requests_back_off_if_the_member_ignores_them() -> None:
     plane = await coordinating(lines=2, **KEPT)
     await beat(plane, "a", 0, version=1, **JOIN)
-    asked_after, seconds = [], 0
+    requested_at, seconds = [], 0
     while seconds < 300:
-        answer = await beat(plane, "a", 0, version=1, **JOIN)
-        if answer.topology_description_required:
-            asked_after.append(seconds)
+        response = await beat(plane, "a", 0, version=1, **JOIN)
+        if response.topology_description_required:
+            requested_at.append(seconds)
         await asyncio.sleep(10)
         seconds += 10
-    assert asked_after == [0, 30, 90, 210]
+    assert requested_at == [0, 30, 90, 210]
 
 
-async def test_members_of_version_0_are_not_asked() -> None:
+async def test_heartbeat_v0_never_requests_a_topology_description() -> None:
     plane = await coordinating(lines=2, **KEPT)
     await beat(plane, "a", 0, **JOIN)
     assert not (await beat(plane, "a", 0, **JOIN)).topology_description_required
 
 
-async def test_a_deleted_group_takes_its_description_with_it() -> None:
+async def test_deleting_a_streams_group_deletes_its_topology_description() -> None:
     plane = await coordinating(lines=2, **KEPT)
     await beat(plane, "a", 0, version=1, **JOIN)
     await send_description(plane)
@@ -102,7 +104,9 @@ async def test_a_deleted_group_takes_its_description_with_it() -> None:
          ErrorCode.INVALID_REQUEST, "Global store must be composed of a source and a processor node."),
     ],
 )  # fmt: skip
-async def test_wrong_descriptions_are_refused(fields: dict[str, Any], code: ErrorCode, message: str) -> None:
+async def test_invalid_topology_description_updates_are_rejected(
+    fields: dict[str, Any], code: ErrorCode, message: str
+) -> None:
     plane = await coordinating(lines=2, **KEPT)
     await beat(plane, "a", 0, version=1, **JOIN)
     with pytest.raises(Rejected) as caught:
@@ -110,7 +114,7 @@ async def test_wrong_descriptions_are_refused(fields: dict[str, Any], code: Erro
     assert (caught.value.code, caught.value.message) == (code, message)
 
 
-async def test_a_broker_without_the_plugin_keeps_no_descriptions() -> None:
+async def test_topology_descriptions_are_unsupported_without_the_plugin() -> None:
     plane = await coordinating(lines=2)
     await beat(plane, "a", 0, version=1, **JOIN)
     assert not (await beat(plane, "a", 0, version=1, **JOIN)).topology_description_required
@@ -119,6 +123,6 @@ async def test_a_broker_without_the_plugin_keeps_no_descriptions() -> None:
     assert caught.value.code is ErrorCode.UNSUPPORTED_VERSION
 
 
-async def test_other_plugins_are_refused_at_the_start() -> None:
+async def test_unknown_topology_description_plugin_is_rejected_at_startup() -> None:
     with pytest.raises(ConfigError, match="there is one plugin; use"):
         await coordinating(lines=2, properties={PLUGIN: "com.example.Plugin"})

@@ -29,7 +29,7 @@ from tests.unit.server.handlers.transactions import V1, V2, Client, coordinating
 
 
 async def settled(plane: DataPlane, transactional_id: str = "t") -> str:
-    """The state of an id once its markers are written."""
+    """Wait until the transaction's markers are written, and return the state of the transactional ID."""
     while True:
         state = (await plane.ask(DescribeTransactionsRequest([transactional_id]), 0)).transaction_states[0]
         if not str(state.transaction_state).startswith("Prepare"):
@@ -47,7 +47,7 @@ async def begun(plane: DataPlane, version: int = V2) -> Client:
 
 @pytest.mark.parametrize("version", [V1, V2])
 @pytest.mark.parametrize("commit", [True, False])
-async def test_readers_of_committed_data_wait_for_the_end(version: int, commit: bool) -> None:
+async def test_read_committed_fetch_returns_records_only_after_the_txn_ends(version: int, commit: bool) -> None:
     p = coordinating(a=1)
     client = await begun(p, version)
     assert (await client.send(b"x")).base_offset == 0
@@ -62,7 +62,7 @@ async def test_readers_of_committed_data_wait_for_the_end(version: int, commit: 
     assert list(ended.aborted_transactions or ()) == ([] if commit else [AbortedTransaction(1000, 0)])
 
 
-async def test_transactions_v2_give_a_new_epoch_with_each_end() -> None:
+async def test_transactions_v2_bump_the_producer_epoch_on_every_end_txn() -> None:
     p = coordinating(a=1)
     client = await begun(p)
     for epoch in range(3):
@@ -72,7 +72,7 @@ async def test_transactions_v2_give_a_new_epoch_with_each_end() -> None:
     assert await settled(p) == "CompleteCommit"
 
 
-async def test_a_batch_that_its_transaction_does_not_know_is_refused() -> None:
+async def test_produce_to_a_partition_not_added_to_the_transaction_is_rejected() -> None:
     """KIP-890: the error depends on the version of Produce."""
 
     p = coordinating(a=1, b=1)
@@ -82,8 +82,8 @@ async def test_a_batch_that_its_transaction_does_not_know_is_refused() -> None:
     assert (await client.send(b"x", "b")).error_code == ErrorCode.INVALID_TXN_STATE
 
 
-async def test_a_late_batch_opens_no_transaction() -> None:
-    """KIP-890: nobody would end it."""
+async def test_late_batch_after_end_txn_does_not_open_a_hanging_transaction() -> None:
+    """KIP-890: no coordinator would ever end that transaction."""
 
     p = coordinating(a=1)
     client = await begun(p, V1)
@@ -94,7 +94,7 @@ async def test_a_late_batch_opens_no_transaction() -> None:
     assert (await read(p)).last_stable_offset == 2
 
 
-async def test_a_late_batch_of_v2_is_refused_by_its_epoch() -> None:
+async def test_late_transactions_v2_batch_gets_invalid_producer_epoch() -> None:
     p = coordinating(a=1)
     client = await begun(p)
     assert (await client.send(b"x")).error_code == ErrorCode.NONE
@@ -105,15 +105,15 @@ async def test_a_late_batch_of_v2_is_refused_by_its_epoch() -> None:
     assert (await client.send(b"late")).error_code == ErrorCode.INVALID_PRODUCER_EPOCH
 
 
-async def test_a_marker_that_comes_while_the_coordinator_is_asked_ends_the_question() -> None:
-    """KIP-890: the answer was about a transaction that is over."""
+async def test_marker_during_transaction_verification_invalidates_the_result() -> None:
+    """KIP-890: the coordinator's response was about a transaction that has since ended."""
 
     p = coordinating(a=1)
     client = await begun(p, V1)
-    ask = p.broker.txn_verification.ask
+    verify = p.broker.txn_verification.ask
 
-    async def slowly(*asked: object) -> object:
-        codes = await ask(*asked)  # type: ignore[arg-type]
+    async def slowly(*args: object) -> object:
+        codes = await verify(*args)  # type: ignore[arg-type]
         assert await mark(p, client.producer, commit=False) == ErrorCode.NONE
         return codes
 
@@ -121,9 +121,8 @@ async def test_a_marker_that_comes_while_the_coordinator_is_asked_ends_the_quest
     assert (await client.send(b"x")).error_code == ErrorCode.INVALID_TXN_STATE
 
 
-async def test_who_does_not_lead_does_not_judge_a_transaction() -> None:
-    """A follower may lack the transaction's records; with such an error the producer would abort a transaction that can
-    continue."""
+async def test_transactional_produce_to_a_follower_gets_not_leader_or_follower() -> None:
+    """A follower may lack the transaction's records; a transaction error would make the producer abort needlessly."""
 
     p = coordinating(a=1)
     client = await begun(p)
@@ -132,13 +131,13 @@ async def test_who_does_not_lead_does_not_judge_a_transaction() -> None:
     assert (await client.send(b"y")).error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 
-async def test_who_stops_leading_while_the_coordinator_is_asked_says_so() -> None:
+async def test_losing_leadership_during_txn_verification_gets_not_leader() -> None:
     p = coordinating(a=1)
     client = await begun(p)
-    ask = p.broker.txn_verification.ask
+    verify = p.broker.txn_verification.ask
 
-    async def slowly(*asked: object) -> object:
-        codes = await ask(*asked)  # type: ignore[arg-type]
+    async def slowly(*args: object) -> object:
+        codes = await verify(*args)  # type: ignore[arg-type]
         p.partition("a").log.producers.verifications.clear()
         p.publish(p.registration("a", leader=2, epoch=1, replicas=(1, 2), isr=(1, 2), partition_epoch=1))
         return codes
@@ -147,11 +146,11 @@ async def test_who_stops_leading_while_the_coordinator_is_asked_says_so() -> Non
     assert (await client.send(b"x")).error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 
-async def test_a_producer_that_was_shut_out() -> None:
+async def test_fenced_producer_is_rejected_by_produce_add_partitions_and_end_txn() -> None:
     p = coordinating(a=1)
     old, new = await begun(p, V1), Client(p, version=V1)
     assert (await old.send(b"x")).error_code == ErrorCode.NONE
-    assert await new.init() == ErrorCode.NONE  # once the transaction of the old one is aborted
+    assert await new.init() == ErrorCode.NONE  # returns once the old producer's transaction is aborted
     assert new.producer == (1000, 2)
     assert (await old.send(b"y")).error_code == ErrorCode.INVALID_PRODUCER_EPOCH
     assert await old.add("a", 0) == [ErrorCode.PRODUCER_FENCED]
@@ -163,11 +162,11 @@ async def test_a_producer_that_was_shut_out() -> None:
     assert before_v2.value.code == ErrorCode.INVALID_PRODUCER_EPOCH
 
 
-async def test_nobody_waits_long_for_the_end_of_the_transaction_before() -> None:
+async def test_concurrent_transactions_is_returned_after_a_bounded_wait() -> None:
     p = coordinating(a=1, b=1)
     client = await begun(p, V1)
     await client.send(b"x")
-    p.publish(p.registration("a", leader=NO_LEADER, epoch=1))  # nobody can write its marker
+    p.publish(p.registration("a", leader=NO_LEADER, epoch=1))  # no leader can write the marker
     await client.end(commit=True)
     started = asyncio.get_running_loop().time()
     assert await client.add("b", 0) == [ErrorCode.CONCURRENT_TRANSACTIONS]
@@ -176,7 +175,7 @@ async def test_nobody_waits_long_for_the_end_of_the_transaction_before() -> None
     assert round(waited_s * 1000) == 2 * PATIENCE_MS
 
 
-async def test_an_administrator_ends_what_hangs() -> None:
+async def test_admin_can_abort_a_hanging_transaction_with_write_txn_markers() -> None:
     """KIP-664: a marker with the producer's own epoch."""
 
     p = coordinating(a=1)
@@ -188,8 +187,8 @@ async def test_an_administrator_ends_what_hangs() -> None:
     assert await mark(p, client.producer, commit=False, epoch=4) == ErrorCode.TRANSACTION_COORDINATOR_FENCED
 
 
-async def test_a_marker_of_v2_needs_a_new_epoch() -> None:
-    """KIP-1228; one that came already may come again."""
+async def test_transactions_v2_marker_needs_a_bumped_producer_epoch() -> None:
+    """KIP-1228; a marker that was already written may be repeated."""
 
     p = coordinating(a=1)
     client = await begun(p)
@@ -200,14 +199,14 @@ async def test_a_marker_of_v2_needs_a_new_epoch() -> None:
     assert await mark(p, Producer(1000, 0), commit=True, version=2) == ErrorCode.INVALID_PRODUCER_EPOCH
 
 
-async def test_partitions_that_do_not_exist_keep_all_others_out() -> None:
+async def test_add_partitions_with_an_unknown_partition_adds_none_of_the_others() -> None:
     p = coordinating(a=1)
     client = await begun(p, V1)
     codes = await client.add("a", 0, 7)
     assert codes == [ErrorCode.OPERATION_NOT_ATTEMPTED, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]
 
 
-async def test_requests_that_make_no_sense() -> None:
+async def test_invalid_init_producer_id_and_end_txn_requests_are_rejected() -> None:
     p = coordinating(a=1)
     for begins, code in (
         (InitProducerIdRequest("", 1000), ErrorCode.INVALID_REQUEST),
@@ -224,7 +223,7 @@ async def test_requests_that_make_no_sense() -> None:
         assert refused.value.code == code, request
 
 
-async def test_who_waits_for_data_is_woken_by_the_end_of_a_transaction() -> None:
+async def test_delayed_fetch_is_woken_by_the_end_of_a_transaction() -> None:
     """The response does not wait for min_bytes, because a marker is small."""
 
     p = coordinating(a=1)
@@ -236,16 +235,16 @@ async def test_who_waits_for_data_is_woken_by_the_end_of_a_transaction() -> None
 
 
 @pytest.mark.timeout(20)
-async def test_no_pattern_of_a_client_holds_up_the_broker() -> None:
+async def test_list_transactions_pattern_cannot_cause_catastrophic_backtracking() -> None:
     """Python's own regular expressions would need 2**60 steps."""
 
     p = coordinating()
     await Client(p, "a" * 60).init()
-    answered = await p.ask(ListTransactionsRequest(transactional_id_pattern="(a+)+b"), 2)
-    assert answered.transaction_states == []
+    response = await p.ask(ListTransactionsRequest(transactional_id_pattern="(a+)+b"), 2)
+    assert response.transaction_states == []
 
 
-async def test_ids_are_listed_and_described() -> None:
+async def test_transactional_ids_are_listed_with_filters_and_described() -> None:
     p = coordinating(a=2)
     client = await begun(p, V1)
     started = p.clock.timestamp_ms()
@@ -254,8 +253,8 @@ async def test_ids_are_listed_and_described() -> None:
     await other.init()
 
     async def listed(**filters: object) -> list[str]:
-        answered = await p.ask(ListTransactionsRequest(**filters), 2)  # type: ignore[arg-type]
-        return sorted(row.transactional_id for row in answered.transaction_states)
+        response = await p.ask(ListTransactionsRequest(**filters), 2)  # type: ignore[arg-type]
+        return sorted(state.transactional_id for state in response.transaction_states)
 
     assert await listed() == ["other", "t"]
     assert await listed(state_filters=["Ongoing", "Strange"]) == ["t"]
@@ -263,21 +262,22 @@ async def test_ids_are_listed_and_described() -> None:
     assert await listed(producer_id_filters=[1001]) == ["other"]
     assert await listed(transactional_id_pattern="oth.*") == ["other"]
     assert await listed(transactional_id_pattern="oth") == []
-    assert await listed(duration_filter=1000) == ["other"]  # one that never began is as old as time, for Kafka too
-    answered = await p.ask(ListTransactionsRequest(["Strange"]), 2)
-    assert answered.unknown_state_filters == ["Strange"]
+    # An ID that never began a transaction matches any duration, as in Kafka.
+    assert await listed(duration_filter=1000) == ["other"]
+    response = await p.ask(ListTransactionsRequest(["Strange"]), 2)
+    assert response.unknown_state_filters == ["Strange"]
     with pytest.raises(Rejected) as refused:
         await listed(transactional_id_pattern="oth[")
     assert refused.value.code == ErrorCode.INVALID_REGULAR_EXPRESSION
 
-    t, nobody = (await p.ask(DescribeTransactionsRequest(["t", "nobody"]), 0)).transaction_states
+    t, unknown = (await p.ask(DescribeTransactionsRequest(["t", "nobody"]), 0)).transaction_states
     assert t == TransactionState(0, "t", "Ongoing", 60_000, started, 1000, 0, [TopicData("a", [0, 1])])
-    assert nobody.error_code == ErrorCode.TRANSACTIONAL_ID_NOT_FOUND
+    assert unknown.error_code == ErrorCode.TRANSACTIONAL_ID_NOT_FOUND
 
 
 @pytest.mark.parametrize("commit", [True, False])
 @pytest.mark.parametrize("version", [3, FIRST_ADDING_VERSION, FIRST_ID_VERSION])
-async def test_offsets_count_with_their_transaction(commit: bool, version: int) -> None:
+async def test_txn_offset_commit_takes_effect_only_if_the_transaction_commits(commit: bool, version: int) -> None:
     p = coordinating(a=1)
     p.create("__consumer_offsets", 1, cleanup_policy="compact")
     client = await begun(p, V2 if version >= FIRST_ADDING_VERSION else V1)
@@ -286,10 +286,12 @@ async def test_offsets_count_with_their_transaction(commit: bool, version: int) 
         assert offsets.error_code == ErrorCode.NONE
     name = {"topic_id": p.broker.image.topics["a"].topic_id} if version >= FIRST_ID_VERSION else {"name": "a"}
     partitions = [TxnOffsetCommitRequestPartition(0, 42), TxnOffsetCommitRequestPartition(9)]
-    rows = [TxnOffsetCommitRequestTopic(**name, partitions=partitions)]
-    request = TxnOffsetCommitRequest("t", "g", *client.producer, topics=rows)
-    answered = await p.ask(request, version)
-    codes = {row.partition_index: row.error_code for topic in answered.topics for row in topic.partitions}
+    topics = [TxnOffsetCommitRequestTopic(**name, partitions=partitions)]
+    request = TxnOffsetCommitRequest("t", "g", *client.producer, topics=topics)
+    response = await p.ask(request, version)
+    codes = {
+        partition.partition_index: partition.error_code for topic in response.topics for partition in topic.partitions
+    }
     assert codes == {0: ErrorCode.NONE, 9: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION}
     assert await committed(p) == -1
     await client.end(commit)
@@ -297,22 +299,22 @@ async def test_offsets_count_with_their_transaction(commit: bool, version: int) 
     assert await committed(p) == (42 if commit else -1)
 
 
-async def test_offsets_of_an_unknown_topic_id_are_refused() -> None:
+async def test_txn_offset_commit_for_an_unknown_topic_id_is_rejected() -> None:
     p = coordinating(a=1)
     p.create("__consumer_offsets", 1, cleanup_policy="compact")
     client = await begun(p, V2)
     unknown = TxnOffsetCommitRequestTopic(topic_id=UUID(int=9), partitions=[TxnOffsetCommitRequestPartition(0, 42)])
-    answered = await p.ask(TxnOffsetCommitRequest("t", "g", *client.producer, topics=[unknown]), FIRST_ID_VERSION)
-    (topic,) = answered.topics
+    response = await p.ask(TxnOffsetCommitRequest("t", "g", *client.producer, topics=[unknown]), FIRST_ID_VERSION)
+    (topic,) = response.topics
     assert (topic.topic_id, topic.partitions[0].error_code) == (UUID(int=9), ErrorCode.UNKNOWN_TOPIC_ID)
 
 
-async def test_offsets_of_a_transaction_that_does_not_know_of_them_are_refused() -> None:
+async def test_txn_offset_commit_without_add_offsets_to_txn_is_rejected() -> None:
     p = coordinating(a=1)
     p.create("__consumer_offsets", 1, cleanup_policy="compact")
     client = await begun(p, V1)
-    rows = [TxnOffsetCommitRequestTopic("a", partitions=[TxnOffsetCommitRequestPartition(0, 42)])]
-    request = TxnOffsetCommitRequest("t", "g", *client.producer, topics=rows)
+    topics = [TxnOffsetCommitRequestTopic("a", partitions=[TxnOffsetCommitRequestPartition(0, 42)])]
+    request = TxnOffsetCommitRequest("t", "g", *client.producer, topics=topics)
     for version, code in ((3, ErrorCode.INVALID_TXN_STATE), (4, ErrorCode.TRANSACTION_ABORTABLE)):
         with pytest.raises(Rejected) as refused:
             await p.ask(request, version)
@@ -321,5 +323,5 @@ async def test_offsets_of_a_transaction_that_does_not_know_of_them_are_refused()
 
 async def committed(p: DataPlane) -> int:
     group = OffsetFetchRequestGroup("g", topics=[OffsetFetchRequestTopics("a", partition_indexes=[0])])
-    answered = await p.ask(OffsetFetchRequest(groups=[group]), 8)
-    return int(answered.groups[0].topics[0].partitions[0].committed_offset)
+    response = await p.ask(OffsetFetchRequest(groups=[group]), 8)
+    return int(response.groups[0].topics[0].partitions[0].committed_offset)

@@ -19,11 +19,11 @@ from tests.support.data_plane import DataPlane, topic_id
 from tests.unit.server.handlers.worlds import plane
 
 ALL, READ_COMMITTED = -1, 1
-V1, V2 = 11, 12  # versions of Produce, by what their clients know of transactions
+V1, V2 = 11, 12  # the Produce versions that transactions v1 and v2 clients use
 
 
 def coordinating(level: int = 2, **topics: int) -> DataPlane:
-    """A broker with these topics and a partition of __transaction_state."""
+    """Create a broker with these topics and one partition of __transaction_state."""
     data_plane = plane(**topics)
     data_plane.publish(r.FeatureLevelRecord("transaction.version", level))
     data_plane.create("__transaction_state", 1, cleanup_policy="compact")
@@ -39,15 +39,18 @@ class Client:
         self.sequences: dict[tuple[str, int], int] = {}
 
     async def init(self) -> int:
-        got = await self.plane.ask(InitProducerIdRequest(self.id, 60_000), 5)
-        if not got.error_code:
-            self.producer, self.sequences = Producer(got.producer_id, got.producer_epoch), {}
-        return int(got.error_code)
+        response = await self.plane.ask(InitProducerIdRequest(self.id, 60_000), 5)
+        if not response.error_code:
+            self.producer, self.sequences = Producer(response.producer_id, response.producer_epoch), {}
+        return int(response.error_code)
 
     async def add(self, topic: str, *indexes: int) -> list[int]:
         request = AddPartitionsToTxnRequest((), self.id, *self.producer, [AddPartitionsToTxnTopic(topic, indexes)])
-        answered = await self.plane.ask(request, 3)
-        return [row.partition_error_code for row in answered.results_by_topic_v3_and_below[0].results_by_partition]
+        response = await self.plane.ask(request, 3)
+        return [
+            partition.partition_error_code
+            for partition in response.results_by_topic_v3_and_below[0].results_by_partition
+        ]
 
     async def send(self, value: bytes, topic: str = "a", index: int = 0) -> PartitionProduceResponse:
         at = self.sequences.get((topic, index), 0)
@@ -55,31 +58,31 @@ class Client:
         data = self.plane.batch(
             value, producer_id=producer_id, producer_epoch=epoch, base_sequence=at, transactional=True
         )
-        rows = [TopicProduceData(topic, topic_id(topic), [PartitionProduceData(index, data)])]
-        answered = await self.plane.ask(ProduceRequest(self.id, ALL, 1000, rows), self.version)
-        row: PartitionProduceResponse = answered.responses[0].partition_responses[0]
-        if not row.error_code:
+        topics = [TopicProduceData(topic, topic_id(topic), [PartitionProduceData(index, data)])]
+        response = await self.plane.ask(ProduceRequest(self.id, ALL, 1000, topics), self.version)
+        partition: PartitionProduceResponse = response.responses[0].partition_responses[0]
+        if not partition.error_code:
             self.sequences[topic, index] = at + 1
-        return row
+        return partition
 
     async def end(self, commit: bool) -> EndTxnResponse:
         request = EndTxnRequest(self.id, *self.producer, commit)
-        answered: EndTxnResponse = await self.plane.ask(request, 5 if self.version >= V2 else 4)
-        if not answered.error_code and self.version >= V2:
-            self.producer, self.sequences = Producer(answered.producer_id, answered.producer_epoch), {}
-        return answered
+        response: EndTxnResponse = await self.plane.ask(request, 5 if self.version >= V2 else 4)
+        if not response.error_code and self.version >= V2:
+            self.producer, self.sequences = Producer(response.producer_id, response.producer_epoch), {}
+        return response
 
 
 async def mark(plane: DataPlane, producer: Producer, commit: bool, *, epoch: int = 0, version: int = 0) -> int:
     """Write a marker into a-0, as an administrator does."""
     marker = WritableTxnMarker(*producer, commit, [WritableTxnMarkerTopic("a", [0])], epoch, version)
-    answered = await plane.ask(WriteTxnMarkersRequest([marker]), 2)
-    return int(answered.markers[0].topics[0].partitions[0].error_code)
+    response = await plane.ask(WriteTxnMarkersRequest([marker]), 2)
+    return int(response.markers[0].topics[0].partitions[0].error_code)
 
 
 async def read(plane: DataPlane, topic: str = "a") -> PartitionData:
     topics = [FetchTopic(topic, topic_id(topic), [FetchPartition(0, partition_max_bytes=1 << 20)])]
     request = FetchRequest(isolation_level=READ_COMMITTED, max_bytes=1 << 20, topics=topics)
-    answered: Any = await plane.ask(request, 12)
-    row: PartitionData = answered.responses[0].partitions[0]
-    return row
+    response: Any = await plane.ask(request, 12)
+    partition: PartitionData = response.responses[0].partitions[0]
+    return partition

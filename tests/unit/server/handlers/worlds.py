@@ -5,7 +5,7 @@ from random import Random
 from struct import pack
 from typing import cast
 
-from kcli_server.net.service import Answer, RepeatingService, Service
+from kcli_server.net.service import RepeatingService, Service, ServiceResult
 from tests.sim.disk import MemoryDisk
 from tests.sim.doors import SimClock, SimRng, SimWorkers
 from tests.sim.loop import simulate
@@ -33,8 +33,8 @@ def memory(plane: DataPlane) -> MemoryDisk:
     return plane.disk
 
 
-def ask_again(service: Service, frame: bytes | memoryview) -> Answer:
-    """The response to a frame without its size, with fast paths first, as in a connection."""
+def serve_frame(service: Service, frame: bytes | memoryview) -> ServiceResult:
+    """Serve a request frame (without its size prefix) as a connection does, trying the fast paths first."""
     received = memoryview(bytearray(pack(">i", len(frame)) + frame))
     served = cast(RepeatingService, service).serve_repeated(received, 0, len(received))
     return service(received[4:]) if served is None else served[0]

@@ -13,24 +13,24 @@ from kcli_protocol.records.build import build
 from kcli_protocol.schema import Struct
 from kcli_server.interception.descriptions import HIDDEN, SHOWN_TEXTS, describe_fields
 from kcli_server.interception.selector import CLIENT_APIS
-from tests.support.error_places import TOPIC_NAMES, two_row_request, versions
+from tests.support.error_places import TOPIC_NAMES, two_element_request, versions
 
 TOPIC_A, _ = TOPIC_NAMES
 
 
 def leaves(struct, fields):
-    """The field and the shown value of each text, number and string of bytes in a description."""
+    """Yield (field, displayed value) for each string, number and bytes field of a request description."""
     for field in struct.fields:
         for value in fields[field.name] if field.array else [fields[field.name]]:
             yield from leaves(field.type, value) if isinstance(field.type, Struct) else [(field, value)]
 
 
-def test_no_version_of_any_api_shows_bytes_or_a_text_that_could_be_secret() -> None:
+def test_request_descriptions_hide_raw_bytes_and_possibly_secret_strings() -> None:
     hidden, sized, shown_texts = set(), set(), set()
     for name, key in CLIENT_APIS.items():
         for version in versions(key):
             struct = api.request_struct(key, version)
-            fields = json.loads(json.dumps(describe_fields(struct, two_row_request(key, version), TOPIC_NAMES)))
+            fields = json.loads(json.dumps(describe_fields(struct, two_element_request(key, version), TOPIC_NAMES)))
             for field, value in leaves(struct, fields):
                 if value == HIDDEN:
                     hidden.add(field.name)
@@ -56,7 +56,7 @@ def test_no_version_of_any_api_shows_bytes_or_a_text_that_could_be_secret() -> N
         ("my.plugin.api.key", HIDDEN),
     ],
 )
-def test_the_value_of_a_setting_is_shown_if_it_is_known_to_be_no_password(name, shown) -> None:
+def test_config_value_is_shown_only_if_known_not_to_be_a_password(name, shown) -> None:
     resource = configs.AlterConfigsResource(4, "0", [configs.AlterableConfig(name, 0, "7")])
     fields = describe_fields(
         api.request_struct(ApiKey.INCREMENTAL_ALTER_CONFIGS, 1), configs.IncrementalAlterConfigsRequest([resource]), {}
@@ -71,7 +71,7 @@ def produced(records, version=13):
     )
 
 
-def test_of_records_it_shows_count_size_and_codec_and_of_a_topic_id_also_the_name() -> None:
+def test_produce_description_has_record_count_size_codec_and_topic_name() -> None:
     batch = build([Record(offset, 0, b"key", b"secret") for offset in range(3)], codec=1)
     records = {
         "bytes": len(batch),
@@ -86,11 +86,11 @@ def test_of_records_it_shows_count_size_and_codec_and_of_a_topic_id_also_the_nam
 
 
 @pytest.mark.parametrize("records", [b"secret", bytes(100), b"secret" * 20])
-def test_of_bytes_that_are_no_batch_it_shows_only_the_size(records) -> None:
+def test_records_that_are_not_a_valid_batch_are_described_by_size_only(records) -> None:
     assert produced(records, 9)["topic_data"][0]["partition_data"][0]["records"] == {"bytes": len(records)}
 
 
-def test_a_number_that_json_lacks_is_a_text() -> None:
+def test_nan_in_a_request_is_described_as_a_string() -> None:
     entry = alter_client_quotas.RequestEntryData([], [alter_client_quotas.OpData("rate", float("nan"))])
     fields = describe_fields(
         api.request_struct(ApiKey.ALTER_CLIENT_QUOTAS, 1), alter_client_quotas.AlterClientQuotasRequest([entry]), {}

@@ -1,4 +1,4 @@
-"""The place of an injected error, in every version of every API that clients use."""
+"""Which response field carries an injected error, in every version of every client API."""
 
 from uuid import UUID
 
@@ -14,14 +14,21 @@ from kcli_server.interception.descriptions import describe_errors
 from kcli_server.interception.injected_errors import inject_error, is_not_selected, merge
 from kcli_server.interception.selector import CLIENT_APIS, Selector, is_exempt
 from kcli_server.interception.subjects import keep_rows, subject_kinds, subjects
-from tests.support.error_places import ONLY_IN_KCLI, TOPIC_NAMES, error_places, kafka_places, two_row_request, versions
+from tests.support.error_places import (
+    ONLY_IN_KCLI,
+    TOPIC_NAMES,
+    error_places,
+    kafka_places,
+    two_element_request,
+    versions,
+)
 
 CODE, OTHER_CODE = ErrorCode.REQUEST_TIMED_OUT, ErrorCode.POLICY_VIOLATION
 TOPIC_A, TOPIC_B = TOPIC_NAMES
 
 
 def injected(name, version, request, code=CODE, **selected):
-    """The errors that a client finds in the response, with their rows."""
+    """Inject an error, and return the errors that a client decodes, each with the resources that it applies to."""
     key = CLIENT_APIS[name]
     response = inject_error(key, version, request, Selector(**selected), code, TOPIC_NAMES).response
     return errors_on_the_wire(key, version, response)
@@ -32,18 +39,18 @@ def errors_on_the_wire(key, version, response):
     return describe_errors(api.response_struct(key, version), decoded, TOPIC_NAMES)
 
 
-def test_client_apis_are_those_of_brokers_that_do_not_need_the_rights_of_a_node() -> None:
+def test_client_apis_are_the_broker_apis_without_inter_node_apis() -> None:
     share_state = set(range(83, 88))
-    served = {key for key, row in apis.TABLE.items() if row.planes & apis.BROKER}
+    served = {key for key, entry in apis.TABLE.items() if entry.planes & apis.BROKER}
     for_nodes = {key for key in served if apis.TABLE[key].rights is cluster_rules.nodes_only}
     assert set(CLIENT_APIS.values()) == served - for_nodes - share_state
 
 
-def test_the_error_of_a_whole_request_stands_where_apache_kafka_puts_it() -> None:
+def test_request_level_error_is_in_the_same_field_as_in_apache_kafka() -> None:
     places = {}
     for name, key in CLIENT_APIS.items():
         for version in versions(key):
-            error = inject_error(key, version, two_row_request(key, version), Selector(), CODE, TOPIC_NAMES)
+            error = inject_error(key, version, two_element_request(key, version), Selector(), CODE, TOPIC_NAMES)
             decoded = api.decode_response(key, version, api.encode_response(key, version, error.response))
             assert error.is_whole
             places[name, version] = error_places(key, version, decoded)
@@ -53,11 +60,11 @@ def test_the_error_of_a_whole_request_stands_where_apache_kafka_puts_it() -> Non
 @pytest.mark.parametrize(
     ("kind", "value"), [("topic", "b"), ("partition", 1), ("group", "b"), ("transactional_id", "b")]
 )
-def test_only_the_selected_rows_get_the_error_and_the_others_keep_their_results(kind, value) -> None:
+def test_injected_error_hits_only_the_selected_resources_of_a_request(kind, value) -> None:
     selector, failing_as_a_whole = Selector(**{kind: value}), set()
     for name, key in CLIENT_APIS.items():
         for version in versions(key):
-            struct, request = api.request_struct(key, version), two_row_request(key, version)
+            struct, request = api.request_struct(key, version), two_element_request(key, version)
             # Only brokers send several transactions in one request.
             is_for_brokers = kind == "transactional_id" and name == "AddPartitionsToTxn"
             if is_for_brokers or not any(map(selector.selects_subject, subjects(struct, request, TOPIC_NAMES))):
@@ -66,7 +73,7 @@ def test_only_the_selected_rows_get_the_error_and_the_others_keep_their_results(
             if error.is_whole:
                 failing_as_a_whole.add(name)
                 continue
-            # Another error stands for what the handler answers for the other rows.
+            # A second error code stands in for the handler's response to the unselected resources.
             others = keep_rows(struct, request, TOPIC_NAMES, is_not_selected(selector))
             assert not any(map(selector.selects_subject, subjects(struct, others, TOPIC_NAMES))), (name, version)
             served = inject_error(
@@ -75,11 +82,14 @@ def test_only_the_selected_rows_get_the_error_and_the_others_keep_their_results(
             response = merge(api.response_struct(key, version), served.response, error.response)
             errors = errors_on_the_wire(key, version, response)
             part = -1 if kind == "partition" else 0
-            assert {row.split("-")[part] for row in errors[CODE.name]} == {str(value)}, (name, version)
-            assert str(value) not in {row.split("-")[part] for row in errors[OTHER_CODE.name]}, (name, version)
+            assert {resource.split("-")[part] for resource in errors[CODE.name]} == {str(value)}, (name, version)
+            assert str(value) not in {resource.split("-")[part] for resource in errors[OTHER_CODE.name]}, (
+                name,
+                version,
+            )
             assert not getattr(response, "error_code", 0), (name, version)
-    without_errors_in_rows = {"DescribeLogDirs", "ListPartitionReassignments"}
-    assert failing_as_a_whole == (without_errors_in_rows if kind in ("topic", "partition") else set())
+    without_per_partition_errors = {"DescribeLogDirs", "ListPartitionReassignments"}
+    assert failing_as_a_whole == (without_per_partition_errors if kind in ("topic", "partition") else set())
 
 
 @pytest.mark.parametrize(
@@ -100,29 +110,29 @@ def test_only_the_selected_rows_get_the_error_and_the_others_keep_their_results(
         ("ApiVersions", set()),
     ],
 )
-def test_the_schema_says_by_what_a_request_can_be_selected(name, kinds) -> None:
+def test_selector_kinds_of_an_api_are_derived_from_its_request_schema(name, kinds) -> None:
     assert subject_kinds(CLIENT_APIS[name]) == kinds
 
 
-def test_an_error_that_kafka_gives_to_partitions_stands_there_without_a_selector_too() -> None:
+def test_partition_level_fetch_error_goes_to_partitions_without_a_selector() -> None:
     request = fetch.FetchRequest(topics=[fetch.FetchTopic("", TOPIC_A, [fetch.FetchPartition(3)])])
     assert injected("Fetch", 17, request, ErrorCode.OFFSET_OUT_OF_RANGE) == {"OFFSET_OUT_OF_RANGE": ["a-3"]}
     assert injected("Fetch", 17, request, ErrorCode.FETCH_SESSION_ID_NOT_FOUND) == {"FETCH_SESSION_ID_NOT_FOUND": []}
 
 
-def test_the_error_for_a_group_stands_at_the_group_and_that_for_a_topic_at_its_partitions() -> None:
-    request = two_row_request(ApiKey.OFFSET_FETCH, 8)
+def test_offset_fetch_error_is_set_on_the_group_or_the_selected_partitions() -> None:
+    request = two_element_request(ApiKey.OFFSET_FETCH, 8)
     assert injected("OffsetFetch", 8, request, group="b") == {CODE.name: ["b"]}
     assert injected("OffsetFetch", 8, request, group="b", topic="a") == {CODE.name: ["a-0", "a-1"]}
     all_topics = offset_fetch.OffsetFetchRequest("g", None)
     assert injected("OffsetFetch", 7, all_topics, ErrorCode.UNSTABLE_OFFSET_COMMIT) == {"UNSTABLE_OFFSET_COMMIT": []}
 
 
-def test_a_name_is_that_of_a_group_or_a_topic_only_if_its_type_says_so() -> None:
+def test_key_or_resource_type_decides_what_a_name_in_a_request_identifies() -> None:
     lookup = find_coordinator.FindCoordinatorRequest(key_type=1, coordinator_keys=["a"])
     assert subjects(api.request_struct(ApiKey.FIND_COORDINATOR, 4), lookup, {}) == [{"transactional_id": "a"}]
-    rows = [describe_configs.DescribeConfigsResource(kind, "a") for kind in (2, 4, 32)]
-    request = describe_configs.DescribeConfigsRequest(rows)
+    resources = [describe_configs.DescribeConfigsResource(kind, "a") for kind in (2, 4, 32)]
+    request = describe_configs.DescribeConfigsRequest(resources)
     assert subjects(api.request_struct(ApiKey.DESCRIBE_CONFIGS, 4), request, {}) == [{"topic": "a"}, {}, {"group": "a"}]
 
 
@@ -131,14 +141,16 @@ def test_a_topic_with_an_unknown_id_is_not_selected_by_any_name() -> None:
     assert subjects(api.request_struct(ApiKey.FETCH, 17), request, TOPIC_NAMES) == [{"topic": None, "partition": 0}]
 
 
-def test_an_error_after_the_work_replaces_the_served_row_which_has_both_a_name_and_an_id() -> None:
+def test_injected_metadata_error_replaces_the_served_entry_of_its_topic() -> None:
     request = metadata.MetadataRequest([metadata.MetadataRequestTopic(name=name) for name in "ab"])
-    rows = [metadata.MetadataResponseTopic(name=name, topic_id=topic_id) for topic_id, name in TOPIC_NAMES.items()]
+    topics = [metadata.MetadataResponseTopic(name=name, topic_id=topic_id) for topic_id, name in TOPIC_NAMES.items()]
     error = inject_error(ApiKey.METADATA, 12, request, Selector(topic="a"), CODE, TOPIC_NAMES)
     response = merge(
-        api.response_struct(ApiKey.METADATA, 12), metadata.MetadataResponse(topics=rows, cluster_id="c"), error.response
+        api.response_struct(ApiKey.METADATA, 12),
+        metadata.MetadataResponse(topics=topics, cluster_id="c"),
+        error.response,
     )
-    assert [(row.name, row.error_code) for row in response.topics] == [("a", CODE), ("b", 0)]
+    assert [(topic.name, topic.error_code) for topic in response.topics] == [("a", CODE), ("b", 0)]
     assert response.cluster_id == "c"
 
 
@@ -157,5 +169,7 @@ def test_an_error_after_the_work_replaces_the_served_row_which_has_both_a_name_a
         ("SaslHandshake", None, "unknown", False),
     ],
 )
-def test_only_nodes_and_kcli_cluster_are_exempt(request_name, client_id, software_name, expected) -> None:
+def test_only_nodes_and_kcli_cluster_are_exempt_from_interception(
+    request_name, client_id, software_name, expected
+) -> None:
     assert is_exempt(CLIENT_APIS[request_name], client_id, software_name) == expected

@@ -16,11 +16,11 @@ from kcli_server.request_context import ClientConnection
 from tests.sim.client import Broken
 from tests.support.intercepted_node import InterceptedNode
 
-# Apache Kafka lists these only if it has a plugin for client metrics.
+# Apache Kafka lists these APIs only if it has a plugin for client metrics.
 OPTIONAL = {CLIENT_APIS["GetTelemetrySubscriptions"], CLIENT_APIS["PushTelemetry"]}
 
 
-def test_the_versions_are_those_that_kafka_python_knows() -> None:
+def test_api_versions_of_each_release_match_the_kafka_python_table() -> None:
     for release in releases.CHANGES:
         known = BROKER_API_VERSIONS[tuple(map(int, release.split(".")))]
         expected = {key: known[key][1] for key in CLIENT_APIS.values() if key in known}
@@ -33,7 +33,7 @@ async def offered(world, software, version=3):
     return {key.api_key: key.max_version for key in response.api_keys}, features
 
 
-async def test_a_client_gets_the_versions_of_the_release_and_loses_its_connection_with_a_newer_one(tmp_path) -> None:
+async def test_emulated_release_offers_its_api_versions_and_disconnects_on_newer(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         await world.intercept("2.8")
         assert await offered(world, "librdkafka") == (releases.newest_versions("2.8"), {})
@@ -43,13 +43,13 @@ async def test_a_client_gets_the_versions_of_the_release_and_loses_its_connectio
         assert world.end_offset() == 1
 
 
-async def test_a_release_before_4_0_has_no_transactions_of_version_2(tmp_path) -> None:
+async def test_release_before_4_0_does_not_advertise_transaction_version(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         await world.intercept("3.9")
         assert (await offered(world, "librdkafka"))[1] == {"metadata.version": 21}
 
 
-async def test_a_newer_api_versions_request_is_rejected_as_that_release_does_it(tmp_path) -> None:
+async def test_too_new_api_versions_request_is_rejected_as_in_the_emulated_release(tmp_path) -> None:
     """KIP-511: from 2.4 on, the response has the versions of ApiVersions itself."""
     body = api.encode_request(ApiKey.API_VERSIONS, 4, ApiVersionsRequest("java", "4"))
     frame = memoryview(request_frame(RequestHeader(ApiKey.API_VERSIONS, 4, 1, "shop"), body))[SIZE_BYTES:]
@@ -58,15 +58,15 @@ async def test_a_newer_api_versions_request_is_rejected_as_that_release_does_it(
         for release, versions in ("2.3", []), ("2.8", [3]):
             await world.intercept(release)
             with world.recording() as requests:
-                answer = b"".join(world.interceptor.intercept(session)(frame))
+                encoded = b"".join(world.interceptor.intercept(session)(frame))
             assert [request.errors for request in requests] == [["UNSUPPORTED_VERSION"]]
             world.interceptor.close()
-            response = api.decode_response(ApiKey.API_VERSIONS, 0, answer, 2 * SIZE_BYTES)
+            response = api.decode_response(ApiKey.API_VERSIONS, 0, encoded, 2 * SIZE_BYTES)
             assert response.error_code == ErrorCode.UNSUPPORTED_VERSION
             assert [key.max_version for key in response.api_keys] == versions
 
 
-async def test_nodes_keep_all_versions(tmp_path) -> None:
+async def test_kcli_nodes_keep_all_api_versions_when_a_release_is_emulated(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         await world.intercept("0.11")
         versions, _ = await offered(world, "kcli-kafka", 4)

@@ -31,7 +31,7 @@ from tests.sim.doors import BIRTH_MS
 from tests.sim.one_partition import Three
 from tests.support import login_node
 from tests.support.asking import KEYS
-from tests.support.error_places import ONLY_IN_KCLI, error_places, kafka_places, two_row_request, versions
+from tests.support.error_places import ONLY_IN_KCLI, error_places, kafka_places, two_element_request, versions
 from tests.support.intercepted_node import InterceptedNode
 
 REFUSED = "NOT_ENOUGH_REPLICAS"
@@ -39,19 +39,19 @@ ACCEPT = 1
 
 
 async def errors(world, request, version=None):
-    """The errors of the response to a request, with their rows."""
+    """Send a request, and return the errors of its response, each with the resources that it applies to."""
     key = KEYS[type(request).__module__.rpartition(".")[2]]
     struct = api.response_struct(key, api.served_versions(key)[1] if version is None else version)
     return describe_errors(struct, await world.send(request, version), world.node.broker.image.topic_names)
 
 
 async def failures(world, count):
-    """For some Produce requests in a row, "x" if it fails and "." if not."""
+    """Send `count` Produce requests, and return a string with "x" for each failure and "." for each success."""
     return "".join(["x" if await errors(world, world.produce_request()) else "." for _ in range(count)])
 
 
 def records_of(response):
-    """The records of the first partition in a response to a Fetch."""
+    """Return the records of the first partition in a Fetch response."""
     return bytes(response.responses[0].partitions[0].records or b"")
 
 
@@ -67,14 +67,14 @@ async def test_every_version_of_every_api_gets_the_error_where_apache_kafka_puts
         fault, places = world.fault(error="REQUEST_TIMED_OUT"), {}
         for name, key in CLIENT_APIS.items():
             for version in versions(key):
-                response = await world.connection.send(key, version, two_row_request(key, version))
+                response = await world.connection.send(key, version, two_element_request(key, version))
                 places[name, version] = error_places(key, version, response)
         assert places == kafka_places() | {(ONLY_IN_KCLI, 0): "error_code x1"}
         assert fault.fired == len(places)
 
 
 @pytest.mark.parametrize("version", [9, 13])
-async def test_a_refused_batch_is_not_in_the_log_and_the_others_of_its_request_are(tmp_path, version) -> None:
+async def test_produce_fault_rejects_one_partition_and_appends_the_others(tmp_path, version) -> None:
     async with InterceptedNode(tmp_path) as world:
         world.fault("Produce", topic="users", partition=1, error=REFUSED)
         request = world.produce_request(("orders", 0), ("users", 0), ("users", 1))
@@ -82,7 +82,7 @@ async def test_a_refused_batch_is_not_in_the_log_and_the_others_of_its_request_a
         assert [world.end_offset(), world.end_offset("users", 0), world.end_offset("users", 1)] == [1, 1, 0]
 
 
-async def test_an_error_after_the_work_leaves_the_batch_in_the_log(tmp_path) -> None:
+async def test_produce_error_injected_after_handling_leaves_the_batch_in_the_log(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         world.fault("Produce", topic="users", error="REQUEST_TIMED_OUT", after_work=True)
         request = world.produce_request(("orders", 0), ("users", 0))
@@ -91,15 +91,13 @@ async def test_an_error_after_the_work_leaves_the_batch_in_the_log(tmp_path) -> 
 
 
 @pytest.mark.parametrize(("effect", "end_offset"), [("close_connection", 1), ("lose_response", 2)])
-async def test_a_connection_ends_after_the_earlier_responses_and_before_later_requests(
-    tmp_path, effect, end_offset
-) -> None:
+async def test_disconnect_fault_sends_earlier_responses_and_drops_later_requests(tmp_path, effect, end_offset) -> None:
     async with InterceptedNode(tmp_path) as world:
         world.fault("Produce", skip=1, times=1, **{effect: True})
         responses = [world.send(world.produce_request()) for _ in range(3)]
         first, *others = await asyncio.gather(*responses, return_exceptions=True)
         assert first.responses[0].partition_responses[0].base_offset == 0
-        assert [type(other) for other in others] == [Broken, Broken]
+        assert [type(result) for result in others] == [Broken, Broken]
         assert world.end_offset() == end_offset
 
 
@@ -113,14 +111,14 @@ async def test_a_connection_is_not_closed_while_an_earlier_response_waits_for_re
         leader.intercept_clients(interceptor.intercept)
         interceptor.reload()
         connection = await three.nodes.network.host("client").dial(Connection, three.nodes.nodes[1].host, 9092)
-        rows = [PartitionProduceData(0, build([Record(0, BIRTH_MS, None, b"a")]))]
-        request = ProduceRequest(None, -1, 5000, [TopicProduceData("t", partition_data=rows)])
+        partitions = [PartitionProduceData(0, build([Record(0, BIRTH_MS, None, b"a")]))]
+        request = ProduceRequest(None, -1, 5000, [TopicProduceData("t", partition_data=partitions)])
         responses = [connection.send(KEYS["produce"], 9, request) for _ in range(2)]
         first, second = await asyncio.gather(*responses, return_exceptions=True)
     assert (first.responses[0].partition_responses[0].error_code, type(second)) == (ErrorCode.NONE, Broken)
 
 
-async def test_a_producer_with_acks_0_learns_of_an_error_by_the_end_of_its_connection(tmp_path) -> None:
+async def test_produce_error_with_acks_0_closes_the_connection(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         world.fault("Produce", topic="users", error=REFUSED)
         with pytest.raises(Broken):
@@ -128,7 +126,7 @@ async def test_a_producer_with_acks_0_learns_of_an_error_by_the_end_of_its_conne
         assert [world.end_offset(), world.end_offset("users")] == [1, 0]
 
 
-async def test_a_later_batch_of_an_idempotent_producer_does_not_overtake_a_refused_one(tmp_path) -> None:
+async def test_later_idempotent_batch_does_not_overtake_a_rejected_batch(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         world.fault("Produce", error=REFUSED, times=1)
         first, second = (world.produce_request(producer_id=7, producer_epoch=0, base_sequence=n) for n in (0, 1))
@@ -136,7 +134,7 @@ async def test_a_later_batch_of_an_idempotent_producer_does_not_overtake_a_refus
         assert results == [[REFUSED], ["OUT_OF_ORDER_SEQUENCE_NUMBER"], [], []]
 
 
-async def test_a_delay_holds_back_later_responses_too_and_ends_with_its_rule(tmp_path) -> None:
+async def test_delay_fault_also_delays_later_responses_until_it_is_cleared(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         fault = world.fault("Produce", delay=30)
         world.send(world.produce_request())
@@ -148,7 +146,7 @@ async def test_a_delay_holds_back_later_responses_too_and_ends_with_its_rule(tmp
         assert await seconds_for(response) == 0
 
 
-async def test_a_throttled_client_is_answered_at_once_and_then_not_read(tmp_path) -> None:
+async def test_throttle_fault_responds_at_once_and_then_mutes_the_connection(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         await world.produce(b"value")
         world.fault("Produce", throttle=2, times=1)
@@ -185,7 +183,7 @@ async def test_a_throttled_share_fetch_acquires_no_records(tmp_path) -> None:
         assert results == [(2000, []), (0, [1])]
 
 
-async def test_a_held_request_does_nothing_until_it_is_released_and_later_ones_are_not_held(tmp_path) -> None:
+async def test_hold_fault_blocks_one_request_until_it_is_released(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         fault = world.fault("Produce", hold=True)
         responses = [world.send(world.produce_request()) for _ in range(2)]
@@ -196,8 +194,8 @@ async def test_a_held_request_does_nothing_until_it_is_released_and_later_ones_a
         assert (offsets, fault.fired) == ([0, 1], 1)
 
 
-async def test_a_held_request_is_carried_out_after_its_client_has_gone(tmp_path) -> None:
-    """KAFKA-17754: the client has sent it again, and has gone on."""
+async def test_held_request_is_still_executed_after_its_client_disconnects(tmp_path) -> None:
+    """KAFKA-17754: the client has already retried the request and moved on."""
     async with InterceptedNode(tmp_path) as world:
         fault, recording = world.fault("Produce", hold=True, times=1), world.recording("Produce")
         abandoned = world.send(world.produce_request())
@@ -213,7 +211,7 @@ async def test_a_held_request_is_carried_out_after_its_client_has_gone(tmp_path)
         recording.close()
 
 
-async def test_a_corrupt_batch_is_the_next_one_even_for_a_fetch_that_waits_already(tmp_path) -> None:
+async def test_corrupt_fault_hits_the_next_batch_even_with_a_waiting_fetch(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         request = world.fetch_request(("orders", 0), max_wait_ms=500, min_bytes=1)
         waiting = world.send(replace(request, max_wait_ms=60_000))
@@ -228,7 +226,7 @@ async def test_a_corrupt_batch_is_the_next_one_even_for_a_fetch_that_waits_alrea
         assert batch.verify(records_of(await world.send(request))).count == 1
 
 
-async def test_only_the_last_batch_of_the_selected_partition_is_truncated(tmp_path) -> None:
+async def test_truncate_fault_cuts_only_the_selected_partitions_last_batch(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         for _ in range(2):
             await world.send(world.produce_request(("orders", 0), ("users", 0)))
@@ -242,14 +240,14 @@ async def test_only_the_last_batch_of_the_selected_partition_is_truncated(tmp_pa
         assert await failures(world, 1) == "."
 
 
-async def test_an_error_after_the_append_is_true_with_the_batch_in_the_log(tmp_path) -> None:
+async def test_for_real_not_enough_replicas_after_append_appends_the_batch(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         world.fault(error="NOT_ENOUGH_REPLICAS_AFTER_APPEND", for_real=True)
         assert await errors(world, ListGroupsRequest()) == {}
         assert (await failures(world, 1), world.end_offset()) == ("x", 1)
 
 
-async def test_an_error_that_cannot_be_true_is_not_sent(tmp_path, caplog) -> None:
+async def test_for_real_fault_does_not_fire_if_its_condition_is_impossible(tmp_path, caplog) -> None:
     async with InterceptedNode(tmp_path) as world:
         faults = [world.fault(error=error, for_real=True) for error in ("NOT_LEADER_OR_FOLLOWER", "PRODUCER_FENCED")]
         assert (await failures(world, 2), [fault.fired for fault in faults]) == ("..", [0, 0])
@@ -260,7 +258,7 @@ async def test_an_error_that_cannot_be_true_is_not_sent(tmp_path, caplog) -> Non
     ]
 
 
-async def test_an_unknown_member_of_a_share_group_is_removed(tmp_path) -> None:
+async def test_for_real_unknown_member_id_removes_the_share_group_member(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         await world.join()
         world.fault(error="UNKNOWN_MEMBER_ID", for_real=True, times=1)
@@ -268,7 +266,7 @@ async def test_an_unknown_member_of_a_share_group_is_removed(tmp_path) -> None:
         assert not world.node.broker.group_coordinator.shard_for("workers").core.groups["workers"].members
 
 
-async def test_skip_and_times_count_on_after_a_restart_and_then_the_fast_paths_return(tmp_path) -> None:
+async def test_fault_counters_survive_restart_and_exhaustion_restores_fast_paths(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         assert await failures(world, 4) == "...."
         fault = world.fault("Produce", error=REFUSED, skip=2, times=3)
@@ -280,7 +278,7 @@ async def test_skip_and_times_count_on_after_a_restart_and_then_the_fast_paths_r
         assert (fault.fired, world.interceptor.stops_fast_paths) == (3, False)
 
 
-async def test_the_same_seed_hits_the_same_requests(tmp_path) -> None:
+async def test_probabilistic_fault_with_the_same_seed_hits_the_same_requests(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         runs = []
         for seed in (7, 7, 8):
@@ -291,7 +289,7 @@ async def test_the_same_seed_hits_the_same_requests(tmp_path) -> None:
         assert 6 <= runs[0].count("x") <= 18
 
 
-async def test_rules_for_the_same_rows_take_turns_and_those_for_other_rows_fire_together(tmp_path) -> None:
+async def test_faults_fire_in_turn_on_one_topic_and_together_on_different_topics(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         world.fault("Produce", topic="orders", error=REFUSED, times=1)
         world.fault("Produce", topic="orders", error="KAFKA_STORAGE_ERROR", times=1)
@@ -304,7 +302,7 @@ async def test_rules_for_the_same_rows_take_turns_and_those_for_other_rows_fire_
         assert delay.fired == 3
 
 
-async def test_a_rule_for_another_client_topic_or_request_does_not_count(tmp_path) -> None:
+async def test_fault_for_another_client_topic_or_api_does_not_fire(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         rules = [
             world.fault("Produce", client_id="other", error=REFUSED),
@@ -316,7 +314,7 @@ async def test_a_rule_for_another_client_topic_or_request_does_not_count(tmp_pat
         assert [rule.fired for rule in rules] == [0, 0, 0, 0]
 
 
-async def test_a_fetch_is_selected_by_the_partitions_of_its_session_which_goes_on(tmp_path) -> None:
+async def test_fault_matches_incremental_fetch_by_session_and_keeps_the_session(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         opened = await world.send(world.fetch_request(("orders", 0), ("users", 0), session_epoch=0))
         await world.send(world.produce_request(("orders", 0), ("users", 0)))
@@ -324,11 +322,11 @@ async def test_a_fetch_is_selected_by_the_partitions_of_its_session_which_goes_o
         results = []
         for epoch in (1, 2):
             response = await world.send(world.fetch_request(session_id=opened.session_id, session_epoch=epoch))
-            rows = {topic.topic_id: topic.partitions[0] for topic in response.responses}
+            partitions = {topic.topic_id: topic.partitions[0] for topic in response.responses}
             results.append(
                 [
-                    (row.error_code, bool(row.records))
-                    for row in (rows[world.topic_id(name)] for name in ("orders", "users"))
+                    (partition.error_code, bool(partition.records))
+                    for partition in (partitions[world.topic_id(name)] for name in ("orders", "users"))
                 ]
             )
         assert results == [[(0, True), (ErrorCode.NOT_LEADER_OR_FOLLOWER, False)], [(0, True), (0, True)]]
@@ -345,9 +343,9 @@ async def test_a_share_fetch_that_fails_neither_acknowledges_nor_acquires(tmp_pa
                 [FetchTopic(world.topic_id("orders"), [FetchPartition(0, batches)])] if batches or not epoch else []
             )
             response = await world.send(ShareFetchRequest("workers", "me", epoch, 500, 1, 1 << 20, 9, 9, topics=topics))
-            (row,) = response.responses[0].partitions
-            acquired = [(records.first_offset, records.delivery_count) for records in row.acquired_records]
-            return row.error_code, row.acknowledge_error_code, acquired
+            (partition,) = response.responses[0].partitions
+            acquired = [(records.first_offset, records.delivery_count) for records in partition.acquired_records]
+            return partition.error_code, partition.acknowledge_error_code, acquired
 
         assert await share_fetch(0) == (0, 0, [(0, 1)])
         await world.produce(b"second")
@@ -366,19 +364,19 @@ async def test_metadata_for_a_failed_topic_still_lists_the_brokers(tmp_path) -> 
         assert (response.error_code, len(response.brokers)) == (0, 1)
 
 
-async def test_of_several_groups_or_new_topics_only_the_selected_one_fails(tmp_path) -> None:
+async def test_fault_fails_only_the_selected_group_or_topic_of_a_request(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         await world.join()
         world.fault(group="billing", error="NOT_COORDINATOR")
         world.fault(topic="b", error="POLICY_VIOLATION")
         response = await world.send(DescribeGroupsRequest(["billing", "other"]), 5)
-        assert {row.group_id: row.error_code for row in response.groups} == {"billing": 16, "other": 0}
+        assert {group.group_id: group.error_code for group in response.groups} == {"billing": 16, "other": 0}
         creation = CreateTopicsRequest([CreatableTopic(name, 1, 1) for name in "ab"], 1000)
         assert await errors(world, creation) == {"POLICY_VIOLATION": ["b"]}
         assert world.node.broker.image.topics.keys() & {"a", "b"} == {"a"}
 
 
-async def test_a_login_can_fail(tmp_path) -> None:
+async def test_fault_can_fail_sasl_authentication(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         world.fault("SaslAuthenticate", error="SASL_AUTHENTICATION_FAILED", times=1)
         results = []
@@ -389,7 +387,7 @@ async def test_a_login_can_fail(tmp_path) -> None:
         assert results == [{"SASL_AUTHENTICATION_FAILED": []}, {}]
 
 
-async def test_a_node_is_left_alone_from_the_request_in_which_it_names_its_software(tmp_path) -> None:
+async def test_faults_skip_a_connection_whose_api_versions_identifies_a_kcli_node(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         world.fault(error="REQUEST_TIMED_OUT")
         assert await errors(world, ApiVersionsRequest("librdkafka", "2"), 3) == {"REQUEST_TIMED_OUT": []}
@@ -398,7 +396,7 @@ async def test_a_node_is_left_alone_from_the_request_in_which_it_names_its_softw
         assert await failures(world, 1) == "."
 
 
-async def test_a_block_knows_that_its_fault_has_fired_if_something_else_has_removed_it(tmp_path) -> None:
+async def test_fault_context_keeps_its_fired_count_after_the_rule_is_removed(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         with world.fault("Produce", error=REFUSED) as fault:
             assert await failures(world, 2) == "xx"

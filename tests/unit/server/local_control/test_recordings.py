@@ -1,4 +1,4 @@
-"""What a recording has of the requests to a whole node in virtual time."""
+"""Which requests a recording captures, on a whole node in virtual time."""
 
 import asyncio
 import os
@@ -20,7 +20,7 @@ def text_of_files(folder: Path) -> str:
     return "".join(path.read_text() for path in folder.rglob("*") if path.is_file())
 
 
-async def test_it_has_the_selected_requests_of_its_time_with_their_results(tmp_path) -> None:
+async def test_recording_captures_selected_requests_and_outcomes_while_active(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         await world.send(world.produce_request())
         with world.recording("Produce", topic="orders") as recording:
@@ -56,7 +56,7 @@ async def test_it_has_the_selected_requests_of_its_time_with_their_results(tmp_p
         assert os.listdir(tmp_path / "recordings") == []
 
 
-async def test_a_recording_of_errors_leaves_the_fast_paths_on(tmp_path) -> None:
+async def test_errors_only_recording_keeps_the_fast_paths_enabled(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         with world.recording(errors_only=True) as recording:
             assert not world.interceptor.stops_fast_paths
@@ -69,7 +69,7 @@ async def test_a_recording_of_errors_leaves_the_fast_paths_on(tmp_path) -> None:
         assert recording.last(1) == recording[1:]
 
 
-async def test_a_password_is_in_no_file_with_a_header_or_without_one(tmp_path) -> None:
+async def test_recording_never_stores_sasl_passwords_even_after_handshake_v0(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         with world.recording() as recording:
             await world.connect(login_node.PORT)
@@ -90,7 +90,7 @@ async def test_a_password_is_in_no_file_with_a_header_or_without_one(tmp_path) -
         ]
 
 
-async def test_a_node_keeps_two_segments_and_a_reader_that_is_too_slow_notices(tmp_path, monkeypatch) -> None:
+async def test_recording_keeps_two_segments_and_reports_gaps_to_a_slow_reader(tmp_path, monkeypatch) -> None:
     monkeypatch.setattr(recordings, "SEGMENT_BYTES", 1000)
     async with InterceptedNode(tmp_path) as world:
         with world.recording() as keeping_up, world.recording() as too_slow:
@@ -103,7 +103,7 @@ async def test_a_node_keeps_two_segments_and_a_reader_that_is_too_slow_notices(t
         assert len(too_slow.last(3)) == 3
 
 
-async def test_a_recording_goes_on_after_restarts(tmp_path) -> None:
+async def test_recording_continues_after_interceptor_restarts(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         with world.recording() as recording:
             for _ in range(4):

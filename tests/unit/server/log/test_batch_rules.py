@@ -33,14 +33,14 @@ BASE_OFFSET, LENGTH, MAGIC, CRC, ATTRIBUTES, EPOCH, SEQUENCE, COUNT = (
 
 
 def good(sequence: int = 1, value: bytes = b"v", time: int = NOW, codec: int = 0) -> bytearray:
-    """The next batch of a producer that the log knows."""
+    """Build the next valid batch of a producer that the log knows."""
     producer = {"producer_id": 7, "producer_epoch": 0, "base_sequence": sequence}
     return bytearray(build.build([Record(0, time, None, value)], codec=codec, **producer))
 
 
-def patched(at: int, form: str, value: int, behind: bytes = b"") -> bytearray:
-    """A valid batch with another value in a field, or with extra bytes, and the right CRC."""
-    data = good() + behind
+def patched(at: int, form: str, value: int, suffix: bytes = b"") -> bytearray:
+    """Build a batch with one field overwritten, or with extra bytes, and a matching CRC."""
+    data = good() + suffix
     struct.pack_into(form, data, at, value)
     struct.pack_into(">I", data, CRC, batch.crc32c(data[batch.CRC_FROM :]))
     return data
@@ -57,7 +57,7 @@ EXAMPLES: dict[Rule, Callable[[], bytes | bytearray]] = {
     Rule.WHOLE_HEADER: lambda: good()[: batch.HEADER_SIZE - 1],
     Rule.MAGIC_2: lambda: patched(MAGIC, ">b", 1),
     Rule.WHOLE: lambda: patched(LENGTH, ">i", LARGEST),
-    Rule.ALONE: lambda: patched(MAGIC, ">b", batch.MAGIC, behind=good(2)),
+    Rule.ALONE: lambda: patched(MAGIC, ">b", batch.MAGIC, suffix=good(2)),
     Rule.BASE_OFFSET_0: lambda: patched(BASE_OFFSET, ">q", 1),
     Rule.NOT_TOO_LARGE: lambda: good(value=bytes(LARGEST)),
     Rule.RIGHT_CRC: flipped,
@@ -73,7 +73,7 @@ EXAMPLES: dict[Rule, Callable[[], bytes | bytearray]] = {
 
 
 def leader() -> PartitionLog:
-    """A log with one batch of the producer."""
+    """Return a log that holds one batch of the test producer."""
     log = open_log(new_disk(), **SETTINGS)
     log.append(good(0), 0, NOW)
     return log

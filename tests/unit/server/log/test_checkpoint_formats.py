@@ -31,7 +31,7 @@ def test_epochs_are_written_as_kafka_writes_them() -> None:
         b"0\n1\na 0 1 2\n",
     ],
 )
-def test_a_damaged_checkpoint_is_refused(data: bytes) -> None:
+def test_corrupt_offset_checkpoint_is_rejected(data: bytes) -> None:
     with pytest.raises(ValueError, match=r"."):
         checkpoint_formats.parse_offsets(data)
 
@@ -52,7 +52,7 @@ def test_partition_metadata_holds_the_topic_id() -> None:
         b"version: 0",
     ],
 )
-def test_damaged_partition_metadata_is_refused(data: bytes) -> None:
+def test_corrupt_partition_metadata_is_rejected(data: bytes) -> None:
     with pytest.raises(ValueError, match=r"."):
         checkpoint_formats.parse_partition_metadata(data)
 
@@ -63,6 +63,6 @@ def test_the_clean_shutdown_file_has_the_broker_epoch_but_only_its_existence_mat
     assert [checkpoint_formats.parse_clean_shutdown(data) for data in (b"", b"{}", b"7", b"x")] == [-1, -1, -1, -1]
 
 
-def test_an_empty_checkpoint_has_no_rows() -> None:
+def test_empty_checkpoint_file_has_no_entries() -> None:
     """Apache Kafka leaves such files on running nodes."""
     assert (checkpoint_formats.parse_offsets(b""), checkpoint_formats.parse_epochs(b"")) == ({}, [])

@@ -25,13 +25,13 @@ SETTINGS: dict[str, Any] = {
 }
 
 
-def put(*pairs: tuple[str, str | None], at: int = NOW, **given: Any) -> bytearray:
+def put(*pairs: tuple[str, str | None], at: int = NOW, **options: Any) -> bytearray:
     records = [Record(0, at, key.encode(), None if value is None else value.encode()) for key, value in pairs]
-    return bytearray(build.build(records, **given))
+    return bytearray(build.build(records, **options))
 
 
-def filled(disk: MemoryDisk, *batches: bytearray, **given: Any) -> PartitionLog:
-    log = open_log(disk, **{**SETTINGS, **given})
+def filled(disk: MemoryDisk, *batches: bytearray, **overrides: Any) -> PartitionLog:
+    log = open_log(disk, **{**SETTINGS, **overrides})
     for data in batches:
         origin = AppendOrigin.COORDINATOR if batch.header(data).is_control else AppendOrigin.CLIENT
         log.append(data, 0, NOW, origin=origin)
@@ -48,7 +48,7 @@ def compacted(log: PartitionLog, now: int = NOW, cleaned_to: int = 0, buffer_byt
     return cleaning.cleaned_to
 
 
-class Later(InlineWorkers):
+class ManualWorkers(InlineWorkers):
     """Runs jobs when the test says so, and records whether they were stopped."""
 
     stopped = False
@@ -63,7 +63,7 @@ class Later(InlineWorkers):
 
 
 def found(log: PartitionLog) -> list[tuple[int, str, str | None]]:
-    """(offset, key, value) of every record but the markers'."""
+    """Return (offset, key, value) of every record except transaction markers."""
     out, offset = [], log.log_start_offset
     while offset < log.leo:
         part = log.read(offset, 1 << 20, log.leo)
@@ -80,7 +80,7 @@ def found(log: PartitionLog) -> list[tuple[int, str, str | None]]:
 
 
 def heads(log: PartitionLog) -> list[tuple[int, int, int, bool]]:
-    """(base offset, last offset, records, is control) of every batch."""
+    """Return (base offset, last offset, record count, is control) of every batch."""
     return [
         (head.base_offset, head.last_offset, head.count, head.is_control)
         for segment in log.segments
@@ -95,8 +95,8 @@ def test_the_latest_record_of_every_key_stays_at_its_offset() -> None:
     assert [batch.header(log.read(offset, 1, 5).data).base_offset for offset in range(5)] == [0, 0, 3, 3, 3]
 
 
-def test_a_log_with_a_damaged_batch_is_not_changed() -> None:
-    """A damaged key may supersede other records, and a rewritten batch would get a valid checksum."""
+def test_compaction_leaves_a_log_with_a_corrupt_batch_unchanged() -> None:
+    """A corrupt key may supersede other records, and a rewritten batch would get a valid checksum."""
     disk = new_disk()
     log = filled(disk, put(("a", "1")), put(("b", "1")), put(("a", "2")), segment_bytes=2000)
     file = disk.open(log.segments[0].log_path)
@@ -108,9 +108,9 @@ def test_a_log_with_a_damaged_batch_is_not_changed() -> None:
     assert disk.read(log.segments[0].log_path) == before
 
 
-def test_a_worker_is_free_for_the_next_round_after_its_last_result() -> None:
+def test_compaction_worker_is_not_stopped_after_its_last_result() -> None:
     log = filled(new_disk(), put(("a", "1")), put(("a", "2")))
-    workers, ended = Later(log.files.disk), list[Exception | None]()
+    workers, ended = ManualWorkers(log.files.disk), list[Exception | None]()
     CompactionRound(log, 0, NOW, RoundLimits(1 << 20, float("inf")), "one").begin(workers, ended.append)
     for result in workers.results:
         workers.on_result(result)
@@ -131,7 +131,7 @@ def test_small_segments_are_merged() -> None:
     assert [offset for offset, _, _ in found(log)] == [9, 10, 11]
 
 
-def test_a_second_round_begins_where_the_first_one_ended() -> None:
+def test_second_compaction_round_continues_where_the_first_ended() -> None:
     log = filled(new_disk(), put(("a", "1")), put(("b", "1")))
     end = compacted(log)
     log.append(put(("a", "2")), 0, NOW)
@@ -142,7 +142,7 @@ def test_a_second_round_begins_where_the_first_one_ended() -> None:
 
 
 def test_a_tombstone_is_kept_for_delete_retention_ms() -> None:
-    """KIP-534: the time begins with the first round that saw it."""
+    """KIP-534: the retention time starts with the first compaction round that sees the tombstone."""
     log = filled(new_disk(), put(("a", "1")), put(("a", None), ("b", "1")))
     compacted(log, now=NOW + 50_000)
     assert found(log) == [(1, "a", None), (2, "b", "1")]
@@ -175,7 +175,7 @@ def test_a_young_record_in_the_clean_part_does_not_delay_compaction() -> None:
     assert dirty_ratio.clean_up_to(log, 1, NOW + 1400) == 2
 
 
-def test_a_round_is_due_when_enough_bytes_are_dirty_or_old() -> None:
+def test_compaction_is_due_by_dirty_ratio_or_max_compaction_lag() -> None:
     log = filled(new_disk(), *(put((f"k{n}", "v" * 150)) for n in range(4)), max_compaction_lag_ms=5000)
     assert dirty_ratio.dirty_share(log, 0, NOW) == (1.0, True)
     assert dirty_ratio.dirty_share(log, 1, NOW) == (0.75, True)
@@ -212,7 +212,7 @@ def test_a_marker_is_removed_later_than_its_transaction() -> None:
     assert compacted(log, now=NOW) == 3
     assert heads(log) == [(1, 1, 1, True), (2, 2, 1, False)]
     assert len(log.aborted_transactions(0, 3)) == 1
-    compacted(log, now=NOW + 10)  # nothing is left of it: its time begins
+    compacted(log, now=NOW + 10)  # the transaction's records are gone, so the marker's retention time starts
     assert log.aborted_transactions(0, 3) == []
     compacted(log, now=NOW + 1010)
     assert heads(log) == [(2, 2, 1, False)]
@@ -232,7 +232,7 @@ def test_compaction_ends_before_the_segment_of_an_open_transaction(segment_bytes
 
 
 @pytest.mark.parametrize("clean", [True, False])
-def test_the_last_batch_of_a_producer_stays_without_records(clean: bool) -> None:
+def test_compaction_keeps_a_producers_last_batch_as_an_empty_batch(clean: bool) -> None:
     disk = new_disk()
     log = filled(
         disk,
@@ -261,7 +261,7 @@ def test_a_compacted_log_is_recovered_unchanged() -> None:
     assert found(reopened(log, disk, clean=False, **SETTINGS)) == expected
 
 
-def test_the_old_files_are_deleted_later() -> None:
+def test_segment_files_replaced_by_compaction_are_deleted_after_a_delay() -> None:
     disk = new_disk()
     log = filled(disk, put(("a", "1")), put(("a", "2" * 150)), file_delete_delay_ms=100)
     compacted(log)
@@ -279,7 +279,7 @@ def test_a_segment_without_changes_is_not_rewritten() -> None:
     assert [segment.base for segment in log.segments] == [0, 1, 2]
 
 
-def test_keys_that_do_not_fit_into_memory_wait_for_the_next_round() -> None:
+def test_keys_that_exceed_the_dedupe_buffer_wait_for_the_next_round() -> None:
     """A table of 64 cells has room for 36 keys."""
     keys = [f"k{n % 60}" for n in range(120)]
     log = filled(new_disk(), *(put(*((key, str(n)) for key in keys[n : n + 4])) for n in range(0, 120, 4)))

@@ -38,7 +38,7 @@ def test_uncompressed_batches_have_no_limit() -> None:
 
 
 @pytest.mark.parametrize("value_sizes", [(MAX_BYTES + 1,), (*[1] * MAX_RECORDS, LIMIT)], ids=["large", "many"])
-def test_a_worker_process_checks_what_takes_long(value_sizes: tuple[int, ...]) -> None:
+def test_large_batches_are_checked_against_the_limit_in_a_worker_process(value_sizes: tuple[int, ...]) -> None:
     examination = limited_log().stage(batch_of(*value_sizes), 0, NOW)
     with pytest.raises(Rejected, match="exceeds the configured maximum record size of 1000"):
         list(examination.steps(new_disk()))

@@ -42,7 +42,7 @@ def test_a_node_does_not_start_while_one_of_its_disks_is_not_mounted(unmounted: 
 
 
 def test_a_metadata_log_in_another_directory_is_not_replaced_by_an_empty_one() -> None:
-    """For example if log.dirs names the same directories in another order: the first one has the metadata log."""
+    """For example if log.dirs lists the same directories in another order: the first one holds the metadata log."""
     node = Node()
     dirs = node.made()
     dirs.claim(1)
@@ -54,7 +54,7 @@ def test_a_metadata_log_in_another_directory_is_not_replaced_by_an_empty_one() -
     )
 
 
-def test_a_directory_of_another_cluster_or_node_is_refused() -> None:
+def test_log_directory_of_another_cluster_or_node_is_rejected() -> None:
     node = Node()
     formatted(node.disk, TWO, ID_TWO, cluster="other")
     assert refusal(lambda: node.made().claim(1)) == "Log directory /two was formatted for cluster other, not for c."
@@ -66,13 +66,13 @@ def test_a_directory_of_another_cluster_or_node_is_refused() -> None:
     assert not node.disk.locks
 
 
-def test_a_copied_directory_is_refused() -> None:
+def test_log_directory_with_a_duplicate_directory_id_is_rejected() -> None:
     node = Node()
     formatted(node.disk, TWO, ID_ONE)
     assert "/one and /two have the same directory.id" in refusal(lambda: node.made().claim(1))
 
 
-def test_a_directory_in_use_is_refused() -> None:
+def test_log_directory_locked_by_another_process_is_rejected() -> None:
     node = Node()
     first = node.started()
     assert refusal(lambda: node.made().claim(1)) == ("Log directory /one is in use: another process holds /one/.lock.")
@@ -80,13 +80,13 @@ def test_a_directory_in_use_is_refused() -> None:
     node.started()
 
 
-def test_a_directory_written_in_zookeeper_mode_is_refused() -> None:
+def test_log_directory_written_in_zookeeper_mode_is_rejected() -> None:
     node = Node()
     node.disk.replace(f"{ONE}/meta.properties", b"version=0\nbroker.id=1\n")
     assert "ZooKeeper" in refusal(lambda: node.made().claim(1))
 
 
-def test_damaged_meta_properties_are_not_mistaken_for_an_old_version() -> None:
+def test_corrupt_meta_properties_is_not_mistaken_for_an_old_version() -> None:
     """Formatting would orphan the data in the directory, so the message does not suggest it."""
     node = Node()
     node.disk.replace(f"{ONE}/meta.properties", b"")
@@ -95,7 +95,7 @@ def test_damaged_meta_properties_are_not_mistaken_for_an_old_version() -> None:
     )
 
 
-def test_a_file_in_place_of_a_directory_is_refused() -> None:
+def test_file_in_place_of_a_log_directory_is_rejected() -> None:
     node = Node()
     node.disk.replace("/file", b"")
     assert refusal(lambda: node.made("/file").claim(1)) == ("Cannot use log directory /file: /file is not a directory.")
@@ -113,7 +113,7 @@ def test_directories_without_an_id_get_one() -> None:
 
 
 @pytest.mark.parametrize("damage", [b"version=7\n", b"version=1\nnode.id=1\n", b"version=1\nnode.id=x\ncluster.id=c\n"])
-def test_a_directory_with_damaged_meta_properties_goes_offline_as_in_apache_kafka(damage: bytes) -> None:
+def test_directory_with_corrupt_meta_properties_goes_offline_as_in_kafka(damage: bytes) -> None:
     node = Node()
     node.disk.replace("/two/meta.properties", damage)
     dirs = node.started()

@@ -36,11 +36,11 @@ def test_a_segment_file_has_twenty_digits_and_a_suffix(name: str, parts: tuple[i
         ("orders-x", None),
     ],
 )
-def test_a_folder_is_named_after_its_partition(name: str, folder: Folder | None) -> None:
+def test_partition_directory_name_is_parsed_into_topic_and_partition(name: str, folder: Folder | None) -> None:
     assert file_names.parse_folder(name) == folder
 
 
-def test_a_long_topic_name_is_shortened_in_the_name_of_a_deleted_folder() -> None:
+def test_long_topic_name_is_shortened_in_a_deleted_directorys_name() -> None:
     name = file_names.marked_folder("t" * 249, 7, "f" * 32, "-delete")
     assert len(name) == 255
     assert file_names.parse_folder(name) == Folder("t" * 213, 7, "-delete")

@@ -27,7 +27,7 @@ EIO = 5
 
 
 class Recorder:
-    """An owner that records when it had to write its checkpoints."""
+    """A fake log owner that records I/O errors and the offsets of each forced checkpoint."""
 
     def __init__(self) -> None:
         self.points: list[tuple[int, int]] = []
@@ -54,9 +54,9 @@ def bases(log: PartitionLog) -> list[int]:
     return [segment.base for segment in log.segments]
 
 
-def filled(disk: MemoryDisk, batches: int, **given: Any) -> PartitionLog:
-    """A log with segments of three batches, one record each."""
-    log = open_log(disk, segment_bytes=270, **given)
+def filled(disk: MemoryDisk, batches: int, **overrides: Any) -> PartitionLog:
+    """Return a log with `batches` one-record batches, three per segment."""
+    log = open_log(disk, segment_bytes=270, **overrides)
     for _ in range(batches):
         log.append(records(1), 0, NOW)
     return log
@@ -94,7 +94,7 @@ def test_segment_jitter_ms_makes_rolls_earlier() -> None:
 
 @pytest.mark.parametrize(("policy", "expected"), [("compact", [0, 2]), ("delete", [0])])
 def test_max_compaction_lag_ms_rolls_the_active_segment(policy: str, expected: list[int]) -> None:
-    """KIP-354: max.compaction.lag.ms, for deletions that are due in time."""
+    """KIP-354: max.compaction.lag.ms ensures that deletions happen on time."""
     log = open_log(new_disk(), cleanup_policy=frozenset({policy}), max_compaction_lag_ms=1000)
     for at in (0, 1000, 1001):
         log.append(records(1, at=NOW + at, key=b"k"), 0, NOW)
@@ -274,7 +274,7 @@ def test_truncation_of_a_marker_reopens_its_transaction() -> None:
     assert [txn.first_offset for txn in log.aborted_transactions(0, 10)] == [0]
 
 
-def test_truncation_lowers_the_written_recovery_point_first() -> None:
+def test_truncation_first_checkpoints_the_lowered_recovery_point() -> None:
     owner = Recorder()
     log = filled(new_disk(), 7, owner=owner)
     log.flush()
@@ -309,14 +309,14 @@ def test_a_log_can_be_restarted_at_another_offset() -> None:
 # -- retention
 
 
-def kept(log: PartitionLog, hw: int | None = None, now: int = 0) -> list[int]:
+def bases_after_retention(log: PartitionLog, hw: int | None = None, now: int = 0) -> list[int]:
     log.tick(0, NOW + now, log.leo if hw is None else hw)
     return bases(log)
 
 
 def test_retention_by_bytes_keeps_at_least_retention_bytes() -> None:
     log = filled(new_disk(), 9, retention_bytes=528)
-    assert kept(log) == [3, 6]
+    assert bases_after_retention(log) == [3, 6]
     assert log.log_start_offset == 3
     assert log.epochs.entries == [(0, 3)]
 
@@ -325,28 +325,28 @@ def test_retention_by_time_uses_the_largest_timestamp_even_of_the_active_segment
     log = open_log(new_disk(), segment_bytes=90, retention_ms=1000)
     for at in (5, 900, 300):
         log.append(records(1, at=NOW + at), 0, NOW)
-    assert kept(log, now=1005) == [0, 1, 2]
-    assert kept(log, now=1006) == [1, 2]
-    assert kept(log, now=1900) == [1, 2]
-    assert kept(log, now=1901) == [3]
+    assert bases_after_retention(log, now=1005) == [0, 1, 2]
+    assert bases_after_retention(log, now=1006) == [1, 2]
+    assert bases_after_retention(log, now=1900) == [1, 2]
+    assert bases_after_retention(log, now=1901) == [3]
     assert (log.log_start_offset, log.leo) == (3, 3)
 
 
 def test_retention_never_passes_the_high_watermark() -> None:
     log = filled(new_disk(), 9, retention_bytes=0)
-    assert kept(log, hw=5) == [3, 6]
-    assert kept(log, hw=8) == [6]
-    assert kept(log, hw=9) == [9]
+    assert bases_after_retention(log, hw=5) == [3, 6]
+    assert bases_after_retention(log, hw=8) == [6]
+    assert bases_after_retention(log, hw=9) == [9]
 
 
 def test_segments_below_the_log_start_are_deleted_with_any_policy() -> None:
     log = filled(new_disk(), 9, retention_ms=-1, cleanup_policy=frozenset())
     log.advance_log_start(7)
-    assert kept(log, hw=9) == [6]
+    assert bases_after_retention(log, hw=9) == [6]
     assert log.log_start_offset == 7
 
 
-def test_deleted_files_are_renamed_first() -> None:
+def test_deleted_segment_files_are_renamed_first_and_removed_after_a_delay() -> None:
     disk = new_disk()
     log = filled(disk, 4, retention_bytes=0, file_delete_delay_ms=500)
     log.tick(1000, NOW, 3)
@@ -378,7 +378,7 @@ def test_producers_expire_at_a_tick() -> None:
     assert len(log.producers) == 0
 
 
-# -- the end
+# -- closing
 
 
 def test_a_closed_log_is_synced_and_opened_without_recovery() -> None:

@@ -1,4 +1,6 @@
-"""Copies of logs in other directories: created, found again, discarded, and put in place; no crash loses records."""
+"""Future logs (copies in another log directory): creation, restart, discarding and promotion; no crash loses
+records.
+"""
 
 from functools import cache
 from random import Random
@@ -16,7 +18,7 @@ COUNT = 5
 
 
 def moving(node: Node) -> tuple[LogManager, PartitionLog, PartitionLog]:
-    """A durable log in the first directory, and its complete copy in the second, which is not durable."""
+    """Create a durable log in the first directory, and a complete but unsynced future log in the second."""
     dirs = node.started()
     log = dirs.create_log("t", 0, TOPIC, SETTINGS, ID_ONE)
     for _ in range(COUNT):
@@ -42,19 +44,19 @@ def original_content() -> bytes:
     return content(original)
 
 
-def whole(log: PartitionLog | None) -> None:
+def assert_complete(log: PartitionLog | None) -> None:
     assert log is not None
     assert (log.log_start_offset, log.leo, log.topic_id, log.failed) == (3, 2 * COUNT, TOPIC, False)
     assert content(log) == original_content()
 
 
 def names(disk: MemoryDisk) -> list[str]:
-    """The folders of the partition, without the unique part of their names."""
+    """The directories of the partition, without the unique part of their names."""
     folders = [f"{path}/{name}" for path in (ONE, TWO) for name in disk.list(path) if name.startswith("t-0")]
     return [f"{name.split('.')[0]}{name[name.rfind('-') :]}" if "." in name else name for name in folders]
 
 
-def test_a_complete_copy_replaces_its_log() -> None:
+def test_caught_up_future_log_replaces_the_current_log() -> None:
     node = Node()
     dirs, log, copy = moving(node)
     assert names(node.disk) == ["/one/t-0", "/two/t-0-future"]
@@ -62,7 +64,7 @@ def test_a_complete_copy_replaces_its_log() -> None:
     assert len(copy.path.partition(".")[2].removesuffix("-future")) == 32
     swapped = dirs.future_logs.replace_original("t", 0)
     assert (swapped.path, swapped.hw, swapped is dirs.get("t", 0)) == ("/two/t-0", 8, True)
-    whole(swapped)
+    assert_complete(swapped)
     assert log.failed
     assert copy.failed
     assert (list(dirs), list(dirs.future_logs)) == ([swapped], [])
@@ -73,7 +75,7 @@ def test_a_complete_copy_replaces_its_log() -> None:
     assert names(node.disk) == ["/two/t-0"]
 
 
-def test_a_copy_is_described_with_its_lag() -> None:
+def test_future_log_is_described_with_its_lag() -> None:
     dirs, log, copy = moving(Node())
     log.append(records(3), 0, NOW)
     assert [directory.logs for directory in dirs.describe()] == [
@@ -82,7 +84,7 @@ def test_a_copy_is_described_with_its_lag() -> None:
     ]
 
 
-def test_a_copy_continues_after_a_restart() -> None:
+def test_future_log_continues_after_a_restart() -> None:
     node = Node()
     dirs, _, _ = moving(node)
     dirs.checkpoint()
@@ -94,11 +96,11 @@ def test_a_copy_continues_after_a_restart() -> None:
     dirs.close()
     dirs = node.started()
     assert dirs.future_logs.get("t", 0) is not None
-    whole(dirs.future_logs.replace_original("t", 0))
+    assert_complete(dirs.future_logs.replace_original("t", 0))
 
 
 @pytest.mark.parametrize("end", ["discard", "delete"])
-def test_a_discarded_copy_leaves_no_files(end: str) -> None:
+def test_discarded_future_log_leaves_no_files(end: str) -> None:
     node = Node()
     dirs, log, copy = moving(node)
     if end == "discard":
@@ -114,8 +116,8 @@ def test_a_discarded_copy_leaves_no_files(end: str) -> None:
     assert log.failed == (end == "delete")
 
 
-def test_a_partition_has_one_copy_and_none_in_the_directory_of_its_log() -> None:
-    """Left by a crash between discarding one copy and starting another, or by folders that were copied by hand."""
+def test_startup_keeps_one_future_log_and_none_next_to_the_current_log() -> None:
+    """Extra future logs come from a crash between discarding one and starting another, or from manual copies."""
     node = Node(ONE, TWO, "/three")
     dirs, _, copy = moving(node)
     dirs.close()
@@ -131,8 +133,8 @@ def test_a_partition_has_one_copy_and_none_in_the_directory_of_its_log() -> None
 
 
 @pytest.mark.slow
-def test_a_replacement_interrupted_anywhere_leaves_a_complete_log() -> None:
-    """A state for each change on disk, with several ways to lose unsynced data."""
+def test_crash_anywhere_in_a_future_log_swap_leaves_a_complete_log() -> None:
+    """Checks a disk state for each change on disk, with several ways to lose unsynced data."""
     node = Node()
     dirs, _, _ = moving(node)
     images: list[MemoryDisk] = []
@@ -149,7 +151,7 @@ def test_a_replacement_interrupted_anywhere_leaves_a_complete_log() -> None:
     keep("", "")
     for image in images:
         image.before = lambda operation, path: None
-    # Most crashes leave the same folders and files as another one.
+    # Most crashes leave the same directories and files as another one.
     images = list({(*names(image), *sorted(image.files().items())): image for image in images}.values())
     adopted = stayed = 0
     for image in images:
@@ -162,16 +164,16 @@ def test_a_replacement_interrupted_anywhere_leaves_a_complete_log() -> None:
             log = dirs.future_logs.adopt("t", 0)
             adopted += 1
         stayed += log.path == "/one/t-0"
-        whole(log)
+        assert_complete(log)
         copies = list(dirs.future_logs)
         assert len(copies) == (log.path == "/one/t-0")
-        if copies:  # the move goes on
+        if copies:  # the move continues
             copied(log, copies[0])
-            whole(dirs.future_logs.replace_original("t", 0))
+            assert_complete(dirs.future_logs.replace_original("t", 0))
         dirs.tick()
         dirs.close()
         dirs = after.started()
-        whole(dirs.get("t", 0))
+        assert_complete(dirs.get("t", 0))
     assert adopted > 0
     assert stayed > 0
     assert len(images) > stayed + adopted
@@ -187,7 +189,7 @@ def test_a_replacement_interrupted_anywhere_leaves_a_complete_log() -> None:
         ("sync_dir", "/one", ONE, "/one/t-0"),
     ],
 )
-def test_a_disk_failure_during_a_replacement_keeps_the_original_log(
+def test_disk_failure_during_a_future_log_swap_keeps_the_original_log(
     operation: str, pattern: str, offline: str, path: str
 ) -> None:
     node = Node()
@@ -199,6 +201,6 @@ def test_a_disk_failure_during_a_replacement_keeps_the_original_log(
     assert log is not None
     assert (node.offline, log.path, log.failed) == ([offline], path, offline == ONE)
     if offline == TWO:
-        whole(log)
+        assert_complete(log)
         log.append(records(1), 1, NOW)
         assert dirs.future_logs.get("t", 0) is None

@@ -48,13 +48,13 @@ def test_an_offset_index_is_saved_in_parts_and_read_whole(entries: list[tuple[in
     assert (again.offsets, again.positions, again.saved) == (index.offsets, index.positions, len(placed))
 
 
-def test_preallocated_space_has_no_entries() -> None:
+def test_preallocated_space_in_an_offset_index_is_not_read_as_entries() -> None:
     index = offset_index.parse(b"\0\0\0\x03\0\0\0\xf6" + bytes(8000), 1000)
     assert (index.offsets, index.positions, index.saved) == (array("i", [3]), array("i", [246]), 1)
 
 
 @pytest.mark.parametrize("data", [b"\0\0\0\x03\0\0\0", b"\0\0\0\x03\x7f\0\0\0", b"\xff\0\0\x03\0\0\0\xf6"])
-def test_a_damaged_offset_index_is_refused(data: bytes) -> None:
+def test_corrupt_offset_index_is_rejected(data: bytes) -> None:
     with pytest.raises(ValueError, match="offset index"):
         offset_index.parse(data, 1000)
 
@@ -82,7 +82,7 @@ def test_every_batch_before_the_result_of_a_time_search_is_older(entries: list[t
 
 
 @pytest.mark.parametrize("data", [bytes(11), b"\0" * 7 + b"\x02" + bytes(4) + b"\0" * 7 + b"\x01" + b"\0\0\0\x01"])
-def test_a_damaged_time_index_is_refused(data: bytes) -> None:
+def test_corrupt_time_index_is_rejected(data: bytes) -> None:
     with pytest.raises(ValueError, match="time index"):
         time_index.parse(data)
 
@@ -119,6 +119,6 @@ def test_a_transaction_index_is_saved_read_and_truncated() -> None:
 
 
 @pytest.mark.parametrize("data", [bytes(33), b"\0\x01" + bytes(32)])
-def test_a_damaged_transaction_index_is_refused(data: bytes) -> None:
+def test_corrupt_transaction_index_is_rejected(data: bytes) -> None:
     with pytest.raises(ValueError, match="transaction index"):
         txn_index.parse(data)

@@ -1,4 +1,4 @@
-"""The hash tables of compaction, with and without NumPy, give the same answers as a dictionary."""
+"""The hash tables of compaction, with and without NumPy, give the same results as a dictionary."""
 
 import sys
 from random import Random
@@ -21,7 +21,7 @@ def numbers_in(table: KeyTable, below: int) -> set[int]:
     return {number for number, value in enumerate(table.only_numbered(bytearray([1]) * below)) if value}
 
 
-def test_each_key_has_its_highest_number(table_class: type[KeyTable]) -> None:
+def test_key_table_keeps_the_highest_record_number_of_each_key(table_class: type[KeyTable]) -> None:
     table = table_class(full=0.6)
     table.put([b"a", b"", b"a", b"b"], range(4))
     table.put([b"b", b"c", b"c"], [4, 7, 5])

@@ -22,7 +22,7 @@ def test_the_latest_record_of_each_key_is_known(buffer_bytes: int) -> None:
 
 
 @pytest.mark.parametrize("list_size", [1, 1000])
-def test_earlier_records_get_their_marks_in_order_however_many_they_are(list_size: int) -> None:
+def test_marks_of_earlier_records_are_in_order_for_any_batch_size(list_size: int) -> None:
     table, keys = LatestRecords(1 << 20), [b"%d" % number for number in range(3 * AT_ONCE)]
     table.add(keys[::3], bytes([STAYS]) * AT_ONCE)
     table.update_marks()
@@ -31,14 +31,14 @@ def test_earlier_records_get_their_marks_in_order_however_many_they_are(list_siz
     assert marks == bytes([SUPERSEDED, STAYS, STAYS]) * AT_ONCE
 
 
-def test_a_first_batch_may_have_more_keys_than_there_is_room_for() -> None:
+def test_first_batch_may_have_more_keys_than_the_buffer_holds() -> None:
     table = LatestRecords(0)
     table.add([b"%d" % (number % 1000) for number in range(2000)], bytes([STAYS]) * 2000)
     table.update_marks()
     assert list(table.marks) == [SUPERSEDED] * 1000 + [STAYS] * 1000
 
 
-def test_hashes_give_the_same_result_as_keys() -> None:
+def test_hashed_keys_give_the_same_compaction_marks_as_full_keys() -> None:
     for seed in range(50):
         rng, tables = Random(seed), [LatestRecords(1 << 20), LatestRecords(1 << 12)]
         for _ in range(6):
@@ -78,7 +78,7 @@ def test_skipped_records_are_numbered_too() -> None:
     assert list(table.marks) == [STAYS, SUPERSEDED, SUPERSEDED, SUPERSEDED, STAYS]
 
 
-def test_records_that_were_superseded_before_keys_became_hashes_are_marked() -> None:
+def test_records_superseded_before_the_switch_to_hashed_keys_are_marked() -> None:
     table, rng = LatestRecords(1 << 18), Random(1)  # keeps about 1,600 keys
     keys = [b"%d" % rng.randrange(5_000) for _ in range(24_000)]
     for start in range(0, len(keys), 100):

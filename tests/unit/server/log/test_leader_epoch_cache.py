@@ -22,7 +22,7 @@ def test_an_unknown_epoch_gives_the_largest_one_below_it() -> None:
     assert cache((2, 10), (5, 40)).end_offset_for(4, LEO) == (2, 40)
 
 
-def test_epochs_before_the_first_and_after_the_last_one() -> None:
+def test_end_offset_for_an_epoch_outside_the_cached_range() -> None:
     epochs = cache((2, 10), (5, 40))
     assert epochs.end_offset_for(1, LEO) == (1, 10)
     assert epochs.end_offset_for(6, LEO) == UNDEFINED
@@ -30,20 +30,20 @@ def test_epochs_before_the_first_and_after_the_last_one() -> None:
     assert cache().end_offset_for(0, LEO) == UNDEFINED
 
 
-def test_a_known_epoch_keeps_its_start() -> None:
+def test_assigning_a_cached_epoch_again_keeps_its_start_offset() -> None:
     epochs = cache((2, 10))
     epochs.dirty = False
     epochs.assign(2, 15)
     assert (epochs.entries, epochs.dirty) == ([(2, 10)], False)
 
 
-def test_an_epoch_replaces_later_ones_that_contradict_it() -> None:
+def test_new_epoch_replaces_entries_at_or_after_its_start_offset() -> None:
     epochs = cache((2, 10), (5, 40), (6, 60))
     epochs.assign(7, 40)
     assert epochs.entries == [(2, 10), (7, 40)]
 
 
-def test_truncation_removes_epochs_that_begin_behind_the_new_end() -> None:
+def test_truncation_removes_epochs_that_begin_at_or_after_the_new_end() -> None:
     epochs = cache((2, 10), (5, 40), (6, 60))
     epochs.truncate_end(40)
     assert (epochs.entries, epochs.latest) == ([(2, 10)], 2)

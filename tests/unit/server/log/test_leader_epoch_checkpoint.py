@@ -1,4 +1,4 @@
-"""The file of leader epochs: synced by another thread, and durable before anything relies on it."""
+"""The leader epoch checkpoint is synced in a background thread, and is durable before anything relies on it."""
 
 from random import Random
 
@@ -13,72 +13,72 @@ FILE = f"{FOLDER}/leader-epoch-checkpoint"
 
 
 def grown(disk: MemoryDisk, batches: int, log: PartitionLog | None = None) -> PartitionLog:
-    """A log with `batches` more records, each in an epoch of its own; three to a segment."""
+    """Append `batches` records, each in a new leader epoch, three to a segment, and return the log."""
     log = log or open_log(disk, segment_bytes=270)
     for _ in range(batches):
         log.append(records(1), log.leo, NOW)
     return log
 
 
-def begun(log: PartitionLog) -> SyncJob:
-    """A sync that has reached the disk, but has not been reported to the log."""
+def run_sync(log: PartitionLog) -> SyncJob:
+    """Run the log's pending sync job, and return the job without reporting its completion to the log."""
     job = log.sync_job()
     assert job is not None
     job.run()
     return job
 
 
-def pay(log: PartitionLog) -> None:
-    begun(log).finish()
+def complete_sync(log: PartitionLog) -> None:
+    run_sync(log).finish()
 
 
 def test_only_the_first_roll_waits_for_a_sync() -> None:
     disk = new_disk()
     log = grown(disk, 4)
-    pay(log)
+    complete_sync(log)
     for operation in ("sync", "sync_dir", "sync_volume", "replace"):
         disk.fail(5, operation)
     grown(disk, 3, log)
     assert (len(log.segments), log.failed) == (3, False)
 
 
-def test_the_recovery_point_moves_once_the_name_of_the_epoch_file_is_durable() -> None:
+def test_recovery_point_advances_once_the_epoch_file_rename_is_durable() -> None:
     disk = new_disk()
     log = grown(disk, 4)
-    pay(log)
+    complete_sync(log)
     assert (log.recovery_point, disk.read(FILE)) == (0, b"0\n3\n0 0\n1 1\n2 2\n")
-    pay(log)
+    complete_sync(log)
     assert (log.recovery_point, log.sync_job()) == (3, None)
 
 
 def test_after_a_roll_during_a_sync_the_next_sync_renames_the_file() -> None:
     disk = new_disk()
     log = grown(disk, 4)
-    job = begun(log)
+    job = run_sync(log)
     grown(disk, 3, log)
     job.finish()
     assert (log.recovery_point, disk.exists(FILE)) == (0, False)
-    pay(log)
-    pay(log)
+    complete_sync(log)
+    complete_sync(log)
     assert (log.recovery_point, disk.read(FILE).count(b"\n")) == (6, 8)
 
 
-def test_files_added_during_a_sync_count_although_the_folder_is_added_later() -> None:
+def test_segments_rolled_during_a_sync_are_covered_by_the_next_sync() -> None:
     log = open_log(new_disk())
     log.append(records(1), 0, NOW)
     log.roll(NOW)
-    job = begun(log)
+    job = run_sync(log)
     for _ in range(5):
         log.append(records(1, size=1_000_000), 0, NOW)
     job.finish()
-    pay(log)
+    complete_sync(log)
     assert (log.recovery_point, log.sync_job()) == (5, None)
 
 
 def test_a_flush_writes_the_epoch_file_itself() -> None:
     disk = new_disk()
     log = grown(disk, 4)
-    job = begun(log)
+    job = run_sync(log)
     log.flush()
     job.finish()
     assert (log.recovery_point, disk.synced(FILE)) == (4, b"0\n4\n0 0\n1 1\n2 2\n3 3\n")

@@ -23,7 +23,7 @@ def test_checkpoints_stay_complete_while_logs_are_recovered() -> None:
     dirs, steps = claimed(node), 0
     for _ in dirs.load_in_steps(lambda topic: SETTINGS):
         steps += 1
-        dirs.checkpoint()  # as the metadata log in the same directory may ask for
+        dirs.checkpoint()  # the metadata log in the same directory may trigger this
         assert node.disk.read(f"{ONE}/recovery-point-offset-checkpoint") == marks
     assert steps == 3
     assert [log.leo for log in dirs] == [5, 5, 5]
@@ -52,7 +52,7 @@ def test_producer_state_without_a_snapshot_is_restored_in_steps() -> None:
     node.disk.remove(f"{log.path}/{log.leo:020d}.snapshot")
     dirs = claimed(node)
     assert len(list(dirs.load_in_steps(lambda topic: SETTINGS))) == 3 + 1
-    assert [row.last_sequence for log in dirs for row in log.producers.snapshot_entries()] == [3 * TURN_BATCHES - 1]
+    assert [entry.last_sequence for log in dirs for entry in log.producers.snapshot_entries()] == [3 * TURN_BATCHES - 1]
 
 
 def test_a_stop_before_the_logs_are_loaded_changes_nothing() -> None:

@@ -29,8 +29,8 @@ def test_logs_are_spread_over_the_directories() -> None:
     assert dirs.get("t", 5) is None
 
 
-def test_a_cordoned_directory_gets_no_log_if_there_is_another_one() -> None:
-    """KIP-1066: its disk is to be replaced."""
+def test_cordoned_directory_gets_new_logs_only_if_all_are_cordoned() -> None:
+    """KIP-1066: a directory is cordoned before its disk is replaced."""
     dirs = Node().started()
     dirs.cordon(["/two"])
     assert {dirs.create_log("t", n, TOPIC, SETTINGS).path for n in range(3)} == {"/one/t-0", "/one/t-1", "/one/t-2"}
@@ -106,14 +106,14 @@ def test_a_deleted_log_is_renamed_first_so_that_its_name_is_free() -> None:
     assert doomed.startswith("t-0.")
     other = dirs.create_log("t", 0, TopicId(UUID(int=5000)), SETTINGS)
     assert (other.leo, other.log_start_offset, dirs.get("t", 0)) == (0, 0, other)
-    # What the checkpoints say of the old log must not hold for the new one after a crash.
+    # The old log's checkpoint entries must not apply to the new log after a crash.
     assert b"t 0" not in node.disk.read(f"{ONE}/log-start-offset-checkpoint")
     node.clock.ms = 60_000
     dirs.tick()
     assert not node.disk.exists(f"{ONE}/{doomed}")
 
 
-def test_a_deleted_folder_that_a_crash_left_behind_is_removed() -> None:
+def test_deleted_log_directory_left_by_a_crash_is_removed() -> None:
     node = Node(ONE)
     dirs = node.started()
     dirs.create_log("t", 0, TOPIC, SETTINGS)
@@ -125,7 +125,7 @@ def test_a_deleted_folder_that_a_crash_left_behind_is_removed() -> None:
     assert list(dirs) == []
 
 
-def test_folders_without_a_partition_are_ignored() -> None:
+def test_directories_that_are_not_partitions_are_ignored() -> None:
     node = Node(ONE)
     for name in ("lost+found", "t-0.abc-future", "t-1.abc-stray", f"{METADATA_TOPIC}-0"):
         node.disk.make_dirs(f"{ONE}/{name}")
@@ -135,7 +135,7 @@ def test_folders_without_a_partition_are_ignored() -> None:
     assert {"lost+found", "t-0.abc-future", "t-1.abc-stray"} <= set(node.disk.list(ONE))
 
 
-def test_a_folder_of_another_topic_with_the_same_name_is_refused() -> None:
+def test_directory_with_another_topic_id_fails_with_inconsistent_topic_id() -> None:
     node = Node(ONE)
     dirs = node.started()
     dirs.create_log("t", 0, TOPIC, SETTINGS).append(records(1), 0, NOW)
@@ -148,7 +148,7 @@ def test_a_folder_of_another_topic_with_the_same_name_is_refused() -> None:
     assert dirs.get("t", 0) is None
 
 
-def test_a_partition_in_two_directories_is_refused() -> None:
+def test_partition_in_two_log_directories_fails_the_load() -> None:
     node = Node()
     node.disk.make_dirs("/one/t-0")
     node.disk.make_dirs("/two/t-0")
@@ -157,7 +157,7 @@ def test_a_partition_in_two_directories_is_refused() -> None:
     assert refusal(lambda: dirs.load(lambda topic: SETTINGS)) == "Partition t-0 is in /one/t-0 and in /two/t-0."
 
 
-def test_the_metadata_log_is_not_listed_with_the_others() -> None:
+def test_metadata_log_is_not_listed_with_the_partition_logs() -> None:
     node = Node()
     dirs = node.made(TWO)
     dirs.claim(1)
@@ -186,7 +186,7 @@ def test_the_metadata_log_may_have_its_own_directory() -> None:
     assert not node.disk.locks
 
 
-def test_sizes_are_described() -> None:
+def test_describe_reports_volume_and_log_sizes() -> None:
     node = Node()
     node.disk.volume(TWO, 1 << 20)
     dirs = node.started()
@@ -248,7 +248,7 @@ def test_without_an_online_directory_no_log_is_created() -> None:
         dirs.create_log("t", 0, TOPIC, SETTINGS)
 
 
-def test_only_the_first_new_logs_get_their_folders_at_once() -> None:
+def test_eager_log_directory_creation_is_limited_per_tick() -> None:
     node = Node(ONE)
     dirs = node.started(folders_a_tick=2)
     before = node.disk.list(ONE)
@@ -260,7 +260,7 @@ def test_only_the_first_new_logs_get_their_folders_at_once() -> None:
     assert [name for name in node.disk.list(ONE) if name.startswith("t-")] == ["t-0", "t-1", "t-3"]
 
 
-def test_further_new_logs_get_their_folders_with_the_first_record() -> None:
+def test_deferred_log_directory_is_created_with_the_first_record() -> None:
     """A node may have many partitions without records."""
     node = Node(ONE)
     dirs = node.started(folders_a_tick=0)
@@ -274,8 +274,8 @@ def test_further_new_logs_get_their_folders_with_the_first_record() -> None:
     log.append(records(2), 3, NOW)
     assert node.disk.list("/one/t-0") == ["00000000000000000000.log", "partition.metadata"]
     dirs.close()
-    [found] = node.started()
-    assert (found.topic_id, found.leo, found.epochs.entries) == (TOPIC, 2, [(3, 0)])
+    [reloaded] = node.started()
+    assert (reloaded.topic_id, reloaded.leo, reloaded.epochs.entries) == (TOPIC, 2, [(3, 0)])
 
 
 def test_a_deleted_log_without_records_has_no_files() -> None:
@@ -304,16 +304,16 @@ def test_many_logs_are_deleted_with_one_sync() -> None:
     dirs.sync_names()
     assert synced == [ONE]
     dirs.delete_log("t", 4)
-    dirs.create_log("t", 4, TOPIC, SETTINGS)  # the old one must not come back in its place
+    dirs.create_log("t", 4, TOPIC, SETTINGS)  # the old log must not reappear in its place after a crash
     assert synced == [ONE, ONE]
 
 
-def test_a_follower_can_begin_at_any_offset_in_a_log_without_a_folder() -> None:
+def test_follower_can_start_at_any_offset_before_the_log_directory_exists() -> None:
     node = Node(ONE)
     node.started().create_log("t", 0, TOPIC, SETTINGS).truncate_fully_and_start_at(7)
     node.killed()
-    [found] = node.started()
-    assert (found.log_start_offset, found.leo, found.topic_id) == (7, 7, TOPIC)
+    [reloaded] = node.started()
+    assert (reloaded.log_start_offset, reloaded.leo, reloaded.topic_id) == (7, 7, TOPIC)
 
 
 def test_a_log_that_cannot_be_read_does_not_stop_the_node() -> None:
@@ -331,7 +331,7 @@ def test_a_log_that_cannot_be_read_does_not_stop_the_node() -> None:
         dirs.create_log("t", 0, TOPIC, SETTINGS)
 
 
-def test_damaged_checkpoints_are_ignored() -> None:
+def test_corrupt_checkpoint_files_are_ignored() -> None:
     node = Node(ONE)
     dirs = node.started()
     dirs.create_log("t", 0, TOPIC, SETTINGS).append(records(3), 0, NOW)

@@ -25,7 +25,7 @@ def test_files_of_kafka_are_read_and_written_unchanged() -> None:
 
 
 def test_version_0_is_read() -> None:
-    """ZooKeeper's: broker.id, and everything may be missing."""
+    """Version 0 is the ZooKeeper format: it uses broker.id, and every field is optional."""
     assert meta_properties.parse("version=0\nbroker.id=3\n") == MetaProperties(None, 3, None, 0)
     assert meta_properties.parse("") == MetaProperties(None, None, None, 0)
 
@@ -43,7 +43,7 @@ def test_version_0_is_read() -> None:
         ("node.id=\\u00zz\n", "Malformed"),
     ],
 )
-def test_invalid_values_are_refused_with_their_names(text: str, words: str) -> None:
+def test_invalid_meta_properties_are_rejected_with_field_and_path(text: str, words: str) -> None:
     with pytest.raises(UnusableDirectory, match=words) as refusal:
         meta_properties.parse(text, "/data/meta.properties")
     assert "/data/meta.properties" in str(refusal.value)
@@ -51,6 +51,6 @@ def test_invalid_values_are_refused_with_their_names(text: str, words: str) -> N
 
 
 @given(st.text(st.characters(max_codepoint=0xFFFF, exclude_categories=["Cs"]), min_size=1))
-def test_any_cluster_id_survives_the_file(cluster_id: str) -> None:
+def test_any_cluster_id_round_trips_through_meta_properties(cluster_id: str) -> None:
     meta = MetaProperties(cluster_id, 5, DIRECTORY)
     assert meta_properties.parse(meta_properties.format(meta, 0)) == meta

@@ -1,4 +1,4 @@
-"""Checkpoints that another thread syncs: after a crash, the file on disk is always a valid one."""
+"""Offset checkpoints synced in a background thread: after a crash, the file on disk is always valid."""
 
 from random import Random
 
@@ -57,7 +57,7 @@ def test_a_crash_leaves_the_old_or_the_new_checkpoint(steps: int) -> None:
     assert offsets == ({1, 2} if steps == 3 else {1})
 
 
-def test_a_synchronous_write_wins_over_a_sync_in_a_thread() -> None:
+def test_synchronous_checkpoint_write_supersedes_a_background_write() -> None:
     disk, files, done = world()
     job = begin(files, 9, done)
     files.write(hw(3))  # the log was truncated

@@ -1,4 +1,4 @@
-"""The real disk, in a real folder."""
+"""OsDisk on a real file system."""
 
 import contextlib
 import errno
@@ -18,7 +18,7 @@ from kcli_server.ports import Disk
 from tests.support.logs import NOW, content, idempotent, open_log, records, reopened
 
 
-def test_the_operating_system_disk_implements_the_port() -> None:
+def test_os_disk_implements_the_disk_interface() -> None:
     disk: Disk = OsDisk()
     assert disk.is_dir("/")
 
@@ -46,7 +46,7 @@ def test_data_that_was_just_written_is_in_the_page_cache(tmp_path: Path) -> None
 
 
 @pytest.mark.parametrize(("code", "is_cached"), [(errno.EAGAIN, False), (errno.EOPNOTSUPP, True), (errno.EIO, True)])
-def test_only_a_read_that_would_wait_means_that_bytes_are_not_cached(
+def test_is_cached_is_false_only_if_the_read_would_block(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, code: int, is_cached: bool
 ) -> None:
     def fail_for_the_last_byte(fd: int, buffers: object, offset: int, flags: int) -> int:
@@ -59,7 +59,7 @@ def test_only_a_read_that_would_wait_means_that_bytes_are_not_cached(
         assert file.is_cached(1_000_000, 1_000_000) == (is_cached or not hasattr(os, "RWF_NOWAIT"))
 
 
-def test_more_buffers_than_one_call_takes_are_written(tmp_path: Path) -> None:
+def test_pwritev_writes_more_buffers_than_one_system_call_accepts(tmp_path: Path) -> None:
     buffers = [bytes([n % 256]) * (n % 7) for n in range(5000)]
     file = OsDisk().open(f"{tmp_path}/f", create=True)
     assert file.pwritev(buffers, 3) == sum(map(len, buffers))
@@ -81,10 +81,13 @@ def test_a_short_write_is_continued(tmp_path: Path, monkeypatch: pytest.MonkeyPa
 @pytest.mark.parametrize(
     ("refusal", "expected"), [(None, ["full"]), (errno.ENOTSUP, ["full", "plain"]), (errno.EIO, ["full"])]
 )
-def test_on_macos_a_sync_empties_the_cache_of_the_drive(
+def test_sync_uses_f_fullfsync_on_macos(
     refusal: int | None, expected: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """fsync(2) of macOS: only F_FULLFSYNC does that. Network drives do not support it; other errors are raised."""
+    """Per macOS fsync(2), only F_FULLFSYNC flushes the drive's cache.
+
+    Network drives do not support it, and fall back to fsync; other errors are raised.
+    """
     calls: list[str] = []
 
     def full(fd: int, command: int) -> None:
@@ -122,7 +125,7 @@ def test_replace_leaves_the_new_content_and_nothing_else(tmp_path: Path) -> None
     assert disk.list(str(tmp_path)) == ["f"]
 
 
-def test_folders_are_created_listed_renamed_and_removed(tmp_path: Path) -> None:
+def test_directories_are_created_listed_renamed_and_removed(tmp_path: Path) -> None:
     disk = OsDisk()
     disk.make_dirs(f"{tmp_path}/a/b")
     disk.make_dirs(f"{tmp_path}/a/b")
@@ -139,7 +142,7 @@ def test_folders_are_created_listed_renamed_and_removed(tmp_path: Path) -> None:
     assert total >= usable > 0
 
 
-def test_a_lock_has_one_owner(tmp_path: Path) -> None:
+def test_file_lock_is_exclusive_within_and_across_processes(tmp_path: Path) -> None:
     path = f"{tmp_path}/.lock"
     lock = OsDisk().lock(path)
     with pytest.raises(BlockingIOError):
@@ -162,7 +165,7 @@ def test_a_lock_excludes_javas_file_locks(tmp_path: Path) -> None:
     assert "BlockingIOError" in other.stderr
 
 
-def test_the_buffers_that_remain_after_a_short_write() -> None:
+def test_remaining_returns_the_unwritten_buffers_after_a_short_write() -> None:
     assert real._remaining([b"ab", b"cd", b"ef"], 3) == [b"d", b"ef"]
     assert real._remaining([b"ab", b"cd"], 2) == [b"cd"]
     assert real._remaining([b"ab"], 2) == []

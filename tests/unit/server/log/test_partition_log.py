@@ -16,7 +16,7 @@ from tests.support.thorough import seeds
 EIO = 5
 
 
-def refused(log: PartitionLog, data: bytearray, origin: AppendOrigin = AppendOrigin.CLIENT) -> ErrorCode:
+def rejection_code(log: PartitionLog, data: bytearray, origin: AppendOrigin = AppendOrigin.CLIENT) -> ErrorCode:
     before = (log.leo, log.size, log.producers.snapshot_entries(), log.epochs.entries)
     with pytest.raises(Rejected) as refusal:
         log.append(data, 0, NOW, origin=origin)
@@ -57,7 +57,7 @@ def test_staged_batches_are_written_together() -> None:
     assert writes == ["/data/t-0/00000000000000000000.log"]
 
 
-def test_a_writable_buffer_is_stamped_in_place_and_a_read_only_one_is_not() -> None:
+def test_append_sets_offsets_in_place_only_in_a_writable_buffer() -> None:
     log = open_log(new_disk())
     log.append(records(3), 0, NOW)
     mine, theirs = records(1), bytes(records(1))
@@ -76,27 +76,29 @@ def test_a_duplicate_batch_gets_its_original_offset() -> None:
     assert log.leo == 3
 
 
-def test_refused_batches_change_nothing() -> None:
+def test_rejected_batches_leave_the_log_unchanged() -> None:
     log = open_log(new_disk(), max_message_bytes=300)
     log.append(idempotent(7, 0, 2), 0, NOW)
     corrupt = records(1)
     corrupt[-1] ^= 1
-    assert refused(log, corrupt) is ErrorCode.CORRUPT_MESSAGE
-    assert refused(log, records(1, size=400)) is ErrorCode.MESSAGE_TOO_LARGE
-    assert refused(log, idempotent(7, 5)) is ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
-    assert refused(log, records(1) + records(1)) is ErrorCode.INVALID_RECORD
-    assert refused(log, marker(7, ABORT)) is ErrorCode.INVALID_RECORD
-    assert refused(log, records(1, at=NOW + 4_000_000)) is ErrorCode.INVALID_TIMESTAMP
-    assert refused(log, records(1, size=400), AppendOrigin.COORDINATOR) is ErrorCode.MESSAGE_TOO_LARGE
+    assert rejection_code(log, corrupt) is ErrorCode.CORRUPT_MESSAGE
+    assert rejection_code(log, records(1, size=400)) is ErrorCode.MESSAGE_TOO_LARGE
+    assert rejection_code(log, idempotent(7, 5)) is ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
+    assert rejection_code(log, records(1) + records(1)) is ErrorCode.INVALID_RECORD
+    assert rejection_code(log, marker(7, ABORT)) is ErrorCode.INVALID_RECORD
+    assert rejection_code(log, records(1, at=NOW + 4_000_000)) is ErrorCode.INVALID_TIMESTAMP
+    assert rejection_code(log, records(1, size=400), AppendOrigin.COORDINATOR) is ErrorCode.MESSAGE_TOO_LARGE
 
 
-def test_a_batch_larger_than_a_segment_is_refused() -> None:
-    assert refused(open_log(new_disk(), segment_bytes=100), records(1, size=100)) is ErrorCode.RECORD_LIST_TOO_LARGE
+def test_batch_larger_than_a_segment_is_rejected() -> None:
+    assert (
+        rejection_code(open_log(new_disk(), segment_bytes=100), records(1, size=100)) is ErrorCode.RECORD_LIST_TOO_LARGE
+    )
 
 
-def test_a_compacted_topic_refuses_records_without_a_key() -> None:
+def test_compacted_topic_rejects_records_without_a_key() -> None:
     log = open_log(new_disk(), cleanup_policy=frozenset({"compact"}))
-    assert refused(log, records(1)) is ErrorCode.INVALID_RECORD
+    assert rejection_code(log, records(1)) is ErrorCode.INVALID_RECORD
     assert log.append(records(1, key=b"k"), 0, NOW).base_offset == 0
 
 
@@ -109,7 +111,7 @@ def test_log_append_time_is_set_by_the_broker() -> None:
     assert at_time(log, NOW) == FoundOffset(NOW, 0, 0)
 
 
-def test_the_topics_compression_is_applied_unless_it_is_the_producers() -> None:
+def test_batches_are_recompressed_unless_compression_type_is_producer() -> None:
     log = open_log(new_disk(), compression_type="zstd")
     log.append(records(3, size=500), 0, NOW)
     log.append(records(3, size=500, codec=batch.ZSTD), 0, NOW)
@@ -126,8 +128,8 @@ def test_a_raft_leader_appends_several_batches_without_producer() -> None:
     log = open_log(new_disk())
     control = bytearray(build.build([Record(0, NOW, b"\0\0\0\2", b"\0\0")], control=True))
     assert log.append(control + records(2), 3, NOW, origin=AppendOrigin.RAFT_LEADER) == Appended(0, 2, -1, 0, False)
-    assert refused(log, idempotent(1, 0), AppendOrigin.RAFT_LEADER) is ErrorCode.INVALID_RECORD
-    assert refused(log, records(1)[:-1], AppendOrigin.RAFT_LEADER) is ErrorCode.INVALID_RECORD
+    assert rejection_code(log, idempotent(1, 0), AppendOrigin.RAFT_LEADER) is ErrorCode.INVALID_RECORD
+    assert rejection_code(log, records(1)[:-1], AppendOrigin.RAFT_LEADER) is ErrorCode.INVALID_RECORD
 
 
 def test_a_follower_keeps_the_leaders_offsets_and_epochs() -> None:
@@ -152,7 +154,7 @@ def test_a_follower_ignores_batches_of_a_later_epoch_than_its_leader() -> None:
     assert follower.leo == 4
 
 
-def test_a_follower_refuses_decreasing_offsets_and_corrupt_batches() -> None:
+def test_follower_rejects_decreasing_offsets_and_corrupt_batches() -> None:
     log = open_log(new_disk())
     log.append(records(3), 0, NOW)
     with pytest.raises(Rejected) as refusal:
@@ -175,7 +177,7 @@ def test_a_follower_accepts_a_first_batch_that_contains_its_log_start() -> None:
     assert content(follower) == content(leader)
 
 
-def test_after_a_failed_write_the_log_refuses_everything() -> None:
+def test_log_rejects_all_operations_after_a_failed_write() -> None:
     """KAFKA-10778: memory and disk may differ."""
     disk = new_disk()
     log = open_log(disk)
@@ -198,7 +200,7 @@ def test_after_a_failed_write_the_log_refuses_everything() -> None:
     log.close()
 
 
-def test_after_a_failed_sync_the_log_refuses_everything() -> None:
+def test_log_rejects_appends_after_a_failed_sync() -> None:
     """Data lost by a failed sync stays lost: a later sync would not write it."""
     disk = new_disk()
     log = open_log(disk)
@@ -221,7 +223,7 @@ def test_a_disk_failure_at_the_first_read_after_a_start_fences_the_log() -> None
     assert log.failed
 
 
-def test_reads_are_bounded_by_the_log() -> None:
+def test_read_outside_the_log_raises_offset_out_of_range() -> None:
     log = open_log(new_disk())
     log.append(records(5), 0, NOW)
     log.advance_log_start(2)
@@ -244,19 +246,21 @@ def test_the_first_batch_is_returned_even_if_it_is_too_large() -> None:
 def reference_read(
     log: PartitionLog, batches: list[bytes], offset: int, max_bytes: int, end: int, minimum_one: bool
 ) -> list[bytes]:
-    """The expected result of a read: whole batches of one segment from `offset` on, below `end`, within `max_bytes`."""
-    found: list[bytes] = []
+    """Return the expected read: whole batches of one segment, from `offset`, below `end`, within `max_bytes`."""
+    selected: list[bytes] = []
     segments = set()
     for data in batches:
         head = batch.header(data)
         if head.last_offset < offset:
             continue
         segments.add(max(segment.base for segment in log.segments if segment.base <= head.base_offset))
-        too_many = sum(len(batch_) for batch_ in found) + len(data) > max_bytes and (bool(found) or not minimum_one)
+        too_many = sum(len(batch_) for batch_ in selected) + len(data) > max_bytes and (
+            bool(selected) or not minimum_one
+        )
         if head.last_offset >= end or len(segments) > 1 or too_many:
             break
-        found.append(data)
-    return found
+        selected.append(data)
+    return selected
 
 
 @pytest.mark.parametrize("seed", seeds(8, thorough=20))
@@ -275,11 +279,11 @@ def test_every_read_agrees_with_a_linear_search(seed: int) -> None:
             offset = rng.randrange(log.leo)
         max_bytes, end = rng.randrange(1, 1500), rng.choice([log.leo, rng.randrange(log.leo + 1)])
         minimum_one = rng.random() < 0.5
-        found = log.read(offset, max_bytes, end, minimum_one=minimum_one)
+        result = log.read(offset, max_bytes, end, minimum_one=minimum_one)
         expected = reference_read(log, batches, offset, max_bytes, end, minimum_one)
-        assert bytes(found.data) == b"".join(expected), (seed, offset, max_bytes, end, minimum_one)
-        assert found.next_offset >= (batch.header(expected[-1]).next_offset if expected else offset)
-        offset = found.next_offset if found.next_offset < log.leo else 0
+        assert bytes(result.data) == b"".join(expected), (seed, offset, max_bytes, end, minimum_one)
+        assert result.next_offset >= (batch.header(expected[-1]).next_offset if expected else offset)
+        offset = result.next_offset if result.next_offset < log.leo else 0
 
 
 def test_offsets_are_found_by_timestamp() -> None:
@@ -302,7 +306,7 @@ def test_a_log_without_records_has_no_largest_timestamp() -> None:
     assert at_time(log, 0) is None
 
 
-def test_committed_data_ends_at_an_open_transaction() -> None:
+def test_lso_stops_at_an_open_transaction() -> None:
     log = open_log(new_disk())
     log.append(records(2), 0, NOW)
     log.append(idempotent(7, 0, 2, transactional=True), 0, NOW)

@@ -46,7 +46,7 @@ def appended(*heads: Header) -> Appender:
     return appender
 
 
-def refused(appender: Appender, head: Header, origin: AppendOrigin = AppendOrigin.CLIENT) -> ErrorCode:
+def rejection_code(appender: Appender, head: Header, origin: AppendOrigin = AppendOrigin.CLIENT) -> ErrorCode:
     before = appender.states.snapshot_entries()
     with pytest.raises(Rejected) as refusal:
         appender.append(head, origin)
@@ -56,8 +56,8 @@ def refused(appender: Appender, head: Header, origin: AppendOrigin = AppendOrigi
 
 def test_sequences_must_be_consecutive() -> None:
     appender = appended(head_of(0, 3), head_of(3, 2))
-    assert refused(appender, head_of(6)) is ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
-    assert refused(appender, head_of(4)) is ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
+    assert rejection_code(appender, head_of(6)) is ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
+    assert rejection_code(appender, head_of(4)) is ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
     assert appender.append(head_of(5)) is None
 
 
@@ -67,12 +67,12 @@ def test_the_last_five_batches_are_recognized_as_duplicates() -> None:
         duplicate = appender.append(head_of(2 * n, 2))
         assert duplicate is not None
         assert (duplicate.base_offset, duplicate.last_offset) == (2 * n, 2 * n + 1)
-    assert refused(appender, head_of(0, 2)) is ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
+    assert rejection_code(appender, head_of(0, 2)) is ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
 
 
 def test_a_batch_with_another_last_sequence_is_not_a_duplicate() -> None:
     appender = appended(head_of(0, 2))
-    assert refused(appender, head_of(0, 3)) is ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
+    assert rejection_code(appender, head_of(0, 3)) is ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
 
 
 def test_sequences_wrap_to_zero() -> None:
@@ -84,15 +84,17 @@ def test_sequences_wrap_to_zero() -> None:
     assert appender.append(head_of(MAX_SEQUENCE - 1, 3)) is not None
 
 
-def test_a_new_epoch_begins_with_zero() -> None:
+def test_new_producer_epoch_must_start_at_sequence_zero() -> None:
     appender = appended(head_of(0, 3))
-    assert refused(appender, head_of(3, epoch=1)) is ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
+    assert rejection_code(appender, head_of(3, epoch=1)) is ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
     assert appender.append(head_of(0, epoch=1)) is None
-    assert refused(appender, head_of(3, epoch=0)) is ErrorCode.INVALID_PRODUCER_EPOCH
+    assert rejection_code(appender, head_of(3, epoch=0)) is ErrorCode.INVALID_PRODUCER_EPOCH
 
 
 def test_an_unknown_producer_may_continue_its_sequence() -> None:
-    """KIP-360: its earlier batches may have been deleted, or forgotten, or were in a topic of the same name."""
+    """KIP-360: the producer's earlier batches may have been deleted, expired, or written to a former topic of the same
+    name.
+    """
     assert Appender().append(head_of(5)) is None
     appender = appended(batch.header(idempotent(1, 0)))
     assert appender.append(head_of(5)) is None
@@ -101,7 +103,7 @@ def test_an_unknown_producer_may_continue_its_sequence() -> None:
 def test_a_coordinators_batches_have_epochs_but_no_sequences() -> None:
     appender = appended(head_of(0, epoch=2))
     assert appender.append(head_of(-1, epoch=2), AppendOrigin.COORDINATOR) is None
-    assert refused(appender, head_of(-1, epoch=1), AppendOrigin.COORDINATOR) is ErrorCode.INVALID_PRODUCER_EPOCH
+    assert rejection_code(appender, head_of(-1, epoch=1), AppendOrigin.COORDINATOR) is ErrorCode.INVALID_PRODUCER_EPOCH
 
 
 def test_the_lso_moves_once_the_marker_is_below_the_high_watermark() -> None:
@@ -114,7 +116,7 @@ def test_the_lso_moves_once_the_marker_is_below_the_high_watermark() -> None:
 
 def test_a_producer_cannot_write_outside_its_open_transaction() -> None:
     appender = appended(head_of(0, txn=True))
-    assert refused(appender, head_of(1)) is ErrorCode.INVALID_TXN_STATE
+    assert rejection_code(appender, head_of(1)) is ErrorCode.INVALID_TXN_STATE
 
 
 def test_an_aborted_transaction_is_recorded_with_the_lso() -> None:
@@ -123,7 +125,7 @@ def test_an_aborted_transaction_is_recorded_with_the_lso() -> None:
     assert appender.end(ABORT) == AbortedTxn(PID, 0, 5, 6)
 
 
-def test_a_marker_without_data_needs_no_index_entry() -> None:
+def test_abort_marker_without_data_needs_no_transaction_index_entry() -> None:
     appender = appended(head_of(0))
     assert appender.end(ABORT) is None
     assert appender.states.describe()[0].coordinator_epoch == 0
@@ -133,11 +135,11 @@ def test_a_marker_with_a_new_epoch_restarts_the_sequence() -> None:
     """KIP-890: the coordinator bumps the epoch with each transaction."""
     appender = appended(head_of(0, 3, txn=True))
     appender.end(COMMIT, epoch=1)
-    assert refused(appender, head_of(3, epoch=1)) is ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
+    assert rejection_code(appender, head_of(3, epoch=1)) is ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
     assert appender.append(head_of(0, epoch=1)) is None
 
 
-def test_markers_of_older_coordinators_and_epochs_are_refused() -> None:
+def test_markers_with_stale_coordinator_or_producer_epoch_are_rejected() -> None:
     appender = appended(head_of(0, epoch=3, txn=True))
     appender.end(ABORT, epoch=3, coordinator_epoch=5)
     with pytest.raises(Rejected) as refusal:
@@ -176,7 +178,7 @@ def test_a_snapshot_restores_a_wrapped_sequence() -> None:
 
 
 @pytest.mark.parametrize("at", [0, 3, 9, 20, 55])
-def test_a_damaged_snapshot_is_refused(at: int) -> None:
+def test_corrupt_producer_snapshot_is_rejected(at: int) -> None:
     data = bytearray(producer_snapshot_format.format([SnapshotEntry(PID, 0, 0, 2, 2, NOW, -1, -1)]))
     assert producer_snapshot_format.parse(bytes(data)) == [SnapshotEntry(PID, 0, 0, 2, 2, NOW, -1, -1)]
     with pytest.raises(ValueError, match="snapshot"):

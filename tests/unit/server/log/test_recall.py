@@ -1,4 +1,6 @@
-"""After a clean stop, too, a producer may repeat its last five batches, although a snapshot has only the last one."""
+"""A producer may retry its last five batches even after a clean shutdown, although a snapshot stores only the last
+batch.
+"""
 
 import pytest
 
@@ -7,18 +9,18 @@ from kcli_protocol.records import batch
 from kcli_server.log.partition_log import Appended, PartitionLog
 from kcli_server.log.producer_snapshot_format import SnapshotEntry
 from kcli_server.log.producer_state_manager import ProducerStateManager
-from kcli_server.log.producer_state_replay import RECALLED_MS
+from kcli_server.log.producer_state_replay import LOOKBACK_MS
 from tests.support.logs import NOW, idempotent, new_disk, open_log, reopened
 
 
-def again(log: PartitionLog, producer_id: int, sequence: int, **given: int) -> tuple[int, bool]:
-    """Send a batch again; return its offset, and whether it was recognized."""
-    answer: Appended = log.append(idempotent(producer_id, sequence, **given), 0, NOW)
-    return answer.base_offset, answer.duplicate
+def again(log: PartitionLog, producer_id: int, sequence: int, **options: int) -> tuple[int, bool]:
+    """Append a batch, and return its offset and whether it was recognized as a duplicate."""
+    appended: Appended = log.append(idempotent(producer_id, sequence, **options), 0, NOW)
+    return appended.base_offset, appended.duplicate
 
 
 @pytest.mark.parametrize("segment_bytes", [1 << 30, 400])
-def test_the_last_five_batches_are_known_after_a_clean_stop(segment_bytes: int) -> None:
+def test_last_five_batches_are_deduplicated_after_a_clean_shutdown(segment_bytes: int) -> None:
     disk = new_disk()
     log = open_log(disk, segment_bytes=segment_bytes, index_interval_bytes=0)
     for sequence in range(0, 14, 2):
@@ -30,7 +32,7 @@ def test_the_last_five_batches_are_known_after_a_clean_stop(segment_bytes: int) 
     assert again(log, 1, 14) == (28, False)
 
 
-def test_the_sixth_last_batch_is_forgotten_as_in_a_running_log() -> None:
+def test_sixth_last_batch_is_not_deduplicated_after_a_restart() -> None:
     disk = new_disk()
     log = open_log(disk)
     for sequence in range(6):
@@ -58,14 +60,14 @@ def test_batches_of_long_inactive_producers_are_not_restored() -> None:
     log = open_log(disk)
     for sequence in range(3):
         log.append(idempotent(1, sequence, at=NOW), 0, NOW)
-    log = reopened(log, disk, clean=True, timestamp_ms=NOW + RECALLED_MS + 1)
+    log = reopened(log, disk, clean=True, timestamp_ms=NOW + LOOKBACK_MS + 1)
     assert again(log, 1, 2) == (2, True)
     with pytest.raises(Rejected, match="OUT_OF_ORDER"):
         again(log, 1, 0)
 
 
 def test_duplicates_are_recognized_after_a_truncation() -> None:
-    """A follower truncates its log, and leads next: the responses to the producer may all have been lost."""
+    """A follower may truncate its log and then become leader, when the producer has received none of its responses."""
     disk = new_disk()
     log = open_log(disk, segment_bytes=400)
     for sequence in range(12):
@@ -90,17 +92,17 @@ def test_the_last_batches_of_many_producers_are_restored() -> None:
         ]
 
 
-def test_wrong_client_clocks_do_not_matter() -> None:
+def test_batches_with_old_timestamps_are_deduplicated_after_a_restart() -> None:
     """Copied records have their old timestamps, and may be sent again like all others."""
     disk = new_disk()
     log = open_log(disk)
     for sequence in range(3):
-        log.append(idempotent(1, sequence, at=NOW - 2 * RECALLED_MS), 0, NOW)
+        log.append(idempotent(1, sequence, at=NOW - 2 * LOOKBACK_MS), 0, NOW)
     log = reopened(log, disk, clean=True, timestamp_ms=NOW)
     assert again(log, 1, 0) == (0, True)
 
 
-def test_reading_ends_when_every_producer_has_its_last_batches() -> None:
+def test_log_scan_ends_when_every_producer_has_its_last_batches() -> None:
     states = ProducerStateManager()
     heads = [batch.header(idempotent(1, sequence)) for sequence in range(9)]
     heads = [head._replace(base_offset=offset) for offset, head in enumerate(heads)]

@@ -44,7 +44,7 @@ def test_a_worker_process_finds_the_malformed_record_of_a_large_batch(count, val
 
 
 def as_stored(data, **configs):
-    """Validate a batch, with the work of a worker process if it needs one."""
+    """Validate a batch, running the worker-process step if needed, and return the stored header."""
     validator = BatchValidator(LogSettings(**configs))
     result = validator.validate_client_batch(data, NOW, zstd=True, examined=None)
     if isinstance(result, ExamineBatch):
@@ -63,7 +63,7 @@ def with_second_timestamp(timestamp, count, codec):
 @pytest.mark.parametrize("count", [3, MAX_RECORDS + 1])
 @pytest.mark.parametrize(("codec", "compression_type"), [(NONE, "producer"), (ZSTD, "producer"), (NONE, "lz4")])
 @pytest.mark.parametrize("in_header", [-1, NOW, 2 * NOW])
-def test_the_header_gets_the_largest_timestamp_of_the_records(count, codec, compression_type, in_header):
+def test_batch_header_gets_the_largest_timestamp_of_its_records(count, codec, compression_type, in_header):
     data = damaged(with_second_timestamp(NOW + 7, count, codec), max_timestamp=in_header)
     assert as_stored(data, compression_type=compression_type).max_timestamp == NOW + 7
 

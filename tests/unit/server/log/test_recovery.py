@@ -1,4 +1,4 @@
-"""Opening logs after a clean stop, after a crash, and after damage."""
+"""Opening logs after a clean shutdown, a crash, or corruption."""
 
 import zlib
 from collections.abc import Callable
@@ -38,7 +38,7 @@ def path(base: int, suffix: str = ".log") -> str:
 
 
 def filled(disk: MemoryDisk, batches: int = 8) -> PartitionLog:
-    """A log with segments of three batches, one record each, and an aborted transaction at the beginning."""
+    """Return a log with three one-record batches per segment, starting with an aborted transaction."""
     log = open_log(disk, **SMALL)
     log.append(idempotent(7, 0, transactional=True), 0, NOW)
     log.append(marker(7, ABORT), 0, NOW, origin=AppendOrigin.COORDINATOR)
@@ -96,7 +96,7 @@ def test_garbage_at_the_end_is_removed(tail: bytes) -> None:
     assert state(reopened(log, disk, clean=False, **SMALL)) == before
 
 
-def test_a_corrupt_batch_is_removed_with_everything_behind_it() -> None:
+def test_recovery_truncates_the_log_at_a_corrupt_batch() -> None:
     disk = new_disk()
     log = filled(disk)
     before = content(log)
@@ -107,7 +107,7 @@ def test_a_corrupt_batch_is_removed_with_everything_behind_it() -> None:
     assert again.epochs.latest == 1
 
 
-class Noting(InlineWorkers):
+class RecordingWorkers(InlineWorkers):
     def __init__(self, disk: MemoryDisk) -> None:
         super().__init__(disk)
         self.jobs: list[ProcessJob] = []
@@ -134,7 +134,7 @@ def test_a_missing_index_is_built_in_a_worker_process(
         cut(disk, name, len(before) - 1)
     else:
         overwrite(disk, name, b"\xff" * 12, len(before) - 12)
-    workers, point = Noting(disk), log.recovery_point
+    workers, point = RecordingWorkers(disk), log.recovery_point
     checkpoint = log_loader.LogCheckpoint(point, clean=True)
     run_to_end(log_loader.load_in_steps(log.files, FOLDER, log.settings, checkpoint, NOW, workers))
     assert workers.jobs == [RebuildIndexes((SegmentLocation.of(FOLDER, log.segments[1]),))]
@@ -142,14 +142,14 @@ def test_a_missing_index_is_built_in_a_worker_process(
 
 
 def test_the_indexes_of_many_segments_are_built_by_one_process() -> None:
-    """A job for each segment would take thousands of round trips in a folder with thousands of segments."""
+    """A job for each segment would take thousands of round trips in a directory with thousands of segments."""
     disk = new_disk()
     log = filled(disk, 60)
     log.close()
     before = {name: disk.read(name) for name in disk.files() if name.endswith("index")}
     for name in before:
         disk.remove(name) if name.endswith(".index") else cut(disk, name, 1)
-    workers, point = Noting(disk), log.recovery_point
+    workers, point = RecordingWorkers(disk), log.recovery_point
     checkpoint = log_loader.LogCheckpoint(point, clean=True)
     run_to_end(log_loader.load_in_steps(log.files, FOLDER, log.settings, checkpoint, NOW, workers))
     assert len(workers.jobs) == 1
@@ -160,12 +160,12 @@ def test_the_indexes_of_many_segments_are_built_by_one_process() -> None:
 
 @pytest.mark.parametrize("left", [0, 1, 1000])
 def test_an_index_that_ends_long_before_its_segment_is_rebuilt(left: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Without the missing entries, each read behind the end of the index would go through every batch."""
+    """Without the missing entries, each read past the end of the index would scan every batch."""
     monkeypatch.setattr(log_loader, "UNINDEXED_BYTES", 0)
     monkeypatch.setattr(log_segment, "UNINDEXED_BYTES", 0)
     disk = new_disk()
     log = open_log(disk, index_interval_bytes=0)
-    for _ in range(log_segment.HEADERS_A_TURN + left + 1):
+    for _ in range(log_segment.HEADERS_PER_STEP + left + 1):
         log.append(records(1), 0, NOW)
     log.close()
     before = disk.read(path(0, ".index"))
@@ -175,8 +175,10 @@ def test_an_index_that_ends_long_before_its_segment_is_rebuilt(left: int, monkey
 
 
 @given(st.integers(0, 99), st.binary(min_size=1, max_size=600), st.lists(st.integers(0, 99), min_size=1))
-def test_damaged_entries_within_an_offset_index_are_removed(entry: int, rubble: bytes, wanted: list[int]) -> None:
-    """The ends of the index look valid: only a read finds the damage, when there is no time to rebuild it."""
+def test_corrupt_entries_inside_an_offset_index_are_removed(entry: int, rubble: bytes, wanted: list[int]) -> None:
+    """The ends of the index look valid, so only a read finds the corruption, when there is no time to rebuild the
+    index.
+    """
     disk = new_disk()
     log = open_log(disk, index_interval_bytes=0)
     for _ in range(101):
@@ -202,7 +204,7 @@ def test_segments_below_the_recovery_point_are_not_read() -> None:
     assert reopened(again, disk, clean=False, **SMALL).leo == 0
 
 
-def test_a_gap_ends_a_log_that_is_not_compacted() -> None:
+def test_recovery_truncates_at_an_offset_gap_unless_the_log_is_compacted() -> None:
     disk = new_disk()
     log = filled(disk)
     cut(disk, path(3), 88)
@@ -215,7 +217,7 @@ def test_a_gap_ends_a_log_that_is_not_compacted() -> None:
 
 @pytest.mark.parametrize("suffix", [".index", ".timeindex"])
 @pytest.mark.parametrize("damage", ["missing", "torn", "wrong", "empty room"])
-def test_a_damaged_index_is_rebuilt_even_after_a_clean_stop(suffix: str, damage: str) -> None:
+def test_corrupt_index_is_rebuilt_even_after_a_clean_shutdown(suffix: str, damage: str) -> None:
     disk = new_disk()
     log = filled(disk)
     before = state(log)
@@ -236,7 +238,7 @@ def test_a_damaged_index_is_rebuilt_even_after_a_clean_stop(suffix: str, damage:
         assert state(again) == before
 
 
-def test_a_damaged_batch_does_not_affect_the_indexes_of_other_segments() -> None:
+def test_corrupt_batch_leaves_the_index_and_later_batches_usable() -> None:
     disk = new_disk()
     log = open_log(disk, index_interval_bytes=300)
     for _ in range(30):
@@ -252,7 +254,7 @@ def test_a_damaged_batch_does_not_affect_the_indexes_of_other_segments() -> None
 
 
 @pytest.mark.parametrize("damage", ["missing", "corrupt"])
-def test_a_missing_or_damaged_snapshot_is_replaced_by_reading_the_batches(damage: str) -> None:
+def test_missing_or_corrupt_producer_snapshot_is_rebuilt_from_the_log(damage: str) -> None:
     disk = new_disk()
     log = filled(disk)
     before = state(log)
@@ -264,7 +266,7 @@ def test_a_missing_or_damaged_snapshot_is_replaced_by_reading_the_batches(damage
     assert state(reopened(log, disk, clean=True, **SMALL)) == before
 
 
-def test_a_damaged_segment_behind_the_only_snapshot_is_truncated() -> None:
+def test_corrupt_segment_after_the_only_producer_snapshot_is_truncated() -> None:
     disk = new_disk()
     log = filled(disk, 7)
     log.settings = replace(log.settings, retention_bytes=0)
@@ -276,7 +278,7 @@ def test_a_damaged_segment_behind_the_only_snapshot_is_truncated() -> None:
     assert (again.leo, again.size) == (7, 88)
 
 
-def test_a_log_damaged_despite_a_clean_stop_is_recovered() -> None:
+def test_log_that_is_corrupt_despite_a_clean_shutdown_is_recovered() -> None:
     disk = new_disk()
     log = filled(disk)
     log.close()
@@ -284,7 +286,7 @@ def test_a_log_damaged_despite_a_clean_stop_is_recovered() -> None:
     assert reopened(log, disk, clean=True, **SMALL).leo == 7
 
 
-def test_unfinished_changes_are_undone() -> None:
+def test_leftover_deleted_cleaned_and_index_swap_files_are_removed() -> None:
     disk = new_disk()
     log = filled(disk)
     before = state(log)
@@ -316,7 +318,7 @@ def test_a_compaction_that_had_written_its_swap_file_is_finished() -> None:
     assert again.aborted_transactions(0, 100) == log.aborted_transactions(0, 100)
 
 
-def test_a_log_that_ends_before_its_start_is_restarted_there() -> None:
+def test_log_that_ends_before_its_start_offset_is_reset_to_that_offset() -> None:
     disk = new_disk()
     log = filled(disk)
     log.log_start_offset = 20
@@ -333,7 +335,7 @@ def test_epochs_from_before_a_truncation_are_ignored() -> None:
     assert again.epochs.entries == [(0, 0), (1, 3), (2, 6)]
 
 
-def test_a_format_from_before_kafka_0_11_is_refused_and_kept() -> None:
+def test_pre_0_11_message_format_is_rejected_and_the_file_is_kept() -> None:
     disk = new_disk()
     disk.make_dirs(FOLDER)
     message = bytes([1, 0]) + bytes(8) + b"\xff\xff\xff\xff" + b"\0\0\0\1v"
@@ -345,7 +347,7 @@ def test_a_format_from_before_kafka_0_11_is_refused_and_kept() -> None:
     assert disk.size(path(0)) == 3 * len(data)
 
 
-def kafkas(name: str) -> tuple[MemoryDisk, dict[str, bytes]]:
+def kafka_fixture(name: str) -> tuple[MemoryDisk, dict[str, bytes]]:
     disk, files = new_disk(), {}
     disk.make_dirs(FOLDER)
     for file in sorted((FIXTURES / name).iterdir()):
@@ -358,7 +360,7 @@ def kafkas(name: str) -> tuple[MemoryDisk, dict[str, bytes]]:
 @pytest.mark.parametrize("clean", [True, False])
 def test_a_log_of_apache_kafka_is_opened_and_written_back_unchanged(name: str, leo: int, clean: bool) -> None:
     """After a crash everything except the batches is rebuilt, and must be the same as Kafka's."""
-    disk, files = kafkas(name)
+    disk, files = kafka_fixture(name)
     log = open_log(disk, checkpoint=LogCheckpoint(clean=clean), index_interval_bytes=200 if name == "plain" else 4096)
     assert log.leo == leo
     log.close()
@@ -368,7 +370,7 @@ def test_a_log_of_apache_kafka_is_opened_and_written_back_unchanged(name: str, l
 
 
 def test_a_follower_of_apache_kafka_has_the_same_files() -> None:
-    _, files = kafkas("txn")
+    _, files = kafka_fixture("txn")
     disk = new_disk()
     log = open_log(disk)
     log.append_as_follower(files[path(0)])

@@ -1,4 +1,4 @@
-"""Verifications of transactions: which batches wait for an answer, and which may not overtake others."""
+"""Transaction verification (KIP-890): which batches wait for the coordinator, and which may not overtake others."""
 
 import pytest
 
@@ -14,27 +14,27 @@ def head(sequence: int, *, epoch: int = 0, transactional: bool = True) -> Header
     return batch.header(build.build([Record(0, 0, None, b"x")], **options))  # type: ignore[arg-type]
 
 
-def refused(states: ProducerStateManager, what: Header) -> bool:
+def is_out_of_order(states: ProducerStateManager, header: Header) -> bool:
     try:
-        states.check_pending_verification(what)
+        states.check_pending_verification(header)
     except Rejected as e:
         return e.code == ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
     return False
 
 
-def test_a_batch_may_not_overtake_one_that_waits() -> None:
+def test_batch_may_not_overtake_a_batch_awaiting_verification() -> None:
     states = ProducerStateManager()
     states.verifications.add(7, 0, 5)
-    assert [refused(states, head(sequence)) for sequence in (4, 5, 6)] == [False, False, True]
+    assert [is_out_of_order(states, head(sequence)) for sequence in (4, 5, 6)] == [False, False, True]
     states.verifications.add(7, 0, 3)
-    assert [refused(states, head(sequence)) for sequence in (3, 4)] == [False, True]
-    assert not refused(states, head(9, transactional=False))
+    assert [is_out_of_order(states, head(sequence)) for sequence in (3, 4)] == [False, True]
+    assert not is_out_of_order(states, head(9, transactional=False))
 
 
 def test_a_transaction_of_v2_begins_with_sequence_zero() -> None:
     states = ProducerStateManager()
     states.verifications.add(7, 0, 2, starts_at_zero=True)
-    assert refused(states, head(2))
+    assert is_out_of_order(states, head(2))
 
 
 def test_the_first_batch_or_a_marker_ends_a_verification() -> None:
@@ -48,7 +48,7 @@ def test_the_first_batch_or_a_marker_ends_a_verification() -> None:
         states.is_verified(7, -1, None)
 
 
-def test_an_answer_to_an_earlier_verification_is_ignored() -> None:
+def test_response_to_an_earlier_verification_is_ignored() -> None:
     states = ProducerStateManager()
     verification = states.verifications.add(7, 0, 0)
     states.verifications.transaction_ended(7, 0)
@@ -58,7 +58,7 @@ def test_an_answer_to_an_earlier_verification_is_ignored() -> None:
 
 
 def test_the_marker_of_the_last_transaction_does_not_end_the_next_verification() -> None:
-    """KIP-890: a marker of v2 has the next epoch of the producer, and may arrive after its first batch."""
+    """KIP-890: a v2 marker carries the producer's next epoch, and may arrive after that epoch's first batch."""
     states = ProducerStateManager()
     states.update(head(0), 0)
     verification = states.verifications.add(7, 1, 0, starts_at_zero=True)
@@ -84,10 +84,10 @@ def test_the_number_of_verifications_is_limited() -> None:
     assert verifications.pending(0) is None
 
 
-def test_a_duplicate_batch_does_not_overtake_another() -> None:
+def test_duplicate_batch_is_accepted_during_a_pending_verification() -> None:
     states = ProducerStateManager()
     states.update(head(0), 0)
     states.update(head(1), 1)
     states.verifications.add(7, 0, 0)
-    assert not refused(states, head(1))
+    assert not is_out_of_order(states, head(1))
     assert states.check_batch(head(1), AppendOrigin.CLIENT) is not None

@@ -1,4 +1,4 @@
-"""Truncation of a log in steps: what readers see at once, what follows, and what must not wait for it."""
+"""Background log truncation: what readers see immediately, what happens later, and what must not wait for it."""
 
 from typing import Any
 
@@ -12,8 +12,8 @@ from tests.sim.disk import MemoryDisk
 from tests.support.logs import NOW, NoOwner, content, idempotent, new_disk, open_log, records
 
 
-class Later(NoOwner):
-    """An owner whose jobs run one by one, when the test says so."""
+class ManualOwner(NoOwner):
+    """A log owner that queues background jobs, so that the test can run them one at a time."""
 
     def __init__(self) -> None:
         self.jobs: list[ThreadJob] = []
@@ -31,9 +31,9 @@ class Later(NoOwner):
         job.finish()
 
 
-def cut(disk: MemoryDisk, at: int = 4, **settings: Any) -> tuple[PartitionLog, Later]:
-    """A flushed log of ten batches in four segments, and then truncated."""
-    owner = Later()
+def cut(disk: MemoryDisk, at: int = 4, **settings: Any) -> tuple[PartitionLog, ManualOwner]:
+    """Create a flushed log of ten batches in four segments, and start truncating it at offset `at`."""
+    owner = ManualOwner()
     log = open_log(disk, segment_bytes=270, owner=owner, **settings)
     for epoch in range(10):
         log.append(idempotent(7, 0, epoch=epoch), epoch, NOW)
@@ -82,11 +82,11 @@ def test_an_append_during_a_truncation_finishes_it_first() -> None:
     assert (log.truncation, log.recovery_point) == (None, 4)
     log.append(records(1), 9, NOW)
     while owner.jobs:
-        owner.do()  # what was under way comes too late, and does nothing
+        owner.do()  # the pending jobs are now obsolete and do nothing
     assert (log.leo, log.recovery_point) == (5, 4)
 
 
-def test_a_restarted_log_is_empty_at_once() -> None:
+def test_fully_truncated_log_is_empty_before_its_files_are_removed() -> None:
     disk = new_disk()
     log, owner = cut(disk)
     log.truncate_fully_and_start_at(2, in_background=True)

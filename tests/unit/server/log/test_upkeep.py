@@ -24,7 +24,7 @@ def test_a_log_with_nothing_left_to_sync_is_not_ticked() -> None:
         log.append(records(1), 0, NOW)
     assert log.recovery_point == 0
     dirs.sync()
-    dirs.sync()  # the folder, in which the file of its first epoch has got its name
+    dirs.sync()  # syncs the directory, after the leader epoch checkpoint got its final name
     assert log.recovery_point == 2
     dirs.tick()
     assert dirs.dirs[0].ticked == {}
@@ -45,7 +45,7 @@ def test_a_log_whose_flush_ms_is_set_later_is_flushed_in_time() -> None:
     assert log.recovery_point == 1
 
 
-def test_the_next_checkpoint_contains_the_end_of_a_compaction() -> None:
+def test_next_cleaner_checkpoint_has_the_offset_that_compaction_reached() -> None:
     node = Node(ONE)
     dirs = node.started()
     log = dirs.create_log("t", 0, TOPIC, SETTINGS)
@@ -102,7 +102,7 @@ def test_a_log_that_becomes_compacted_before_it_is_synced_is_checked_after_the_s
     assert dirs.dir_of(log).cleaned_to(log) == 2
 
 
-def test_a_log_that_cannot_be_compacted_is_reported_and_a_new_topic_with_its_name_is_compacted() -> None:
+def test_uncleanable_log_is_reported_and_its_recreated_topic_is_compacted() -> None:
     node = Node(ONE)
     dirs = node.started()
 
@@ -118,8 +118,8 @@ def test_a_log_that_cannot_be_compacted_is_reported_and_a_new_topic_with_its_nam
         return log
 
     def uncleanable() -> list[object]:
-        rows = {metric.prometheus_name: list(metric.rows) for metric in compaction.metrics(dirs)}
-        return [value for _, value in rows["kafka_log_logcleanermanager_uncleanable_partitions_count"]]
+        samples = {metric.prometheus_name: list(metric.rows) for metric in compaction.metrics(dirs)}
+        return [value for _, value in samples["kafka_log_logcleanermanager_uncleanable_partitions_count"]]
 
     damaged_log(b"!!")
     assert uncleanable() == [1]
@@ -153,7 +153,7 @@ def test_retention_waits_for_deleted_files_with_the_same_name() -> None:
         assert [segment.base for segment in log.segments] == bases
 
 
-def test_a_crash_never_loses_only_the_first_segment_of_a_restarted_log() -> None:
+def test_crash_never_loses_only_the_first_segment_after_a_full_truncation() -> None:
     disk = new_disk()
     open_log(disk).close()
     log = open_log(disk, checkpoint=LogCheckpoint(log_start=5), segment_bytes=90)
@@ -183,7 +183,7 @@ def test_a_new_log_gets_empty_indexes_without_a_sync() -> None:
 
 
 @pytest.mark.parametrize("rolls", [False, True], ids=["one segment", "two segments"])
-def test_the_index_and_epoch_files_follow_a_running_log(rolls: bool) -> None:
+def test_index_and_epoch_files_are_kept_up_to_date_while_appending(rolls: bool) -> None:
     node = Node(ONE)
     dirs = node.started()
     log = dirs.create_log("t", 0, TOPIC, LogSettings(index_interval_bytes=0))

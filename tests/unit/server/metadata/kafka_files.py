@@ -15,22 +15,22 @@ BOOTSTRAP = next(path for path in FILES if path.name == "bootstrap.checkpoint")
 
 
 def values(path: Path) -> Iterator[tuple[batch.Header, list[bytes]]]:
-    """Each batch's header, and its records' values; none of a control batch."""
+    """Yield each batch's header and its record values; a control batch has no values."""
     data = path.read_bytes()
     for at, header in batch.headers(data):
-        found = [] if header.is_control else [bytes(each.value or b"") for each in body.of_batch(data, at)]
-        yield header, found
+        batch_values = [] if header.is_control else [bytes(record.value or b"") for record in body.of_batch(data, at)]
+        yield header, batch_values
 
 
 def records(path: Path) -> list[Record]:
-    return [decode(value) for _, found in values(path) for value in found]
+    return [decode(value) for _, batch_values in values(path) for value in batch_values]
 
 
 def load(path: Path, loader: MetadataLoader) -> list[Published]:
     """Load a whole log, batch by batch."""
     published = []
-    for header, found in values(path):
-        at = header.base_offset if found else header.last_offset
-        decoded = [decode(value) for value in found]
+    for header, batch_values in values(path):
+        at = header.base_offset if batch_values else header.last_offset
+        decoded = [decode(value) for value in batch_values]
         published += loader.load_batch(at, header.partition_leader_epoch, header.max_timestamp, decoded)
     return published

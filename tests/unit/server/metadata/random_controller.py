@@ -1,4 +1,4 @@
-"""Random controller decisions from a seed: brokers register and fail, topics and settings change."""
+"""Random controller decisions from a seed: brokers register and fail, topics and configs change."""
 
 from collections.abc import Callable
 from contextlib import suppress
@@ -44,7 +44,10 @@ EPOCH = 1
 
 
 class RandomController:
-    """The newest metadata image, and all batches that led to it: (offset of the first record, records)."""
+    """A controller that makes random decisions.
+
+    `image` is its latest metadata, and `batches` has (base offset, records).
+    """
 
     def __init__(self, seed: int, *, elr: bool = True) -> None:
         self.rng = Random(seed)
@@ -157,21 +160,21 @@ class RandomController:
         topic = self.rng.choice([*self.image.topics.values()])
         index = self.rng.choice([*topic.partitions])
         brokers = sorted(self.image.brokers)
-        wanted = (
+        replicas = (
             self.rng.sample(brokers, self.rng.randint(1, len(brokers))) if self.rng.random() < 0.7 and brokers else None
         )
-        row = alter_partition_reassignments.ReassignablePartition(index, wanted)
+        partition = alter_partition_reassignments.ReassignablePartition(index, replicas)
         request = alter_partition_reassignments.AlterPartitionReassignmentsRequest(
-            topics=[alter_partition_reassignments.ReassignableTopic(topic.name, [row])]
+            topics=[alter_partition_reassignments.ReassignableTopic(topic.name, [partition])]
         )
         return reassignments.alter_reassignments(self.image, self.static_settings, request)
 
     def change_isr(self) -> ControllerResult[object]:
         """Propose a random ISR as the leader of a partition."""
-        with_leader = [row for row in self.image.all_partitions() if row[2].leader >= 0]
+        with_leader = [entry for entry in self.image.all_partitions() if entry[2].leader >= 0]
         topic, index, partition = self.rng.choice(with_leader)
         members = [node for node in partition.replicas if self.rng.random() < 0.7 and node != partition.leader]
-        row = alter_partition.RequestPartitionData(
+        partition_data = alter_partition.RequestPartitionData(
             index,
             partition.leader_epoch,
             [partition.leader, *members],
@@ -180,7 +183,7 @@ class RandomController:
         request = alter_partition.AlterPartitionRequest(
             partition.leader,
             self.image.brokers[partition.leader].epoch,
-            [alter_partition.RequestTopicData(topic.topic_id, [row])],
+            [alter_partition.RequestTopicData(topic.topic_id, [partition_data])],
         )
         return isr.alter_isr(self.image, self.static_settings, request)
 
@@ -196,8 +199,8 @@ class RandomController:
                 (ResourceType.CLIENT_METRICS, "m", "interval.ms", "1000"),
             ]
         )
-        row = AlterableConfig(key, self.rng.choice([0, 0, 1]), value)
-        request = IncrementalAlterConfigsRequest([AlterConfigsResource(kind, name, [row])])
+        config = AlterableConfig(key, self.rng.choice([0, 0, 1]), value)
+        request = IncrementalAlterConfigsRequest([AlterConfigsResource(kind, name, [config])])
         return configs.alter_configs_incrementally(self.image, self.static_settings, request)
 
     def allocate_producer_ids(self) -> ControllerResult[object]:

@@ -63,7 +63,7 @@ def acl(text: str) -> AccessControlEntryRecord:
     ],
 )
 def test_acls_allow_and_deny_operations(acls: str, operation: str, allowed: bool) -> None:
-    authorizer = StandardAuthorizer([acl(each) for each in acls.split("; ") if each])
+    authorizer = StandardAuthorizer([acl(text) for text in acls.split("; ") if text])
     assert authorizer.allows(ANN, HOST, Operation[operation], Resource.TOPIC, "orders") is allowed
 
 
@@ -93,7 +93,7 @@ def test_addresses_are_formatted_as_in_java(address: str, text: str) -> None:
     assert java_address(address) == text
 
 
-def test_one_acl_does_not_affect_producers_if_topics_without_acls_are_open() -> None:
+def test_allow_everyone_permits_write_on_any_topic_unless_a_wildcard_acl_exists() -> None:
     """A cluster with ACLs on a few topics, and allow.everyone.if.no.acl.found=true."""
     authorizer = StandardAuthorizer([acl("allow read orders User:bob"), acl("deny all pay*")], otherwise=True)
     assert authorizer.allows_on_any_resource(ANN, HOST, Operation.WRITE, Resource.TOPIC)
@@ -133,34 +133,34 @@ def test_allow_everyone_applies_only_to_resources_without_acls() -> None:
         ("allow write *; deny write a*", True),
     ],
 )
-def test_a_principal_may_write_to_any_topic(acls: str, allowed: bool) -> None:
-    """What a producer without transactions needs (KIP-679)."""
-    authorizer = StandardAuthorizer([acl(each) for each in acls.split("; ") if each])
+def test_write_on_any_topic_is_decided_from_the_acls(acls: str, allowed: bool) -> None:
+    """An idempotent producer without transactions needs write access to at least one topic (KIP-679)."""
+    authorizer = StandardAuthorizer([acl(text) for text in acls.split("; ") if text])
     assert authorizer.allows_on_any_resource(ANN, HOST, Operation.WRITE, Resource.TOPIC) is allowed
 
 
 def authorize_by_full_scan(acls: list[AccessControlEntryRecord], operation: Operation, name: str) -> bool:
-    """The documented rules, one after the other, over all ACLs."""
+    """Authorize by applying the documented rules in order to all ACLs."""
     covering = [
-        each
-        for each in acls
+        entry
+        for entry in acls
         if (
-            name.startswith(each.resource_name)
-            if each.pattern_type == Pattern.PREFIXED
-            else each.resource_name in ("*", name)
+            name.startswith(entry.resource_name)
+            if entry.pattern_type == Pattern.PREFIXED
+            else entry.resource_name in ("*", name)
         )
-        and each.principal in (ANN, "User:*")
-        and each.host in ("*", HOST)
+        and entry.principal in (ANN, "User:*")
+        and entry.host in ("*", HOST)
     ]
-    denied = [each for each in covering if each.permission_type == Permission.DENY]
-    if any(each.operation in (Operation.ALL, operation) for each in denied):
+    denied = [entry for entry in covering if entry.permission_type == Permission.DENY]
+    if any(entry.operation in (Operation.ALL, operation) for entry in denied):
         return False
     enough = {Operation.ALL, operation, *IMPLIED.get(operation, ())}
-    return any(each.permission_type == Permission.ALLOW and each.operation in enough for each in covering)
+    return any(entry.permission_type == Permission.ALLOW and entry.operation in enough for entry in covering)
 
 
 @pytest.mark.parametrize("seed", seeds(8, thorough=20))
-def test_the_index_gives_the_same_results_as_a_full_scan(seed: int) -> None:
+def test_indexed_authorizer_agrees_with_a_full_scan_of_the_acls(seed: int) -> None:
     rng = Random(seed)
     names = ["a", "ab", "abc", "b", "*", "a*", "ab*", "abc*", "b*"]
     operations = ["all", "read", "write", "describe", "alter_configs", "describe_configs"]
@@ -172,8 +172,10 @@ def test_the_index_gives_the_same_results_as_a_full_scan(seed: int) -> None:
     acls = [acl(text) for text in texts]
     authorizer = StandardAuthorizer(acls)
     for operation, name in product(operations[1:], ("a", "ab", "abcd", "b", "c")):
-        asked = Operation[operation.upper()]
-        assert authorizer.allows(ANN, HOST, asked, Resource.TOPIC, name) is authorize_by_full_scan(acls, asked, name), (
+        requested = Operation[operation.upper()]
+        assert authorizer.allows(ANN, HOST, requested, Resource.TOPIC, name) is authorize_by_full_scan(
+            acls, requested, name
+        ), (
             texts,
             operation,
             name,

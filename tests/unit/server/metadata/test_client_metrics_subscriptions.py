@@ -28,7 +28,7 @@ def client(client_id: str = "asker", address: str = "127.0.0.1") -> MetricsClien
 
 
 def subscribed(**subscriptions: str) -> Image:
-    """name="interval.ms=100 metrics=a.,b. match=client_id=x" """
+    """Return an image with these subscriptions, each given as "interval.ms=100 metrics=a.,b. match=client_id=x"."""
     controller = RandomController(0)
     for name, text in subscriptions.items():
         for pair in text.split():
@@ -40,7 +40,7 @@ def subscribed(**subscriptions: str) -> Image:
 PRODUCERS = subscribed(m1="interval.ms=100 metrics=org.apache.kafka.producer. match=client_id=ask.*")
 
 
-def sent(
+def push_result(
     known: ClientMetricsSubscriptions, at_ms: int, number: int = NUMBER, *, codec: int = NONE, ends: bool = False
 ) -> str:
     try:
@@ -76,21 +76,24 @@ def test_a_client_gets_the_metrics_of_all_matching_subscriptions() -> None:
 def test_metrics_are_pushed_once_per_interval_and_at_termination() -> None:
     subscriptions = ClientMetricsSubscriptions()
     assert subscriptions.get_subscription(PRODUCERS, FIVES, client(), 0).number == NUMBER
-    assert [sent(subscriptions, at) for at in (1, 50, 101)] == ["taken", "THROTTLING_QUOTA_EXCEEDED", "taken"]
-    assert [sent(subscriptions, 102, ends=True), sent(subscriptions, 300, ends=True)] == ["taken", "INVALID_REQUEST"]
+    assert [push_result(subscriptions, at) for at in (1, 50, 101)] == ["taken", "THROTTLING_QUOTA_EXCEEDED", "taken"]
+    assert [push_result(subscriptions, 102, ends=True), push_result(subscriptions, 300, ends=True)] == [
+        "taken",
+        "INVALID_REQUEST",
+    ]
 
 
 def test_pushes_with_an_unknown_subscription_are_rejected() -> None:
     subscriptions = ClientMetricsSubscriptions()
-    assert sent(subscriptions, 0, 7) == "UNKNOWN_SUBSCRIPTION_ID"
-    assert sent(subscriptions, 100, codec=9) == "UNSUPPORTED_COMPRESSION_TYPE"
-    assert sent(subscriptions, 200, codec=GZIP) == "taken", "another broker may have asked it"
+    assert push_result(subscriptions, 0, 7) == "UNKNOWN_SUBSCRIPTION_ID"
+    assert push_result(subscriptions, 100, codec=9) == "UNSUPPORTED_COMPRESSION_TYPE"
+    assert push_result(subscriptions, 200, codec=GZIP) == "taken", "another broker may have asked it"
 
 
 def test_clients_with_an_old_subscription_can_fetch_the_new_one_at_once() -> None:
     subscriptions = ClientMetricsSubscriptions()
     subscriptions.get_subscription(PRODUCERS, FIVES, client(), 0)
-    assert sent(subscriptions, 10, 7) == "UNKNOWN_SUBSCRIPTION_ID"
+    assert push_result(subscriptions, 10, 7) == "UNKNOWN_SUBSCRIPTION_ID"
     assert subscriptions.get_subscription(PRODUCERS, FIVES, client(), 20).number == NUMBER
     with pytest.raises(Rejected, match="THROTTLING"):
         subscriptions.get_subscription(PRODUCERS, FIVES, client(), 30)

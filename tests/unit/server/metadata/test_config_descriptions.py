@@ -48,14 +48,14 @@ def describe_topic(metadata: Image, broker: BrokerSettings, name: str) -> list[D
     return config_descriptions.with_overrides(defaults, metadata.config(ResourceType.TOPIC, name))
 
 
-def image(*rows: tuple[ResourceType, str, str, str]) -> Image:
+def image(*configs: tuple[ResourceType, str, str, str]) -> Image:
     least = r.ConfigRecord(ResourceType.BROKER, "", "min.insync.replicas", "1")
     topic = r.TopicRecord("orders", TopicId(ZERO_UUID))
-    return apply_records(Image(), (topic, least, *(r.ConfigRecord(*row) for row in rows)))
+    return apply_records(Image(), (topic, least, *(r.ConfigRecord(*config) for config in configs)))
 
 
 def format_entries(entries: list[DescribedConfig]) -> list[str]:
-    """Format entries as the tool does: null for a missing value, and an empty text for an empty default."""
+    """Format entries as kafka-configs.sh does: null for a missing value, and an empty string for an empty default."""
     return [format_entry(entry) for entry in entries]
 
 
@@ -74,31 +74,33 @@ def entry_named(entries: list[DescribedConfig], name: str) -> DescribedConfig:
 
 
 def test_a_topic_is_described_as_by_kafka() -> None:
-    found = image()
-    assert format_entries(describe_topic(found, broker_settings(found, STATIC, 1), "orders")) == recorded("topic")
+    metadata = image()
+    assert format_entries(describe_topic(metadata, broker_settings(metadata, STATIC, 1), "orders")) == recorded("topic")
 
 
 def test_a_broker_is_described_as_by_kafka() -> None:
     threads = "log.cleaner.threads"
-    found = image((ResourceType.BROKER, "", threads, "2"), (ResourceType.BROKER, "1", threads, "2"))
-    assert format_entries(config_descriptions.describe_broker(broker_settings(found, STATIC, 1))) == recorded("broker")
+    metadata = image((ResourceType.BROKER, "", threads, "2"), (ResourceType.BROKER, "1", threads, "2"))
+    assert format_entries(config_descriptions.describe_broker(broker_settings(metadata, STATIC, 1))) == recorded(
+        "broker"
+    )
 
 
 def test_a_group_is_described_as_by_kafka() -> None:
-    found = image(
+    metadata = image(
         (ResourceType.GROUP, "g1", "consumer.session.timeout.ms", "46000"),
         (ResourceType.GROUP, "g1", "share.auto.offset.reset", "earliest"),
     )
-    assert format_entries(config_descriptions.describe_group(found, BrokerSettings(), "g1")) == recorded("group")
+    assert format_entries(config_descriptions.describe_group(metadata, BrokerSettings(), "g1")) == recorded("group")
 
 
-def test_values_of_the_topic_override_those_of_the_broker() -> None:
+def test_topic_configs_override_broker_configs() -> None:
     """configs.record: after --add-config retention.ms=60000,cleanup.policy=[compact,delete]."""
-    found = image(
+    metadata = image(
         (ResourceType.TOPIC, "orders", "cleanup.policy", "compact,delete"),
         (ResourceType.TOPIC, "orders", "retention.ms", "60000"),
     )
-    entries = describe_topic(found, BrokerSettings(), "orders")
+    entries = describe_topic(metadata, BrokerSettings(), "orders")
     assert [format_entry(entry) for entry in entries if entry.source is Source.TOPIC] == [
         "cleanup.policy=compact,delete sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:cleanup.policy=compact,delete, "
         "DEFAULT_CONFIG:log.cleanup.policy=delete}",
@@ -106,7 +108,7 @@ def test_values_of_the_topic_override_those_of_the_broker() -> None:
     ]
 
 
-def test_synonyms_start_with_the_broker_setting_that_has_the_unit_of_the_topic() -> None:
+def test_synonyms_are_listed_only_if_the_broker_config_with_the_same_unit_is_set() -> None:
     hours = describe_topic(image(), BrokerSettings({"log.retention.hours": "1"}), "orders")
     assert format_entry(entry_named(hours, "retention.ms")) == "retention.ms=3600000 sensitive=false synonyms={}"
     exact = describe_topic(image(), BrokerSettings({"log.retention.hours": "1", "log.retention.ms": "5"}), "orders")
@@ -117,8 +119,8 @@ def test_synonyms_start_with_the_broker_setting_that_has_the_unit_of_the_topic()
 
 
 def test_cluster_defaults_show_only_values_that_were_set() -> None:
-    found = image((ResourceType.BROKER, "", "background.threads", "12"))
-    assert format_entries(config_descriptions.describe_cluster_defaults(broker_settings(found, STATIC))) == [
+    metadata = image((ResourceType.BROKER, "", "background.threads", "12"))
+    assert format_entries(config_descriptions.describe_cluster_defaults(broker_settings(metadata, STATIC))) == [
         "background.threads=12 sensitive=false synonyms={DYNAMIC_DEFAULT_BROKER_CONFIG:background.threads=12}",
         "min.insync.replicas=1 sensitive=false synonyms={DYNAMIC_DEFAULT_BROKER_CONFIG:min.insync.replicas=1}",
     ]
@@ -135,13 +137,13 @@ def test_passwords_are_never_shown() -> None:
 
 
 def test_cluster_wide_passwords_are_not_shown() -> None:
-    found = image(
+    metadata = image(
         (ResourceType.BROKER, "", "my.own.token", "hush"), (ResourceType.BROKER, "", "ssl.key.password", "hush")
     )
-    assert "hush" not in repr(config_descriptions.describe_cluster_defaults(broker_settings(found, {})))
+    assert "hush" not in repr(config_descriptions.describe_cluster_defaults(broker_settings(metadata, {})))
 
 
-def test_settings_that_need_a_restart_are_read_only() -> None:
+def test_configs_that_need_a_restart_are_read_only() -> None:
     entries = config_descriptions.describe_broker(BrokerSettings())
     assert [entry_named(entries, name).read_only for name in ("node.id", "log.cleaner.threads", "listeners")] == [
         True,
@@ -150,17 +152,17 @@ def test_settings_that_need_a_restart_are_read_only() -> None:
     ]
 
 
-def test_a_rate_that_only_exists_dynamically_is_described_once_set() -> None:
+def test_dynamic_only_throttle_rate_is_described_once_set() -> None:
     name = "leader.replication.throttled.rate"
-    found = image((ResourceType.BROKER, "1", name, "100"))
-    entry = entry_named(config_descriptions.describe_broker(broker_settings(found, {}, 1)), name)
+    metadata = image((ResourceType.BROKER, "1", name, "100"))
+    entry = entry_named(config_descriptions.describe_broker(broker_settings(metadata, {}, 1)), name)
     assert format_entry(entry) == f"{name}=100 sensitive=false synonyms={{DYNAMIC_BROKER_CONFIG:{name}=100}}"
     assert (entry.read_only, entry.type) == (False, Type.LONG)
 
 
 def test_client_metrics_show_set_values_and_defaults() -> None:
-    found = image((ResourceType.CLIENT_METRICS, "m", "interval.ms", "1000"))
-    assert format_entries(config_descriptions.describe_client_metrics(found, "m")) == [
+    metadata = image((ResourceType.CLIENT_METRICS, "m", "interval.ms", "1000"))
+    assert format_entries(config_descriptions.describe_client_metrics(metadata, "m")) == [
         "interval.ms=1000 sensitive=false synonyms={DYNAMIC_CLIENT_METRICS_CONFIG:interval.ms=1000}",
         "match= sensitive=false synonyms={}",
         "metrics= sensitive=false synonyms={}",
@@ -175,7 +177,7 @@ def test_entries_have_a_type_and_documentation() -> None:
     )
 
 
-def test_only_requested_settings_are_returned() -> None:
+def test_only_requested_configs_are_returned() -> None:
     entries = describe_topic(image(), BrokerSettings(), "orders")
     assert [
         config.name for config in config_descriptions.select_configs(entries, ["retention.ms", "no.such", "flush.ms"])

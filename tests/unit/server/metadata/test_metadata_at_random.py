@@ -53,7 +53,7 @@ def test_a_snapshot_gives_the_same_image(seed: int) -> None:
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_a_delta_lists_all_differences(seed: int) -> None:
+def test_metadata_delta_lists_all_differences_between_images(seed: int) -> None:
     controller, image = run_controller(seed), Image()
     for (base, records), delta in zip(controller.batches, controller.deltas, strict=True):
         after = delta.image(base + len(records) - 1, EPOCH, image.timestamp_ms + 1)
@@ -69,8 +69,8 @@ def test_a_delta_lists_all_differences(seed: int) -> None:
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_loading_topics_in_portions_gives_the_complete_image(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A starting broker loads the metadata of a large cluster in portions, so that its event loop can do other work."""
+def test_loading_topics_in_chunks_gives_the_complete_image(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A starting broker loads a large cluster's metadata in chunks, so that its event loop can do other work."""
     monkeypatch.setattr(loader, "TURN_COMPARED", 3)
     image = run_controller(seed).image
     names, pieces = list(image.topics), [loader.all_but_topics(image)]
@@ -115,7 +115,7 @@ def assert_consistent(image: Image, partition: Partition) -> None:
         assert partition.last_known_elr == ()
         assert image.is_active(partition.leader)
     if image.feature("eligible.leader.replicas.version"):
-        assert all(not image.brokers[each].fenced for each in isr if each in image.brokers)
+        assert all(not image.brokers[node].fenced for node in isr if node in image.brokers)
     else:
         assert isr
 
@@ -138,5 +138,5 @@ def test_all_seeds_together_cover_every_decision() -> None:
 
 
 def is_same_image(first: Image, second: Image) -> bool:
-    """Compare without offsets: they differ where a batch ends a transaction."""
+    """Compare two images, ignoring their offsets, which differ where a batch ends a transaction."""
     return tuple(snapshot_records.image_records(first)) == tuple(snapshot_records.image_records(second))

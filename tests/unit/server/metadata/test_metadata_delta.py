@@ -71,7 +71,7 @@ def test_old_partition_records_have_unassigned_directories() -> None:
     assert partition.directories == (UNASSIGNED_DIR, UNASSIGNED_DIR)
 
 
-def test_a_change_raises_the_partition_epoch_and_a_new_leader_the_leader_epoch() -> None:
+def test_partition_change_bumps_partition_epoch_and_new_leader_bumps_leader_epoch() -> None:
     base = apply_records(Image(), topic())
     delta = replayed(
         base, r.PartitionChangeRecord(0, ORDERS, isr=(ONE,)), r.PartitionChangeRecord(0, ORDERS, leader=TWO)
@@ -83,7 +83,7 @@ def test_a_change_raises_the_partition_epoch_and_a_new_leader_the_leader_epoch()
     assert delta.topics_created == set()
 
 
-def test_a_change_sets_only_its_non_null_fields() -> None:
+def test_partition_change_record_sets_only_its_non_null_fields() -> None:
     base = apply_records(Image(), topic())
     change = r.PartitionChangeRecord(0, ORDERS, (), NodeId(-1), (THREE,), (ONE,), (TWO,), 1, (DIR,), (ONE,), (TWO,))
     assert replayed(base, change).image(1, 1, 1).partition(ORDERS, 0) == Partition(
@@ -100,7 +100,7 @@ def test_unchanged_parts_are_shared_between_images() -> None:
     assert image.topic_names is base.topic_names
 
 
-def test_the_base_image_does_not_change() -> None:
+def test_replaying_a_delta_does_not_modify_the_base_image() -> None:
     base = apply_records(Image(), (*topic(), register(), r.ConfigRecord(2, "orders", "a", "1")))
     before = repr(base)
     replayed(
@@ -113,7 +113,7 @@ def test_the_base_image_does_not_change() -> None:
     assert repr(base) == before
 
 
-def test_deleting_a_topic_deletes_its_settings() -> None:
+def test_deleting_a_topic_deletes_its_configs() -> None:
     base = apply_records(Image(), (*topic(), r.ConfigRecord(2, "orders", "retention.ms", "1")))
     delta = replayed(base, r.PartitionChangeRecord(0, ORDERS, isr=(ONE,)), r.RemoveTopicRecord(ORDERS))
     assert delta.image(base.offset, base.epoch, base.timestamp_ms) == Image()
@@ -159,7 +159,7 @@ def test_unfenced_brokers_that_are_not_stopping_are_active() -> None:
     image = apply_records(image, (r.UnfenceBrokerRecord(THREE, EPOCH), r.UnfenceBrokerRecord(TWO, EPOCH)))
     image = apply_records(image, (r.BrokerRegistrationChangeRecord(TWO, EPOCH, in_controlled_shutdown=1),))
     assert image.unfenced() == (TWO, THREE)
-    assert [image.is_active(each) for each in (ONE, TWO, THREE, NodeId(4))] == [False, False, True, False]
+    assert [image.is_active(node) for node in (ONE, TWO, THREE, NodeId(4))] == [False, False, True, False]
 
 
 def test_an_unregistered_broker_is_removed() -> None:
@@ -173,7 +173,7 @@ def test_an_unregistered_controller_is_removed() -> None:
     assert (list(delta.image(1, 1, 1).controllers), delta.controllers_changed) == ([TWO], {ONE})
 
 
-def test_settings_are_set_and_deleted() -> None:
+def test_config_records_set_and_delete_configs() -> None:
     image = apply_records(Image(), (r.ConfigRecord(4, "", "a", "1"), r.ConfigRecord(4, "", "b", "2")))
     assert image.config(4, "") == {"a": "1", "b": "2"}
     image = apply_records(image, (r.ConfigRecord(4, "", "a", None),))
@@ -187,7 +187,7 @@ def test_a_feature_at_level_0_is_off() -> None:
     assert apply_records(image, (r.FeatureLevelRecord("f", 0),)).features == {"metadata.version": 30}
 
 
-def test_quotas_credentials_tokens_entries_and_ids() -> None:
+def test_quota_acl_scram_token_and_producer_id_records_are_replayed() -> None:
     entity = (r.QuotaEntity("user", "ann"), r.QuotaEntity("client-id", None))
     acl = r.AccessControlEntryRecord(UUID(int=3), 2, "orders", 3, "User:ann", "*", 3, 3)
     scram = r.UserScramCredentialRecord("ann", 1, b"s", b"k", b"v", 4096)
@@ -255,10 +255,13 @@ def test_records_that_contradict_the_image_are_rejected(record: r.Record) -> Non
 
 def test_partitions_are_listed_with_their_topics() -> None:
     image = apply_records(Image(), topic())
-    assert [(found.name, index) for found, index, _ in image.all_partitions()] == [("orders", 0), ("orders", 1)]
+    assert [(topic_image.name, index) for topic_image, index, _ in image.all_partitions()] == [
+        ("orders", 0),
+        ("orders", 1),
+    ]
 
 
-def test_a_replica_knows_its_directory() -> None:
+def test_partition_maps_each_replica_to_its_log_directory() -> None:
     partition = apply_records(Image(), topic()).partition(ORDERS, 0)
     assert partition is not None
     assert (partition.directory(ONE), partition.directory(TWO)) == (DIR, UNASSIGNED_DIR)

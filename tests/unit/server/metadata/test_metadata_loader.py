@@ -19,7 +19,7 @@ def setting(value: str, name: str = "a") -> r.ConfigRecord:
 
 
 def load_batch(loader: MetadataLoader, base: int, *records: r.Record) -> list[tuple[int, dict[str, str]]]:
-    """(offset, settings) of each image that a batch publishes."""
+    """Load a batch, and return (offset, configs) of each image that it publishes."""
     return [(image.offset, dict(image.config(4, ""))) for _, image in loader.load_batch(base, 1, 1, records)]
 
 
@@ -112,4 +112,4 @@ def test_metadata_logs_of_apache_kafka_are_loaded(path: Path) -> None:
     assert loader.image.metadata_version == 30
     broker = loader.image.brokers[NodeId(0)]
     assert (broker.fenced, broker.in_controlled_shutdown) == (True, True)
-    assert all(each.isr == () and each.elr == (0,) for _, _, each in loader.image.all_partitions())
+    assert all(partition.isr == () and partition.elr == (0,) for _, _, partition in loader.image.all_partitions())

@@ -1,4 +1,7 @@
-"""How a broker checks changes of its settings. More error messages of Kafka are in tests/golden/questions."""
+"""How a broker validates dynamic changes to its configs.
+
+More of Kafka's error messages are in tests/golden/questions.
+"""
 
 import pytest
 
@@ -28,9 +31,9 @@ def node() -> NodeConfig:
 
 
 def refusal(node: NodeConfig, controller: RandomController, name: str, **changes: str) -> str | None:
-    wanted = {key.replace("_", "."): value for key, value in changes.items()}
+    configs = {key.replace("_", "."): value for key, value in changes.items()}
     try:
-        reconfiguration_checks.check_reconfiguration(node, controller.image, name, wanted)
+        reconfiguration_checks.check_reconfiguration(node, controller.image, name, configs)
     except Rejected as refused:
         return refused.message
     return None
@@ -45,7 +48,7 @@ def test_a_thread_pool_can_at_most_double_from_the_current_size(node: NodeConfig
     assert refusal(node, controller, "", num_io_threads="65") is None, "its own value stays above that of all brokers"
 
 
-def test_a_change_is_checked_together_with_the_other_settings(node: NodeConfig) -> None:
+def test_config_change_is_validated_together_with_the_other_configs(node: NodeConfig) -> None:
     controller = RandomController(0)
     assert refusal(node, controller, "1", cordoned_log_dirs="/a") is None
     assert "Missing entries : /c" in (refusal(node, controller, "1", cordoned_log_dirs="/c") or "")
@@ -63,8 +66,8 @@ def test_changes_that_cannot_be_applied_are_rejected_with_a_reason(node: NodeCon
     assert "not host names: db1" in (refusal(node, controller, "", max_connections_per_ip_overrides="db1:5") or "")
 
 
-def test_a_broker_ignores_stored_settings_that_it_would_have_rejected(node: NodeConfig) -> None:
-    """The controllers of an Apache Kafka cluster may have stored invalid settings."""
+def test_broker_ignores_stored_configs_that_it_would_have_rejected(node: NodeConfig) -> None:
+    """The controllers of an Apache Kafka cluster may have stored invalid configs."""
     controller = RandomController(0)
     for name, value in (("log.segment.bytes", "5"), ("log.retention.hours", "1"), ("log.retention.ms", "60000")):
         controller.append((ConfigRecord(ResourceType.BROKER, "", name, value),))

@@ -22,9 +22,9 @@ ALL_TYPES = get_args(r.Record)
 
 @pytest.mark.parametrize("path", FILES, ids=lambda path: path.name)
 def test_records_of_kafka_are_read_and_written_back_byte_for_byte(path: Path) -> None:
-    found = [value for _, batch in values(path) for value in batch]
-    assert found
-    for value in found:
+    record_values = [value for _, batch in values(path) for value in batch]
+    assert record_values
+    for value in record_values:
         record, version = decode_with_version(value)
         assert encode_as(record, version) == value, record
         assert encode(record, metadata_version=30) == value, record
@@ -35,7 +35,7 @@ def test_every_record_type_has_its_own_format() -> None:
     assert len({type_id for type_id, _ in FORMATS.values()}) == len(ALL_TYPES)
 
 
-# All fields set, and nothing at its default, so that a forgotten field shows.
+# Every field has a non-default value, so that a forgotten field is noticed.
 FULL: tuple[r.Record, ...] = (
     r.RegisterBrokerRecord(
         ONE, True, UUID(int=9), BrokerEpoch(5), (r.EndPoint("L", "h", 65535, 1),), (r.FeatureRange("f", 1, 2),), "r",

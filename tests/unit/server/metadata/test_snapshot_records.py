@@ -15,7 +15,7 @@ def test_snapshots_of_kafka_are_written_back_record_by_record() -> None:
     """Only the order of the features after the first one differs: in Java it is that of a hash map."""
     _, image = run_to_end(MetadataLoader().load_snapshot(records(SNAPSHOT), 210, 2, 0))
     ours = [encode(record, image.metadata_version) for record in snapshot_records.image_records(image)]
-    kafkas = [value for _, found in values(SNAPSHOT) for value in found]
+    kafkas = [value for _, batch_values in values(SNAPSHOT) for value in batch_values]
     assert (ours[0], set(ours[1:6]), ours[6:]) == (kafkas[0], set(kafkas[1:6]), kafkas[6:])
 
 
@@ -38,7 +38,9 @@ def test_the_first_records_of_a_new_cluster_match_kafka() -> None:
 @pytest.mark.parametrize("path", LOGS, ids=lambda path: path.name)
 def test_the_first_batch_of_the_log_matches_kafka(path: Path) -> None:
     first = next(
-        found for header, found in values(next(each for each in LOGS if each == path)) if not header.is_control
+        batch_values
+        for header, batch_values in values(next(log for log in LOGS if log == path))
+        if not header.is_control
     )
     ours = bootstrap.first_records(bootstrap.bootstrap_records(30), "1")
     assert [encode(record, 30) for record in ours] == first
@@ -53,7 +55,7 @@ def test_feature_levels_can_be_set_and_level_0_is_not_written() -> None:
     )
 
 
-def test_without_eligible_leader_replicas_there_is_no_cluster_setting() -> None:
+def test_cluster_min_isr_record_is_bootstrapped_only_with_elr_enabled() -> None:
     records = bootstrap.first_records(bootstrap.bootstrap_records(25), "2")
     assert not any(isinstance(record, r.ConfigRecord) for record in records)
     with_elr = bootstrap.first_records(bootstrap.bootstrap_records(30), "2")

@@ -1,4 +1,4 @@
-"""What a node tells monitors."""
+"""Fixtures with the metrics pages that a node serves to monitoring tools."""
 
 import asyncio
 from random import Random
@@ -13,7 +13,7 @@ from tests.sim.loop import simulate
 from tests.sim.monitor import LISTENER, Scrape, get
 from tests.support.one_node import OneNode
 
-# Told with their first event; the simulated disk syncs nothing beside the loop before that.
+# Metrics that appear only with their first event; the simulated disk does no background sync before that.
 LATER = {
     "kafka_server_sharegroupmetrics_deadletterqueuerecordcount_total",
     "kcli_sharegroups_deadletterslostbygroup_total",
@@ -30,14 +30,14 @@ class Pages(NamedTuple):
 
 @pytest.fixture(scope="module")
 def pages() -> Pages:
-    """Those of a node that is broker and controller."""
+    """The /metrics and /jmx pages of a node that is both broker and controller."""
 
     async def main() -> Pages:
         world = OneNode(properties="".join(f"{name}={value}\n" for name, value in LISTENER.items()))
         await world.start()
         client = Client(world.network.host("client"), world.rng, "node", 9092)
         await client.call(ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic("t", 1, 1)], 5000))
-        await asyncio.sleep(1)  # the loop has been looked at
+        await asyncio.sleep(1)  # until the event loop's delay has been sampled
         monitor = world.network.host("monitor")
         return Pages(*[(await get(monitor, "node", path)).body for path in ("/metrics", "/jmx")])
 

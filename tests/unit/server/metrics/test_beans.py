@@ -1,21 +1,21 @@
-"""Objects have the names, tags and attributes that Apache Kafka registers; what it lacks is under `kcli`."""
+"""MBeans have the names, tags and attributes that Apache Kafka registers. Those that Kafka lacks are under `kcli`."""
 
 import json
 from pathlib import Path
 
 PROPERTIES = ("type", "name")
-PERCENTILES = ("75thPercentile", "95thPercentile", "98thPercentile", "999thPercentile")  # not in the record
+PERCENTILES = ("75thPercentile", "95thPercentile", "98thPercentile", "999thPercentile")  # not in kafka_beans.txt
 
 
 def shape(name: str, attribute: str) -> str:
-    """An object's name without what its tags say, and an attribute."""
+    """Return an MBean's name without its tag values, followed by an attribute."""
     domain, _, properties = name.partition(":")
     parts = [part.partition("=") for part in properties.split(",")]
-    kept = [f"{key}={value if key in PROPERTIES else ''}" for key, _, value in parts]
-    return f"{domain}:{','.join(kept)}:{attribute}"
+    pairs = [f"{key}={value if key in PROPERTIES else ''}" for key, _, value in parts]
+    return f"{domain}:{','.join(pairs)}:{attribute}"
 
 
-def test_objects_have_kafkas_names(beans: str) -> None:
+def test_mbeans_have_kafkas_names(beans: str) -> None:
     record = (Path(__file__).parent / "kafka_beans.txt").read_text().splitlines()
     shapes = {
         shape(bean["name"], attribute)
@@ -23,6 +23,6 @@ def test_objects_have_kafkas_names(beans: str) -> None:
         for attribute in bean
         if attribute not in ("name", *PERCENTILES)
     }
-    ours = {each for each in shapes if not each.startswith("kcli:")}
+    ours = {name for name in shapes if not name.startswith("kcli:")}
     assert len(ours) > 90
     assert ours <= {*record}

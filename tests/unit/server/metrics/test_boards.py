@@ -1,17 +1,17 @@
-"""What public boards ask for is there, or it is said why not."""
+"""Every metric that public dashboards query either exists, or has a documented reason for being missing."""
 
 from pathlib import Path
 
 LINES = (Path(__file__).parent / "boards.txt").read_text().splitlines()
-ASKED = {name: reason for name, _, reason in (line.partition(" ") for line in LINES if not line.startswith("#"))}
+QUERIED = {name: reason for name, _, reason in (line.partition(" ") for line in LINES if not line.startswith("#"))}
 
 
 def test_public_dashboards_find_their_metrics(names: set[str]) -> None:
-    assert {name for name, reason in ASKED.items() if not reason} - names == set()
+    assert {name for name, reason in QUERIED.items() if not reason} - names == set()
 
 
-def test_missing_metrics_have_a_reason(names: set[str]) -> None:
-    missing = {name: reason.strip() for name, reason in ASKED.items() if reason}
+def test_dashboard_metrics_that_are_missing_have_a_documented_reason(names: set[str]) -> None:
+    missing = {name: reason.strip() for name, reason in QUERIED.items() if reason}
     assert not missing.keys() & names
     for reason in missing.values():
         cause, _, instead = reason.partition(": ")

@@ -1,4 +1,4 @@
-"""Who could not log in, and who is held back by a quota: what alerts on clients ask for."""
+"""Metrics for alerts about clients: failed authentications, and clients throttled by a quota."""
 
 import pytest
 
@@ -21,7 +21,7 @@ class Watched(World):
         return Scrape((await get(self.network.host("monitor"), "node", "/metrics")).body)
 
 
-async def test_failed_log_ins_are_counted() -> None:
+async def test_failed_and_successful_authentications_are_counted() -> None:
     world = Watched()
     await world.start()
     for password in ("guess", "another", "secret"):
@@ -36,8 +36,8 @@ async def test_throttled_clients_are_listed_by_name() -> None:
     world = Watched()
     await world.start()
     entry = RequestEntryData([EntityData("user", "ann")], [OpData(PRODUCER_BYTE_RATE, 1000.0, False)])
-    answer = await world.ask(ApiKey.ALTER_CLIENT_QUOTAS, AlterClientQuotasRequest([entry], False))
-    assert [entry.error_code for entry in answer.entries] == [ErrorCode.NONE]
+    response = await world.ask(ApiKey.ALTER_CLIENT_QUOTAS, AlterClientQuotasRequest([entry], False))
+    assert [entry.error_code for entry in response.entries] == [ErrorCode.NONE]
     meter = world.node.broker.quotas.meter("User:ann", "app")
     assert meter is not None
     waited_ms = meter.record_produced(20_000, world.clock.now_ms())

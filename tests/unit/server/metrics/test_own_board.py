@@ -1,4 +1,4 @@
-"""The board and the alerts of docs/reference/metrics.md ask for what nodes tell."""
+"""The dashboard and the alerts in docs/reference/metrics.md query only metrics that nodes expose."""
 
 import json
 import re
@@ -12,12 +12,15 @@ NAME = re.compile(r"\b(?:kafka|kcli|process)_[a-z0-9_]+")
 
 def test_the_dashboard_uses_existing_metrics(names: set[str]) -> None:
     board = json.loads((DOCS / "reference/grafana.json").read_text())
-    asked = {
-        name for panel in board["panels"] for each in panel.get("targets", ()) for name in NAME.findall(each["expr"])
+    queried = {
+        name
+        for panel in board["panels"]
+        for target in panel.get("targets", ())
+        for name in NAME.findall(target["expr"])
     }
-    assert len(asked) > 25
-    assert asked - LATER <= names
+    assert len(queried) > 25
+    assert queried - LATER <= names
 
 
-def test_the_page_lists_existing_metrics(names: set[str]) -> None:
+def test_metrics_reference_page_lists_only_existing_metrics(names: set[str]) -> None:
     assert {*NAME.findall((DOCS / "reference/metrics.md").read_text())} - LATER <= names

@@ -1,4 +1,4 @@
-"""Where groups and transactional ids are: Kafka's rule, and the one of version 0.1."""
+"""The coordinator partition of a group or transactional id: Kafka's rule, and the rule of kcli 0.1."""
 
 from random import Random
 
@@ -22,11 +22,11 @@ SMALLEST = "polygenelubricants"  # its hash is Integer.MIN_VALUE, which has no a
         (SMALLEST, -(2**31)),
     ],
 )
-def test_hashes_equal_those_of_java(text: str, number: int) -> None:
+def test_java_hash_matches_string_hash_code(text: str, number: int) -> None:
     assert java_hash(text) == number
 
 
-def test_version_0_1_used_the_same_partition_or_its_counterpart() -> None:
+def test_kcli_0_1_coordinator_partition_is_the_same_or_its_counterpart() -> None:
     rng = Random(0)
     names = [
         "",

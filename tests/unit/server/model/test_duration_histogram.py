@@ -1,9 +1,9 @@
-"""Percentiles of times of which only those of a millisecond or more are noted."""
+"""Percentiles of durations, of which only those of a millisecond or more are recorded."""
 
 from kcli_server.model.duration_histogram import EXACT_MS, PERIOD_MS, DurationHistogram
 
 
-def test_events_that_are_not_recorded_took_no_time() -> None:
+def test_unrecorded_events_count_as_zero_duration() -> None:
     times = DurationHistogram()
     times.add(5, 10)
     summary = times.summary(100, 0)

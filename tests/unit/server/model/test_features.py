@@ -28,19 +28,19 @@ def mapping(text: str) -> dict[str, int]:
         ("3.3", [7, 0, 0, 0, 0, 0, 0]),
     ],
 )
-def test_the_default_levels_of_each_release(release: str, levels: list[int]) -> None:
+def test_default_feature_levels_of_each_release_match_kafka(release: str, levels: list[int]) -> None:
     names = "metadata.version kraft.version transaction.version group.version eligible.leader.replicas.version "
     assert list(mapping(release).items()) == list(
         zip((names + "share.version streams.version").split(), levels, strict=True)
     )
 
 
-def test_an_unknown_release_is_refused_with_a_list_of_releases() -> None:
+def test_unknown_metadata_version_error_lists_the_supported_versions() -> None:
     with pytest.raises(ValueError, match=r"Unknown metadata.version '9.9'. Supported metadata.version are: 3.3-IV3, "):
         features.metadata_version("9.9")
 
 
-def test_a_prefix_of_a_release_is_unknown() -> None:
+def test_major_version_alone_is_an_unknown_metadata_version() -> None:
     with pytest.raises(ValueError, match=r"Unknown metadata\.version '4'"):
         features.metadata_version("4")
 
@@ -59,6 +59,6 @@ def test_defaults_exclude_disabled_features_and_kraft_version() -> None:
 
 
 def test_this_server_supports_every_default_feature_level() -> None:
-    """Kafka's controller takes no broker that leaves one out."""
+    """Kafka's controller rejects the registration of a broker that lacks one of them."""
     on = features.defaults(LATEST_METADATA_VERSION)
     assert {name: features.SUPPORTED[name][1] for name in on} == on

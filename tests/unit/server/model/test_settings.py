@@ -1,4 +1,4 @@
-"""Our tables and refusals against Apache Kafka's own ConfigDefs, which tests/support/kafka_settings.py reads."""
+"""Compares our config tables and errors with Apache Kafka's ConfigDefs, which tests/support/kafka_settings.py reads."""
 
 import dataclasses
 from pathlib import Path
@@ -28,7 +28,7 @@ from kcli_server.model.settings.definition import (
 from tests.support.kafka_settings import SETTINGS, VERDICTS, read_rows
 
 SERVER = Path(kcli_server.__file__).parent
-CHECKED_ONLY = {  # refused where Kafka refuses them, and without effect otherwise
+CHECKED_ONLY = {  # rejected where Kafka rejects them, and without effect otherwise
     "background.threads", "config.providers", "log.local.retention.ms", "log.preallocate", "metric.reporters",
     "num.io.threads", "num.network.threads", "num.recovery.threads.per.data.dir", "num.replica.fetchers",
 }  # fmt: skip
@@ -54,7 +54,7 @@ def descriptions_of(kind: str, setting: Setting) -> list[str]:
 
 
 def answer(setting: Setting, text: str | None) -> str:
-    """Of one value alone, as Kafka's ConfigDef gives it."""
+    """Return the result of parsing and validating one value, in the format recorded from Kafka's ConfigDef."""
     try:
         value = checked(setting, None if text is None else read(setting, text))
         return f"ok {text_of(value)}".replace("ok None", "ok null")
@@ -63,32 +63,32 @@ def answer(setting: Setting, text: str | None) -> str:
 
 
 @pytest.mark.parametrize("kind", TABLES)
-def test_settings_equal_those_of_kafka(kind: str) -> None:
+def test_config_definitions_equal_those_of_apache_kafka(kind: str) -> None:
     ours = [descriptions_of(kind, setting) for setting in TABLES[kind].values() if setting.name not in EXTENSIONS]
     assert ours == [row[1:] for row in KAFKA if row[0] == kind]
 
 
 @pytest.mark.parametrize("name", sorted({row[0] for row in SAYS}))
-def test_values_are_parsed_as_in_kafka(name: str) -> None:
+def test_config_values_are_parsed_and_validated_as_in_kafka(name: str) -> None:
     kind, _, setting = name.partition(" ")
-    for _, text, says in (row for row in SAYS if row[0] == name):
-        assert answer(TABLES[kind][setting], null(text)) == says, text
+    for _, text, expected in (row for row in SAYS if row[0] == name):
+        assert answer(TABLES[kind][setting], null(text)) == expected, text
 
 
 ALL_SETTINGS = [setting for table in TABLES.values() for setting in table.values()]
 
 
-def test_defaults_survive_a_round_trip_as_text() -> None:
+def test_config_defaults_survive_a_round_trip_as_text() -> None:
     for setting in ALL_SETTINGS:
         if setting.default is not REQUIRED and setting.default is not None:
             assert parse(setting, text_of(setting.default)) == setting.default, setting.name
 
 
-def test_every_setting_has_a_short_description() -> None:
+def test_every_config_has_a_short_description() -> None:
     assert [setting.name for setting in ALL_SETTINGS if not setting.doc.endswith(".") or len(setting.doc) >= 130] == []
 
 
-def test_every_synonym_of_a_topic_or_group_setting_is_a_broker_setting_of_its_type() -> None:
+def test_synonyms_of_topic_and_group_configs_are_broker_configs_of_same_type() -> None:
     for setting in (*topic.TOPIC.values(), *group.GROUP.values()):
         for name, factor in setting.synonyms:
             is_choice = setting.type is Type.STRING and BROKER[name].type is Type.LIST  # the default is the first
@@ -99,7 +99,7 @@ def test_every_synonym_of_a_topic_or_group_setting_is_a_broker_setting_of_its_ty
 OF_BOUNDS = tuple(f"group.{kind}.{end}." for kind in ("consumer", "share", "streams") for end in ("min", "max"))
 
 
-def test_settings_that_the_server_reads_are_marked_as_honoured() -> None:
+def test_configs_that_the_server_reads_are_marked_as_honored() -> None:
     tables = SERVER / "model/settings"
     files = [*SERVER.rglob("*.py"), *Path(security.__file__).parent.glob("*.py")]
     code = "".join(path.read_text() for path in files if path.parent != tables)
@@ -123,7 +123,7 @@ def test_only_passwords_are_sensitive() -> None:
     assert "ssl.keystore.password" in sensitive
 
 
-def test_declaring_a_name_twice_is_an_error() -> None:
+def test_declaring_a_config_name_twice_is_an_error() -> None:
     with pytest.raises(AssertionError, match="declared twice"):
         table([BROKER["node.id"]], [BROKER["node.id"]])
 
@@ -151,7 +151,7 @@ def test_doubles_are_printed_as_in_java(value: float, java: str) -> None:
     assert java_double(value) == java
 
 
-def test_an_unknown_topic_setting_is_refused_with_kafkas_message() -> None:
+def test_unknown_topic_config_is_rejected_with_kafkas_message() -> None:
     with pytest.raises(Rejected) as refused:
         topic.check({"retention.ms": "1", "no.such.config": "1"})
     assert (refused.value.code, refused.value.message) == (
@@ -178,7 +178,7 @@ def test_the_minimum_compaction_lag_must_not_exceed_the_maximum() -> None:
         ({"match": "client_id=("}, "Illegal client matching pattern: client_id=("),
     ],
 )
-def test_invalid_metrics_subscriptions_are_refused(values: dict[str, str], message: str) -> None:
+def test_invalid_client_metrics_subscriptions_are_rejected(values: dict[str, str], message: str) -> None:
     with pytest.raises(Rejected) as refused:
         group.check_client_metrics(values)
     assert refused.value.message == message
@@ -228,7 +228,7 @@ def test_valid_metrics_subscriptions_are_accepted() -> None:
         ),
     ],
 )
-def test_invalid_group_settings_are_refused(values: dict[str, str], message: str) -> None:
+def test_invalid_group_configs_are_rejected_with_invalid_config(values: dict[str, str], message: str) -> None:
     bounds = {
         "group.consumer.min.session.timeout.ms": 45_000,
         "group.consumer.max.session.timeout.ms": 60_000,
@@ -240,7 +240,7 @@ def test_invalid_group_settings_are_refused(values: dict[str, str], message: str
     assert (refused.value.code, refused.value.message) == (ErrorCode.INVALID_CONFIG, message)
 
 
-def test_group_settings_are_limited_to_the_present_bounds() -> None:
-    given = {"share.delivery.count.limit": "10", "share.auto.offset.reset": "earliest"}
+def test_group_configs_are_clamped_to_the_brokers_current_bounds() -> None:
+    configs = {"share.delivery.count.limit": "10", "share.auto.offset.reset": "earliest"}
     bounds = {"group.share.min.delivery.count.limit": 2, "group.share.max.delivery.count.limit": 5}
-    assert group.within_bounds(given, bounds) == {**given, "share.delivery.count.limit": "5"}
+    assert group.within_bounds(configs, bounds) == {**configs, "share.delivery.count.limit": "5"}

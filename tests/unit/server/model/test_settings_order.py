@@ -1,4 +1,4 @@
-"""The order of a topic's settings, as an Apache Kafka broker listed them."""
+"""The order of a topic's configs, as an Apache Kafka broker listed them."""
 
 from kcli_server.model.settings.java_order import rank
 
@@ -29,5 +29,5 @@ LISTED = [
 ]
 
 
-def test_settings_are_listed_in_the_order_of_a_java_hash_map() -> None:
+def test_topic_configs_are_listed_in_java_hash_map_order() -> None:
     assert sorted(sorted(LISTED), key=rank) == LISTED

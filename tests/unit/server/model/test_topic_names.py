@@ -5,7 +5,7 @@ from kcli_server.model import topic_names
 
 
 @pytest.mark.parametrize("name", ["a", "A.b_c-9", "__consumer_offsets", "...", "x" * 249])
-def test_valid_topic_names(name: str) -> None:
+def test_valid_topic_names_are_accepted(name: str) -> None:
     topic_names.check(name)
 
 
@@ -21,7 +21,7 @@ def test_valid_topic_names(name: str) -> None:
         ("a\n", "'a\n' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'"),
     ],
 )
-def test_invalid_topic_names(name: str, complaint: str) -> None:
+def test_invalid_topic_names_get_invalid_topic_exception(name: str, complaint: str) -> None:
     with pytest.raises(Rejected) as refused:
         topic_names.check(name)
     assert refused.value.code is ErrorCode.INVALID_TOPIC_EXCEPTION

@@ -44,13 +44,13 @@ def follow_advice(configs):
         ),
     ],
 )
-def test_the_advised_configs_are_valid_and_keep_the_listeners(configs, listeners, voter) -> None:
+def test_kraft_configs_advised_for_zookeeper_broker_are_valid_and_keep_listeners(configs, listeners, voter) -> None:
     node = follow_advice(ZOOKEEPER | configs)
     assert " ".join(map(str, node.listeners)) == listeners
     assert (node.node_id, node.voters, node.warnings) == (2, (config.Voter(2, *voter),), ())
 
 
-def test_the_controller_listener_is_as_secure_as_the_inter_broker_listener() -> None:
+def test_advised_controller_listener_uses_the_inter_broker_security() -> None:
     jaas = "listener.name.sasl_ssl.plain.sasl.jaas.config"
     configs = ZOOKEEPER | {
         "listeners": "SASL_SSL://b2:9092",
@@ -64,7 +64,7 @@ def test_the_controller_listener_is_as_secure_as_the_inter_broker_listener() -> 
     assert "hunter2" not in advice_for(configs)
 
 
-def test_a_control_plane_listener_keeps_its_name() -> None:
+def test_advised_controller_listener_avoids_an_existing_listener_name() -> None:
     configs = ZOOKEEPER | {
         "listeners": "PLAINTEXT://b2:9092,CONTROLLER://b2:9091",
         "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
@@ -72,7 +72,7 @@ def test_a_control_plane_listener_keeps_its_name() -> None:
     assert follow_advice(configs).controller_listener_names == ("QUORUM",)
 
 
-def test_a_generated_broker_id_and_a_trailing_comment_get_their_own_advice() -> None:
+def test_zookeeper_advice_covers_generated_broker_id_and_trailing_comment() -> None:
     advice = advice_for(ZOOKEEPER | {"broker.id": "-1", "num.partitions": "3 # enough"})
     assert "Give each node a different id" in advice
     assert "Move the comment after num.partitions to its own line" in advice

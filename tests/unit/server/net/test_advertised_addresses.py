@@ -1,4 +1,4 @@
-"""What others are told of a node's addresses."""
+"""The addresses that a node advertises for its listeners."""
 
 from random import Random
 
@@ -37,7 +37,7 @@ def test_listeners_are_advertised_as_configured_or_with_the_machines_name(
     listeners: str, advertised: str, expected: list[str]
 ) -> None:
     text = f"{NODE}listeners={listeners}\n" + (f"advertised.listeners={advertised}\n" if advertised else "")
-    found = advertised_addresses.advertised_listeners(
+    result = advertised_addresses.advertised_listeners(
         config.load(text, "server.properties"), MemoryNetwork(Random(0)).host("box")
     )
-    assert list(map(str, found.values())) == expected
+    assert list(map(str, result.values())) == expected

@@ -1,4 +1,4 @@
-"""A service that takes frames like earlier ones together: the connection answers as if each had come alone."""
+"""A service that handles runs of identical requests together: the connection responds as if each had come alone."""
 
 from random import Random
 
@@ -6,7 +6,7 @@ import pytest
 
 from kcli_server.net import connection_limits
 from kcli_server.net.connection import Connection, ConnectionOptions
-from kcli_server.net.service import Answer, ServedFrames, Settled
+from kcli_server.net.service import ServedFrames, ServiceResult, Settled
 from tests.support.thorough import seeds
 from tests.unit.server.net.wires import Later, Wire, World, frame, turn
 
@@ -14,12 +14,12 @@ BEHIND = 5  # bytes of a frame "r", with its size
 
 
 class Repeater:
-    """Takes runs of the frames "r" and "w", each for itself; all else is the world's."""
+    """A service that handles runs of the frames "r" or "w" together, and passes all other frames to `World`."""
 
     def __init__(self, world: World) -> None:
         self.world = world
 
-    def __call__(self, request: memoryview) -> Answer:
+    def __call__(self, request: memoryview) -> ServiceResult:
         return [b"R;"] if bytes(request) == b"r" else self.world.serve(request)
 
     def serve_repeated(self, received: memoryview, start: int, end: int) -> ServedFrames | None:
@@ -33,7 +33,7 @@ class Repeater:
                 return (self._done(count) if kind == ord("r") else self.world.replicate("w")()), stop
         return None
 
-    def _done(self, count: int) -> Answer:
+    def _done(self, count: int) -> ServiceResult:
         def settle() -> Settled:
             self.world.events.append("settle")
             return [b"R;" * count]
@@ -45,14 +45,14 @@ def connect(world: World) -> Wire:
     return Wire(Connection(ConnectionOptions(world.registry, lambda peer: Repeater(world), world.flush)))
 
 
-async def test_repeated_requests_are_written_before_they_are_answered() -> None:
+async def test_repeated_requests_are_flushed_to_the_log_before_the_response() -> None:
     world = World()
     wire = connect(world)
     wire.send(frame(b"r") * 3)
     assert (world.events, wire.writes) == (["r 3", "flush", "settle"], [b"R;R;R;"])
 
 
-async def test_later_frames_are_served_in_the_same_turn() -> None:
+async def test_frames_after_repeated_requests_are_served_in_the_same_loop_turn() -> None:
     world = World()
     wire = connect(world)
     wire.send(frame(b"r") * 2 + frame(b"x") + frame(b"r") + frame(b"r")[:3])
@@ -61,7 +61,7 @@ async def test_later_frames_are_served_in_the_same_turn() -> None:
     assert wire.sent == b"R;R;X;R;R;Y;"
 
 
-async def test_answers_to_repeated_requests_wait_for_earlier_answers() -> None:
+async def test_responses_to_repeated_requests_wait_for_earlier_responses() -> None:
     world = World()
     wire = connect(world)
     wire.send(frame(b"w") * 2)
@@ -72,12 +72,12 @@ async def test_answers_to_repeated_requests_wait_for_earlier_answers() -> None:
     assert wire.sent == b"W;W;R;R;"
 
 
-async def test_repeated_requests_count_towards_the_limit_of_waiting_answers() -> None:
+async def test_repeated_requests_count_toward_the_pipelined_response_limit() -> None:
     world = World()
     wire = connect(world)
-    for _ in range(connection_limits.PIPELINED_ANSWERS + 3):
+    for _ in range(connection_limits.PIPELINED_RESPONSES + 3):
         wire.send(frame(b"w"))
-    assert world.events.count("w 1") == connection_limits.PIPELINED_ANSWERS
+    assert world.events.count("w 1") == connection_limits.PIPELINED_RESPONSES
 
 
 async def test_too_large_frames_are_not_served_as_repeated_requests() -> None:
@@ -88,7 +88,7 @@ async def test_too_large_frames_are_not_served_as_repeated_requests() -> None:
 
 
 @pytest.mark.parametrize("seed", seeds(8, thorough=20))
-async def test_the_answers_do_not_depend_on_how_requests_are_split(seed: int) -> None:
+async def test_responses_do_not_depend_on_how_requests_are_split_across_reads(seed: int) -> None:
     rng = Random(seed)
     texts = [rng.choice([b"r", b"r", b"r", b"x", b"y" * rng.randrange(40_000)]) for _ in range(200)]
     wire = connect(World())

@@ -1,4 +1,4 @@
-"""One connection: frames in, answers out, in order. On a loop in virtual time, over a fake transport."""
+"""One connection: request frames in, responses out, in order. Runs in virtual time, over a fake transport."""
 
 import asyncio
 import logging
@@ -8,12 +8,12 @@ import pytest
 
 from kcli_server.net import connection_limits
 from kcli_server.net.connection import Connection, ConnectionOptions
-from kcli_server.net.service import Answer, ConnectionPeer, Disconnect, Settled
+from kcli_server.net.service import ConnectionPeer, Disconnect, ServiceResult, Settled
 from tests.sim.loop import SimLoop
 from tests.unit.server.net.wires import Later, Wire, World, frame, run, turn
 
 
-async def test_all_frames_of_a_read_are_served_and_answered_by_one_write() -> None:
+async def test_all_requests_of_one_read_get_their_responses_in_one_write() -> None:
     world = World()
     wire = world.connect()
     wire.send(frame(b"a") + frame(b"b") + frame(b"c"))
@@ -21,7 +21,7 @@ async def test_all_frames_of_a_read_are_served_and_answered_by_one_write() -> No
     assert wire.writes == [b"A;B;C;"]
 
 
-async def test_an_answer_in_memory_is_not_cut_into_portions() -> None:
+async def test_large_in_memory_response_is_sent_in_one_write() -> None:
     world, pieces = World(), [b"head", bytes(2 * connection_limits.PORTION_BYTES), b"tail"]
     world.answers["f"] = lambda: list(pieces)
     wire = world.connect()
@@ -30,13 +30,13 @@ async def test_an_answer_in_memory_is_not_cut_into_portions() -> None:
 
 
 @pytest.mark.parametrize("at_a_time", [1, 2, 3, 5, 7])
-async def test_frames_may_arrive_in_any_pieces(at_a_time: int) -> None:
+async def test_request_frames_split_across_reads_are_reassembled(at_a_time: int) -> None:
     wire = World().connect()
     wire.send(frame(b"hello") + frame(b"") + frame(b"world"), at_a_time)
     assert wire.sent == b"HELLO;;WORLD;"
 
 
-async def test_an_answer_that_depends_on_the_write_is_created_after_it() -> None:
+async def test_response_that_depends_on_a_log_flush_is_built_after_the_flush() -> None:
     world = World()
 
     def settle() -> Settled:
@@ -50,7 +50,7 @@ async def test_an_answer_that_depends_on_the_write_is_created_after_it() -> None
     assert wire.writes == [b"P;P;"]
 
 
-async def test_an_awaited_request_delays_later_ones() -> None:
+async def test_pending_async_request_delays_later_requests_on_its_connection() -> None:
     world = World()
     world.answers["w"] = world.wait("w")
     wire = world.connect()
@@ -79,15 +79,15 @@ async def test_requests_that_wait_for_replication_do_not_delay_later_ones() -> N
     assert wire.sent == b"P;A;Q;B;"
 
 
-async def test_the_number_of_answers_that_wait_for_replication_is_limited() -> None:
+async def test_number_of_responses_waiting_for_replication_is_limited() -> None:
     world = World()
     world.answers["p"] = world.replicate("p")
     wire = world.connect()
-    wire.send(frame(b"p") + frame(b"x") * (connection_limits.PIPELINED_ANSWERS + 10))
-    assert world.events.count("x") == connection_limits.PIPELINED_ANSWERS - 1
+    wire.send(frame(b"p") + frame(b"x") * (connection_limits.PIPELINED_RESPONSES + 10))
+    assert world.events.count("x") == connection_limits.PIPELINED_RESPONSES - 1
     world.later["p"].set_result([b"P;"])
     await turn()
-    assert wire.sent == b"P;" + b"X;" * (connection_limits.PIPELINED_ANSWERS + 10)
+    assert wire.sent == b"P;" + b"X;" * (connection_limits.PIPELINED_RESPONSES + 10)
 
 
 async def test_a_client_with_many_requests_does_not_block_others() -> None:
@@ -95,7 +95,7 @@ async def test_a_client_with_many_requests_does_not_block_others() -> None:
     assert isinstance(loop, SimLoop)
     world = World()
 
-    def slowly() -> Answer:
+    def slowly() -> ServiceResult:
         loop._jump.now_s += connection_limits.TURN_SECONDS / 2
         return [b"S;"]
 
@@ -117,7 +117,7 @@ async def test_a_client_that_disconnects_before_its_next_turn_is_not_served() ->
     assert isinstance(loop, SimLoop)
     world = World()
 
-    def slowly() -> Answer:
+    def slowly() -> ServiceResult:
         loop._jump.now_s += connection_limits.TURN_SECONDS
         return [b"S;"]
 
@@ -129,11 +129,11 @@ async def test_a_client_that_disconnects_before_its_next_turn_is_not_served() ->
     assert world.events.count("slow") == 1
 
 
-def test_earlier_requests_are_answered_before_a_service_disconnects(caplog: pytest.LogCaptureFixture) -> None:
+def test_earlier_responses_are_sent_before_the_server_closes_the_connection(caplog: pytest.LogCaptureFixture) -> None:
     async def main() -> None:
         world = World()
 
-        def refuse() -> Answer:
+        def refuse() -> ServiceResult:
             raise Disconnect("api key 999 is not served")
 
         world.answers["bad"] = refuse
@@ -146,7 +146,7 @@ def test_earlier_requests_are_answered_before_a_service_disconnects(caplog: pyte
     assert caplog.messages == ["closed the connection of 10.0.0.1: api key 999 is not served"]
 
 
-async def test_an_awaited_answer_is_cancelled_when_the_client_disconnects() -> None:
+async def test_pending_response_is_cancelled_when_the_client_disconnects() -> None:
     world = World()
     world.answers["w"] = world.wait("w")
     wire = world.connect()
@@ -158,7 +158,7 @@ async def test_an_awaited_answer_is_cancelled_when_the_client_disconnects() -> N
     assert (len(world.registry), world.registry.held_bytes) == (0, 0)
 
 
-async def test_replication_after_a_client_has_disconnected_is_ignored() -> None:
+async def test_no_response_is_sent_if_replication_completes_after_a_disconnect() -> None:
     world = World()
     world.answers["p"] = world.replicate("p")
     wire = world.connect()
@@ -173,7 +173,7 @@ async def test_dual_stack_sockets_report_plain_ipv4_addresses() -> None:
     peers: list[ConnectionPeer] = []
     world = World()
 
-    def serve(peer: ConnectionPeer) -> Callable[[memoryview], Answer]:
+    def serve(peer: ConnectionPeer) -> Callable[[memoryview], ServiceResult]:
         peers.append(peer)
         return world.serve
 

@@ -1,4 +1,4 @@
-"""A connection and all connections of a node keep their limits, whatever a peer does."""
+"""The limits on each connection and on all connections of a node hold, whatever a peer does."""
 
 import asyncio
 import logging
@@ -9,11 +9,11 @@ import pytest
 
 from kcli_server.net import connection_limits
 from kcli_server.net.connection_limits import READ_MAX_BYTES, READ_MIN_BYTES, READ_TOGETHER_BYTES, ConnectionLimits
-from kcli_server.net.service import Answer
+from kcli_server.net.service import ServiceResult
 from tests.unit.server.net.wires import World, frame, run, turn
 
 
-async def test_the_buffer_grows_with_a_large_frame_and_shrinks_later() -> None:
+async def test_read_buffer_grows_for_a_large_frame_and_shrinks_later() -> None:
     world = World(connections_max_idle_ms=8_000)
     wire = world.connect()
     body = b"z" * 3_000_000
@@ -33,7 +33,7 @@ async def test_the_buffer_grows_with_a_large_frame_and_shrinks_later() -> None:
         ({"socket_request_max_bytes": 500_000}, READ_MAX_BYTES),
     ],
 )
-async def test_a_busy_connection_reads_more_at_a_time(limits: dict[str, int], buffer_bytes: int) -> None:
+async def test_busy_connection_gets_a_larger_read_buffer(limits: dict[str, int], buffer_bytes: int) -> None:
     wire = World(**limits).connect()
     wire.send(frame(b"x" * 1000) * 2_000)
     assert buffer_bytes // 2 < len(wire.protocol.get_buffer(-1)) <= buffer_bytes
@@ -57,7 +57,7 @@ def test_a_frame_with_an_invalid_size_closes_only_its_connection(size: int, capl
     assert f"a frame of {size} bytes" in line
 
 
-def test_the_number_of_log_lines_about_clients_is_limited(caplog: pytest.LogCaptureFixture) -> None:
+def test_warnings_about_misbehaving_clients_are_rate_limited(caplog: pytest.LogCaptureFixture) -> None:
     async def main() -> None:
         world = World()
         for _ in range(100):
@@ -71,7 +71,7 @@ def test_the_number_of_log_lines_about_clients_is_limited(caplog: pytest.LogCapt
     assert caplog.messages[-2] == "and 95 more such lines"
 
 
-async def test_a_client_that_does_not_read_is_not_served() -> None:
+async def test_requests_are_not_served_while_the_client_reads_no_responses() -> None:
     world = World()
     wire = world.connect()
     wire.protocol.pause_writing()
@@ -85,18 +85,18 @@ async def test_a_client_that_does_not_read_is_not_served() -> None:
     assert wire.sent == (b"X" * 1000 + b";") * 100
 
 
-async def test_answers_are_sent_before_more_than_the_limit_is_held() -> None:
+async def test_buffered_responses_are_sent_once_they_exceed_the_size_limit() -> None:
     world = World()
-    world.answers["big"] = lambda: [bytes(connection_limits.ANSWERED_AT_ONCE_BYTES + 1)]
+    world.answers["big"] = lambda: [bytes(connection_limits.RESPONSE_BUFFER_BYTES + 1)]
     wire = world.connect()
     wire.send(frame(b"big") * 3)
-    assert list(map(len, wire.writes)) == [connection_limits.ANSWERED_AT_ONCE_BYTES + 1] * 3
+    assert list(map(len, wire.writes)) == [connection_limits.RESPONSE_BUFFER_BYTES + 1] * 3
 
 
-async def test_the_size_of_answers_that_wait_for_replication_is_limited() -> None:
+async def test_size_of_responses_waiting_for_replication_is_limited() -> None:
     world = World()
     world.answers["p"] = world.replicate("p")
-    world.answers["big"] = lambda: [bytes(connection_limits.ANSWERED_AT_ONCE_BYTES // 2 + 1)]
+    world.answers["big"] = lambda: [bytes(connection_limits.RESPONSE_BUFFER_BYTES // 2 + 1)]
     wire = world.connect()
     wire.send(frame(b"p") + frame(b"big") * 9)
     wire.send(frame(b"big"))
@@ -110,9 +110,9 @@ async def test_serving_stops_when_the_client_stops_reading() -> None:
     world = World()
     wire = world.connect()
 
-    def big() -> Answer:
+    def big() -> ServiceResult:
         wire.protocol.pause_writing()  # what a transport does once its buffer is full
-        return [bytes(connection_limits.ANSWERED_AT_ONCE_BYTES + 1)]
+        return [bytes(connection_limits.RESPONSE_BUFFER_BYTES + 1)]
 
     world.answers["big"] = big
     wire.send(frame(b"big") * 3)
@@ -122,7 +122,7 @@ async def test_serving_stops_when_the_client_stops_reading() -> None:
     assert world.events.count("big") == 2
 
 
-async def test_only_one_buffer_is_read_while_an_answer_is_awaited() -> None:
+async def test_only_one_buffer_is_read_while_a_response_is_pending() -> None:
     world = World()
     world.answers["w"] = world.wait("w")
     wire = world.connect()
@@ -159,7 +159,7 @@ async def test_a_connection_is_not_closed_before_its_idle_time() -> None:
     assert not wire.closed
 
 
-async def test_a_client_that_does_not_read_its_last_answers_is_disconnected() -> None:
+async def test_closing_connection_is_aborted_if_its_last_responses_are_not_read() -> None:
     world = World(connections_max_idle_ms=10_000)
     wire = world.connect()
     wire.send(frame(b"a") + pack(">i", -1))
@@ -193,7 +193,7 @@ def test_connections_beyond_the_limit_wait_until_others_end(caplog: pytest.LogCa
     assert caplog.messages == [f"a connection from 10.0.0.{n} waits: max.connections=2 reached" for n in (2, 3)]
 
 
-async def test_the_connection_that_is_idle_longest_makes_room_for_a_broker() -> None:
+async def test_longest_idle_connection_is_closed_to_admit_a_broker() -> None:
     world = World(max_connections=2, connections_max_idle_ms=8_000)
     silent, busy = world.connect(), world.connect()
     await asyncio.sleep(1.5)
@@ -209,7 +209,7 @@ async def test_the_number_of_waiting_connections_is_limited() -> None:
     assert sum(wire.closed for wire in wires) == 2
 
 
-async def test_a_higher_limit_admits_waiting_connections() -> None:
+async def test_raising_max_connections_admits_waiting_connections() -> None:
     world = World(max_connections=1)
     wires = [world.connect() for _ in range(3)]
     for wire in wires:
@@ -229,7 +229,7 @@ async def test_the_number_of_connections_per_address_is_limited() -> None:
     assert not world.connect("10.0.0.1").closed
 
 
-async def test_a_lower_limit_closes_idle_connections_but_not_those_of_brokers() -> None:
+async def test_lowering_max_connections_closes_idle_clients_but_not_brokers() -> None:
     world = World(connections_max_idle_ms=8_000)
     broker = world.connect(protected=True)
     busy, first, second = (world.connect() for _ in range(3))
@@ -240,7 +240,7 @@ async def test_a_lower_limit_closes_idle_connections_but_not_those_of_brokers() 
     assert [wire.closed for wire in (broker, busy, first, second)] == [False, False, True, True]
 
 
-async def test_addresses_and_listeners_can_have_their_own_limits() -> None:
+async def test_connection_limits_can_be_overridden_per_address_and_listener() -> None:
     world = World()
     world.registry.limits = ConnectionLimits(
         max_connections_per_ip=1,
@@ -256,7 +256,7 @@ async def test_addresses_and_listeners_can_have_their_own_limits() -> None:
 
 
 async def test_the_rate_of_new_connections_is_limited() -> None:
-    """KIP-612: a second's worth is taken at once."""
+    """KIP-612: one second's worth of connections is accepted at once."""
 
     world = World(max_connection_creation_rate=2)
     wires = [world.connect() for _ in range(4)]
@@ -269,7 +269,7 @@ async def test_the_rate_of_new_connections_is_limited() -> None:
     assert wires[3].sent == b"A;"
 
 
-def test_connections_are_refused_before_logs_run_out_of_open_files(caplog: pytest.LogCaptureFixture) -> None:
+def test_connections_are_rejected_before_logs_run_out_of_open_files(caplog: pytest.LogCaptureFixture) -> None:
     async def main() -> None:
         world = World(connections_with_files=2)
         assert [world.connect().closed for _ in range(3)] == [False, False, True]
@@ -279,7 +279,7 @@ def test_connections_are_refused_before_logs_run_out_of_open_files(caplog: pytes
 
 
 async def test_a_connection_beyond_the_rate_of_its_address_is_closed_after_a_delay() -> None:
-    """KIP-612: who is sent away at once comes again at once."""
+    """KIP-612: a client that is disconnected immediately would reconnect immediately."""
 
     world = World(lambda address: 0.5 if address == "10.0.0.7" else 0.0)
     held, other = world.connect("10.0.0.7"), world.connect()
@@ -293,7 +293,7 @@ async def test_a_connection_beyond_the_rate_of_its_address_is_closed_after_a_del
 
 
 async def test_the_memory_of_large_frames_is_limited() -> None:
-    """queued.max.request.bytes."""
+    """The limit is queued.max.request.bytes."""
 
     world = World(queued_max_request_bytes=1_000_000)
     body = b"y" * 900_000

@@ -1,4 +1,4 @@
-"""A connection to another node, over a network in memory, to a service that a test writes."""
+"""NodeClient: a connection to another node, over an in-memory network, to a service that each test defines."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -26,7 +26,7 @@ Serve = Callable[[int, int, Any], Any]
 
 
 class World:
-    """One node at "a" that asks, and at "b" a port 1 that answers as `serve(api_key, version, request)` says."""
+    """A client on host "a", and a server at b:1 that responds with `serve(api_key, version, request)`."""
 
     def __init__(self, serve: Serve, versions: dict[int, tuple[int, int]] | None = None) -> None:
         self.net = MemoryNetwork(Random(0))
@@ -46,9 +46,9 @@ class World:
 
     def _service(self, _: object) -> Service:
         self.connections += 1
-        return self._answer
+        return self._respond
 
-    def _answer(self, frame: memoryview) -> Any:
+    def _respond(self, frame: memoryview) -> Any:
         header, at = decode_request_header(frame)
         request = wire.decode_request(header.api_key, header.version, frame, at)
         if header.api_key == ApiKey.API_VERSIONS:
@@ -80,7 +80,7 @@ async def test_requests_have_the_newest_version_that_both_nodes_know() -> None:
     assert world.connections == 1
 
 
-async def test_a_request_that_the_other_node_does_not_know_is_refused() -> None:
+async def test_request_without_a_common_api_version_gets_unsupported_version() -> None:
     world = World(lambda *_: groups(), {ApiKey.LIST_GROUPS: (9, 9)})
     await world.up()
     with pytest.raises(Rejected) as refused:
@@ -93,30 +93,30 @@ async def test_requests_are_pipelined_over_one_connection() -> None:
     world = World(lambda *_: groups(next(count)))
     await world.up()
     requests = [world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 1000) for _ in range(20)]
-    assert [answer.throttle_time_ms for answer in await asyncio.gather(*requests)] == list(range(20))
+    assert [response.throttle_time_ms for response in await asyncio.gather(*requests)] == list(range(20))
     assert world.connections == 1
 
 
 @pytest.mark.parametrize("size", [10, 60_000, 70_000, 1_000_000])
-async def test_records_are_not_overwritten_by_later_responses(size: int) -> None:
+async def test_fetched_records_are_not_overwritten_by_later_responses(size: int) -> None:
     sent = iter(range(1, 100))
 
     def fetched(*_: object) -> FetchResponse:
-        row = PartitionData(0, aborted_transactions=None, records=bytes([next(sent)]) * size)
-        return FetchResponse(responses=[FetchableTopicResponse("t", partitions=[row])])
+        partition = PartitionData(0, aborted_transactions=None, records=bytes([next(sent)]) * size)
+        return FetchResponse(responses=[FetchableTopicResponse("t", partitions=[partition])])
 
     world = World(fetched)
     await world.up()
-    kept = []
+    fetched_records = []
     for _ in range(12):
-        answer = await world.peer.request(ApiKey.FETCH, FetchRequest(), 5000)
-        kept.append(answer.responses[0].partitions[0].records)
-    assert all(isinstance(records, memoryview) for records in kept)
-    assert [bytes(records) for records in kept] == [bytes([n]) * size for n in range(1, 13)]
+        response = await world.peer.request(ApiKey.FETCH, FetchRequest(), 5000)
+        fetched_records.append(response.responses[0].partitions[0].records)
+    assert all(isinstance(records, memoryview) for records in fetched_records)
+    assert [bytes(records) for records in fetched_records] == [bytes([n]) * size for n in range(1, 13)]
 
 
 @pytest.mark.parametrize("size", [10, 60_000, 70_000, 1_000_000])
-async def test_the_buffer_is_reused_when_there_are_no_views_of_it(size: int) -> None:
+async def test_receive_buffer_is_reused_when_no_memoryview_refers_to_it(size: int) -> None:
     def serve(*_: Any) -> FetchResponse:
         return FetchResponse(responses=[FetchableTopicResponse("a", partitions=[PartitionData(records=bytes(size))])])
 
@@ -124,14 +124,14 @@ async def test_the_buffer_is_reused_when_there_are_no_views_of_it(size: int) -> 
     await world.up()
 
     async def buffer() -> Any:
-        answer = await world.peer.request(ApiKey.FETCH, FetchRequest(), 1000)
-        return answer.responses[0].partitions[0].records.obj
+        response = await world.peer.request(ApiKey.FETCH, FetchRequest(), 1000)
+        return response.responses[0].partitions[0].records.obj
 
     await buffer()  # a large one gets its buffer now
     assert await buffer() is await buffer()
 
 
-async def test_a_refused_connection_is_distinguished_from_a_missing_response() -> None:
+async def test_econnrefused_is_distinguished_from_a_response_timeout() -> None:
     world = World(lambda *_: groups())
     with pytest.raises(Unreachable, match="b:1 refuses connections") as refused:
         await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 1000)
@@ -168,17 +168,17 @@ async def test_failed_connection_attempts_have_a_growing_backoff() -> None:
     assert waited[-1] == pytest.approx(limits.reconnect_backoff_max_ms / 1000, abs=0.1)
 
 
-async def test_all_waiting_requests_fail_with_the_connection() -> None:
+async def test_all_pending_requests_fail_when_the_connection_closes() -> None:
     world = World(lambda *_: asyncio.sleep(1000))
     await world.up()
     requests = [world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 60_000) for _ in range(3)]
     waiting = asyncio.gather(*requests, return_exceptions=True)
     await asyncio.sleep(1)
     world.down()
-    assert [type(answer) for answer in await waiting] == [Unreachable] * 3
+    assert [type(result) for result in await waiting] == [Unreachable] * 3
 
 
-async def test_a_missing_response_closes_the_connection() -> None:
+async def test_response_timeout_closes_the_connection() -> None:
     slow = iter([asyncio.sleep(1000)])
     world = World(lambda *_: next(slow, groups()))
     await world.up()
@@ -190,7 +190,7 @@ async def test_a_missing_response_closes_the_connection() -> None:
 
 
 class Counting:
-    """Asks on until it hears `last`."""
+    """Repeats a request until the counter in a response (its throttle time) equals `last`."""
 
     def __init__(self, last: int) -> None:
         self.last, self.frame, self.heard_of = last, b"", list[int]()
@@ -198,15 +198,15 @@ class Counting:
     def first_request(self, frame: bytes) -> None:
         self.frame = frame
 
-    def next_request(self, answer: memoryview, correlation_id: int) -> bytes | None:
-        count = int.from_bytes(answer[5:9])  # behind the header: the throttle time
+    def next_request(self, response: memoryview, correlation_id: int) -> bytes | None:
+        count = int.from_bytes(response[5:9])  # the throttle time follows the header
         self.heard_of.append(count)
         if count == 99:
             raise Rejected(ErrorCode.KAFKA_STORAGE_ERROR)
         return None if count == self.last else self.frame[:8] + correlation_id.to_bytes(4) + self.frame[12:]
 
 
-async def test_a_repeated_request_processes_each_response_but_the_last() -> None:
+async def test_request_is_repeated_until_its_handler_stops_and_last_response_returned() -> None:
     count = iter(range(100))
 
     async def slowly() -> ListGroupsResponse:
@@ -217,14 +217,14 @@ async def test_a_repeated_request_processes_each_response_but_the_last() -> None
     await world.up()
     await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 500)
     again = Counting(last=10)
-    answer = await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 500, again=again)
-    assert (answer.throttle_time_ms, again.heard_of) == (10, list(range(1, 11)))
+    response = await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 500, again=again)
+    assert (response.throttle_time_ms, again.heard_of) == (10, list(range(1, 11)))
     assert (await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 500)).throttle_time_ms == 11
 
 
 async def test_each_repeated_request_has_its_own_timeout() -> None:
-    answers = iter([groups(0), groups(1), groups(2), asyncio.sleep(1000)])
-    world = World(lambda *_: next(answers))
+    responses = iter([groups(0), groups(1), groups(2), asyncio.sleep(1000)])
+    world = World(lambda *_: next(responses))
     await world.up()
     await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 500)
     again = Counting(last=10)
@@ -234,8 +234,8 @@ async def test_each_repeated_request_has_its_own_timeout() -> None:
 
 
 async def test_errors_of_a_repeated_request_reach_the_caller() -> None:
-    answers = iter([groups(0), groups(1), groups(99), groups(3)])
-    world = World(lambda *_: next(answers))
+    responses = iter([groups(0), groups(1), groups(99), groups(3)])
+    world = World(lambda *_: next(responses))
     await world.up()
     await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 500)
     with pytest.raises(Rejected):
@@ -258,16 +258,16 @@ async def test_a_response_to_an_unknown_request_closes_the_connection(again: Cou
     world = World(lambda *_: groups())
     await world.up()
     await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 500)
-    answers = world._frame
-    world._frame = lambda header, response: answers(header._replace(correlation_id=77), response)  # type: ignore[method-assign]
+    make_frame = world._frame
+    world._frame = lambda header, response: make_frame(header._replace(correlation_id=77), response)  # type: ignore[method-assign]
     with pytest.raises(Unreachable, match="a response to request 77"):
         await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 500, again=again)
     assert again is None or again.heard_of == []
 
 
-async def test_a_frame_beyond_the_limit_is_not_received() -> None:
-    row = PartitionData(0, aborted_transactions=None, records=bytes(5000))
-    world = World(lambda *_: FetchResponse(responses=[FetchableTopicResponse("t", partitions=[row])]))
+async def test_response_larger_than_max_response_bytes_fails_the_request() -> None:
+    partition = PartitionData(0, aborted_transactions=None, records=bytes(5000))
+    world = World(lambda *_: FetchResponse(responses=[FetchableTopicResponse("t", partitions=[partition])]))
     world.peer = NodeClient(world.net.host("a"), "b", 1, "test", NodeClientLimits(max_response_bytes=4000))
     await world.up()
     with pytest.raises(Unreachable, match="a frame of 50"):
@@ -290,7 +290,7 @@ async def test_a_closed_client_sends_no_requests() -> None:
 
 
 @pytest.mark.parametrize("cancelled", [False, True])
-async def test_requests_fail_when_a_connection_attempt_is_given_up(cancelled: bool) -> None:
+async def test_request_fails_when_the_client_is_closed_while_connecting(cancelled: bool) -> None:
     world = World(lambda *_: groups())
     task = asyncio.create_task(world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 1000))
     await asyncio.sleep(0)

@@ -1,4 +1,6 @@
-"""Cuts over real sockets on loopback: silence while an address is cut, and everything behind it when it is healed."""
+"""Network partitions over real loopback sockets: no data flows while an address is cut off, and all arrives after
+healing.
+"""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -23,7 +25,7 @@ class Echo(asyncio.Protocol):
 
 
 class Caller(asyncio.BufferedProtocol):
-    """Collects what it hears."""
+    """A client protocol that collects the data it receives."""
 
     def __init__(self) -> None:
         self.heard, self.lost, self.news = b"", False, asyncio.Event()
@@ -44,9 +46,9 @@ class Caller(asyncio.BufferedProtocol):
         self.heard += self._buffer[:nbytes]
         self.news.set()
 
-    async def until(self, heard: bytes) -> None:
+    async def until(self, expected: bytes) -> None:
         async with asyncio.timeout(10):
-            while self.heard != heard:
+            while self.heard != expected:
                 self.news.clear()
                 await self.news.wait()
 
@@ -64,7 +66,7 @@ class PlainCaller(asyncio.Protocol):
 
 
 class World:
-    """An echo at one port, and a network that can be cut off from it."""
+    """An echo server at one port, and a network that can be cut off from it."""
 
     def __init__(self) -> None:
         self.cuts = PartitionedNetwork(TcpNetwork())
@@ -78,7 +80,7 @@ class World:
         self.cuts.update("".join(f"{HOST}:{port}\n" for port in ports))
 
 
-def played(scene: Callable[[World, int], Awaitable[None]]) -> None:
+def run_scenario(scene: Callable[[World, int], Awaitable[None]]) -> None:
     async def all_of_it() -> None:
         world = World()
         server = await world.cuts.listen(world.echo, HOST, 0)
@@ -93,8 +95,8 @@ def played(scene: Callable[[World, int], Awaitable[None]]) -> None:
     asyncio.run(all_of_it())
 
 
-async def silent(caller: Caller) -> None:
-    """Whatever the echo could have sent is there by now: another connection's echo has come."""
+async def wait_for_possible_echo(caller: Caller) -> None:
+    """Wait for an echo on another connection; by then, any echo for `caller` would have arrived too."""
     ours = caller.transport.get_extra_info("peername")
     other = await TcpNetwork().dial(Caller, *ours[:2])
     other.transport.write(b"x")
@@ -110,15 +112,15 @@ def test_a_partitioned_connection_is_silent_and_continues_afterwards() -> None:
         world.cut(port)
         caller.transport.write(b"two ")
         caller.transport.write(b"three")
-        await silent(caller)
+        await wait_for_possible_echo(caller)
         assert (caller.heard, caller.lost) == (b"one ", False)
         world.cut()
         await caller.until(b"one two three")
 
-    played(scene)
+    run_scenario(scene)
 
 
-def test_a_new_connection_waits_until_the_partition_ends() -> None:
+def test_new_connection_waits_until_the_network_partition_heals() -> None:
     async def scene(world: World, port: int) -> None:
         world.cut(port)
         with pytest.raises(TimeoutError):
@@ -132,20 +134,20 @@ def test_a_new_connection_waits_until_the_partition_ends() -> None:
         (await waiting).transport.write(b"here")
         await waiting.result().until(b"here")
 
-    played(scene)
+    run_scenario(scene)
 
 
-def test_other_addresses_stay_reachable() -> None:
+def test_network_partition_leaves_other_addresses_reachable() -> None:
     async def scene(world: World, port: int) -> None:
         world.cut(port + 1)
         caller = await world.cuts.dial(PlainCaller, HOST, port)
         async with asyncio.timeout(10):
             assert await caller.heard == b"plain"
 
-    played(scene)
+    run_scenario(scene)
 
 
-def test_a_connection_with_too_much_unsent_data_is_closed() -> None:
+def test_partitioned_connection_with_too_much_unsent_data_is_closed() -> None:
     async def scene(world: World, port: int) -> None:
         caller = await world.cuts.dial(Caller, HOST, port)
         world.cut(port)
@@ -155,4 +157,4 @@ def test_a_connection_with_too_much_unsent_data_is_closed() -> None:
         assert caller.transport.is_closing()
         world.cut()
 
-    played(scene)
+    run_scenario(scene)

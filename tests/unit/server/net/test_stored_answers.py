@@ -1,4 +1,4 @@
-"""Records on their way from a log's file to a client over real sockets, on both loops, in plain text and by TLS."""
+"""Sending records from a log file to a client over real sockets, on both event loops, in plaintext and with TLS."""
 
 import asyncio
 import ssl
@@ -18,7 +18,7 @@ from kcli_server.net.connection import Connection, ConnectionOptions
 from kcli_server.net.connection_limits import PORTION_BYTES, ConnectionLimits
 from kcli_server.net.connection_registry import ConnectionRegistry
 from kcli_server.net.listener import listen
-from kcli_server.net.service import Answer
+from kcli_server.net.service import ServiceResult
 from kcli_server.net.tcp_network import TcpNetwork
 from kcli_server.ports import Listening
 from tests.support.logs import NOW, open_log, records
@@ -31,7 +31,7 @@ PATIENCE_S = 20
 
 
 class Server:
-    """Answers each frame with all that its log has."""
+    """A server that responds to each frame with all the records in its log."""
 
     def __init__(self, log: PartitionLog) -> None:
         self.log, self.registry = log, ConnectionRegistry(ConnectionLimits())
@@ -48,11 +48,11 @@ class Server:
         self.listening = await listen(TcpNetwork(), terms, HOST, 0)
         return self.listening.port
 
-    def serve(self, request: memoryview) -> Answer:
+    def serve(self, request: memoryview) -> ServiceResult:
         batches = self.log.find_batches(0, 2 * RECORDS * RECORD_BYTES, self.log.leo, at_once=PORTION_BYTES)
         return [pack(">i", len(batches.data)), batches.data]
 
-    async def until_the_client_has_enough(self) -> Connection:
+    async def wait_until_send_queue_is_full(self) -> Connection:
         async with asyncio.timeout(PATIENCE_S):
             while True:
                 await asyncio.sleep(0)
@@ -80,7 +80,9 @@ def received(
     encrypted: bool = False,
     committed: bool = True,
 ) -> tuple[bytes, bytes]:
-    """What a client gets that reads nothing before this has happened to the log, and what the log had before."""
+    """Return what a client receives if it reads nothing until `happens` has changed the log, and the log's prior
+    data.
+    """
     certificate = folder / "node.pem" if encrypted else None
     if certificate is not None:
         certificate.write_text(certificate_authority.issue(OURS, "node", [HOST]))
@@ -90,7 +92,7 @@ def received(
         trust = ssl.create_default_context(cadata=OURS.certificate) if encrypted else None
         reader, writer = await asyncio.open_connection(HOST, await server.listen(certificate), ssl=trust)
         writer.write(pack(">i", 0))
-        connection = await server.until_the_client_has_enough()
+        connection = await server.wait_until_send_queue_is_full()
         assert connection._transport is not None
         assert connection._transport.get_write_buffer_size() <= 2 * PORTION_BYTES
         happens(log)
@@ -112,7 +114,7 @@ def received(
 
 
 async def _all(reader: asyncio.StreamReader, size: int) -> bytes:
-    """So many bytes, or those before the end of the connection."""
+    """Read `size` bytes, or fewer if the connection ends first."""
     try:
         return await reader.readexactly(size)
     except asyncio.IncompleteReadError as end:
@@ -120,7 +122,7 @@ async def _all(reader: asyncio.StreamReader, size: int) -> bytes:
 
 
 def replace_the_end(log: PartitionLog) -> None:
-    log.truncate_to(15)  # of which the sockets hold the next ones already
+    log.truncate_to(15)  # the sockets already hold the batches that follow
     for _ in range(RECORDS):
         log.append(records(size=RECORD_BYTES, key=b"another"), 1, NOW)
 
@@ -138,7 +140,7 @@ def lose_the_first_segment(log: PartitionLog) -> None:
 @pytest.mark.parametrize("encrypted", [False, True], ids=["plain", "TLS"])
 @pytest.mark.parametrize("loop", LOOPS)
 @pytest.mark.slow
-def test_a_slow_client_needs_only_a_portion_of_memory(tmp_path: Path, loop: str, encrypted: bool) -> None:
+def test_response_to_a_slow_client_is_buffered_only_in_small_chunks(tmp_path: Path, loop: str, encrypted: bool) -> None:
     got, before = received(tmp_path, loop, lambda log: None, encrypted=encrypted)
     assert got == before
 
@@ -152,7 +154,7 @@ def test_a_slow_client_gets_the_rest_of_a_deleted_segment(tmp_path: Path, loop: 
 @pytest.mark.parametrize("committed", [True, False], ids=["committed", "uncommitted"])
 @pytest.mark.parametrize("happens", [replace_the_end, PartitionLog.abandon], ids=["truncated", "deleted"])
 @pytest.mark.parametrize("loop", LOOPS)
-def test_a_connection_is_closed_if_the_rest_of_a_response_is_lost(
+def test_connection_is_closed_if_log_is_truncated_or_deleted_mid_response(
     tmp_path: Path, loop: str, happens: Callable[[PartitionLog], object], committed: bool
 ) -> None:
     got, before = received(tmp_path, loop, happens, committed=committed)

@@ -1,4 +1,4 @@
-"""The listener over real sockets, on both loops: what a fake transport cannot show."""
+"""The listener over real sockets, on both event loops: behavior that a fake transport cannot show."""
 
 import asyncio
 import contextlib
@@ -16,7 +16,7 @@ from kcli_server.net.connection import ConnectionOptions
 from kcli_server.net.connection_limits import ConnectionLimits
 from kcli_server.net.connection_registry import ConnectionRegistry
 from kcli_server.net.listener import listen
-from kcli_server.net.service import Answer
+from kcli_server.net.service import ServiceResult
 from kcli_server.net.tcp_network import TcpNetwork
 from kcli_server.ports import Listening
 from tests.support.waiting import until
@@ -27,13 +27,13 @@ PATIENCE_S = 20
 
 
 class Server:
-    """Answers with the frame, upper case; a frame of a number with so many bytes. Runs in a thread of its own."""
+    """A server in a separate thread. It echoes each frame in uppercase; for a number N, it responds with N bytes."""
 
     def __init__(
         self, make_loop: Callable[[], asyncio.AbstractEventLoop], limits: ConnectionLimits, host: str, port: int
     ) -> None:
         self.registry = ConnectionRegistry(limits)
-        self.unsent_bytes = 0  # the most that ever was
+        self.unsent_bytes = 0  # the peak so far
         self.listening: Listening
         self.loop = make_loop()
         self.loop.run_until_complete(self._listen(host, port))
@@ -45,7 +45,7 @@ class Server:
             TcpNetwork(), ConnectionOptions(self.registry, lambda peer: self.serve, lambda: None), host, port
         )
 
-    def serve(self, request: memoryview) -> Answer:
+    def serve(self, request: memoryview) -> ServiceResult:
         for member in self.registry._idle_sweeps:
             self.unsent_bytes = max(self.unsent_bytes, member._transport.get_write_buffer_size())  # type: ignore[attr-defined]
         text = bytes(request)
@@ -79,8 +79,8 @@ Start = Callable[..., Server]
 def start(request: pytest.FixtureRequest) -> Iterator[Start]:
     with contextlib.ExitStack() as stack:
 
-        def start_server(host: str = "127.0.0.1", port: int = 0, **given: Any) -> Server:
-            server = Server(LOOPS[request.param], ConnectionLimits(**given), host, port)
+        def start_server(host: str = "127.0.0.1", port: int = 0, **limits: Any) -> Server:
+            server = Server(LOOPS[request.param], ConnectionLimits(**limits), host, port)
             stack.callback(server.stop)
             return server
 
@@ -112,7 +112,7 @@ def test_many_clients_are_served_at_once(start: Start) -> None:
             assert receive(client, len(expected)) == expected
 
 
-def test_a_frame_larger_than_any_buffer(start: Start) -> None:
+def test_frame_larger_than_any_buffer_is_served_intact(start: Start) -> None:
     with start().connect() as client:
         body = b"abc" * MIB
         client.sendall(frame(body) + frame(b"next"))
@@ -120,7 +120,7 @@ def test_a_frame_larger_than_any_buffer(start: Start) -> None:
         assert receive(client, 4) == b"NEXT"
 
 
-def test_a_client_that_does_not_read_costs_one_answer_of_memory(start: Start) -> None:
+def test_server_buffers_at_most_one_response_for_a_client_that_does_not_read(start: Start) -> None:
     server = start()
     with server.connect() as client:
         client.sendall(frame(b"%d" % MIB) * 100)
@@ -173,13 +173,13 @@ def test_a_port_in_use_is_an_error(start: Start) -> None:
     assert caught.value.errno == errno.EADDRINUSE
 
 
-def test_addresses_that_this_machine_does_not_have_are_skipped(
+def test_listen_skips_resolved_addresses_that_this_machine_lacks(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """/etc/hosts gives localhost 127.0.0.1 and ::1, and the machine has one of them."""
 
     def resolve(host: str, port: int, *_: object, **__: object) -> list[tuple[Any, ...]]:
-        return [(socket.AF_INET, socket.SOCK_STREAM, 6, "", (each, port)) for each in ("192.0.2.1", "127.0.0.1")]
+        return [(socket.AF_INET, socket.SOCK_STREAM, 6, "", (address, port)) for address in ("192.0.2.1", "127.0.0.1")]
 
     async def listen_there() -> None:
         listening = await TcpNetwork().listen(asyncio.BufferedProtocol, "localhost", 0)
@@ -190,7 +190,7 @@ def test_addresses_that_this_machine_does_not_have_are_skipped(
     asyncio.run(listen_there())
 
 
-def test_an_empty_host_means_all_addresses(start: Start) -> None:
+def test_empty_host_listens_on_all_addresses(start: Start) -> None:
     server = start("")
     with server.connect("127.0.0.1") as client:
         client.sendall(frame(b"by ipv4"))
@@ -198,7 +198,7 @@ def test_an_empty_host_means_all_addresses(start: Start) -> None:
         assert {member.host for member in server.registry._idle_sweeps} == {"127.0.0.1"}
 
 
-def test_a_closed_listener_refuses_and_closed_connections_end(start: Start) -> None:
+def test_shutdown_closes_open_connections_and_rejects_new_ones(start: Start) -> None:
     server = start()
     with server.connect() as client:
         client.sendall(frame(b"a"))
@@ -228,7 +228,7 @@ class Caller(asyncio.BufferedProtocol):
         transport.close()
 
 
-def test_dial_returns_the_protocol(start: Start) -> None:
+def test_dial_returns_the_protocol_instance_of_the_new_connection(start: Start) -> None:
     server, callers = start(), list[Caller]()
 
     def make() -> Caller:

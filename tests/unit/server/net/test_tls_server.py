@@ -1,4 +1,6 @@
-"""A port that speaks TLS, and peers that speak something else, or not to the end: a line for each, and others go on."""
+"""A TLS port with peers that use another protocol or stall in the handshake: each is logged, and others are still
+served.
+"""
 
 import asyncio
 import socket
@@ -22,7 +24,7 @@ LONG_AGO = datetime(2001, 1, 1, tzinfo=UTC)
 
 
 class Skipping(asyncio.SelectorEventLoop):
-    """`skipped` seconds of its time were none for who waits; `turns` are counted."""
+    """An event loop whose clock can skip ahead by `skipped` seconds, and that counts its iterations in `turns`."""
 
     skipped, turns = 0.0, 0
 
@@ -42,7 +44,7 @@ class Welcoming(asyncio.Protocol):
 
 
 def client(folder: Path, store: str) -> ssl.SSLContext:
-    """Who trusts our authority, and shows this certificate."""
+    """Return a client's TLS context that trusts our certificate authority and presents the certificate in `store`."""
     context = ssl.create_default_context(cadata=OURS.certificate)
     path = folder / "client.pem"
     path.write_text(store)
@@ -51,7 +53,7 @@ def client(folder: Path, store: str) -> ssl.SSLContext:
 
 
 def serve(folder: Path, main: Callable[[int, list[str]], Awaitable[None]]) -> list[str]:
-    """Let `main` talk to a port that asks for certificates. Returns the complaints."""
+    """Run `main` against a TLS port that requires client certificates. Returns the server's warnings."""
     complaints = list[str]()
     (folder / "node.pem").write_text(certificate_authority.issue(OURS, "node", [HOST]))
     (folder / "trust.pem").write_text(OURS.certificate)
@@ -80,7 +82,7 @@ def serve(folder: Path, main: Callable[[int, list[str]], Awaitable[None]]) -> li
 
 
 def hello() -> bytes:
-    """What a client of TLS says first."""
+    """Return a TLS ClientHello message."""
     outgoing = ssl.MemoryBIO()
     with pytest.raises(ssl.SSLWantReadError):
         ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).wrap_bio(ssl.MemoryBIO(), outgoing, server_hostname=HOST).do_handshake()
@@ -88,7 +90,7 @@ def hello() -> bytes:
 
 
 def test_each_turn_of_the_loop_starts_one_tls_handshake(tmp_path: Path) -> None:
-    """Each costs a signature: of a millisecond, in which nobody else is served."""
+    """Each handshake costs a signature, which takes a millisecond in which no other client is served."""
     begun = list[int]()
     (tmp_path / "node.pem").write_text(certificate_authority.issue(OURS, "node", [HOST]))
     server_context = tls.server_context({"ssl.keystore.location": str(tmp_path / "node.pem")})
@@ -105,12 +107,12 @@ def test_each_turn_of_the_loop_starts_one_tls_handshake(tmp_path: Path) -> None:
 
         server = TlsServer([socket.create_server((HOST, 0))], Welcoming, Tls(context, pytest.fail))
         clients = [socket.create_connection((HOST, server.port)) for _ in range(20)]
-        for each in clients:
-            each.sendall(hello())
+        for connection in clients:
+            connection.sendall(hello())
         await all_begun.wait()
         server.close()
-        for each in clients:
-            each.close()
+        for connection in clients:
+            connection.close()
 
     with asyncio.Runner(loop_factory=Skipping) as runner:
         runner.run(main())
@@ -161,7 +163,7 @@ def test_a_client_without_tls_is_reported_in_one_line(said: bytes, tmp_path: Pat
     ],
     ids=["expired", "foreign"],
 )
-def test_an_invalid_certificate_is_refused(store: str, why: str, tmp_path: Path) -> None:
+def test_invalid_client_certificate_fails_the_tls_handshake(store: str, why: str, tmp_path: Path) -> None:
     async def main(port: int, complaints: list[str]) -> None:
         reader, writer = await asyncio.open_connection(HOST, port, ssl=client(tmp_path, store))
         with pytest.raises((ssl.SSLError, ConnectionError)):
@@ -172,7 +174,7 @@ def test_an_invalid_certificate_is_refused(store: str, why: str, tmp_path: Path)
     assert line.startswith(f"{CLOSED}TLS handshake failed: the certificate of CN=ann is rejected: {why} (valid until ")
 
 
-def test_port_checks_are_not_logged(tmp_path: Path) -> None:
+def test_connection_closed_before_any_tls_data_is_not_logged(tmp_path: Path) -> None:
     async def main(port: int, complaints: list[str]) -> None:
         _, writer = await asyncio.open_connection(HOST, port)
         writer.close()

@@ -3,12 +3,12 @@
 import asyncio
 
 from kcli_server.net.connection import Connection, ConnectionOptions
-from kcli_server.net.service import Answer, ConnectionPeer
+from kcli_server.net.service import ConnectionPeer, ServiceResult
 from tests.unit.server.net.wires import Wire, World, frame, turn
 
 
 class TurnTaker:
-    """The frame "t" has to wait until the test ends `turns[-1]`."""
+    """A service in which the frame "t" waits until the test resolves the future `turns[-1]`."""
 
     def __init__(self) -> None:
         self.world, self.turns = World(), list[asyncio.Future[None]]()
@@ -20,7 +20,7 @@ class TurnTaker:
 
         return Wire(Connection(ConnectionOptions(self.world.registry, serve, self.world.flush)))
 
-    def __call__(self, request: memoryview) -> Answer:
+    def __call__(self, request: memoryview) -> ServiceResult:
         return self.world.serve(request)
 
     def reserve_turn(self, request: memoryview) -> asyncio.Future[None] | None:
@@ -30,7 +30,7 @@ class TurnTaker:
         return self.turns[-1]
 
 
-async def test_a_frame_that_waits_for_its_turn_delays_later_ones_but_no_other_connection() -> None:
+async def test_deferred_frame_delays_later_frames_but_not_other_connections() -> None:
     service = TurnTaker()
     waiting, other = service.connect(), service.connect()
     waiting.send(frame(b"a") + frame(b"t") + frame(b"b"))
@@ -43,18 +43,18 @@ async def test_a_frame_that_waits_for_its_turn_delays_later_ones_but_no_other_co
     assert waiting.sent == b"A;T;B;C;"
 
 
-async def test_each_frame_reserves_one_turn() -> None:
+async def test_each_deferred_frame_reserves_exactly_one_event_loop_turn() -> None:
     service = TurnTaker()
     wire = service.connect()
     wire.send(frame(b"t") * 2)
-    for answered in (b"T;", b"T;T;"):
+    for expected in (b"T;", b"T;T;"):
         service.turns[-1].set_result(None)
         await turn()
-        assert wire.sent == answered
+        assert wire.sent == expected
     assert len(service.turns) == 2
 
 
-async def test_a_client_that_disconnects_gives_up_its_turn() -> None:
+async def test_disconnect_cancels_the_reserved_turn_of_a_deferred_frame() -> None:
     service = TurnTaker()
     wire = service.connect()
     wire.send(frame(b"t"))
@@ -64,7 +64,7 @@ async def test_a_client_that_disconnects_gives_up_its_turn() -> None:
     assert "t" not in service.world.events
 
 
-async def test_a_turn_does_not_end_the_pause_of_a_quota() -> None:
+async def test_deferred_frame_is_not_served_while_a_quota_mutes_the_connection() -> None:
     service = TurnTaker()
     wire = service.connect()
     wire.send(frame(b"t"))

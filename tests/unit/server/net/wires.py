@@ -1,4 +1,4 @@
-"""What the tests of connections share: a transport whose peer is the test, a service that does what a frame says."""
+"""Helpers for connection tests: a fake transport whose peer is the test, and a service controlled by its frames."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable
@@ -8,7 +8,7 @@ from typing import Any
 from kcli_server.net.connection import Connection, ConnectionOptions
 from kcli_server.net.connection_limits import ConnectionLimits
 from kcli_server.net.connection_registry import ConnectionRegistry
-from kcli_server.net.service import AfterWrite, Answer, Bytes, Settled
+from kcli_server.net.service import AfterWrite, Bytes, ServiceResult, Settled
 from tests.sim.loop import simulate
 
 
@@ -17,7 +17,7 @@ def frame(body: bytes) -> bytes:
 
 
 class Wire(asyncio.Transport):
-    """A transport whose peer the test is: `send` to the connection, read what it `sent`."""
+    """A fake transport with the test as its peer: `send` data to the connection, and read what it `sent`."""
 
     def __init__(self, protocol: Connection, host: str = "10.0.0.1") -> None:
         super().__init__(extra={"peername": (host, 4711)})
@@ -30,7 +30,7 @@ class Wire(asyncio.Transport):
         return b"".join(self.writes)
 
     def send(self, data: bytes, at_a_time: int = 1 << 30) -> None:
-        """Give the connection `data`, as much at a time as it takes; what comes while it does not read is lost."""
+        """Feed `data` to the connection in chunks as large as it accepts. What it does not read is left in `unread`."""
         while data and self.reading and not self.closed:
             room = self.protocol.get_buffer(-1)
             assert len(room) > 0, "a connection that reads must have room"
@@ -77,13 +77,15 @@ class Later(AfterWrite[Settled]):
 
 
 class World:
-    """A service that does what the frame says, and remembers what happened in `events`."""
+    """A fake service that echoes frames in uppercase unless a handler is registered, and logs what happens in
+    `events`.
+    """
 
-    def __init__(self, hold: Callable[[str], float] = lambda address: 0.0, **given: Any) -> None:
-        self.registry = ConnectionRegistry(ConnectionLimits(**given), hold)
+    def __init__(self, hold: Callable[[str], float] = lambda address: 0.0, **limits: Any) -> None:
+        self.registry = ConnectionRegistry(ConnectionLimits(**limits), hold)
         self.events: list[str] = []
         self.later: dict[str, asyncio.Future[Bytes]] = {}
-        self.answers: dict[str, Callable[[], Answer]] = {}
+        self.answers: dict[str, Callable[[], ServiceResult]] = {}
 
     def connect(self, host: str = "10.0.0.1", *, listener: str = "", protected: bool = False) -> Wire:
         connection = Connection(ConnectionOptions(self.registry, lambda _: self.serve, self.flush, listener, protected))
@@ -93,7 +95,7 @@ class World:
         if self.events and self.events[-1] != "flush":
             self.events.append("flush")
 
-    def serve(self, request: memoryview) -> Answer:
+    def serve(self, request: memoryview) -> ServiceResult:
         text = bytes(request).decode()
         self.events.append(text if len(text) < 20 else f"{text[0]}*{len(text)}")
         if text in self.answers:
@@ -101,12 +103,12 @@ class World:
         return [text.upper().encode(), b";"]
 
     def wait(self, name: str) -> Callable[[], Awaitable[Bytes | None]]:
-        async def until_told() -> Bytes | None:
+        async def until_resolved() -> Bytes | None:
             future: asyncio.Future[Bytes] = asyncio.get_running_loop().create_future()
             self.later[name] = future
             return await future
 
-        return until_told
+        return until_resolved
 
     def replicate(self, name: str) -> Callable[[], AfterWrite[Settled]]:
         def settle() -> Settled:

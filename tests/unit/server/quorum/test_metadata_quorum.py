@@ -61,10 +61,10 @@ class Threads(ThreadPoolExecutor):
 
 
 class Peers(RaftPeers):
-    """Records requests instead of sending them; the test answers them."""
+    """Records requests instead of sending them; the test supplies the responses."""
 
-    def __init__(self, network: Network, cluster_id: str, node_id: int, timeout_ms: int, heard: OnEvent) -> None:
-        super().__init__(network, cluster_id, node_id, timeout_ms, heard)
+    def __init__(self, network: Network, cluster_id: str, node_id: int, timeout_ms: int, on_event: OnEvent) -> None:
+        super().__init__(network, cluster_id, node_id, timeout_ms, on_event)
         self.asked: list[rpc.Request] = []
 
     def send(self, peer: RaftPeer, request: rpc.Request) -> None:
@@ -73,21 +73,21 @@ class Peers(RaftPeers):
     @property
     def fetched_from(self) -> list[int]:
         """The offsets of the fetches so far, without repetitions; everything before each is on disk."""
-        return list(dict.fromkeys(ask.offset for ask in self.asked if isinstance(ask, rpc.FetchRequest)))
+        return list(dict.fromkeys(request.offset for request in self.asked if isinstance(request, rpc.FetchRequest)))
 
-    def give(self, count: int) -> None:
-        """Answer the last fetch with a batch of so many records."""
-        ask = next(request for request in reversed(self.asked) if isinstance(request, rpc.FetchRequest))
-        rows = [batch.Record(0, 0, None, encode(NoOpRecord(), LATEST_METADATA_VERSION)) for _ in range(count)]
-        data = bytes(build.build(rows, base_offset=ask.offset, leader_epoch=1))
-        answer = rpc.FetchResponse(
+    def deliver_batch(self, count: int) -> None:
+        """Respond to the last fetch with a batch of `count` records."""
+        last_fetch = next(request for request in reversed(self.asked) if isinstance(request, rpc.FetchRequest))
+        records = [batch.Record(0, 0, None, encode(NoOpRecord(), LATEST_METADATA_VERSION)) for _ in range(count)]
+        data = bytes(build.build(records, base_offset=last_fetch.offset, leader_epoch=1))
+        response = rpc.FetchResponse(
             ErrorCode.NONE,
             RaftEpoch(1),
             LEADER.id,
             batches=response_messages.batches_in(memoryview(data)),
             records=data,
         )
-        self._on_event(events.ResponseReceived(LEADER, ask, answer))
+        self._on_event(events.ResponseReceived(LEADER, last_fetch, response))
 
 
 class Silent:
@@ -110,7 +110,7 @@ async def turns() -> None:
 
 
 def opened(disk: MemoryDisk) -> tuple[MetadataQuorum, Peers]:
-    """Node 1 of three, started; and its requests to the others."""
+    """Start node 1 of three; return its quorum, and the recorder of its requests to the other nodes."""
     settings = config.load(PROPERTIES, "server.properties")
     clock, rng = SimClock(), SimRng(Random(1))
     disk.make_dirs("/data")
@@ -133,12 +133,14 @@ def opened(disk: MemoryDisk) -> tuple[MetadataQuorum, Peers]:
 
 
 async def follower(disk: MemoryDisk) -> tuple[MetadataQuorum, Peers]:
-    """Node 1, which follows node 2 and has its first batch on disk."""
+    """Return node 1, which follows node 2 and has its first batch on disk."""
     quorum, peers = opened(disk)
-    row = begin.RequestPartitionData(0, UUID(int=1000), 2, 1)
-    topics = [begin.RequestTopicData("__cluster_metadata", [row])]
-    await quorum.answer_replica(begin.BeginQuorumEpochRequest(CLUSTER, 1, topics, [begin.LeaderEndpoint(*ENDPOINT)]))
-    peers.give(1)
+    partition = begin.RequestPartitionData(0, UUID(int=1000), 2, 1)
+    topics = [begin.RequestTopicData("__cluster_metadata", [partition])]
+    await quorum.handle_replica_request(
+        begin.BeginQuorumEpochRequest(CLUSTER, 1, topics, [begin.LeaderEndpoint(*ENDPOINT)])
+    )
+    peers.deliver_batch(1)
     await turns()
     return quorum, peers
 
@@ -152,12 +154,14 @@ def with_threads(main: Callable[[Threads], Coroutine[Any, Any, None]]) -> None:
     asyncio.run(run())
 
 
-def test_a_follower_acknowledges_what_it_has_on_disk() -> None:
-    """The sync runs in a thread while the event loop continues; the fetch that acknowledges it waits."""
+def test_quorum_follower_acknowledges_records_only_after_syncing_them() -> None:
+    """The sync runs in a thread while the event loop continues; the fetch that acknowledges the records waits for
+    it.
+    """
 
     async def main(threads: Threads) -> None:
         quorum, peers = await follower(MemoryDisk())
-        peers.give(2)
+        peers.deliver_batch(2)
         await turns()
         assert (quorum.log.leo, peers.fetched_from, len(threads.held)) == (3, [0, 1], 1)
         threads.work()
@@ -168,11 +172,11 @@ def test_a_follower_acknowledges_what_it_has_on_disk() -> None:
     with_threads(main)
 
 
-def test_acknowledged_records_survive_a_power_cut() -> None:
+def test_acknowledged_metadata_records_survive_a_power_failure() -> None:
     async def main(threads: Threads) -> None:
         disk = MemoryDisk()
         quorum, peers = await follower(disk)
-        peers.give(2)
+        peers.deliver_batch(2)
         await turns()
         threads.work()
         await turns()

@@ -1,4 +1,4 @@
-"""The file that says how far others rely on a metadata log."""
+"""The file that records up to which offset other nodes rely on this node's metadata log."""
 
 import pytest
 
@@ -8,7 +8,7 @@ from tests.sim.disk import MemoryDisk
 from tests.unit.server.raft.nodes import at
 
 
-def test_the_latest_end_is_read_back_however_it_was_written() -> None:
+def test_promised_end_is_read_back_after_durable_and_plain_writes() -> None:
     disk = MemoryDisk()
     disk.make_dirs("/log")
     file = PromisedEnd(disk, "/log")
@@ -21,5 +21,5 @@ def test_the_latest_end_is_read_back_however_it_was_written() -> None:
 
 
 @pytest.mark.parametrize("torn", [b"", b"\n", format_end(at(99, 5))[:20], format_end(at(99, 5)).replace(b"9", b"8", 1)])
-def test_a_damaged_line_is_ignored(torn: bytes) -> None:
+def test_a_corrupt_promised_end_line_is_ignored(torn: bytes) -> None:
     assert parse(torn) == NOTHING

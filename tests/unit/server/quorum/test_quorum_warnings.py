@@ -16,7 +16,7 @@ def led(leader: int, *voters: int) -> control.LeaderChange:
     return control.LeaderChange(leader, tuple(control.VoterId(*key(node_id)) for node_id in voters), ())
 
 
-def test_other_voters_than_the_leaders(caplog: pytest.LogCaptureFixture) -> None:
+def test_warns_once_if_configured_voters_differ_from_the_leaders(caplog: pytest.LogCaptureFixture) -> None:
     warnings = QuorumWarnings(key(3))
     for _ in range(2):
         warnings.led(led(1, 1, 2, 3), ids(3, 2))
@@ -29,7 +29,7 @@ def test_other_voters_than_the_leaders(caplog: pytest.LogCaptureFixture) -> None
     assert len(caplog.messages) == 2
 
 
-def test_voters_that_changed_since_the_last_election(caplog: pytest.LogCaptureFixture) -> None:
+def test_warns_if_configured_voters_changed_since_the_last_election(caplog: pytest.LogCaptureFixture) -> None:
     warnings = QuorumWarnings(key(1))
     for electorate in (ids(), ids(1), ids(1, 2, 3)):
         warnings.elected(electorate, ids(1))
@@ -39,7 +39,7 @@ def test_voters_that_changed_since_the_last_election(caplog: pytest.LogCaptureFi
     ]
 
 
-def test_a_leader_that_is_not_a_configured_voter(caplog: pytest.LogCaptureFixture) -> None:
+def test_warns_once_if_the_leader_is_not_a_configured_voter(caplog: pytest.LogCaptureFixture) -> None:
     warnings = QuorumWarnings(key(3))
     for leader in (1, 1, 3):
         warnings.began(NodeId(leader), ids(3))
@@ -49,7 +49,7 @@ def test_a_leader_that_is_not_a_configured_voter(caplog: pytest.LogCaptureFixtur
     ]
 
 
-def test_a_directory_that_is_not_the_voters(caplog: pytest.LogCaptureFixture) -> None:
+def test_warns_once_if_the_directory_id_differs_from_the_voters(caplog: pytest.LogCaptureFixture) -> None:
     warnings = QuorumWarnings(key(3)._replace(directory_id=key(9).directory_id))
     for _ in range(2):
         warnings.voters(voter(3))
@@ -69,7 +69,7 @@ def test_matching_voters_cause_no_warning(caplog: pytest.LogCaptureFixture) -> N
     assert caplog.messages == []
 
 
-def test_two_nodes_with_one_id(caplog: pytest.LogCaptureFixture) -> None:
+def test_warns_once_if_two_nodes_fetch_with_the_same_node_id(caplog: pytest.LogCaptureFixture) -> None:
     warnings = QuorumWarnings(key(1))
     twin = key(2)._replace(directory_id=key(9).directory_id)
     for _ in range(3):
@@ -82,7 +82,7 @@ def test_two_nodes_with_one_id(caplog: pytest.LogCaptureFixture) -> None:
     ]
 
 
-def test_a_replaced_disk_is_not_a_second_node(caplog: pytest.LogCaptureFixture) -> None:
+def test_a_replaced_disk_causes_no_duplicate_node_id_warning(caplog: pytest.LogCaptureFixture) -> None:
     warnings = QuorumWarnings(key(1))
     for replica in (
         key(2),

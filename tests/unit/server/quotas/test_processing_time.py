@@ -55,10 +55,10 @@ def test_errors_and_cancellations_reach_the_caller_and_the_measured_coroutine():
         with pytest.raises(KeyError):
             await work.measure(request(future))
 
-        async def measured_for_ever() -> None:
+        async def measured_forever() -> None:
             await work.measure(request(asyncio.Event().wait()))
 
-        task = asyncio.create_task(measured_for_ever())
+        task = asyncio.create_task(measured_forever())
         await asyncio.sleep(0)
         task.cancel()
         with pytest.raises(asyncio.CancelledError):

@@ -16,7 +16,7 @@ def limits(entities):
 
 
 def as_kafka(entities, client_id):
-    """Find the quota as Kafka does: first the entity whose use is counted together, then its limit."""
+    """Find the quota as Kafka does: first the entity whose usage is counted together, then its limit."""
     has = {frozenset(entity) for entity in entities}
     client, together = (CLIENT_ID, client_id), (None, client_id)
     for entity, owner in (
@@ -51,7 +51,7 @@ def test_quotas_of_other_types_are_ignored():
     assert limits.client_limit(KEY, "ann", "batch") == QuotaLimit(7.0, (None, "batch"))
 
 
-def test_an_address_has_its_own_quota_or_the_default():
+def test_an_ip_address_gets_its_own_quota_or_the_default():
     limits = QuotaLimits([(((IP, "10.0.0.1"),), {"connection_creation_rate": 5.0}), (((IP, None),), {"x": 1.0})])
     assert limits.address_limit("connection_creation_rate", "10.0.0.1") == 5
     assert limits.address_limit("connection_creation_rate", "10.0.0.2") is None

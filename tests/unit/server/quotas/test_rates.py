@@ -36,14 +36,14 @@ class Ring:
         self.slots[self.at].value += value
         self.slots[self.at].last = now
 
-    def wait_ms(self, most, now):
+    def wait_ms(self, limit, now):
         self.slots = [Slot(now, now) if now - slot.last >= self.number * self.size else slot for slot in self.slots]
         elapsed = now - min((slot.began for slot in self.slots), default=now)
         if elapsed // self.size < self.number - 1:
             elapsed += (self.number - 1 - elapsed // self.size) * self.size
         elapsed = max(elapsed, 1)
         rate = sum(slot.value for slot in self.slots) / (elapsed / 1000)
-        return floor((rate - most) / most * elapsed + 0.5) if rate > most else 0
+        return floor((rate - limit) / limit * elapsed + 0.5) if rate > limit else 0
 
 
 STEPS = st.lists(st.tuples(st.integers(0, 3000), st.integers(0, 10_000)), max_size=60)
@@ -55,8 +55,8 @@ def test_a_rate_matches_the_ring_of_samples_of_apache_kafka(windows, steps, most
     rate, ring, now = Rate(windows), Ring(windows), 50_000
     for later, value in steps:
         now += later
-        for each in (rate, ring):
-            each.record(value, now)
+        for meter in (rate, ring):
+            meter.record(value, now)
         assert rate.wait_ms(most, now) == ring.wait_ms(most, now)
 
 
@@ -66,7 +66,7 @@ def test_a_client_can_use_the_quota_of_ten_seconds_at_once():
         rate.record(400, second * 1000)
     assert rate.wait_ms(500, 9_000) == 0
     rate.record(2300, 10_500)
-    assert rate.wait_ms(500, 10_500) == 2100  # 6300 bytes in 10.5 s, where 12.6 are due
+    assert rate.wait_ms(500, 10_500) == 2100  # 6300 bytes in 10.5 s, which take 12.6 s at the quota
 
 
 def test_a_rate_is_zero_after_all_windows_have_passed():
@@ -78,7 +78,7 @@ def test_a_rate_is_zero_after_all_windows_have_passed():
     assert rate.wait_ms(1, 11_000) == 0
 
 
-def test_cancelled_amounts_do_not_count():
+def test_recording_a_negative_amount_undoes_earlier_usage():
     rate = Rate(WINDOWS)
     rate.record(9000, 0)
     rate.record(50_000, 100)
@@ -102,7 +102,7 @@ def test_a_token_bucket_never_gives_more_than_it_received(steps, most):
         if bucket.wait_ms(most, now) == 0:
             bucket.take(amount, most, now)
             taken += amount
-        assert taken <= most * (11 + now / 1000) + 200 + 1e-6  # the last one may take it below zero
+        assert taken <= most * (11 + now / 1000) + 200 + 1e-6  # the last take may leave the bucket below zero
 
 
 def test_a_full_token_bucket_is_idle():

@@ -1,4 +1,4 @@
-"""Builders of raft nodes for tests: a node with some voters, started, and brought to the state where a test begins."""
+"""Builders of Raft nodes for tests: a node with some voters, started, and brought to the state where a test begins."""
 
 from collections.abc import Iterable
 from typing import TypeVar
@@ -52,7 +52,7 @@ def log_of(
     snapshots: Iterable[OffsetAndEpoch] = (),
     promised: OffsetAndEpoch = NOTHING,
 ) -> LogView:
-    """A log of (epoch, number of records), from `start` on."""
+    """Return a log that begins at `start`, from (epoch, number of records) pairs."""
     epochs, end = [], start
     for epoch, count in lengths:
         epochs.append((RaftEpoch(epoch), end))
@@ -89,10 +89,10 @@ def started(*args: int, **kwargs: object) -> RaftNode:
 
 
 def response_to(quorum: RaftNode, request: Request, now_ms: int) -> Response:
-    """Step with a request that is answered immediately."""
+    """Deliver a request that the node responds to immediately, and return the response."""
     effects = quorum.step(RequestReceived("token", request), now_ms)
-    (answer,) = [effect for effect in effects if isinstance(effect, Respond) and effect.token == "token"]
-    return answer.response
+    (respond,) = [effect for effect in effects if isinstance(effect, Respond) and effect.token == "token"]
+    return respond.response
 
 
 def sent(effects: Iterable[Effect], kind: type[T]) -> list[T]:
@@ -104,19 +104,19 @@ def of(effects: Iterable[Effect], kind: type[T]) -> list[T]:
 
 
 def grant(request: VoteRequest, epoch: int | None = None) -> ResponseReceived:
-    answer = VoteResponse(NONE, request.epoch if epoch is None else RaftEpoch(epoch), None, True)
-    return ResponseReceived(peer(request.voter.id), request, answer)
+    response = VoteResponse(NONE, request.epoch if epoch is None else RaftEpoch(epoch), None, True)
+    return ResponseReceived(peer(request.voter.id), request, response)
 
 
 def elected(voters: int = 3, *, log: LogView | None = None, kraft_version: int = 0, epoch: int = 0) -> RaftNode:
-    """Node 1, leading the epoch after `epoch` since ELECTION_MS, with the first record of its epoch flushed."""
+    """Return node 1 as leader of the epoch after `epoch` since ELECTION_MS, with its epoch's first record flushed."""
     quorum = node(1, voters, log=log, kraft_version=kraft_version, persisted=state(epoch))
     lead(quorum)
     return quorum
 
 
 def lead(quorum: RaftNode) -> None:
-    """Let a node that is not started yet be elected at ELECTION_MS."""
+    """Start a new node, and get it elected as leader at ELECTION_MS."""
     voters = len(quorum.voters)
     effects = quorum.step(Started(), 0)
     if voters > 1:

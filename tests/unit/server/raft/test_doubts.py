@@ -1,4 +1,4 @@
-"""Nodes that must not decide an election: damaged logs, second nodes with one id, different configured voters."""
+"""Nodes that must not decide an election: corrupt logs, duplicate node ids, different configured voters."""
 
 from dataclasses import replace
 
@@ -48,51 +48,51 @@ LATER = 10 * ELECTION_MS
 
 
 def damaged() -> LogView:
-    """A log that ended at 100 in epoch 5 according to its promise, and ends at 50."""
+    """Return a log that ends at 50, although its promised end was 100 in epoch 5."""
     return log_of((5, 50), promised=at(100, 5))
 
 
 def votes(raft: RaftNode, last: tuple[int, int], now_ms: int = 1) -> bool:
-    answer = response_to(raft, VoteRequest(RaftEpoch(9), key(2), key(1), at(*last)), now_ms)
-    assert isinstance(answer, VoteResponse)
-    return answer.granted
+    response = response_to(raft, VoteRequest(RaftEpoch(9), key(2), key(1), at(*last)), now_ms)
+    assert isinstance(response, VoteResponse)
+    return response.granted
 
 
 @pytest.mark.parametrize(
     ("last", "granted"), [((50, 5), False), ((99, 5), False), ((100, 5), True), ((10, 6), True), ((200, 4), False)]
 )
-def test_a_voter_with_a_damaged_log_votes_as_if_it_were_complete(last: tuple[int, int], granted: bool) -> None:
+def test_voter_with_a_corrupt_log_votes_as_if_the_log_were_complete(last: tuple[int, int], granted: bool) -> None:
     assert votes(started(persisted=state(5), log=damaged()), last) == granted
 
 
-def test_a_voter_with_a_damaged_log_does_not_stand_for_election_until_it_is_complete() -> None:
+def test_voter_with_a_corrupt_log_is_no_candidate_until_it_catches_up() -> None:
     raft = started(persisted=state(5, leader=2), log=damaged())
     effects = raft.step(Ticked(), LATER)
     assert sent(effects, VoteRequest) == []
     for end in (90, 101):
         (request,) = sent(effects, FetchRequest)
         batches = (FetchedBatch(raft.log.end_offset, end, RaftEpoch(5)),)
-        says = FetchResponse(NONE, RaftEpoch(5), NodeId(2), 50, batches=batches, records=b"data")
-        raft.step(ResponseReceived(peer(2), request, says), LATER)
+        response = FetchResponse(NONE, RaftEpoch(5), NodeId(2), 50, batches=batches, records=b"data")
+        raft.step(ResponseReceived(peer(2), request, response), LATER)
         effects = raft.step(Flushed(end), LATER)
         assert of(effects, Promise) == ([Promise(at(101, 5))] if end > 100 else [])
     assert len(sent(raft.step(Ticked(), 2 * LATER), VoteRequest)) == 2
 
 
-def test_a_truncation_by_a_later_leader_lowers_the_promise() -> None:
+def test_truncation_by_a_later_leader_lowers_the_promised_log_end() -> None:
     raft = started(persisted=state(7, leader=2), log=damaged())
     (request,) = sent(raft.step(Ticked(), SETTINGS.request_timeout_ms), FetchRequest)
-    says = FetchResponse(NONE, RaftEpoch(7), NodeId(2), 40, diverging=at(40, 5))
-    effects = raft.step(ResponseReceived(peer(2), request, says), SETTINGS.request_timeout_ms)
+    response = FetchResponse(NONE, RaftEpoch(7), NodeId(2), 40, diverging=at(40, 5))
+    effects = raft.step(ResponseReceived(peer(2), request, response), SETTINGS.request_timeout_ms)
     assert effects[:2] == (Promise(at(40, 5), lowered=True), Truncate(40))
 
 
-def test_a_single_voter_continues_with_a_damaged_log() -> None:
+def test_a_single_voter_becomes_leader_despite_a_corrupt_log() -> None:
     effects = node(1, 1, persisted=state(5), log=damaged()).step(Started(), 0)
     assert of(effects, Lead) == [Lead(RaftEpoch(6), 50)]
 
 
-def test_a_leader_promises_its_records_before_it_commits_them() -> None:
+def test_leader_records_its_promised_log_end_before_it_commits() -> None:
     raft = elected(log=log_of((1, 4)), epoch=1)
     effects = raft.step(RequestReceived("fetch", fetch(raft, 2, 5, 2)), ELECTION_MS)
     assert [type(effect).__name__ for effect in effects] == ["Promise", "HwAdvanced", "Respond"]
@@ -103,16 +103,16 @@ def test_a_leader_promises_its_records_before_it_commits_them() -> None:
 
 
 def configured(*voters: int, log: LogView, elected_by: tuple[int, ...], persisted: int = 5) -> RaftNode:
-    """Node 1, configured with these voters, and with the record of a leader that others elected."""
+    """Return node 1, configured with `voters`, whose log has a LeaderChange record with the voters `elected_by`."""
     history = VoterHistory(VoterSet(map(voter, voters)))
-    names = tuple(control.VoterId(each) for each in elected_by)
+    names = tuple(control.VoterId(node_id) for node_id in elected_by)
     history.add(0, control.LeaderChange(elected_by[0], names, names))
     return RaftNode(
         key(1), state(persisted), log, history, jitter=lambda stop: 0, settings=SETTINGS, endpoints=(endpoint(1),)
     )
 
 
-def test_a_node_configured_with_other_voters_needs_a_majority_of_the_former_ones() -> None:
+def test_node_with_changed_voters_needs_a_majority_of_the_old_voters() -> None:
     raft = configured(1, 4, log=log_of((5, 3)), elected_by=(1, 2, 3))
     raft.step(Started(), 0)
     (pre,) = sent(raft.step(Ticked(), ELECTION_MS), VoteRequest)
@@ -132,15 +132,15 @@ def test_a_node_configured_as_the_only_voter_does_not_leave_the_quorum() -> None
     raft = configured(1, log=log_of((5, 3)), elected_by=(1, 2, 3))
     assert of(raft.step(Started(), 0), Lead) == []
     raft.step(Ticked(), LATER)
-    answer = response_to(raft, BeginEpochRequest(RaftEpoch(6), NodeId(2), key(1), (endpoint(2),)), LATER)
-    assert (answer.error, raft.leader_id) == (NONE, 2)
+    response = response_to(raft, BeginEpochRequest(RaftEpoch(6), NodeId(2), key(1), (endpoint(2),)), LATER)
+    assert (response.error, raft.leader_id) == (NONE, 2)
 
 
-def test_configured_voters_elect_only_configured_voters() -> None:
+def test_static_voters_do_not_vote_for_an_unconfigured_candidate() -> None:
     raft = started(persisted=state(5), log=log_of((5, 3)))
-    answer = response_to(raft, VoteRequest(RaftEpoch(6), key(4), key(1), at(9, 5)), 1)
-    assert isinstance(answer, VoteResponse)
-    assert not answer.granted
+    response = response_to(raft, VoteRequest(RaftEpoch(6), key(4), key(1), at(9, 5)), 1)
+    assert isinstance(response, VoteResponse)
+    assert not response.granted
     assert votes(raft, (9, 5))
 
 
@@ -150,7 +150,7 @@ def test_a_leader_is_not_deposed_by_a_node_that_elected_itself() -> None:
     refusal = BeginEpochResponse(ErrorCode.FENCED_LEADER_EPOCH, RaftEpoch(8), NodeId(3), peer(3))
     raft.step(ResponseReceived(peer(3), begin, refusal), ELECTION_MS)
     assert (raft.is_leader, raft.epoch) == (True, 1)
-    # A voter of the later epoch says the same.
+    # A second voter reports the same later epoch.
     raft.step(ResponseReceived(peer(2), replace(begin, voter=key(2)), refusal), ELECTION_MS)
     assert (raft.is_leader, raft.epoch) == (False, 8)
 
@@ -160,15 +160,15 @@ def test_a_leader_is_not_deposed_by_a_node_that_elected_itself() -> None:
 TWIN = ReplicaKey(NodeId(2), key(9).directory_id)
 
 
-def test_a_second_node_with_a_voters_id_learns_that_it_is_not_the_voter() -> None:
+def test_update_voter_from_a_duplicate_node_id_gets_voter_not_found() -> None:
     raft = elected()
     raft.step(RequestReceived("fetch", fetch(raft, 2, 1, 1)), ELECTION_MS)
-    answer = response_to(raft, UpdateVoterRequest(raft.epoch, replace(voter(2), key=TWIN)), ELECTION_MS)
-    assert answer.error is ErrorCode.VOTER_NOT_FOUND
+    response = response_to(raft, UpdateVoterRequest(raft.epoch, replace(voter(2), key=TWIN)), ELECTION_MS)
+    assert response.error is ErrorCode.VOTER_NOT_FOUND
     assert response_to(raft, UpdateVoterRequest(raft.epoch, voter(2)), ELECTION_MS).error is NONE
 
 
-def test_a_second_node_with_a_voters_id_does_not_stand_until_a_leader_accepts_it() -> None:
+def test_duplicate_node_does_not_campaign_until_a_leader_accepts_it() -> None:
     raft = started(persisted=state(5, leader=2), log=log_of((5, 3)))
     request = UpdateVoterRequest(RaftEpoch(5), voter(1))
     raft.step(ResponseReceived(peer(2), request, ChangeVotersResponse(ErrorCode.VOTER_NOT_FOUND)), 1)
@@ -176,7 +176,7 @@ def test_a_second_node_with_a_voters_id_does_not_stand_until_a_leader_accepts_it
     assert len(sent(raft.step(ResponseReceived(peer(2), request, ChangeVotersResponse(NONE)), LATER), VoteRequest)) == 2
 
 
-def test_a_node_reported_as_leader_of_an_epoch_that_it_never_led_has_a_twin() -> None:
+def test_node_does_not_campaign_if_a_duplicate_of_it_is_leader() -> None:
     raft = started(persisted=state(5), log=log_of((5, 3)))
     refusal = VoteResponse(ErrorCode.FENCED_LEADER_EPOCH, RaftEpoch(6), NodeId(1), False)
     raft.step(ResponseReceived(peer(2), VoteRequest(RaftEpoch(5), key(1), key(2), at(3, 5), True), refusal), 1)

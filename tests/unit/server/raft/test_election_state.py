@@ -1,4 +1,4 @@
-"""quorum-state: the file's bytes are Kafka's."""
+"""The quorum-state file has the same bytes as Kafka's."""
 
 import pytest
 
@@ -14,7 +14,7 @@ KAFKAS = (
 )
 
 
-def test_kafkas_file_is_read_and_written_back() -> None:
+def test_kafkas_quorum_state_file_round_trips_unchanged() -> None:
     assert parse_state(KAFKAS) == ElectionState(RaftEpoch(1), NodeId(0), None)
     assert format_state(parse_state(KAFKAS), frozenset({NodeId(0)}), 0) == KAFKAS
 
@@ -28,11 +28,11 @@ def test_kafkas_file_is_read_and_written_back() -> None:
         ElectionState(RaftEpoch(7), NodeId(3), key(2)),
     ],
 )
-def test_a_state_with_directories_survives_the_file(persisted: ElectionState) -> None:
+def test_quorum_state_with_directory_ids_round_trips(persisted: ElectionState) -> None:
     assert parse_state(format_state(persisted, frozenset(), 1)) == persisted
 
 
-def test_the_older_version_has_only_the_id_of_a_vote() -> None:
+def test_quorum_state_version_0_stores_only_the_voted_node_id() -> None:
     persisted = ElectionState(RaftEpoch(7), None, key(2))
     read = parse_state(format_state(persisted, frozenset({NodeId(1)}), 0))
     assert read == ElectionState(RaftEpoch(7), None, ReplicaKey(NodeId(2)))
@@ -51,6 +51,6 @@ def test_the_older_version_has_only_the_id_of_a_vote() -> None:
         KAFKAS.replace(b"leaderId", b"l"),
     ],
 )
-def test_an_invalid_file_is_refused(text: bytes) -> None:
+def test_an_invalid_quorum_state_file_is_rejected(text: bytes) -> None:
     with pytest.raises(ValueError, match="quorum-state cannot be read"):
         parse_state(text)

@@ -1,4 +1,4 @@
-"""Leading: how fetches are answered, what is committed, and when a leader resigns."""
+"""The Raft leader: how it responds to fetches, what is committed, and when it resigns."""
 
 import pytest
 
@@ -58,35 +58,35 @@ def fetch_response(raft: RaftNode, request: FetchRequest, now_ms: int = NOW) -> 
     return response
 
 
-def test_a_fetch_returns_the_range_to_read() -> None:
+def test_raft_fetch_response_has_the_offset_range_to_read() -> None:
     raft = elected(log=log_of((1, 4)), epoch=1)
     response = fetch_response(raft, fetch(raft, 2, 2, 1))
     assert (response.read_from, response.read_to, response.error, response.leader_id) == (2, 5, NONE, 1)
     assert (response.log_start_offset, response.leader) == (0, peer(1))
 
 
-def test_a_fetch_at_the_end_waits_until_there_is_news() -> None:
+def test_raft_fetch_at_the_log_end_waits_for_new_records() -> None:
     raft = elected()
     request = fetch(raft, 2, 1, 1, wait_ms=500, hw=1)
     send_fetch(raft, request)  # this commits the first record, which node 2 then knows
     assert send_fetch(raft, request, NOW + 1) == ()
-    (answer,) = of(raft.step(Appended(3), NOW + 2), Respond)[:1]
-    assert isinstance(answer.response, FetchResponse)
-    assert (answer.response.read_from, answer.response.read_to) == (1, 3)
+    (respond,) = of(raft.step(Appended(3), NOW + 2), Respond)[:1]
+    assert isinstance(respond.response, FetchResponse)
+    assert (respond.response.read_from, respond.response.read_to) == (1, 3)
 
 
-def test_a_fetch_without_news_is_answered_after_max_wait_ms() -> None:
+def test_raft_fetch_without_new_data_returns_after_max_wait_ms() -> None:
     raft = elected()
     send_fetch(raft, fetch(raft, 2, 1, 1))
     request = fetch(raft, 2, 1, 1, wait_ms=500, hw=1)
     assert send_fetch(raft, request, NOW + 1) == ()
     assert raft.next_deadline_ms == NOW + 501
-    (answer,) = of(raft.step(Ticked(), NOW + 501), Respond)
-    assert isinstance(answer.response, FetchResponse)
-    assert (answer.response.error, answer.response.read_from, answer.response.high_watermark) == (NONE, -1, 1)
+    (respond,) = of(raft.step(Ticked(), NOW + 501), Respond)
+    assert isinstance(respond.response, FetchResponse)
+    assert (respond.response.error, respond.response.read_from, respond.response.high_watermark) == (NONE, -1, 1)
 
 
-def test_a_fetch_with_an_old_high_watermark_is_answered_at_once() -> None:
+def test_raft_fetch_with_an_old_high_watermark_returns_immediately() -> None:
     """KIP-1166; an older fetcher does not send its high watermark, and waits for records."""
     raft = elected()
     send_fetch(raft, fetch(raft, 2, 1, 1))
@@ -94,26 +94,26 @@ def test_a_fetch_with_an_old_high_watermark_is_answered_at_once() -> None:
     assert send_fetch(raft, fetch(raft, 3, 1, 1, wait_ms=500, hw=UNKNOWN_HW)) == ()
 
 
-def test_a_waiting_fetch_is_answered_when_the_high_watermark_moves() -> None:
+def test_waiting_raft_fetch_returns_when_the_high_watermark_advances() -> None:
     raft = elected(voters=5)
     assert send_fetch(raft, fetch(raft, 2, 1, 1, wait_ms=500)) == ()
     effects = raft.step(RequestReceived("other", fetch(raft, 3, 1, 1, wait_ms=500)), NOW + 1)
     assert of(effects, HwAdvanced) == [HwAdvanced(1)]
-    assert {answer.token for answer in of(effects, Respond)} == {"t", "other"}
+    assert {respond.token for respond in of(effects, Respond)} == {"t", "other"}
 
 
-def test_waiting_fetches_are_refused_when_the_leader_resigns() -> None:
+def test_waiting_fetches_are_rejected_when_the_leader_resigns() -> None:
     raft = elected()
     send_fetch(raft, fetch(raft, 2, 1, 1))
     send_fetch(raft, fetch(raft, 2, 1, 1, wait_ms=500, hw=1))
     effects = raft.step(Resign(), NOW + 1)
-    (answer,) = of(effects, Respond)
-    assert isinstance(answer.response, FetchResponse)
-    assert answer.response.error is ErrorCode.NOT_LEADER_OR_FOLLOWER
+    (respond,) = of(effects, Respond)
+    assert isinstance(respond.response, FetchResponse)
+    assert respond.response.error is ErrorCode.NOT_LEADER_OR_FOLLOWER
     assert of(raft.step(Ticked(), NOW + 600), Respond) == []
 
 
-def test_refused_fetches_are_answered_once() -> None:
+def test_fetch_rejected_at_resignation_gets_only_one_response() -> None:
     raft = elected(voters=1)
     send_fetch(raft, fetch(raft, 9, 1, 1, wait_ms=500, hw=1))
     assert len(of(raft.step(Resign(), NOW), Respond)) == 1
@@ -125,13 +125,13 @@ def test_refused_fetches_are_answered_once() -> None:
 @pytest.mark.parametrize(
     ("epoch", "error"), [(0, ErrorCode.FENCED_LEADER_EPOCH), (2, ErrorCode.UNKNOWN_LEADER_EPOCH), (1, NONE)]
 )
-def test_a_fetch_of_another_epoch_is_refused(epoch: int, error: ErrorCode) -> None:
+def test_a_raft_fetch_with_another_epoch_is_rejected(epoch: int, error: ErrorCode) -> None:
     raft = elected()
     response = fetch_response(raft, FetchRequest(RaftEpoch(epoch), key(2), 0, RaftEpoch(0)))
     assert (response.error, response.epoch, response.leader_id) == (error, 1, 1)
 
 
-def test_a_follower_names_the_leader() -> None:
+def test_fetch_from_a_follower_gets_not_leader_and_the_current_leader() -> None:
     raft = started(persisted=state(3, leader=2))
     response = fetch_response(raft, FetchRequest(RaftEpoch(3), key(3), 0, RaftEpoch(0)), 1)
     assert (response.error, response.leader_id, response.leader) == (ErrorCode.NOT_LEADER_OR_FOLLOWER, 2, peer(2))
@@ -144,7 +144,7 @@ def test_a_fetch_with_impossible_values_is_invalid(offset: int, last_epoch: int)
     assert fetch_response(raft, fetch(raft, 2, offset, last_epoch)).error is ErrorCode.INVALID_REQUEST
 
 
-def test_a_stopping_node_refuses_fetches() -> None:
+def test_stopping_node_rejects_fetches_with_broker_not_available() -> None:
     raft = elected()
     raft.step(Stopping(), NOW)
     assert fetch_response(raft, fetch(raft, 2, 0, 0)).error is ErrorCode.BROKER_NOT_AVAILABLE
@@ -168,7 +168,7 @@ def test_a_follower_behind_the_log_start_gets_the_latest_snapshot() -> None:
     assert fetch_response(raft, fetch(raft, 2, 4, 1)).read_from == 4
 
 
-def test_the_high_watermark_is_what_a_majority_has() -> None:
+def test_the_high_watermark_is_the_offset_that_a_majority_has() -> None:
     raft = elected(voters=5)
     raft.step(Appended(10), NOW)
     raft.step(Flushed(10), NOW)
@@ -179,7 +179,7 @@ def test_the_high_watermark_is_what_a_majority_has() -> None:
     assert raft.high_watermark == 8
 
 
-def test_observers_do_not_count() -> None:
+def test_observer_fetches_do_not_advance_the_high_watermark() -> None:
     raft = elected()
     assert of(send_fetch(raft, fetch(raft, 9, 1, 1)), HwAdvanced) == []
     other_disk = FetchRequest(raft.epoch, key(2)._replace(directory_id=key(9).directory_id), 1, RaftEpoch(1))
@@ -190,7 +190,7 @@ def test_observers_do_not_count() -> None:
     )
 
 
-def test_the_leaders_own_records_count_once_they_are_on_disk() -> None:
+def test_leaders_own_records_count_for_the_commit_only_once_flushed() -> None:
     raft = elected(voters=1)
     assert raft.high_watermark == 1
     assert of(raft.step(Appended(4), NOW), HwAdvanced) == []
@@ -213,15 +213,15 @@ def test_records_of_older_epochs_are_committed_by_a_record_of_the_current_one() 
     assert of(send_fetch(raft, fetch(raft, 2, 5, 2)), HwAdvanced) == [HwAdvanced(5)]
 
 
-def test_the_last_records_of_a_former_leader_are_acknowledged_after_the_flush() -> None:
-    """The follower will fetch from its end, and that counts."""
+def test_resigned_leader_fetches_only_after_flushing_its_last_records() -> None:
+    """As a follower, the node fetches from its log end offset, which acknowledges all records before it."""
     raft = elected()
     raft.step(Appended(4), NOW)
     raft.step(Resign(), NOW)
     begun = BeginEpochRequest(RaftEpoch(2), NodeId(2), None, (endpoint(2),))
     assert sent(raft.step(RequestReceived("begin", begun), NOW), FetchRequest) == []
-    (response_to,) = sent(raft.step(Flushed(4), NOW), FetchRequest)
-    assert response_to.offset == 4
+    (request,) = sent(raft.step(Flushed(4), NOW), FetchRequest)
+    assert request.offset == 4
 
 
 def test_a_flush_after_the_end_of_the_leadership_commits_nothing() -> None:
@@ -235,7 +235,7 @@ def test_a_flush_after_the_end_of_the_leadership_commits_nothing() -> None:
 def test_a_leader_without_fetches_from_a_majority_resigns() -> None:
     raft = elected(voters=5)
     send_fetch(raft, fetch(raft, 2, 0, 0), NOW + 100)
-    send_fetch(raft, fetch(raft, 3, 99, 1), NOW + 200)  # even one whose log diverges is there
+    send_fetch(raft, fetch(raft, 3, 99, 1), NOW + 200)  # even a voter whose log diverges counts as present
     alone = NOW + 100 + SETTINGS.check_quorum_timeout_ms
     raft.step(Ticked(), alone - 1)
     assert raft.is_leader
@@ -251,7 +251,7 @@ def test_fetches_of_observers_do_not_prevent_a_resignation() -> None:
     assert raft.role == "resigned"
 
 
-def test_the_leader_announces_itself_again_to_silent_voters() -> None:
+def test_leader_resends_begin_quorum_epoch_to_silent_voters() -> None:
     raft = elected()
     later = NOW + SETTINGS.begin_epoch_timeout_ms
     send_fetch(raft, fetch(raft, 2, 0, 0), NOW + 10)
@@ -268,7 +268,7 @@ def test_a_leader_learns_a_higher_epoch_from_any_response() -> None:
     assert (raft.role, raft.epoch, raft.leader_id) == ("follower", 5, 3)
 
 
-def test_parts_of_existing_snapshots_are_served() -> None:
+def test_fetch_snapshot_serves_parts_of_existing_snapshots_only() -> None:
     raft = elected(log=log_of((1, 9)), epoch=1)
     send_fetch(raft, fetch(raft, 2, 10, 2))
     raft.step(SnapshotTaken(at(5, 1)), NOW)
@@ -301,7 +301,7 @@ def test_a_leader_describes_the_progress_of_the_replicas() -> None:
     assert started(persisted=state(3, leader=2)).describe(1) is None
 
 
-def test_a_replica_had_caught_up_when_it_fetched_what_it_has_now() -> None:
+def test_last_caught_up_time_is_that_of_the_previous_fetch() -> None:
     raft = elected()
     raft.step(Appended(5), NOW)
     send_fetch(raft, fetch(raft, 2, 1, 1), NOW + 10)

@@ -45,7 +45,7 @@ def test_positions_before_the_log_start_need_a_snapshot() -> None:
     assert not log_of((5, 2)).is_cut_before(at(0, 0))
 
 
-def test_the_snapshots_epoch_counts_before_the_first_record() -> None:
+def test_the_snapshots_epoch_applies_before_the_first_log_record() -> None:
     log = log_of((7, 2), start=10, snapshots=[at(10, 5)])
     assert log.end_of(RaftEpoch(6)) == at(10, 5)
     assert log.has_prefix(at(10, 5))
@@ -57,10 +57,10 @@ EPOCHS = st.lists(st.integers(1, 4), max_size=12).map(sorted)
 
 @given(EPOCHS, EPOCHS)
 def test_a_follower_finds_the_last_common_record(leaders: list[int], followers: list[int]) -> None:
-    """Epoch by epoch, until the leader holds what is left; never cutting what they share.
+    """The follower truncates epoch by epoch until the leader has what is left, and never cuts shared records.
 
-    Two logs that have an epoch at one offset share all before (the log matching property), so these get their epochs
-    from one history up to a point and go different ways from there.
+    Two logs with the same epoch at an offset share everything before it (the log matching property), so the test's logs
+    have a common history up to a point, and diverge from there.
     """
     common = 0
     while common < min(len(leaders), len(followers)) and leaders[common] == followers[common]:
@@ -77,7 +77,7 @@ def test_a_follower_finds_the_last_common_record(leaders: list[int], followers: 
     assert follower.end_offset == common
 
 
-def test_appends_begin_epochs() -> None:
+def test_first_append_in_an_epoch_records_the_epochs_start_offset() -> None:
     log = log_of((1, 2))
     log.append_as_leader(2, RaftEpoch(2))  # nothing was appended
     assert log.epochs == [(1, 0)]
@@ -88,7 +88,7 @@ def test_appends_begin_epochs() -> None:
     assert (log.epochs, log.end_offset, log.flushed) == ([(1, 0), (2, 2), (3, 6)], 8, 2)
 
 
-def test_a_truncation_removes_the_epochs_behind_it() -> None:
+def test_truncation_removes_the_epochs_after_the_new_log_end() -> None:
     log = log_of((1, 2), (2, 2), (3, 2))
     log.truncate_to(4)
     assert log.last == at(4, 2)
@@ -96,7 +96,7 @@ def test_a_truncation_removes_the_epochs_behind_it() -> None:
     assert log.last == at(3, 2)
 
 
-def test_the_start_moves_to_a_snapshot() -> None:
+def test_moving_the_log_start_to_a_snapshot_drops_older_epochs() -> None:
     log = log_of((1, 4), (2, 4), (3, 4))
     log.high_watermark = 10
     log.snapshot_taken(at(4, 1))

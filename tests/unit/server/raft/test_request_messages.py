@@ -30,7 +30,7 @@ REQUESTS: list[Request] = [
 ]
 
 
-def through(request: Request, version: int | None = None) -> Request:
+def round_trip_request(request: Request, version: int | None = None) -> Request:
     api_key = request_messages.api_key_of(request)
     versions = api.served_versions(api_key)
     used = versions[1] if version is None else version
@@ -39,12 +39,12 @@ def through(request: Request, version: int | None = None) -> Request:
 
 
 @pytest.mark.parametrize("request_", REQUESTS, ids=lambda request: type(request).__name__)
-def test_a_request_survives_the_newest_version(request_: Request) -> None:
-    assert through(request_) == request_
+def test_a_raft_request_round_trips_in_the_newest_version(request_: Request) -> None:
+    assert round_trip_request(request_) == request_
 
 
 def bare(node: int) -> ReplicaKey:
-    """A key in versions before directory ids."""
+    """Return a replica key as it is in the versions without directory ids."""
     return ReplicaKey(NodeId(node), UNASSIGNED_DIR)
 
 
@@ -59,13 +59,13 @@ def bare(node: int) -> ReplicaKey:
     ],
     ids=lambda request: type(request).__name__,
 )
-def test_the_oldest_version_loses_unknown_fields(request_: Request, expected: Request) -> None:
-    assert through(request_, 0) == expected
+def test_raft_requests_lose_newer_fields_in_version_0(request_: Request, expected: Request) -> None:
+    assert round_trip_request(request_, 0) == expected
 
 
 @pytest.mark.parametrize("version", range(12, 19))
-def test_fetches_name_the_log_by_name_or_by_id(version: int) -> None:
-    decoded = through(REQUESTS[3], version)
+def test_raft_fetch_round_trips_with_topic_name_or_topic_id(version: int) -> None:
+    decoded = round_trip_request(REQUESTS[3], version)
     assert isinstance(decoded, rpc.FetchRequest)
     assert (decoded.epoch, decoded.replica.id, decoded.offset, decoded.last_epoch) == (7, 2, 40, 6)
     assert decoded.replica == (key(2) if version >= 17 else bare(2))
@@ -73,7 +73,7 @@ def test_fetches_name_the_log_by_name_or_by_id(version: int) -> None:
 
 
 @pytest.mark.parametrize("request_", REQUESTS, ids=lambda request: type(request).__name__)
-def test_another_cluster_id_is_refused_and_a_missing_one_is_accepted(request_: Request) -> None:
+def test_wrong_cluster_id_is_rejected_and_a_missing_one_is_accepted(request_: Request) -> None:
     message = request_messages.to_message(request_, CLUSTER)
     with pytest.raises(Rejected, match="INCONSISTENT_CLUSTER_ID"):
         request_messages.of_message(message, "another")
@@ -97,9 +97,9 @@ def test_only_the_metadata_partition_is_served(topics: list[fetch.FetchTopic]) -
 
 
 def test_a_fetch_of_a_consumer_has_no_replica_id() -> None:
-    """A consumer of the metadata log, as the tools are."""
-    row = fetch.FetchTopic(METADATA_TOPIC, METADATA_TOPIC_ID, [fetch.FetchPartition(0)])
-    decoded = request_messages.of_message(fetch.FetchRequest(topics=[row]), CLUSTER)
+    """The fetch comes from a consumer of the metadata log, such as a command-line tool."""
+    topic = fetch.FetchTopic(METADATA_TOPIC, METADATA_TOPIC_ID, [fetch.FetchPartition(0)])
+    decoded = request_messages.of_message(fetch.FetchRequest(topics=[topic]), CLUSTER)
     assert isinstance(decoded, rpc.FetchRequest)
     assert (decoded.replica.id, decoded.epoch, decoded.last_epoch) == (-1, -1, -1)
 
@@ -121,23 +121,23 @@ RESPONSES: list[tuple[Request, Response]] = [
 ]
 
 
-def back(request: Request, response: Response, records: bytes = b"") -> Response:
-    """Encoded and decoded in the newest version."""
+def round_trip_response(request: Request, response: Response, records: bytes = b"") -> Response:
+    """Return the response after encoding and decoding it in the newest version."""
     api_key = request_messages.api_key_of(request)
     version = api.served_versions(api_key)[1]
-    asked: Any = request_messages.to_message(request, CLUSTER)
+    request_message: Any = request_messages.to_message(request, CLUSTER)
     data, size = records, 0
     if isinstance(response, rpc.FetchSnapshotResponse):
         data, size = bytes(response.data), response.size
-    message = response_messages.to_message(asked, response, data, size)
+    message = response_messages.to_message(request_message, response, data, size)
     return response_messages.of_message(
         request, api.decode_response(api_key, version, api.encode_response(api_key, version, message))
     )
 
 
-@pytest.mark.parametrize(("request_", "response"), RESPONSES, ids=lambda said: type(said).__name__)
-def test_a_response_survives(request_: Request, response: Response) -> None:
-    decoded = back(request_, response)
+@pytest.mark.parametrize(("request_", "response"), RESPONSES, ids=lambda message: type(message).__name__)
+def test_a_raft_response_round_trips_in_the_newest_version(request_: Request, response: Response) -> None:
+    decoded = round_trip_response(request_, response)
     if isinstance(decoded, rpc.FetchResponse):
         decoded = replace(decoded, records=bytes(decoded.records))
     if isinstance(decoded, rpc.FetchSnapshotResponse):
@@ -145,25 +145,25 @@ def test_a_response_survives(request_: Request, response: Response) -> None:
     assert decoded == response
 
 
-def test_records_come_back_as_batches_with_their_control_records() -> None:
+def test_fetched_records_are_decoded_to_batches_with_control_records() -> None:
     change = control.LeaderChange(2, (control.VoterId(2),), (control.VoterId(2),))
     data = control.batch_of([change], base_offset=40, leader_epoch=7, timestamp_ms=1)
     data += build.build([Record(0, 1, None, b"v")] * 3, base_offset=41, leader_epoch=7)
-    decoded = back(REQUESTS[3], rpc.FetchResponse(NONE, *KNOWN, 30, read_from=40, read_to=44), data)
+    decoded = round_trip_response(REQUESTS[3], rpc.FetchResponse(NONE, *KNOWN, 30, read_from=40, read_to=44), data)
     assert isinstance(decoded, rpc.FetchResponse)
     assert (bytes(decoded.records), decoded.high_watermark) == (data, 30)
     assert decoded.batches == (FetchedBatch(40, 41, EPOCH, ((40, change),)), FetchedBatch(41, 44, EPOCH))
 
 
 @pytest.mark.parametrize("damage", [slice(-1, None), slice(70, 71)])
-def test_damaged_records_are_refused(damage: slice) -> None:
+def test_truncated_or_corrupt_batches_give_corrupt_message(damage: slice) -> None:
     data = bytearray(build.build([Record(0, 1, None, b"v" * 20)] * 3, base_offset=40, leader_epoch=7))
     data[damage] = b""
     with pytest.raises(Rejected, match="CORRUPT_MESSAGE"):
         response_messages.batches_in(bytes(data))
 
 
-def test_a_top_level_error_is_raised() -> None:
+def test_a_top_level_error_in_a_raft_response_is_raised() -> None:
     message = response_messages.to_message(None, RESPONSES[0][1])
     message.error_code = int(ErrorCode.INCONSISTENT_CLUSTER_ID)
     with pytest.raises(Rejected, match="INCONSISTENT_CLUSTER_ID"):
@@ -174,7 +174,7 @@ def test_a_top_level_error_is_raised() -> None:
         response_messages.of_message(REQUESTS[3], fetched)
 
 
-def test_support_is_a_feature_of_api_versions() -> None:
+def test_kraft_version_support_is_read_from_api_versions_features() -> None:
     request = rpc.SupportRequest(key(4))
     assert isinstance(request_messages.to_message(request, CLUSTER), api_versions.ApiVersionsRequest)
     features = [api_versions.SupportedFeatureKey("kraft.version", 0, 1)]
@@ -183,7 +183,7 @@ def test_support_is_a_feature_of_api_versions() -> None:
     assert response_messages.of_message(request, api_versions.ApiVersionsResponse()) == rpc.SupportResponse(NONE, 0, 0)
 
 
-def test_an_update_is_answered_with_the_leader() -> None:
+def test_update_raft_voter_response_includes_the_current_leader() -> None:
     message = response_messages.to_message(
         request_messages.to_message(rpc.UpdateVoterRequest(EPOCH, Voter(key(4))), CLUSTER),
         rpc.ChangeVotersResponse(ErrorCode.NOT_LEADER_OR_FOLLOWER, None, EPOCH, TWO, peer(2)),

@@ -10,7 +10,7 @@ def set_of(*nodes: int) -> VoterSet:
     return VoterSet(voter(n) for n in nodes)
 
 
-def test_a_key_is_in_a_set_by_id_and_directory() -> None:
+def test_voter_set_membership_compares_node_id_and_directory_id() -> None:
     voters = set_of(1, 2)
     assert key(1) in voters
     assert ReplicaKey(NodeId(1)) in voters
@@ -24,11 +24,11 @@ def test_a_majority_is_more_than_half() -> None:
     assert [set_of(*range(n)).majority for n in (1, 2, 3, 4, 5)] == [1, 2, 2, 3, 3]
 
 
-def test_a_set_survives_its_record() -> None:
+def test_a_voter_set_round_trips_through_its_control_record() -> None:
     assert VoterSet.of(set_of(3, 1, 2).record()) == set_of(1, 2, 3)
 
 
-def test_the_address_depends_on_the_listener() -> None:
+def test_a_voters_address_is_chosen_by_listener_name() -> None:
     two = Voter(key(1), (Endpoint("A", "a", 1), Endpoint("B", "b", 2)))
     assert two.peer("B") == RaftPeer(NodeId(1), "b", 2)
     assert two.peer("C") is None
@@ -36,7 +36,7 @@ def test_the_address_depends_on_the_listener() -> None:
     assert Voter(key(1)).peer("A") is None
 
 
-def test_a_set_is_valid_until_its_record_is_truncated() -> None:
+def test_a_voter_set_applies_until_its_record_is_truncated() -> None:
     history = VoterHistory(set_of(1))
     history.add(3, control.KRaftVersion(1))
     history.add(4, set_of(1, 2).record())
@@ -55,7 +55,7 @@ def test_a_set_is_valid_until_its_record_is_truncated() -> None:
     assert (history.latest, history.latest_offset, history.kraft_version) == (set_of(1), -1, 0)
 
 
-def test_a_snapshot_replaces_the_history() -> None:
+def test_a_snapshot_replaces_the_voter_set_history() -> None:
     history = VoterHistory(set_of(1))
     history.add(4, set_of(1, 2).record())
     history.reset(100, 1, set_of(5))
@@ -64,7 +64,7 @@ def test_a_snapshot_replaces_the_history() -> None:
     assert (history.latest, history.kraft_version) == (set_of(1), 0)
 
 
-def test_a_node_may_vote_in_any_set_that_may_be_the_committed_one() -> None:
+def test_node_may_be_a_voter_if_in_any_possibly_committed_voter_set() -> None:
     history = VoterHistory(set_of(1))
     history.add(4, set_of(2).record())
     history.add(9, set_of(3).record())

@@ -84,18 +84,18 @@ def test_a_majority_of_pre_votes_makes_a_candidate_and_a_majority_of_votes_a_lea
     pre = sent(raft.step(Ticked(), ELECTION_MS), VoteRequest)
     assert raft.step(grant(pre[0]), ELECTION_MS) == ()
     effects = raft.step(grant(pre[1]), ELECTION_MS)
-    asks = sent(effects, VoteRequest)
-    assert asks == [vote(1, 1, voter=n) for n in (2, 3, 4, 5)]
+    requests = sent(effects, VoteRequest)
+    assert requests == [vote(1, 1, voter=n) for n in (2, 3, 4, 5)]
     persisted = effects.index(Persist(state(1, voted=1)))
     assert persisted < min(i for i, effect in enumerate(effects) if isinstance(effect, Send))
-    assert raft.step(grant(asks[0]), ELECTION_MS) == ()
-    assert raft.step(grant(asks[0]), ELECTION_MS) == ()  # the same vote again
-    effects = raft.step(grant(asks[3]), ELECTION_MS)
+    assert raft.step(grant(requests[0]), ELECTION_MS) == ()
+    assert raft.step(grant(requests[0]), ELECTION_MS) == ()  # the same vote again
+    effects = raft.step(grant(requests[3]), ELECTION_MS)
     assert [type(effect) for effect in effects[:3]] == [Persist, Lead, AppendControl]
     (append,) = of(effects, AppendControl)
     (change,) = append.controls
     assert isinstance(change, control.LeaderChange)
-    assert [who.voter_id for who in change.granting_voters] == [1, 2, 5]
+    assert [voter.voter_id for voter in change.granting_voters] == [1, 2, 5]
     assert [begin.voter for begin in sent(effects, BeginEpochRequest)] == [key(n) for n in (2, 3, 4, 5)]
 
 
@@ -110,7 +110,7 @@ def test_votes_of_another_election_do_not_count(stale: str) -> None:
     assert raft.role == "candidate"
 
 
-def test_voters_that_do_not_answer_are_asked_again() -> None:
+def test_vote_request_is_retried_after_a_failed_request() -> None:
     raft = started()
     pre = sent(raft.step(Ticked(), ELECTION_MS), VoteRequest)
     assert raft.step(RequestFailed(peer(2), pre[0]), ELECTION_MS + 1) == ()
@@ -127,7 +127,7 @@ def test_an_error_response_is_not_a_vote() -> None:
     assert raft.role == "prospective"
 
 
-def test_a_majority_against_it_makes_a_voter_wait() -> None:
+def test_voter_becomes_unattached_when_a_majority_rejects_its_pre_vote() -> None:
     raft = started()
     pre = sent(raft.step(Ticked(), ELECTION_MS), VoteRequest)
     raft.step(refusing(pre[0]), ELECTION_MS)
@@ -173,7 +173,7 @@ def test_a_vote_is_repeated_after_a_restart_only_for_the_same_candidate() -> Non
     assert response_to(raft, vote(1, candidate=2), 1) == VoteResponse(NONE, RaftEpoch(1), None, True)
 
 
-def test_a_vote_without_a_directory_is_for_any_directory_of_that_node() -> None:
+def test_persisted_vote_without_directory_id_matches_any_directory_of_the_node() -> None:
     """kraft.version 0 persists the id only."""
     persisted = state(1, voted=2)
     raft = started(persisted=type(persisted)(persisted.epoch, None, ReplicaKey(NodeId(2))))
@@ -188,8 +188,8 @@ def test_a_vote_without_a_directory_is_for_any_directory_of_that_node() -> None:
 def test_a_candidate_with_an_older_log_gets_no_vote(last: tuple[int, int], granted: bool, pre: bool) -> None:
     """The epoch of the last record decides, then the length."""
     raft = started(persisted=state(4), log=log_of((1, 3), (2, 2)))
-    answer = response_to(raft, vote(5, last=last, pre=pre), 1)
-    assert answer == VoteResponse(NONE, RaftEpoch(5), None, granted)
+    response = response_to(raft, vote(5, last=last, pre=pre), 1)
+    assert response == VoteResponse(NONE, RaftEpoch(5), None, granted)
 
 
 def test_a_candidate_of_an_older_epoch_gets_no_vote() -> None:
@@ -197,23 +197,23 @@ def test_a_candidate_of_an_older_epoch_gets_no_vote() -> None:
     assert response_to(raft, vote(3), 1) == VoteResponse(ErrorCode.FENCED_LEADER_EPOCH, RaftEpoch(4), None, False)
 
 
-def test_a_vote_meant_for_another_disk_is_not_given() -> None:
-    """KIP-853: a node that lost its disk must not vote with its former identity."""
+def test_vote_request_for_another_voter_key_gets_invalid_voter_key() -> None:
+    """KIP-853: a node that lost its disk must not vote with its previous identity."""
     raft = started()
-    answer = response_to(raft, vote(1, voter=3), 1)
-    assert answer == VoteResponse(ErrorCode.INVALID_VOTER_KEY, RaftEpoch(0), None, False)
+    response = response_to(raft, vote(1, voter=3), 1)
+    assert response == VoteResponse(ErrorCode.INVALID_VOTER_KEY, RaftEpoch(0), None, False)
 
 
 @pytest.mark.parametrize(
     "request_", [vote(-1), vote(1, last=(-1, 0)), vote(1, last=(5, 1)), vote(1, last=(5, 2), pre=True)]
 )
 def test_a_vote_request_with_impossible_values_is_invalid(request_: VoteRequest) -> None:
-    answer = response_to(started(), request_, 1)
-    assert answer == VoteResponse(ErrorCode.INVALID_REQUEST, RaftEpoch(0), None, False)
+    response = response_to(started(), request_, 1)
+    assert response == VoteResponse(ErrorCode.INVALID_REQUEST, RaftEpoch(0), None, False)
 
 
 def test_a_follower_with_an_active_leader_grants_no_pre_vote() -> None:
-    """KIP-996: a returning voter disturbs nobody."""
+    """KIP-996: a returning voter does not disrupt the quorum."""
     raft = started(persisted=state(3, leader=2))
     assert response_to(raft, vote(3, 3, pre=True), 1) == VoteResponse(NONE, RaftEpoch(3), NodeId(2), True, peer(2))
     request = FetchRequest(RaftEpoch(3), key(1), 0, RaftEpoch(0), 0, SETTINGS.fetch_max_wait_ms)
@@ -226,8 +226,8 @@ def test_a_leader_grants_no_pre_vote_and_accepts_a_higher_epoch() -> None:
     assert response_to(raft, vote(1, last=(1, 1), pre=True), ELECTION_MS) == VoteResponse(
         NONE, RaftEpoch(1), NodeId(1), False, peer(1)
     )
-    effects_answer = response_to(raft, vote(2, last=(1, 1)), ELECTION_MS)
-    assert (effects_answer, raft.role) == (VoteResponse(NONE, RaftEpoch(2), None, True), "unattached")
+    response = response_to(raft, vote(2, last=(1, 1)), ELECTION_MS)
+    assert (response, raft.role) == (VoteResponse(NONE, RaftEpoch(2), None, True), "unattached")
 
 
 def test_an_epoch_with_a_leader_gets_no_more_votes() -> None:
@@ -235,8 +235,8 @@ def test_an_epoch_with_a_leader_gets_no_more_votes() -> None:
     assert response_to(raft, vote(3, 3), 1) == VoteResponse(NONE, RaftEpoch(3), NodeId(2), False, peer(2))
 
 
-def test_a_former_leader_enters_the_next_epoch_after_a_restart() -> None:
-    """It may have lost records that it appended, so it neither continues to lead nor votes."""
+def test_restarted_leader_resigns_and_enters_the_next_epoch() -> None:
+    """The restarted leader may have lost records that it appended, so it neither continues to lead nor votes."""
     raft = node(persisted=state(3, leader=1))
     effects = raft.step(Started(), 0)
     assert (raft.role, raft.leader_id) == ("resigned", None)
@@ -249,9 +249,9 @@ def test_a_former_leader_enters_the_next_epoch_after_a_restart() -> None:
 def test_a_new_leader_is_followed_at_its_announced_address() -> None:
     raft = started()
     begin = BeginEpochRequest(RaftEpoch(2), NodeId(3), key(1), (endpoint(3)._replace(port=1),))
-    answer = response_to(raft, begin, 1)
+    response = response_to(raft, begin, 1)
     moved = RaftPeer(NodeId(3), "host3", 1)
-    assert answer == BeginEpochResponse(NONE, RaftEpoch(2), NodeId(3), moved)
+    assert response == BeginEpochResponse(NONE, RaftEpoch(2), NodeId(3), moved)
     assert (raft.leader_id, raft.leader_peer) == (3, moved)
 
 
@@ -265,7 +265,9 @@ def test_a_new_leader_is_followed_at_its_announced_address() -> None:
         (-1, 3, 1, ErrorCode.INVALID_REQUEST),
     ],
 )
-def test_no_other_leader_is_followed(epoch: int, leader: int, voter: int, error: ErrorCode) -> None:
+def test_invalid_begin_quorum_epoch_does_not_change_the_leader(
+    epoch: int, leader: int, voter: int, error: ErrorCode
+) -> None:
     raft = started(persisted=state(2, leader=2))
     begin = BeginEpochRequest(RaftEpoch(epoch), NodeId(leader), key(voter))
     assert response_to(raft, begin, 1) == BeginEpochResponse(error, RaftEpoch(2), NodeId(2), peer(2))
@@ -286,7 +288,7 @@ def role_at(quorum: RaftNode, now_ms: int) -> str:
     return quorum.role
 
 
-def test_an_end_quorum_epoch_of_another_epoch_is_ignored() -> None:
+def test_end_quorum_epoch_with_a_wrong_epoch_or_leader_is_rejected() -> None:
     raft = started(persisted=state(2, leader=2))
     for end, error in (
         (EndEpochRequest(RaftEpoch(1), NodeId(2), ()), ErrorCode.FENCED_LEADER_EPOCH),
@@ -340,16 +342,16 @@ def test_voters_of_a_bootstrap_snapshot_are_written_to_the_log() -> None:
     assert [type(record) for record in append.controls] == [control.LeaderChange]
 
 
-def test_a_leader_whose_port_refuses_connections_is_replaced_at_once() -> None:
-    """A process that has ended refuses connections; it no longer leads this epoch."""
+def test_connection_refused_by_the_leader_starts_an_election_at_once() -> None:
+    """A refused connection means that the leader's process has exited, so it no longer leads this epoch."""
     raft = started(persisted=state(3, leader=2))
     refused = RequestFailed(peer(2), FetchRequest(RaftEpoch(3), key(1), 0, RaftEpoch(0)), refused=True)
     effects = raft.step(refused, 10)
     assert (raft.role, raft.epoch) == ("prospective", 3)
-    assert [response_to.pre_vote for response_to in sent(effects, VoteRequest)] == [True, True]
+    assert [request.pre_vote for request in sent(effects, VoteRequest)] == [True, True]
 
 
-def test_a_slow_leader_is_waited_for() -> None:
+def test_failed_fetch_from_a_slow_leader_does_not_start_an_election() -> None:
     raft = started(persisted=state(3, leader=2))
     raft.step(RequestFailed(peer(2), FetchRequest(RaftEpoch(3), key(1), 0, RaftEpoch(0))), 10)
     assert raft.role == "follower"
@@ -364,6 +366,6 @@ def test_a_stopped_node_that_does_not_lead_causes_no_election() -> None:
 def test_a_follower_that_knows_that_the_leader_has_stopped_grants_pre_votes() -> None:
     raft = started(persisted=state(3, leader=2))
     raft.step(RequestFailed(peer(2), FetchRequest(RaftEpoch(3), key(1), 0, RaftEpoch(0)), refused=True), 10)
-    answer = response_to(raft, vote(3, 3, pre=True, voter=1), 11)
-    assert isinstance(answer, VoteResponse)
-    assert answer.granted
+    response = response_to(raft, vote(3, 3, pre=True, voter=1), 11)
+    assert isinstance(response, VoteResponse)
+    assert response.granted

@@ -13,8 +13,8 @@ def at(partition: int, offset: int) -> FetchPartition:
     return FetchPartition(partition, 3, offset)
 
 
-def begun(*request: tuple[UUID, FetchPartition]) -> FetchSessionHandler:
-    """A session that the leader has accepted."""
+def established_session(*request: tuple[UUID, FetchPartition]) -> FetchSessionHandler:
+    """Return a fetch session that the leader has accepted."""
     session = FetchSessionHandler()
     for topic_id, partition in request:
         session.add_partition(topic_id, partition)
@@ -23,7 +23,7 @@ def begun(*request: tuple[UUID, FetchPartition]) -> FetchSessionHandler:
     return session
 
 
-def test_a_session_begins_with_everything() -> None:
+def test_first_fetch_of_a_session_lists_all_partitions() -> None:
     session = FetchSessionHandler()
     session.add_partition(ONE, at(0, 5))
     session.add_partition(TWO, at(1, 6))
@@ -32,8 +32,8 @@ def test_a_session_begins_with_everything() -> None:
     assert session.request() == (0, 0, topics, [])
 
 
-def test_thousands_of_partitions_are_named_in_several_requests() -> None:
-    """Partitions that the leader knows are sent at once: it would return the same records again."""
+def test_thousands_of_new_partitions_are_spread_over_several_fetches() -> None:
+    """Changes to partitions already in the session are sent at once, or the leader would repeat its records."""
     session = FetchSessionHandler()
     for number in range(NEW_A_REQUEST + 3):
         session.add_partition(ONE, at(number, 5))
@@ -49,7 +49,7 @@ def test_thousands_of_partitions_are_named_in_several_requests() -> None:
     assert not session.has_changes
 
 
-def test_without_a_session_all_are_named_at_once() -> None:
+def test_sessionless_fetch_lists_all_partitions_in_one_request() -> None:
     session = FetchSessionHandler()
     for number in range(NEW_A_REQUEST + 3):
         session.add_partition(ONE, at(number, 5))
@@ -59,7 +59,7 @@ def test_without_a_session_all_are_named_at_once() -> None:
 
 
 def test_later_requests_contain_only_changes() -> None:
-    session = begun((ONE, at(0, 5)), (ONE, at(1, 5)), (TWO, at(0, 5)))
+    session = established_session((ONE, at(0, 5)), (ONE, at(1, 5)), (TWO, at(0, 5)))
     session.add_partition(ONE, at(1, 9))
     session.add_partition(TWO, at(0, 5))
     session.forget((ONE, 0))
@@ -69,7 +69,7 @@ def test_later_requests_contain_only_changes() -> None:
 
 
 def test_a_partition_that_is_forgotten_and_added_again_is_sent_as_changed() -> None:
-    session = begun((ONE, at(0, 5)), (ONE, at(1, 5)))
+    session = established_session((ONE, at(0, 5)), (ONE, at(1, 5)))
     session.forget((ONE, 0))
     session.add_partition(ONE, at(0, 5))
     assert session.request() == (77, 1, [FetchTopic("", ONE, [at(0, 5)])], [])
@@ -83,23 +83,23 @@ def test_without_a_session_every_request_is_a_full_one() -> None:
     assert session.request() == (0, 0, [FetchTopic("", ONE, [at(0, 5)])], [])
 
 
-def test_a_reset_session_names_the_old_one() -> None:
-    session = begun((ONE, at(0, 5)))
+def test_reset_sends_a_full_fetch_with_the_old_session_id() -> None:
+    session = established_session((ONE, at(0, 5)))
     session.add_partition(ONE, at(0, 6))
     session.request()
     session.reset()
     assert session.request() == (77, 0, [FetchTopic("", ONE, [at(0, 6)])], [])
 
 
-def test_a_response_to_an_unknown_session_has_no_partitions() -> None:
-    session = begun((ONE, at(0, 5)))
+def test_fetch_session_id_not_found_restarts_the_session_at_epoch_0() -> None:
+    session = established_session((ONE, at(0, 5)))
     session.request()
     assert not session.on_response(FetchResponse(error_code=70))
     assert session.request().session_epoch == 0
 
 
 def test_a_response_is_stale_once_the_partition_has_changed() -> None:
-    session = begun((ONE, at(0, 5)))
+    session = established_session((ONE, at(0, 5)))
     session.request()
     assert session.requested((ONE, 0)) == at(0, 5)
     session.add_partition(ONE, at(0, 9))
@@ -111,12 +111,12 @@ def test_both_sides_of_a_session_agree_on_what_is_fetched() -> None:
     ours, theirs = FetchSessionHandler(), FetchSessions(10)
 
     def fetch() -> dict[tuple[UUID, int], int]:
-        wanted = ours.request()
+        session_request = ours.request()
         request = FetchRequest(
-            session_id=wanted.session_id,
-            session_epoch=wanted.session_epoch,
-            topics=wanted.topics,
-            forgotten_topics_data=wanted.forgotten,
+            session_id=session_request.session_id,
+            session_epoch=session_request.session_epoch,
+            topics=session_request.topics,
+            forgotten_topics_data=session_request.forgotten,
         )
         plan = theirs.plan(request, by_id=True, is_follower=True, now_ms=0, draw=lambda stop: 41)
         assert ours.on_response(FetchResponse(session_id=plan.session_id))

@@ -29,7 +29,7 @@ def follower(log: Log, hw: int = 0, epoch: int = 7) -> PartitionFollower:
     return PartitionFollower(LeaderEpoch(epoch), log, hw)
 
 
-def row(records: bytes = b"", hw: int = 0, start: int = 0, error: int = 0) -> PartitionData:
+def partition_data(records: bytes = b"", hw: int = 0, start: int = 0, error: int = 0) -> PartitionData:
     return PartitionData(0, error, hw, hw, start, records=records)
 
 
@@ -45,19 +45,19 @@ def test_a_fetch_has_the_end_of_the_log_and_the_epoch_of_the_last_record() -> No
 def test_records_are_appended_and_then_committed_up_to_the_leaders_high_watermark() -> None:
     log = Log(10, (3, 0))
     f = follower(log, hw=4)
-    assert f.answered(f.position, row(b"batches", hw=12)) == (Append(b"batches"),)
+    assert f.answered(f.position, partition_data(b"batches", hw=12)) == (Append(b"batches"),)
     log.leo = 15
     assert f.appended() == (HwAdvanced(12),)
 
 
-def test_no_more_is_committed_than_this_log_has() -> None:
+def test_follower_high_watermark_never_exceeds_its_log_end_offset() -> None:
     f = follower(Log(10, (3, 0)), hw=4)
-    assert f.answered(f.position, row(hw=12)) == (HwAdvanced(10),)
+    assert f.answered(f.position, partition_data(hw=12)) == (HwAdvanced(10),)
 
 
 def test_the_high_watermark_does_not_decrease_with_a_new_leader() -> None:
     f = follower(Log(10, (3, 0)), hw=8)
-    assert f.answered(f.position, row(hw=5)) == ()
+    assert f.answered(f.position, partition_data(hw=5)) == ()
     assert f.hw == 8
 
 
@@ -66,8 +66,8 @@ def test_a_response_to_an_earlier_fetch_changes_nothing() -> None:
     f = follower(log)
     position = f.position
     log.leo = 11
-    assert f.answered(position, row(b"batches", hw=10)) == ()
-    assert f.answered(position._replace(leader_epoch=6, offset=11), row(b"batches")) == ()
+    assert f.answered(position, partition_data(b"batches", hw=10)) == ()
+    assert f.answered(position._replace(leader_epoch=6, offset=11), partition_data(b"batches")) == ()
 
 
 def test_a_diverging_log_is_truncated_where_the_leader_has_the_same_epoch() -> None:
@@ -87,7 +87,7 @@ def test_a_log_without_a_common_epoch_is_truncated_to_its_start() -> None:
     assert f.answered(f.position, diverging(2, 3)) == (Truncate(3),)
 
 
-def test_a_response_with_a_diverging_epoch_commits_nothing() -> None:
+def test_diverging_epoch_response_does_not_advance_the_high_watermark() -> None:
     """At the leader's high watermark this log may have other records."""
     log = Log(12, (3, 0), (5, 6))
     f = follower(log, hw=6)
@@ -96,9 +96,9 @@ def test_a_response_with_a_diverging_epoch_commits_nothing() -> None:
 
 
 def test_records_above_the_high_watermark_are_kept_while_the_leader_has_them() -> None:
-    """KIP-101: they may be committed, and this follower may be the next leader."""
+    """KIP-101: the records may be committed, and this follower may be the next leader."""
     f = follower(Log(12, (3, 0)), hw=2)
-    assert f.answered(f.position, row(hw=2)) == ()
+    assert f.answered(f.position, partition_data(hw=2)) == ()
 
 
 def test_the_high_watermark_decreases_when_an_unclean_election_loses_records() -> None:
@@ -116,7 +116,7 @@ def test_a_diverging_epoch_where_the_logs_agree_causes_a_backoff() -> None:
     assert f.answered(f.position, diverging(3, 12)) == (BackOff(),)
 
 
-def test_other_errors_cause_a_backoff() -> None:
+def test_leadership_and_storage_errors_make_the_follower_back_off() -> None:
     for code in (
         ErrorCode.FENCED_LEADER_EPOCH,
         ErrorCode.UNKNOWN_LEADER_EPOCH,
@@ -125,12 +125,12 @@ def test_other_errors_cause_a_backoff() -> None:
         ErrorCode.KAFKA_STORAGE_ERROR,
     ):
         f = follower(Log(3, (1, 0)))
-        assert f.answered(f.position, row(error=code)) == (BackOff(),), code
+        assert f.answered(f.position, partition_data(error=code)) == (BackOff(),), code
 
 
 def test_an_offset_out_of_range_causes_a_request_for_the_leaders_offsets() -> None:
     f = follower(Log(3, (1, 0)))
-    assert f.answered(f.position, row(error=ErrorCode.OFFSET_OUT_OF_RANGE)) == (Locate(),)
+    assert f.answered(f.position, partition_data(error=ErrorCode.OFFSET_OUT_OF_RANGE)) == (Locate(),)
 
 
 def test_a_log_that_ends_before_the_leaders_start_is_restarted_there() -> None:
@@ -143,8 +143,8 @@ def test_a_log_longer_than_the_leaders_is_truncated_to_its_end() -> None:
     assert f.located(f.position, 5, 20) == (Truncate(20),)
 
 
-def test_the_last_epoch_is_removed_if_the_leader_refuses_an_offset_within_its_range() -> None:
-    """The leader does not know that epoch; the logs may agree before it."""
+def test_offset_out_of_range_within_the_leaders_range_drops_the_last_epoch() -> None:
+    """The leader does not know the follower's last epoch; the logs may agree before that epoch."""
     f = follower(Log(30, (1, 0), (4, 20)))
     assert f.located(f.position, 5, 50) == (Truncate(20),)
     assert follower(Log()).located(Position(7, 0, -1), 0, 5) == (BackOff(),)
@@ -160,7 +160,7 @@ def test_the_leaders_offsets_are_ignored_once_the_log_has_changed() -> None:
 
 def test_the_log_start_follows_the_leaders_but_not_beyond_the_end_of_the_log() -> None:
     f = follower(Log(10, (3, 0)), hw=4)
-    assert f.answered(f.position, row(hw=10, start=6)) == (HwAdvanced(10), LogStartAdvanced(6))
+    assert f.answered(f.position, partition_data(hw=10, start=6)) == (HwAdvanced(10), LogStartAdvanced(6))
     f = follower(Log(10, (3, 0)), hw=10)
-    assert f.answered(f.position, row(hw=40, start=30)) == (LogStartAdvanced(10),)
-    assert f.answered(f.position, row(hw=40, start=0)) == ()
+    assert f.answered(f.position, partition_data(hw=40, start=30)) == (LogStartAdvanced(10),)
+    assert f.answered(f.position, partition_data(hw=40, start=0)) == ()

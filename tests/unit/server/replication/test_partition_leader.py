@@ -17,9 +17,9 @@ def leader(
     replicas: tuple[NodeId, ...] = (ONE, TWO, THREE),
     leo: int = 0,
     hw: int = 0,
-    **given: Any,
+    **overrides: Any,
 ) -> PartitionLeader:
-    options = {"partition_epoch": 7, "min_isr": 1, "max_lag_ms": 100, "now_ms": 0} | given
+    options = {"partition_epoch": 7, "min_isr": 1, "max_lag_ms": 100, "now_ms": 0} | overrides
     return PartitionLeader(ONE, LeaderEpoch(5), replicas, frozenset(isr), leo=leo, hw=hw, **options)
 
 
@@ -41,7 +41,7 @@ def test_hw_does_not_wait_for_a_replica_outside_the_isr() -> None:
 
 
 def test_hw_waits_for_a_replica_whose_expansion_is_in_flight() -> None:
-    """KIP-497: the controller may already count it, so its records must not be called committed."""
+    """KIP-497: the controller may already count the replica in the ISR, so records it lacks are not committed."""
     p = leader({ONE, TWO})
     assert p.fetched(THREE, 0, now_ms=1) == (ProposeIsr(frozenset({ONE, TWO, THREE}), 7),)
     p.appended(10)
@@ -49,7 +49,7 @@ def test_hw_waits_for_a_replica_whose_expansion_is_in_flight() -> None:
     assert p.fetched(THREE, 10, now_ms=3) == (HwAdvanced(10),)
 
 
-def test_a_refused_expansion_stops_holding_the_hw() -> None:
+def test_rejected_isr_expansion_no_longer_holds_back_the_hw() -> None:
     p = leader({ONE, TWO})
     p.fetched(THREE, 0, now_ms=1)
     p.appended(10)
@@ -65,7 +65,7 @@ def test_hw_never_decreases() -> None:
     assert p.hw == 10
 
 
-def test_hw_does_not_move_below_min_insync_replicas() -> None:
+def test_hw_does_not_advance_while_the_isr_is_below_min_insync_replicas() -> None:
     """KIP-966: records on fewer replicas than min.insync.replicas are not committed."""
     p = leader({ONE}, min_isr=2)
     assert p.appended(10) == ()
@@ -80,20 +80,20 @@ def test_min_insync_replicas_is_limited_by_the_number_of_replicas() -> None:
     assert p.appended(3) == (HwAdvanced(3),)
 
 
-def test_lowering_min_insync_replicas_commits_what_waited() -> None:
+def test_lowering_min_insync_replicas_advances_the_hw() -> None:
     p = leader({ONE}, min_isr=2)
     p.appended(10)
     assert p.min_isr_set(1) == (HwAdvanced(10),)
 
 
-def test_a_replica_joins_at_the_hw_and_the_start_of_the_epoch() -> None:
-    """KIP-966 and before: below the start of the epoch it may lack records that the last leader committed."""
+def test_replica_joins_the_isr_only_after_reaching_hw_and_epoch_start() -> None:
+    """KIP-966 and before: below the epoch start offset, the replica may lack records that the last leader committed."""
     p = leader({ONE, TWO}, leo=10, hw=4)
     assert p.fetched(THREE, 9, now_ms=1) == ()
     assert p.fetched(THREE, 10, now_ms=2) == (ProposeIsr(frozenset({ONE, TWO, THREE}), 7),)
 
 
-def test_one_proposal_is_in_flight_at_a_time() -> None:
+def test_only_one_isr_change_is_in_flight_at_a_time() -> None:
     p = leader({ONE})
     assert p.fetched(TWO, 0, now_ms=1) == (ProposeIsr(frozenset({ONE, TWO}), 7),)
     p.proposal_sent()
@@ -102,14 +102,14 @@ def test_one_proposal_is_in_flight_at_a_time() -> None:
     assert p.fetched(THREE, 0, now_ms=3) == (ProposeIsr(frozenset({ONE, TWO, THREE}), 8),)
 
 
-def test_a_replica_can_join_an_unsent_proposal() -> None:
+def test_replica_is_added_to_an_isr_expansion_that_is_not_yet_sent() -> None:
     p = leader({ONE})
     p.fetched(TWO, 0, now_ms=1)
     assert p.fetched(THREE, 0, now_ms=1) == (ProposeIsr(frozenset({ONE, TWO, THREE}), 7),)
     assert p.maximal_isr == {ONE, TWO, THREE}
 
 
-def test_a_replica_that_could_join_rests_during_a_proposal() -> None:
+def test_caught_up_replica_may_idle_while_an_isr_change_is_in_flight() -> None:
     """With thousands of partitions, proposals take a while: the waiting replicas would be checked again and again."""
     p, session = leader({ONE}), FetchSession(7, by_id=True, is_follower=True, created_ms=0, used_ms=0)
     p.fetched(TWO, 0, now_ms=1, broker_epoch=1)
@@ -129,13 +129,13 @@ def test_removal_is_proposed_for_a_replica_that_lags_too_long() -> None:
     assert p.ticked(now_ms=101) == (ProposeIsr(frozenset({ONE, TWO}), 7),)
 
 
-def test_a_replica_at_the_end_never_lags() -> None:
+def test_replica_at_the_log_end_offset_is_never_removed_from_the_isr() -> None:
     p = leader({ONE, TWO, THREE})
     assert p.ticked(now_ms=10_000) == ()
 
 
-def test_a_replica_that_always_reaches_the_end_of_its_last_fetch_keeps_up() -> None:
-    """Under steady load it is never at the LEO, and is in sync nevertheless."""
+def test_replica_that_reaches_the_leo_of_its_previous_fetch_stays_in_the_isr() -> None:
+    """Under steady load the replica is never at the LEO, and is in sync nevertheless."""
     p = leader({ONE, TWO}, (ONE, TWO))
     for now_ms in range(0, 1_000, 50):
         p.appended(p.leo + 10)
@@ -165,7 +165,7 @@ def test_a_fetch_of_a_node_without_a_replica_changes_nothing() -> None:
     assert p.follower_leo(FOUR) is None
 
 
-def test_a_new_replica_is_known_once_it_is_registered() -> None:
+def test_newly_assigned_replica_is_tracked_and_can_join_the_isr() -> None:
     p = leader({ONE}, (ONE,), leo=3, hw=3)
     p.registered((ONE, FOUR), frozenset({ONE}), 8, now_ms=1)
     assert p.fetched(FOUR, 3, now_ms=2) == (ProposeIsr(frozenset({ONE, FOUR}), 8),)
@@ -181,7 +181,7 @@ def test_a_new_leader_is_caught_up_once_the_hw_reaches_the_start_of_its_epoch() 
 
 
 @given(st.lists(st.tuples(st.sampled_from(["append", TWO, THREE]), st.integers(0, 20)), max_size=40))
-def test_the_hw_is_on_every_member_of_the_isr(steps: list[tuple[Any, int]]) -> None:
+def test_hw_is_the_largest_offset_that_every_isr_member_has_reached(steps: list[tuple[Any, int]]) -> None:
     """The expected result: with a fixed ISR, the HW is the largest offset that all replicas have reached."""
     p, ends, hw = leader({ONE, TWO, THREE}, max_lag_ms=10**9), {TWO: 0, THREE: 0}, 0
     for step, n in steps:

@@ -1,4 +1,4 @@
-"""Source: KIP-392, RackAwareReplicaSelector."""
+"""Which replica a consumer fetches from. Source: KIP-392, RackAwareReplicaSelector."""
 
 import pytest
 
@@ -42,11 +42,11 @@ def test_a_consumer_reads_from_its_own_rack(rack: str, followers: list[Readable]
     assert select(rack, *followers) == chosen
 
 
-def test_the_default_is_the_leader() -> None:
+def test_default_replica_selector_chooses_the_leader() -> None:
     assert select("west", Readable(TWO, 10, 0), by=LEADER_SELECTOR) == ONE
 
 
-def test_replicas_in_sync_with_the_offset_can_be_read() -> None:
+def test_only_isr_followers_that_have_the_offset_are_readable() -> None:
     p = PartitionLeader(
         ONE,
         LeaderEpoch(5),

@@ -31,11 +31,11 @@ def test_the_allowance_begins_at_zero_and_grows_with_time() -> None:
     assert t.allowance(10_300) == 300
 
 
-def test_idle_time_is_made_up_for_within_the_credit() -> None:
+def test_idle_throttle_accumulates_allowance_only_up_to_its_burst_credit() -> None:
     assert throttle(1000).allowance(1_000_000) == 500
 
 
-def test_an_excess_is_waited_for() -> None:
+def test_exceeding_the_throttle_delays_the_next_transfer() -> None:
     t = throttle(1000)
     t.record_bytes(1200, 10_200)
     assert t.allowance(11_000) == 0
@@ -51,53 +51,55 @@ def test_a_wait_is_short_enough_to_notice_a_new_rate() -> None:
     assert (stopped.allowance(10**9), stopped.wait_ms(10**9)) == (0, MAX_WAIT_MS)
 
 
-def test_a_new_rate_keeps_the_excess_and_drops_the_credit() -> None:
+def test_changing_the_throttle_rate_keeps_debt_and_drops_unused_credit() -> None:
     t = throttle(1000)
     t.record_bytes(2000, 10_000)
     t.set_rate(10_000, 10_000)
     assert t.wait_ms(10_000) == 251
     t.set_rate(20_000, 20_000)
     assert t.allowance(20_000) == 0
-    t.set_rate(20_000, 20_100)  # nothing new
+    t.set_rate(20_000, 20_100)  # the same rate again
     assert t.allowance(20_100) == 2000
     t.set_rate(UNLIMITED, 20_100)
     assert t.allowance(20_100) == UNLIMITED
 
 
 @given(st.integers(1, 10**9), st.lists(st.tuples(st.integers(0, 2000), st.integers(1, 2_000_000)), max_size=60))
-def test_no_more_than_the_rate_the_credit_and_one_batch_is_transferred(rate: int, looks: list[tuple[int, int]]) -> None:
-    t, now, gone, last = throttle(rate), 10_000, 0, 0
+def test_throttled_transfer_never_exceeds_the_rate_by_more_than_one_batch(
+    rate: int, looks: list[tuple[int, int]]
+) -> None:
+    t, now, transferred, last = throttle(rate), 10_000, 0, 0
     for passed, batch in looks:
         now += passed
         allowed = t.allowance(now)
         if allowed:
-            last = max(batch, allowed)  # a batch goes whole
+            last = max(batch, allowed)  # a batch is never split
             t.record_bytes(last, now)
-            gone += last
-            assert gone - last <= rate * (now - 10_000) / 1000 + 1
+            transferred += last
+            assert transferred - last <= rate * (now - 10_000) / 1000 + 1
 
 
 @given(st.integers(1000, 10**8), st.integers(1, 40))
 def test_waiting_as_requested_gives_the_full_rate(rate: int, chunk_ms: int) -> None:
     """Calls are late by up to 40 ms, and batches are as large as half a second's allowance."""
-    t, now, gone = throttle(rate), 10_000, 0
+    t, now, transferred = throttle(rate), 10_000, 0
     while now < 30_000:
         wait = t.wait_ms(now)
         if wait:
             now += wait + chunk_ms
             continue
         t.record_bytes(rate // 2, now)
-        gone += rate // 2
-    assert 0.9 <= gone / (rate * 20) <= 1.1
+        transferred += rate // 2
+    assert 0.9 <= transferred / (rate * 20) <= 1.1
 
 
-def test_replicas_are_named_by_partition_and_broker() -> None:
+def test_throttled_replica_lists_match_by_partition_and_broker() -> None:
     throttled = Throttled(2)
     throttled.set("a", ("0:1", "1:2", "3:2"))
     throttled.set("b", ("*",))
     throttled.set("c", ("0:1",))
-    keys = [(topic, index) for topic in "abcd" for index in range(4)]
-    assert [f"{topic}{index}" for topic, index in keys if (topic, index) in throttled] == [
+    partitions = [(topic, index) for topic in "abcd" for index in range(4)]
+    assert [f"{topic}{index}" for topic, index in partitions if (topic, index) in throttled] == [
         "a1",
         "a3",
         "b0",

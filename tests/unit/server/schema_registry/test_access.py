@@ -1,4 +1,4 @@
-"""Who may use the schema registry of a cluster whose listeners require a log-in."""
+"""Who may use the schema registry of a cluster whose listeners require authentication."""
 
 import base64
 import hashlib
@@ -41,13 +41,24 @@ async def status(world: OneNode, authorization: str | None = None) -> int:
     return (await get(world.network.host("client"), "node", "/subjects", port=8081, headers=headers)).status
 
 
-async def test_the_first_listener_with_a_login_protects_it() -> None:
+async def test_registry_uses_the_credentials_of_the_first_authenticating_listener() -> None:
     world = OneNode(properties=PROPERTIES)
     await world.start()
-    assert [await status(world, login) for login in (basic("ann:secret:1"), bearer("ann"))] == [200, 200]
-    assert [await status(world, login) for login in (basic("bob:other"), bearer("bob"))] == [403, 403]
-    for login in (None, basic("ann:other"), basic("ann:"), basic("nobody:other"), "Basic ?", "Bearer x", "Digest"):
-        assert await status(world, login) == 401
+    assert [await status(world, authorization) for authorization in (basic("ann:secret:1"), bearer("ann"))] == [
+        200,
+        200,
+    ]
+    assert [await status(world, authorization) for authorization in (basic("bob:other"), bearer("bob"))] == [403, 403]
+    for authorization in (
+        None,
+        basic("ann:other"),
+        basic("ann:"),
+        basic("nobody:other"),
+        "Basic ?",
+        "Bearer x",
+        "Digest",
+    ):
+        assert await status(world, authorization) == 401
 
 
 @pytest.mark.parametrize(("password", "expected_status"), [("pencil", 200), ("", 401)])
@@ -60,7 +71,7 @@ async def test_a_scram_password_is_accepted_unless_it_is_empty(password: str, ex
     assert await status(world, basic(f"ann:{password}")) == expected_status
 
 
-async def test_a_setting_names_another_listener() -> None:
+async def test_security_listener_name_config_selects_the_registrys_listener() -> None:
     world = OneNode(properties=f"{PROPERTIES}schema.registry.security.listener.name=plaintext\n")
     await world.start()
     assert await status(world) == 200
@@ -68,7 +79,7 @@ async def test_a_setting_names_another_listener() -> None:
         await OneNode(properties=f"{PROPERTIES}schema.registry.security.listener.name=CONTROLLER\n").start()
 
 
-async def test_without_a_login_a_loopback_address_serves_only_the_names_of_this_machine() -> None:
+async def test_unauthenticated_loopback_registry_accepts_only_local_host_headers() -> None:
     world = OneNode(properties="offsets.topic.replication.factor=1\nschema.registry.listener=127.0.0.1:8081\n")
     await world.start()
 

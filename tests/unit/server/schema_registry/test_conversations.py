@@ -1,10 +1,11 @@
 """Requests to a node's schema registry, each followed by the status and the body of its response.
 
-A line `NAME = JSON` names a value, and `$NAME` in later requests stands for it. A "schema" that is not a string is sent
-as its JSON text, and shown as `$NAME` if the response has exactly that text. `pytest --rewrite` updates the responses.
+A line `NAME = JSON` defines a value, and `$NAME` in later requests stands for it. A "schema" that is not a string is
+sent as its JSON text, and shown as `$NAME` if the response has exactly that text. `pytest --rewrite` updates the
+responses.
 
-Karapace has answered the same requests. Where its status, error code, ids or verdict differ, a comment after the
-response says so. There the response is that of Confluent's registry, according to its source.
+The same requests were sent to Karapace. Where its status, error code, ids or verdict differ, a comment after the
+response says so. In those cases the expected response is that of Confluent's registry, according to its source.
 """
 
 import json
@@ -37,7 +38,7 @@ def body_of(text: str, values: dict[str, str]) -> bytes:
 
 
 def shown(response: str, values: dict[str, str]) -> str:
-    """Without timestamps, and with the first digits of GUIDs."""
+    """Normalize a response for comparison: drop timestamps, shorten GUIDs, and replace defined values with `$NAME`."""
     response = re.sub(r'("guid":"\w{8})[\w-]+', r"\1...", re.sub(r',"ts":\d+', "", response))
     for name, value in values.items():
         text = compact(json.loads(value))
@@ -59,7 +60,7 @@ async def play(text: str, send) -> str:
 
 
 @pytest.mark.parametrize("path", CONVERSATIONS, ids=lambda path: path.stem)
-def test_conversation(path: Path, rewrite: bool) -> None:
+def test_schema_registry_responses_match_the_recorded_transcript(path: Path, rewrite: bool) -> None:
     async def with_new_registry(text: str) -> str:
         registries = Registries()
         await registries.nodes.up()

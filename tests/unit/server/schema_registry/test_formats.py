@@ -1,4 +1,4 @@
-"""How schemas are written, and which changes are compatible. In the examples, the new schema reads the old one."""
+"""How schemas are formatted, and which changes are compatible. In the examples, the new schema reads the old one."""
 
 import base64
 import json
@@ -28,11 +28,11 @@ def error_of(schema: Source, *, is_strict: bool = True) -> str | None:
 
 
 def record(name: str = "R", aliases: tuple[str, ...] = (), **fields: object) -> dict:
-    rows = [
+    field_definitions = [
         {"name": key} | (value if isinstance(value, dict) and "default" in value else {"type": value})
         for key, value in fields.items()
     ]
-    return {"type": "record", "name": name, "aliases": aliases, "fields": rows}
+    return {"type": "record", "name": name, "aliases": aliases, "fields": field_definitions}
 
 
 def enum(*symbols: str, **attributes: str) -> dict:
@@ -62,7 +62,7 @@ def enum(*symbols: str, **attributes: str) -> dict:
         (record("n.A", b=record(".B", c=["null", "B"])), record("n.A", b=record(".B")), ""),
     ],
 )
-def test_avro_changes(old, new, expected) -> None:
+def test_avro_schema_change_reports_the_expected_incompatibilities(old, new, expected) -> None:
     assert kinds(source(AVRO, old), source(AVRO, new)) == expected
 
 
@@ -98,12 +98,12 @@ def test_an_imported_avro_type_is_defined_once_when_it_is_resolved() -> None:
         (record("my-shop.R"), "Invalid namespace my-shop"),
     ],
 )
-def test_avro_mistakes_that_only_a_strict_validation_refuses(schema, mistake) -> None:
+def test_some_avro_mistakes_are_rejected_only_by_strict_validation(schema, mistake) -> None:
     assert mistake in error_of(source(AVRO, schema))
     assert error_of(source(AVRO, schema), is_strict=False) is None
 
 
-def test_an_avro_type_that_is_used_before_its_definition_is_defined_there() -> None:
+def test_avro_forward_reference_is_rewritten_as_a_definition_at_first_use() -> None:
     schema = source(AVRO, record("n.R", a=["null", "E"], b=enum("X")))
     assert examine(Rewrite(schema, Style.CANONICAL)).text == (
         '{"type":"record","name":"R","namespace":"n","fields":['
@@ -118,7 +118,7 @@ def test_avro_numbers_are_written_as_by_java() -> None:
     )
 
 
-def test_the_normal_form_of_avro() -> None:
+def test_avro_normalization_sorts_properties_and_converts_defaults() -> None:
     field = {"default": 1, "type": "double", "z": [{"b": 1, "a": {"d": 1, "c": 2}}]}
     assert examine(Rewrite(source(AVRO, record(a=field) | {"doc": ""}), Style.NORMALIZED)).text == (
         '{"type":"record","name":"R","fields":[{"name":"a","type":"double","default":1.0,"z":[{"a":{"c":2,"d":1},"b":1}]}]}'
@@ -138,7 +138,7 @@ def test_the_normal_form_of_avro() -> None:
         (JSON, {"pattern": r"^(?<name>\p{L}++)[(\]]\(\Q)\E]$"}),
     ],
 )
-def test_valid_schemas(schema_type, schema) -> None:
+def test_valid_schemas_pass_strict_validation(schema_type, schema) -> None:
     assert error_of(source(schema_type, schema)) is None
 
 
@@ -169,7 +169,7 @@ def test_valid_schemas(schema_type, schema) -> None:
     ],
     ids=lambda value: str(value)[:30],
 )
-def test_invalid_schemas(schema_type, schema, reason) -> None:
+def test_invalid_schemas_are_rejected_with_a_reason(schema_type, schema, reason) -> None:
     assert reason in error_of(source(schema_type, schema), is_strict=False)
 
 
@@ -225,11 +225,11 @@ def tree(leaf: object) -> dict:
         (tree(NUMBER), tree(INTEGER), "TYPE_NARROWED"),
     ],
 )
-def test_json_schema_changes(old, new, expected) -> None:
+def test_json_schema_change_reports_the_expected_incompatibilities(old, new, expected) -> None:
     assert kinds(source(JSON, old), source(JSON, new)) == expected
 
 
-def test_the_lenient_policy_lets_optional_properties_come_and_go() -> None:
+def test_lenient_json_policy_allows_adding_and_removing_optional_properties() -> None:
     assert kinds(source(JSON, open_object(a=TEXT)), source(JSON, closed_object(b=TEXT)), lenient=True) == ""
 
 
@@ -239,7 +239,7 @@ def test_json_references_are_compared_by_their_content() -> None:
     assert (kinds(old, new), kinds(new, old)) == ("TYPE_NARROWED", "")
 
 
-def test_definitions_that_share_others_are_compared_once() -> None:
+def test_shared_json_schema_definitions_are_compared_only_once() -> None:
     definitions = {f"d{n}": open_object(**{name: {"$ref": f"#/$defs/d{n + 1}"} for name in "ab"}) for n in range(60)}
     old, new = ({"$ref": "#/$defs/d0", "$defs": definitions | {"d60": leaf}} for leaf in (NUMBER, INTEGER))
     assert set(kinds(source(JSON, old), source(JSON, new)).split()) == {"TYPE_NARROWED"}
@@ -265,8 +265,8 @@ PROTOBUF_CHANGES = {  # the old and the new body of a message, and what is wrong
 }  # fmt: skip
 
 
-def test_protobuf_changes() -> None:
-    """In one pair of files, since each is compiled by a process."""
+def test_protobuf_schema_change_reports_the_expected_incompatibilities() -> None:
+    """All cases share one pair of files, since compiling a file starts a process."""
 
     def file(side: int, cents: str) -> Source:
         messages = "".join(f"message {name} {{ {bodies[side]} }}" for name, bodies in PROTOBUF_CHANGES.items())
@@ -277,10 +277,12 @@ def test_protobuf_changes() -> None:
     for kind, description in examine(Compare(file(1, "double"), file(0, "int64"))).incompatibilities:
         name, _, path = description.partition("'#/")[2].removesuffix("')").partition("/")
         problems[name].append(f"{kind} {path}")
-    assert {name: ", ".join(rows) for name, rows in problems.items()} == {n: c[2] for n, c in PROTOBUF_CHANGES.items()}
+    assert {name: ", ".join(descriptions) for name, descriptions in problems.items()} == {
+        n: c[2] for n, c in PROTOBUF_CHANGES.items()
+    }
 
 
-def test_packages_and_required_fields_of_protobuf() -> None:
+def test_protobuf_package_and_required_field_changes_are_incompatible() -> None:
     old = source(PROTOBUF, "package a; message M { required int32 a = 1; }")
     new = source(PROTOBUF, "package b; message M { required int32 b = 2; }")
     assert kinds(old, new) == "PACKAGE_CHANGED REQUIRED_FIELD_REMOVED REQUIRED_FIELD_ADDED"

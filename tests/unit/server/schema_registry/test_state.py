@@ -1,4 +1,4 @@
-"""The records of `_schemas`: those that other registries write, and ours."""
+"""The records of `_schemas`, as written by kcli and by other schema registries."""
 
 import json
 
@@ -30,7 +30,7 @@ def version(subject: str, number: int, schema_id: int, text: str, **fields: obje
 
 
 def call(state: RegistryState, method: str, target: str, **body: object) -> Decision:
-    """Decide, then replay all records that the node would append."""
+    """Handle a REST request, then replay all records that the node would append."""
     route = find_route(method, target)
     decision = route.handler(Call(state, "cluster", route.path, route.query, json.dumps(body).encode(), examine))
     entries = state.completed(decision.records)
@@ -43,8 +43,8 @@ def compacted(*entries: Entry) -> RegistryState:
     return replayed(*(Entry(key, value) for key, value in dict(entries).items() if value is not None))
 
 
-def test_our_records_have_the_form_of_confluents() -> None:
-    """Byte for byte, as far as keys go: compaction compares them."""
+def test_schemas_topic_records_have_the_same_format_as_confluents() -> None:
+    """The keys must match byte for byte, because compaction compares them."""
     state = RegistryState()
     entries = [
         *call(state, "POST", "/subjects/a/versions", schema='"int"').records,
@@ -69,7 +69,7 @@ def test_our_records_have_the_form_of_confluents() -> None:
     ]
 
 
-def test_the_id_of_a_removed_schema_is_not_given_again_after_a_compaction() -> None:
+def test_id_of_a_deleted_schema_is_not_reused_after_compaction() -> None:
     state = RegistryState()
     requests = (("POST", "/subjects/a/versions"), ("DELETE", "/subjects/a"), ("DELETE", "/subjects/a?permanent=true"))
     entries = [entry for request in requests for entry in call(state, *request, schema='"int"').records]
@@ -77,7 +77,7 @@ def test_the_id_of_a_removed_schema_is_not_given_again_after_a_compaction() -> N
     assert call(state, "POST", "/subjects/b/versions", schema='"long"').response["id"] == 2
 
 
-def test_the_highest_ids_under_the_key_of_earlier_releases() -> None:
+def test_highest_schema_ids_are_read_from_the_noop_key_of_earlier_releases() -> None:
     state = replayed(record({"keytype": "NOOP", "magic": 0}, {"highestIds": {".": 7}}))
     assert call(state, "POST", "/subjects/b/versions", schema='"long"').response["id"] == 8
 
@@ -90,7 +90,7 @@ def test_a_key_that_another_registry_spells_differently_stays_deleted_after_comp
     assert (compacted(*entries).subjects(), compacted(*entries).modes) == ([], {})
 
 
-def test_a_second_schema_with_a_used_id_counts_only_if_a_node_has_confirmed_it() -> None:
+def test_record_reusing_a_schema_id_is_rejected_unless_confirmed() -> None:
     state = replayed(version("a", 1, 1, '"int"'), version("same", 1, 1, '"int"'))
     with pytest.raises(ValueError, match="The id 1 stands for another schema: version 1 of a"):
         state.replay(version("foreign", 1, 1, '"long"'), 0)
@@ -98,7 +98,7 @@ def test_a_second_schema_with_a_used_id_counts_only_if_a_node_has_confirmed_it()
     assert state.subjects() == ["a", "confirmed", "same"]
 
 
-def test_the_records_of_other_registries() -> None:
+def test_records_written_by_other_schema_registries_are_replayed() -> None:
     state = replayed(
         record({"keytype": "NOOP", "magic": 0}, None),
         record({"keytype": "CONFIG", "subject": None, "magic": 0}, {"compatibilityLevel": "FORWARD"}),
@@ -136,7 +136,7 @@ def test_the_records_of_other_registries() -> None:
         ("PROTOBUF", "message M { optional M m = 1; } // old", "syntax = 'proto2'; message M { optional .M m = 1; }"),
     ],
 )
-def test_a_schema_that_another_registry_has_laid_out_is_found(schema_type: str, stored: str, sent: str) -> None:
+def test_schema_formatted_by_another_registry_is_not_registered_again(schema_type: str, stored: str, sent: str) -> None:
     state = replayed(version("a", 4, 9, stored, schemaType=schema_type))
     response, records = call(state, "POST", "/subjects/a/versions", schema=sent, schemaType=schema_type)
     assert (response["id"], response["version"], response["schema"], records) == (9, 4, stored, [])
@@ -152,8 +152,8 @@ def send_proto(state: RegistryState, target: str, text: str) -> dict:
     return call(state, "POST", f"/subjects/{target}", schema=text, schemaType="PROTOBUF").response
 
 
-def test_the_normal_form_has_the_positions_that_the_sender_counts() -> None:
-    """Java sends a text and does not count the entries of maps; confluent-kafka sends a descriptor and counts them."""
+def test_normalized_protobuf_keeps_the_message_indexes_of_the_sender() -> None:
+    """Java sends schema text and does not count map entry types; confluent-kafka sends a descriptor and does."""
     state, descriptor = RegistryState(), to_base64(compile_schema(MAP).file)
     assert "map<string, int32> a = 1;" in send_proto(state, "a/versions?normalize=true", MAP_FROM_JAVA)["schema"]
     assert [send_proto(state, "a?normalize=true", text)["id"] for text in (MAP, descriptor)] == [1, 1]
@@ -173,7 +173,7 @@ def test_the_normal_form_has_the_positions_that_the_sender_counts() -> None:
     ],
     ids=["map", "group", "export"],
 )
-def test_a_text_that_was_stored_inexactly_is_found_until_the_exact_one_is_registered(stored, sent, query):
+def test_protobuf_lookup_matches_inexactly_until_an_exact_version_exists(stored, sent, query):
     state = replayed(version("a", 1, 9, stored, schemaType="PROTOBUF"))
     assert [send_proto(state, f"a{path}{query}", sent)["id"] for path in ("", "/versions", "")] == [9, 10, 10]
 
@@ -188,7 +188,7 @@ def test_protobuf_options_need_no_definitions() -> None:
         send_proto(state, "a/versions", second.replace("int32", "double"))
 
 
-def test_a_guid_that_a_record_has_is_kept() -> None:
+def test_schema_guid_from_a_stored_record_is_preserved() -> None:
     state = replayed(version("a", 1, 1, '"int"', md5="AAAAAAAAAAAAAAAAAAAAAQ=="))
     call(state, "DELETE", "/subjects/a/versions/1")
     assert call(state, "GET", "/schemas/ids/1").response["guid"] == "00000000-0000-0000-0000-000000000001"

@@ -1,4 +1,4 @@
-"""Whatever a client shows, or an authorization server publishes: there is a result, or a refusal."""
+"""Any token from a client, and any key set from an authorization server, gives a result or a clean rejection."""
 
 import asyncio
 import base64
@@ -28,7 +28,7 @@ CLAIMS = st.dictionaries(st.sampled_from(["sub", "iss", "aud", "exp", "iat", "nb
 
 
 def part(value: Any) -> str:
-    """Of a token."""
+    """Encode a value as a JWT segment: JSON in base64url, without padding."""
     return base64.urlsafe_b64encode(json.dumps(value).encode()).decode().rstrip("=")
 
 
@@ -39,16 +39,18 @@ def part(value: Any) -> str:
     ),
     HEADER,
 )
-def test_key_sets(keys: list[Any], header: dict[str, Any]) -> None:
+def test_malformed_key_sets_never_verify_a_bogus_signature_or_crash(keys: list[Any], header: dict[str, Any]) -> None:
     good = json.loads(key_set({"rsa": {}, "ec": {}, "ed": {}, "secret": {}}))["keys"]
-    changed = [{**each, **(keys[at] if at < len(keys) else {})} for at, each in enumerate(good)]
+    changed = [{**key, **(keys[at] if at < len(keys) else {})} for at, key in enumerate(good)]
     text = f"{part(header)}.e30.AAAA"
     assert not KeySet(json.dumps({"keys": [*changed, *keys]}).encode()).has_signed(web_token.read(text))
 
 
 @quick
 @given(HEADER, CLAIMS)
-def test_tokens(header: dict[str, Any], claims: dict[str, Any]) -> None:
+def test_arbitrary_token_claims_give_a_principal_or_a_clean_rejection(
+    header: dict[str, Any], claims: dict[str, Any]
+) -> None:
     class Trusting(KeySet):
         def has_signed(self, token: web_token.WebToken) -> bool:
             return True

@@ -1,4 +1,4 @@
-"""What a certificate's subject is as text; what Java's X500Principal said of the same certificates."""
+"""How a certificate's subject is formatted. The expected strings are from Java's X500Principal."""
 
 from datetime import UTC, datetime, timedelta
 
@@ -18,7 +18,9 @@ CN, OU, C = NameOID.COMMON_NAME, NameOID.ORGANIZATIONAL_UNIT_NAME, NameOID.COUNT
 
 
 def certificate(*parts: list[tuple[x509.ObjectIdentifier, str]]) -> bytes:
-    return signed(x509.Name([RelativeDistinguishedName(NameAttribute(*each) for each in part) for part in parts]))
+    return signed(
+        x509.Name([RelativeDistinguishedName(NameAttribute(*attribute) for attribute in part) for part in parts])
+    )
 
 
 def signed(name: x509.Name) -> bytes:
@@ -83,11 +85,11 @@ def test_old_string_types_are_formatted_as_in_java(kind: _ASN1Type, name: str, t
     ],
 )
 def test_the_first_matching_rule_determines_the_name(rules: str, name: str, principal: str | None) -> None:
-    """KIP-371; Apache Kafka's SslPrincipalMapper said the same."""
+    """KIP-371; Apache Kafka's SslPrincipalMapper gave the same results."""
     assert certificate_names.PrincipalRules(rules).principal(name) == principal
 
 
 @pytest.mark.parametrize("rules", ["RULE:abc", "DEFAULT/g", "RULE:(/x/", "RULE:a/b/X"])
-def test_an_invalid_rule_is_refused(rules: str) -> None:
+def test_invalid_ssl_principal_mapping_rule_is_rejected(rules: str) -> None:
     with pytest.raises(SecurityError, match=r"ssl\.principal\.mapping\.rules"):
         certificate_names.PrincipalRules(rules)

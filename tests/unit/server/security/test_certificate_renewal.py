@@ -1,4 +1,4 @@
-"""A running listener takes a new certificate for the same names only, unless it is told otherwise."""
+"""A running listener accepts a new certificate only if it has the same names, unless configured otherwise."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""What Kerberos principals are called here; the rules are those of Apache Kafka."""
+"""How Kerberos principals are mapped to user names, by the same rules as in Apache Kafka."""
 
 import pytest
 

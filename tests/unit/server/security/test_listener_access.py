@@ -1,10 +1,10 @@
-"""What a listener asks for, by its own settings and the common ones."""
+"""What a listener requires of clients, according to its prefixed configs and the broker-wide configs."""
 
 import pytest
 
 from kcli_security.security_error import SecurityError
 from kcli_server.model.listener_config import Listener
-from kcli_server.security.listener_access import listener_access, node_login
+from kcli_server.security.listener_access import listener_access, node_credentials
 
 CLIENTS = Listener("CLIENTS", "", 9094, "SASL_PLAINTEXT")
 JAAS = 'PlainLoginModule required username="node" password="np" user_ann="secret";'
@@ -15,7 +15,7 @@ SIGNED = {"sasl.enabled.mechanisms": "OAUTHBEARER", HANDLER: f"{KAFKAS}Validator
 TEXTS = {"sasl.enabled.mechanisms": "PLAIN", "listener.name.clients.plain.sasl.jaas.config": JAAS}
 
 
-def test_a_listeners_own_settings_take_precedence() -> None:
+def test_listener_prefixed_configs_take_precedence() -> None:
     access = listener_access(
         {
             **TEXTS,
@@ -31,13 +31,13 @@ def test_a_listeners_own_settings_take_precedence() -> None:
     assert (access.accounts, access.max_receive_bytes, access.tls) == ({"ann": "secret"}, 524_288, None)
 
 
-def test_passwords_are_not_shown() -> None:
+def test_repr_of_listener_access_and_node_credentials_hides_passwords() -> None:
     assert "secret" not in repr(listener_access(TEXTS, CLIENTS))
-    login = node_login(
+    credentials = node_credentials(
         {**TEXTS, "sasl.mechanism.inter.broker.protocol": "PLAIN"}, CLIENTS, "sasl.mechanism.inter.broker.protocol"
     )
-    assert login.options["password"] == "np"
-    assert "np" not in repr(login)
+    assert credentials.options["password"] == "np"
+    assert "np" not in repr(credentials)
 
 
 @pytest.mark.parametrize(
@@ -63,33 +63,33 @@ def test_passwords_are_not_shown() -> None:
         ({"listener.name.clients.plain.sasl.jaas.config": None}, "plain.sasl.jaas.config is not set"),
     ],
 )
-def test_unusable_settings_are_reported_in_one_line(changes: dict[str, str | None], says: str) -> None:
+def test_invalid_listener_security_configs_are_reported_in_one_line(changes: dict[str, str | None], says: str) -> None:
     texts = {name: text for name, text in {**TEXTS, **changes}.items() if text is not None}
     with pytest.raises(SecurityError, match=says):
         listener_access(texts, CLIENTS)
 
 
-def test_a_node_logs_in_to_others_by_the_settings_of_its_mechanism() -> None:
-    """Apache Kafka reads the login handler with the mechanism's name before it, and only so."""
-    own = {
+def test_inter_broker_authentication_uses_mechanism_prefixed_configs() -> None:
+    """Apache Kafka reads sasl.login.callback.handler.class only with the mechanism's prefix."""
+    configs = {
         "sasl.mechanism.inter.broker.protocol": "OAUTHBEARER",
         "sasl.oauthbearer.token.endpoint.url": "http://other",
         f"{BEARER}.sasl.oauthbearer.token.endpoint.url": "http://login",
         f"{BEARER}.sasl.login.callback.handler.class": f"{KAFKAS}LoginCallbackHandler",
         f"{BEARER}.sasl.jaas.config": 'OAuthBearerLoginModule required clientId="node" clientSecret="secret";',
     }
-    login = node_login(own, CLIENTS, "sasl.mechanism.inter.broker.protocol")
-    assert login.settings["sasl.login.callback.handler.class"] == f"{KAFKAS}LoginCallbackHandler"
-    assert login.settings["sasl.oauthbearer.token.endpoint.url"] == "http://login"
+    credentials = node_credentials(configs, CLIENTS, "sasl.mechanism.inter.broker.protocol")
+    assert credentials.settings["sasl.login.callback.handler.class"] == f"{KAFKAS}LoginCallbackHandler"
+    assert credentials.settings["sasl.oauthbearer.token.endpoint.url"] == "http://login"
 
 
 def test_a_node_without_credentials_for_other_nodes_does_not_start() -> None:
-    own = {"sasl.mechanism.inter.broker.protocol": "OAUTHBEARER"}
+    configs = {"sasl.mechanism.inter.broker.protocol": "OAUTHBEARER"}
     with pytest.raises(SecurityError, match="has no username"):
-        node_login(own, CLIENTS, "sasl.mechanism.inter.broker.protocol")
+        node_credentials(configs, CLIENTS, "sasl.mechanism.inter.broker.protocol")
 
 
-def test_a_custom_trust_manager_is_refused_if_it_would_be_used() -> None:
+def test_custom_trust_manager_is_rejected_only_on_a_tls_listener() -> None:
     texts = {"ssl.trustmanager.algorithm": "SPIFFE"}
     with pytest.raises(SecurityError, match="could trust certificates that it would reject"):
         listener_access({**TEXTS, **texts}, Listener("CLIENTS", "", 9094, "SASL_SSL"))

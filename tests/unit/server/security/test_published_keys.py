@@ -1,4 +1,4 @@
-"""When the keys of an authorization server are read, and who waits for that."""
+"""When the keys (JWKS) of an authorization server are fetched, and which token checks wait for the fetch."""
 
 import asyncio
 from collections.abc import Callable
@@ -18,10 +18,10 @@ HOUR_S = 3600.0
 
 
 class Reader:
-    """Answers each reading with the next of `answers`, and the last one from then on."""
+    """A fake key set source: each read calls the next given function, and the last function repeats."""
 
-    def __init__(self, *answers: Callable[[], KeySet]) -> None:
-        self.answers, self.readings = list(answers), 0
+    def __init__(self, *results: Callable[[], KeySet]) -> None:
+        self.answers, self.readings = list(results), 0
 
     def read(self) -> KeySet:
         self.readings += 1
@@ -71,7 +71,7 @@ def test_unknown_keys_do_not_cause_repeated_refreshes(server: AuthorizationServe
 
 
 def test_known_keys_stay_valid_while_the_server_fails(server: AuthorizationServer) -> None:
-    """Nor does anybody but the first wait for it."""
+    """Only the first token check waits for the authorization server."""
     may_end = Event()
 
     def hangs() -> KeySet:
@@ -86,7 +86,7 @@ def test_known_keys_stay_valid_while_the_server_fails(server: AuthorizationServe
     asyncio.run(main())
 
 
-def test_tokens_are_refused_while_there_are_no_keys(server: AuthorizationServer) -> None:
+def test_tokens_are_rejected_while_the_key_set_cannot_be_read(server: AuthorizationServer) -> None:
     async def main() -> None:
         keys, token = PublishedKeys(Reader(fails).read, HOUR_S, HOUR_S, HOUR_S), web_token.read(server.token())
         for _ in range(2):
@@ -96,8 +96,8 @@ def test_tokens_are_refused_while_there_are_no_keys(server: AuthorizationServer)
     asyncio.run(main())
 
 
-def test_the_server_may_have_a_certificate_of_a_configured_authority(tmp_path: Path) -> None:
-    """ssl.truststore.* of the JAAS entry, as in Apache Kafka."""
+def test_jwks_endpoint_is_verified_with_the_configured_truststore(tmp_path: Path) -> None:
+    """The truststore comes from ssl.truststore.* of the JAAS entry, as in Apache Kafka."""
     ours = certificate_authority.create("tests")
     key, trust = tmp_path / "key.pem", tmp_path / "trust.pem"
     key.write_text(certificate_authority.issue(ours, "login", ["127.0.0.1"]))

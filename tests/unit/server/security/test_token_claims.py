@@ -1,4 +1,4 @@
-"""A listener for signed tokens must check their audience and issuer, or say that it does not."""
+"""A listener for signed tokens must check their audience and issuer, or explicitly waive the check."""
 
 from pathlib import Path
 
@@ -30,18 +30,22 @@ def node_with(tmp_path: Path, metadata_version: str, *settings: str) -> OneNode:
 @pytest.mark.parametrize(
     ("setting", "missing"), [("expected.audience=kafka", "issuer"), ("expected.issuer=x", "audience")]
 )
-async def test_a_node_does_not_start_without_them(tmp_path: Path, setting: str, missing: str) -> None:
+async def test_node_does_not_start_without_expected_token_audience_and_issuer(
+    tmp_path: Path, setting: str, missing: str
+) -> None:
     with pytest.raises(CannotStart, match=f'CLIENTS: .* requires "sasl.oauthbearer.expected.{missing}"'):
         await node_with(tmp_path, "4.4-IV2", setting).start()
 
 
-async def test_a_check_can_be_waived(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+async def test_allow_unverified_issuer_waives_the_issuer_check(
+    tmp_path: Path, caplog: pytest.LogCaptureFixture
+) -> None:
     node = await node_with(tmp_path, "4.4-IV2", "expected.audience=kafka", "allow.unverified.issuer=true").start()
     await node.stop()
     assert "OAuth validator" not in caplog.text
 
 
-async def test_a_node_of_an_older_cluster_starts_with_a_warning(
+async def test_missing_expected_issuer_only_warns_before_metadata_version_4_4(
     tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
     node = await node_with(tmp_path, "4.3-IV0", "expected.audience=kafka").start()

@@ -1,4 +1,4 @@
-"""Whom the broker takes a client for, by its token: whom Apache Kafka took it for."""
+"""The principal that the broker derives from an OAUTHBEARER token matches the one that Apache Kafka derived."""
 
 import asyncio
 from pathlib import Path
@@ -15,28 +15,28 @@ LISTENER = Listener("CLIENTS", "", 9094, "SASL_PLAINTEXT")
 HANDLER = "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler"
 
 
-def owner(row: Row, settings: dict[str, str]) -> str | None:
+def owner(case: Row, settings: dict[str, str]) -> str | None:
     own = {f"listener.name.clients.oauthbearer.{name}": text for name, text in settings.items()}
     tokens = listener_access({"sasl.enabled.mechanisms": "OAUTHBEARER", **own}, LISTENER).tokens
     assert tokens is not None
     try:
-        return asyncio.run(tokens.owner(token(row, NOW_S), NOW_S)).name
+        return asyncio.run(tokens.owner(token(case, NOW_S), NOW_S)).name
     except TokenRefused:
         return None
 
 
 @pytest.mark.parametrize("name", TABLE)
-def test_signed_tokens(tmp_path: Path, name: str) -> None:
-    row, keys = TABLE[name], tmp_path / "keys.json"
-    keys.write_text(key_set(row.keys))
+def test_signed_token_authenticates_as_the_same_principal_as_in_kafka(tmp_path: Path, name: str) -> None:
+    case, keys = TABLE[name], tmp_path / "keys.json"
+    keys.write_text(key_set(case.keys))
     settings = {"sasl.server.callback.handler.class": HANDLER, f"{SETTING}jwks.endpoint.url": keys.as_uri()}
-    assert owner(row, {**settings, **UNVERIFIED, **row.settings}) == row.owner
-    if "aud" in row.claims and not row.settings:  # as on nodes of an older cluster, which start without the settings
-        assert owner(row, settings) is None
+    assert owner(case, {**settings, **UNVERIFIED, **case.settings}) == case.owner
+    if "aud" in case.claims and not case.settings:  # as on nodes of an older cluster, which start without the configs
+        assert owner(case, settings) is None
 
 
 @pytest.mark.parametrize("name", UNSECURED)
-def test_unsecured_tokens(name: str) -> None:
-    row = UNSECURED[name]
-    options = "".join(f' {option}="{text}"' for option, text in row.settings.items())
-    assert owner(row, {"sasl.jaas.config": f"OAuthBearerLoginModule required{options};"}) == row.owner
+def test_unsecured_token_authenticates_as_the_same_principal_as_in_kafka(name: str) -> None:
+    case = UNSECURED[name]
+    options = "".join(f' {option}="{text}"' for option, text in case.settings.items())
+    assert owner(case, {"sasl.jaas.config": f"OAuthBearerLoginModule required{options};"}) == case.owner

@@ -7,7 +7,7 @@ from kcli_server.shares.in_flight_batches import DeadRecords
 from kcli_server.shares.record_deliveries import (
     ACCEPT,
     GAP,
-    MAX_BATCHES_BEHIND_LETTERS,
+    MAX_ARCHIVING_BATCHES,
     REJECT,
     RELEASE,
     RENEW,
@@ -24,12 +24,12 @@ ALL = AcquireLimits(500)
 
 
 def acquire(deliveries, member, first, last, acquire_limits=ALL, limits=LIMITS, now_ms=0, **more):
-    """The member acquires records from one batch with these offsets."""
+    """Let a member acquire records from one fetched batch with these offsets."""
     return deliveries.acquire(member, deliveries.next_offset(), [(first, last)], acquire_limits, limits, now_ms, **more)
 
 
 def acknowledge(deliveries, member, first, last, *types, limits=LIMITS, now_ms=0):
-    """The member acknowledges records, and the change is written."""
+    """Let a member acknowledge records, and complete the write of the resulting state change."""
     change = deliveries.acknowledge(member, [Acknowledgement(first, last, types)], limits, now_ms)
     if change is not None:
         deliveries.complete_change(change)
@@ -77,7 +77,7 @@ def test_records_are_not_delivered_while_their_state_is_being_written():
     assert acquire(deliveries, "b", 0, 4) == [AcquiredRecords(0, 4, 2)]
 
 
-def test_a_late_acknowledgement_is_rejected_even_if_the_record_is_done():
+def test_acknowledgement_after_lock_expiry_is_rejected_even_if_record_is_done():
     deliveries = RecordDeliveries(0)
     acquire(deliveries, "a", 0, 4)
     deliveries.expire_locks(LIMITS, LIMITS.lock_duration_ms)
@@ -130,7 +130,7 @@ def test_a_record_that_fails_repeatedly_is_delivered_alone():
         for first, last, _ in acquired:
             kinds = [RELEASE if offset == 5 else ACCEPT for offset in range(first, last + 1)]
             if any(kind == RELEASE for kind in kinds) and last > first:
-                kinds = [RELEASE] * len(kinds)  # the member fails with all that it has
+                kinds = [RELEASE] * len(kinds)  # the member fails, and releases all its records
             acknowledge(deliveries, "a", first, last, *kinds)
     assert portions[:3] == [[(0, 7)], [(0, 7)], [(0, 7)]]
     assert [(5, 5)] in portions
@@ -174,7 +174,7 @@ def test_records_of_aborted_transactions_are_not_delivered():
     assert RecordDeliveries(0).acquire("a", 0, [(0, 3)], ALL, LIMITS, 0, aborted=[(0, 3)]) == []
 
 
-def test_a_new_leader_keeps_acknowledgements_and_delivers_the_rest():
+def test_new_share_partition_leader_keeps_acknowledgements_and_delivers_the_rest():
     batches = [StateBatch(2, 3, RecordState.ACKNOWLEDGED, 1), StateBatch(6, 7, RecordState.AVAILABLE, 2)]
     deliveries = RecordDeliveries(0, batches)
     assert deliveries.next_offset() == 0
@@ -218,7 +218,7 @@ def test_acknowledging_the_records_of_another_member_is_rejected():
 WITH_DEAD_LETTERS = ShareGroupLimits(max_deliveries=2, dead_letters=True)
 
 
-def test_rejected_records_are_archived_after_their_dead_letters():
+def test_rejected_records_are_archived_only_after_being_dead_lettered():
     deliveries = RecordDeliveries(0)
     acquire(deliveries, "a", 0, 4)
     change = acknowledge(deliveries, "a", 0, 4, ACCEPT, REJECT, REJECT, GAP, ACCEPT, limits=WITH_DEAD_LETTERS)
@@ -232,7 +232,7 @@ def test_rejected_records_are_archived_after_their_dead_letters():
     assert deliveries.start_offset == 5
 
 
-def test_members_go_on_while_a_dead_letter_waits():
+def test_delivery_continues_while_a_dead_letter_write_is_pending():
     deliveries, limits = RecordDeliveries(0), WITH_DEAD_LETTERS._replace(max_in_flight=10)
     acquire(deliveries, "a", 0, 0, limits=limits)
     rejection = acknowledge(deliveries, "a", 0, 0, REJECT, limits=limits)
@@ -248,7 +248,7 @@ def test_members_go_on_while_a_dead_letter_waits():
     assert deliveries.start_offset == 20_001
 
 
-def test_the_number_of_dead_letters_that_wait_is_limited():
+def test_pending_dead_letter_writes_are_limited_by_pausing_delivery():
     deliveries, limits = RecordDeliveries(0), WITH_DEAD_LETTERS._replace(max_in_flight=100)
     dead_records = []
     while deliveries.can_acquire(limits):
@@ -256,12 +256,12 @@ def test_the_number_of_dead_letters_that_wait_is_limited():
         acquire(deliveries, "a", first, first + 99, limits=limits)
         change = acknowledge(deliveries, "a", first, first + 99, *[REJECT, ACCEPT] * 50, limits=limits)
         dead_records += change.dead_records
-    assert deliveries.end_offset == MAX_BATCHES_BEHIND_LETTERS + 100
+    assert deliveries.end_offset == MAX_ARCHIVING_BATCHES + 100
     deliveries.archive(dead_records)
     assert deliveries.can_acquire(limits)
 
 
-def test_records_that_are_delivered_too_often_get_dead_letters():
+def test_records_over_the_delivery_limit_are_dead_lettered():
     deliveries = RecordDeliveries(0)
     acquire(deliveries, "a", 0, 0, limits=WITH_DEAD_LETTERS)
     assert acknowledge(deliveries, "a", 0, 0, RELEASE, limits=WITH_DEAD_LETTERS).dead_records == []
@@ -270,7 +270,7 @@ def test_records_that_are_delivered_too_often_get_dead_letters():
     assert change.dead_records == [DeadRecords(0, 0, delivery_count=2, rejected=False)]
 
 
-def test_a_rejection_that_cannot_be_written_has_no_dead_letter():
+def test_rolled_back_rejection_produces_no_dead_letter_record():
     deliveries = RecordDeliveries(0)
     acquire(deliveries, "a", 0, 0)
     change = deliveries.acknowledge("a", [Acknowledgement(0, 0, [REJECT])], WITH_DEAD_LETTERS, 0)
@@ -278,7 +278,7 @@ def test_a_rejection_that_cannot_be_written_has_no_dead_letter():
     assert change.dead_records == []
 
 
-def test_a_new_leader_knows_which_dead_letters_may_be_missing():
+def test_new_leader_finds_unfinished_dead_letter_writes_in_the_state():
     state = [StateBatch(0, 1, RecordState.ARCHIVING, 1), StateBatch(2, 2, RecordState.ARCHIVING, 2)]
     deliveries = RecordDeliveries(0, state)
     expected = [DeadRecords(0, 1, 1, rejected=True), DeadRecords(2, 2, 2, rejected=False)]

@@ -39,7 +39,7 @@ class DeliverySimulation:
         self.limits = ShareGroupLimits(
             self.rng.choice((2, 5)), self.rng.choice((20, 60)), 1000, dead_letters=self.rng.random() < 0.5
         )
-        self.dead = []  # the records whose dead letters are not written yet
+        self.dead = []  # the records that have not been written to the dead-letter topic yet
         self.deliveries, self.now_ms = RecordDeliveries(0), 0
         self.records, self.start = dict[int, RecordModel](), 0
         self.written = ()  # the state batches in the share coordinator
@@ -109,7 +109,7 @@ class DeliverySimulation:
             if known.state is RecordState.ACQUIRED and known.until_ms <= self.now_ms:
                 self.set_state(known, RecordState.AVAILABLE)
 
-    def write_letters(self):
+    def write_dead_letters(self):
         written, self.dead = self.dead, []
         self.write(self.deliveries.archive(written))
         for first, last, count, _ in written:
@@ -154,7 +154,7 @@ def test_deliveries_match_a_model_with_one_entry_per_record(seed):
         sim.acknowledge,
         sim.leave,
         sim.wait,
-        sim.write_letters,
+        sim.write_dead_letters,
     )
     for _ in range(300):
         sim.rng.choice(events)()
@@ -163,7 +163,7 @@ def test_deliveries_match_a_model_with_one_entry_per_record(seed):
         assert (state in FINAL_STATES) == (sim.records[offset].state in FINAL_STATES), (
             "a new leader knows which records are done"
         )
-    sim.write_letters()
+    sim.write_dead_letters()
     assert all(known.state is not RecordState.ARCHIVING for known in sim.records.values())
 
 

@@ -57,7 +57,7 @@ def code(result):
     return result.code
 
 
-def test_a_late_write_does_not_undo_progress():
+def test_late_share_state_write_does_not_undo_progress():
     coordinator = ShardWithLog()
     coordinator.initialize()
     coordinator.write(5, StateBatch(7, 8, RecordState.ACKNOWLEDGED, 1), complete_count=2)
@@ -114,7 +114,7 @@ def test_a_repeated_initialization_keeps_the_state():
     assert coordinator.write(8, state_epoch=1) is None
 
 
-def test_each_share_partition_has_its_own_result():
+def test_each_share_partition_in_a_request_gets_a_separate_result():
     coordinator = ShardWithLog()
     results = coordinator.apply(
         coordinator.shard.initialize_states([(KEY, 1, 5), (SharePartitionKey("g", DELETED_TOPIC, 0), 1, 5)], NOW)
@@ -127,7 +127,7 @@ def test_each_share_partition_has_its_own_result():
     assert (known.start_offset, unknown) == (5, None)
 
 
-def test_deleted_state_must_be_initialized_again():
+def test_deleted_share_state_must_be_initialized_before_writes():
     coordinator = ShardWithLog()
     coordinator.initialize()
     assert coordinator.apply(coordinator.shard.delete_states([KEY])) == [None]
@@ -153,7 +153,7 @@ def test_a_snapshot_after_some_updates_allows_deleting_older_records(updates):
     assert coordinator.read() == before
 
 
-def test_unchanged_state_does_not_keep_old_records_from_deletion():
+def test_idle_share_partition_does_not_block_deleting_old_state_records():
     coordinator = ShardWithLog(updates=2)
     coordinator.initialize(SharePartitionKey("idle", TOPIC, 1))
     coordinator.initialize()

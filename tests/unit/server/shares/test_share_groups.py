@@ -61,7 +61,9 @@ class ShareGroupSimulation:
 
     def assignments(self):
         return {
-            member.member_id: sorted(index for row in member.assignment.topic_partitions for index in row.partitions)
+            member.member_id: sorted(
+                index for topic in member.assignment.topic_partitions for index in topic.partitions
+            )
             for member in self.shard.describe_share_group("g").members
         }
 
@@ -69,7 +71,7 @@ class ShareGroupSimulation:
 def test_the_first_member_gets_all_partitions_at_once():
     group = ShareGroupSimulation({"t": 3})
     response = group.heartbeat("a", 0, "t")
-    assert [row.partitions for row in response.assignment.topic_partitions] == [[0, 1, 2]]
+    assert [topic.partitions for topic in response.assignment.topic_partitions] == [[0, 1, 2]]
     assert group.shard.describe_share_group("g").group_state == "Stable"
     assert group.heartbeat("a", response.member_epoch).assignment is None
 
@@ -134,7 +136,7 @@ def test_partitions_are_assigned_after_their_state_is_initialized_once():
     assert group.assignments() == {"a": [0, 1]}
 
 
-def test_full_groups_and_old_epochs_are_rejected():
+def test_share_heartbeat_is_rejected_for_a_full_group_or_wrong_member_epoch():
     group = ShareGroupSimulation({"t": 1}, max_size=1, assignment_ms=0)
     epoch = group.heartbeat("a", 0, "t").member_epoch
     for member, member_epoch, code in (
@@ -172,4 +174,6 @@ def test_share_groups_and_other_groups_reject_each_others_requests():
     group.heartbeat("a", 0, "t")
     with pytest.raises(Rejected, match="not a consumer group"):
         group.shard.groups["g"].check_commit("", None, -1, transactional=False)
-    assert [(row.group_id, row.group_type) for row in group.shard.list_groups([], ["share"])] == [("g", "share")]
+    assert [(listing.group_id, listing.group_type) for listing in group.shard.list_groups([], ["share"])] == [
+        ("g", "share")
+    ]

@@ -27,28 +27,28 @@ def assign(members, assignable, before=None):
 
 
 def test_with_more_partitions_than_members_each_partition_has_one_member():
-    given = assign({"a": TOPICS[:1], "b": TOPICS[:1]}, places(5))
-    assert sorted(map(len, given.values())) == [2, 3]
-    assert set().union(*given.values()) == places(5)
+    assignment = assign({"a": TOPICS[:1], "b": TOPICS[:1]}, places(5))
+    assert sorted(map(len, assignment.values())) == [2, 3]
+    assert set().union(*assignment.values()) == places(5)
 
 
 def test_with_more_members_than_partitions_each_member_has_a_partition():
-    given = assign({str(number): TOPICS[:1] for number in range(7)}, places(3))
-    assert all(given.values())
-    assert max(Counter(place for some in given.values() for place in some).values()) == 3
+    assignment = assign({str(number): TOPICS[:1] for number in range(7)}, places(3))
+    assert all(assignment.values())
+    assert max(Counter(place for partitions in assignment.values() for place in partitions).values()) == 3
 
 
 @pytest.mark.parametrize("seed", seeds(40, thorough=200))
-def test_every_partition_has_a_member_and_only_subscribed_ones(seed):
-    rng, given = Random(seed), {}
+def test_share_assignor_covers_every_partition_with_subscribed_members_only(seed):
+    rng, assignment = Random(seed), {}
     for _ in range(5):
         sizes = [rng.randrange(6) for _ in TOPICS]
         names = [str(number) for number in range(rng.randrange(1, 12))]
         same = rng.random() < 0.5 and rng.sample(TOPICS, rng.randrange(1, 4))
         members = {name: same or rng.sample(TOPICS, rng.randrange(1, 4)) for name in names}
-        given = assign(members, places(*sizes), given)
-        read = set().union(*given.values())
-        wanted = {topic for topics in members.values() for topic in topics}
-        assert read == {place for place in places(*sizes) if place[0] in wanted}
-        assert all(place[0] in members[name] for name, some in given.items() for place in some)
-        assert given == assign(members, places(*sizes), given), "who has what stays so"
+        assignment = assign(members, places(*sizes), assignment)
+        read = set().union(*assignment.values())
+        subscribed = {topic for topics in members.values() for topic in topics}
+        assert read == {place for place in places(*sizes) if place[0] in subscribed}
+        assert all(place[0] in members[name] for name, partitions in assignment.items() for place in partitions)
+        assert assignment == assign(members, places(*sizes), assignment), "who has what stays so"

@@ -35,7 +35,7 @@ def txn(state: TransactionState) -> TransactionMetadata:
     )
 
 
-def test_version_1_has_the_previous_and_next_producer_id_and_the_client_version() -> None:
+def test_record_v1_has_previous_and_next_producer_id_and_client_version() -> None:
     """KIP-890: tagged fields."""
     key, value = transaction_log_records.transaction_record("t", txn(TransactionState.ONGOING), transaction_version=2)
     assert key.hex() == "0000000174"
@@ -48,7 +48,7 @@ def test_version_1_has_the_previous_and_next_producer_id_and_the_client_version(
     )  # fmt: skip
 
 
-def test_version_0_is_written_below_level_1() -> None:
+def test_record_version_0_is_written_at_transaction_version_0() -> None:
     value = transaction_log_records.transaction_record("t", txn(TransactionState.ONGOING), transaction_version=0).value
     assert value is not None
     assert value.hex() == (
@@ -59,7 +59,7 @@ def test_version_0_is_written_below_level_1() -> None:
 
 
 def test_an_empty_transaction_has_a_null_partition_list() -> None:
-    """Null, as Kafka writes it."""
+    """Kafka also writes null rather than an empty list."""
     value = transaction_log_records.transaction_record("t", txn(TransactionState.EMPTY), transaction_version=0).value
     assert value is not None
     assert value.hex() == "000000000000000003e800020000ea6000ffffffff00000000000000050000000000000004"
@@ -83,7 +83,7 @@ def test_unknown_record_types_are_skipped() -> None:
     assert transaction_log_records.read_transaction_record(Entry(b"\0\x07t", b"\0\0")) is None
 
 
-def test_an_unknown_status_is_rejected() -> None:
+def test_transaction_record_with_an_unknown_status_is_malformed() -> None:
     key, value = transaction_log_records.transaction_record("t", txn(TransactionState.EMPTY), transaction_version=0)
     assert value is not None
     broken = value[:16] + b"\x09" + value[17:]

@@ -37,7 +37,7 @@ def test_a_transaction_is_committed() -> None:
     """)
 
 
-def test_a_v2_transaction_ends_with_a_new_epoch() -> None:
+def test_transaction_v2_bumps_the_producer_epoch_when_it_ends() -> None:
     """KIP-890."""
     run_script("""
         init t                      -> 1000/0
@@ -60,7 +60,7 @@ def test_a_v2_transaction_ends_with_a_new_epoch() -> None:
     """)
 
 
-def test_v2_can_abort_a_transaction_that_has_not_begun() -> None:
+def test_transaction_v2_can_abort_a_transaction_that_has_not_begun() -> None:
     """KIP-890: the coordinator may not know about the writes that the producer attempted."""
     run_script("""
         init t                      -> 1000/0
@@ -73,7 +73,7 @@ def test_v2_can_abort_a_transaction_that_has_not_begun() -> None:
     """)
 
 
-def test_v1_cannot_end_a_transaction_that_has_not_begun() -> None:
+def test_transaction_v1_cannot_end_a_transaction_that_has_not_begun() -> None:
     run_script("""
         init t                      -> 1000/0
         commit t 1000/0             -> INVALID_TXN_STATE
@@ -116,7 +116,7 @@ def test_unknown_transactional_ids_and_producers_are_rejected() -> None:
     """)
 
 
-def test_the_transaction_timeout_has_limits() -> None:
+def test_out_of_range_timeout_gets_invalid_transaction_timeout() -> None:
     run_script("""
         init t timeout 0            -> INVALID_TRANSACTION_TIMEOUT
         init t timeout 900001       -> INVALID_TRANSACTION_TIMEOUT
@@ -124,8 +124,8 @@ def test_the_transaction_timeout_has_limits() -> None:
     """)
 
 
-def test_a_producer_continues_after_an_error() -> None:
-    """KIP-360: it sends its producer id and epoch, and a repeated request changes nothing."""
+def test_init_producer_id_with_the_current_epoch_bumps_it_idempotently() -> None:
+    """KIP-360: after an error, the producer sends its id and epoch, and a repeated request changes nothing."""
     run_script("""
         init t                      -> 1000/0
         init t after 1000/0         -> 1000/1
@@ -149,7 +149,7 @@ def test_an_expired_transactional_id_gets_a_new_producer_id() -> None:
     """)
 
 
-def test_a_new_producer_id_follows_the_last_epoch() -> None:
+def test_exhausted_producer_epoch_leads_to_a_new_producer_id() -> None:
     """KIP-360: the highest epoch is reserved for fencing a producer."""
     run_script("""
         init t                      -> 1000/0
@@ -162,7 +162,7 @@ def test_a_new_producer_id_follows_the_last_epoch() -> None:
     """)
 
 
-def test_v2_changes_the_producer_id_at_the_end_of_a_transaction() -> None:
+def test_transaction_v2_ending_at_the_last_epoch_gets_a_new_producer_id() -> None:
     """KIP-890: the marker has the highest epoch, which is never given to a client."""
     run_script("""
         init t                      -> 1000/0
@@ -243,7 +243,7 @@ def test_a_transaction_is_aborted_after_its_timeout() -> None:
     """)
 
 
-def test_a_misplaced_transactional_id_is_aborted_and_removed() -> None:
+def test_transactional_id_of_another_coordinator_is_aborted_and_removed() -> None:
     """Its client uses another coordinator, which does not have this transaction and cannot end it."""
     run_script("""
         init t                      -> 1000/0
@@ -262,7 +262,7 @@ def test_a_misplaced_transactional_id_is_aborted_and_removed() -> None:
     """)
 
 
-def test_added_partitions_do_not_extend_the_timeout() -> None:
+def test_adding_partitions_does_not_extend_the_transaction_timeout() -> None:
     run_script("""
         init t timeout 1000         -> 1000/0
         add t 1000/0 a-0            -> ok
@@ -308,8 +308,8 @@ def test_a_prepared_transaction_survives_a_failover() -> None:
     """)
 
 
-def test_a_late_completion_has_no_effect() -> None:
-    """It belongs to an earlier transaction than the current one."""
+def test_late_completion_of_an_earlier_transaction_has_no_effect() -> None:
+    """The completed markers belong to an earlier transaction than the current one."""
     script = TransactionScript()
     script.run("""
         init t                      -> 1000/0
@@ -344,7 +344,7 @@ def test_brokers_can_verify_that_a_partition_is_in_the_transaction() -> None:
     """)
 
 
-def test_below_level_2_fencing_works_as_v1_clients_expect() -> None:
+def test_v1_producers_are_fenced_below_transaction_version_2() -> None:
     run_script(
         """
         init t                      -> 1000/0

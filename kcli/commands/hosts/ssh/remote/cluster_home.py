@@ -1,6 +1,6 @@
-"""The cluster's `directory` at the last start of nodes on this host: the description may name another one today.
+"""Remembers the cluster's `directory` at the last start of nodes on this host; the inventory may have changed since.
 
-It is recorded outside that directory, in the state folder of the user who logs in by ssh.
+The path is recorded outside that directory, in the state directory of the ssh user.
 """
 
 import contextlib
@@ -14,7 +14,7 @@ def _path(cluster_id: str) -> str:
 
 
 def former_home(cluster_id: str) -> str | None:
-    """None: no node of this cluster has been started here."""
+    """Return the cluster's directory at its last start here, or None if none of its nodes has started on this host."""
     return read_text(_path(cluster_id))
 
 

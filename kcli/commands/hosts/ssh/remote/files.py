@@ -1,4 +1,4 @@
-"""Write files and unpack archives on this host; each file is replaced as a whole.
+"""Write files and unpack archives on this host. Each file is replaced atomically.
 
 Source: flock(2).
 """
@@ -20,7 +20,7 @@ CHUNK = 1 << 20
 
 
 def read_text(path: str) -> str | None:
-    """None: there is no such file."""
+    """Return the contents of a file, or None if it does not exist."""
     try:
         with open(path, encoding="utf-8", errors="surrogateescape", newline="") as file:
             return file.read()
@@ -30,7 +30,7 @@ def read_text(path: str) -> str | None:
 
 @contextlib.contextmanager
 def locked(home: str) -> Iterator[None]:
-    """Wait until no other session changes files here; a session may outlast its client."""
+    """Hold the lock on the files in `home`, waiting for any other session: a session may outlast its client."""
     os.makedirs(home, exist_ok=True)
     with open(os.path.join(home, ".lock"), "a") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
@@ -39,7 +39,7 @@ def locked(home: str) -> Iterator[None]:
 
 @contextlib.contextmanager
 def _writing(path: str) -> Iterator[None]:
-    """Raise Refusal if the disk is full, with its mount point."""
+    """Turn a disk-full error while writing `path` into a Refusal that includes the mount point."""
     try:
         yield
     except OSError as error:
@@ -56,7 +56,7 @@ def mount_point(path: str) -> str:
 
 
 def write(request: Request) -> Answer:
-    """Write `files`: path -> text, mode."""
+    """Write the request's `files`, a mapping of path to (content, mode)."""
     with locked(request["home"]):
         for path, (text, mode) in request["files"].items():
             with _writing(path):
@@ -66,7 +66,7 @@ def write(request: Request) -> Answer:
 
 
 def _replace(path: str, mode: int, content: IO[bytes]) -> None:
-    """An existing file keeps its owner, since nodes may run as another user."""
+    """Replace a file atomically. An existing file keeps its owner, since nodes may run as another user."""
     part = f"{path}.kcli-part"
     try:
         with open(os.open(part, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as file:
@@ -102,10 +102,10 @@ class Attachment:
 
 
 def unpack(request: Request) -> Answer:
-    """Unpack the archive that follows the request into the folder `into`.
+    """Unpack the archive that follows the request into the directory `into`.
 
-    whole  create the folder only when all of it is unpacked; keep an existing one
-    below  unpack only this folder of the archive
+    whole  create the directory only once the whole archive is unpacked; keep an existing directory
+    below  unpack only this directory of the archive
     """
     attachment = Attachment(request["bytes"])
     try:
@@ -135,7 +135,7 @@ def _unpack_whole(request: Request, attachment: Attachment) -> None:
 
 
 def _make_folder(path: str) -> None:
-    """Create a folder with its parents. Raises Refusal if there is a file with this name."""
+    """Create a directory with its parents. Raises Refusal if there is a file with this name."""
     if os.path.lexists(path) and not os.path.isdir(path):
         raise Refusal(f"{path} is a file, not a directory.")
     with _writing(path):

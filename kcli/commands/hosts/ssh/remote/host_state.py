@@ -21,10 +21,10 @@ METADATA = "__cluster_metadata-0"
 
 
 def describe(request: Request) -> Answer:
-    """Fields of the request:
+    """Return the state of this host: its system, disks, files and running nodes. Fields of the request:
 
     files, directories  the paths to report
-    names               of the other hosts
+    names               the other hosts' names, to resolve
     cluster             the id of the cluster
     user                the user for the nodes, or None
     formatted           the name of the file that lists the formatted directories and their ids
@@ -43,14 +43,16 @@ def describe(request: Request) -> Answer:
         "platform": own_platform(),
         "now_ms": time.time_ns() // 1_000_000,
         "writable": _is_writable(home),
-        "free_bytes": shutil.disk_usage(_existing(home)).free,
+        "free_bytes": shutil.disk_usage(_nearest_existing(home)).free,
         "files": {path: read_text(path) for path in request["files"]},
         "modes": {path: os.stat(path).st_mode & 0o777 for path in request["files"] if os.path.exists(path)},
         "programs": sorted(os.listdir(programs)) if os.path.isdir(programs) else [],
         "java": shutil.which("java") is not None or "JAVA_HOME" in os.environ,
-        "directories": {path: _directory(path) for path in request["directories"]},
+        "directories": {path: _describe_directory(path) for path in request["directories"]},
         "former_home": former,
-        "former_directories": {path: _directory(path) for path in sorted(recorded - {*request["directories"]})},
+        "former_directories": {
+            path: _describe_directory(path) for path in sorted(recorded - {*request["directories"]})
+        },
         "names": {name: _addresses(name) for name in request["names"]},
         "has_user": request["user"] is None or _user_exists(request["user"]),
         "servers": processes.servers(home),
@@ -59,7 +61,7 @@ def describe(request: Request) -> Answer:
 
 
 def own_platform() -> str:
-    """The platform for compiled packages: cpython-311-linux-x86_64-glibc-2.36."""
+    """Return this host's platform tag for compiled packages, such as cpython-311-linux-x86_64-glibc-2.36."""
     libc, version = platform.libc_ver()
     return f"{sys.implementation.cache_tag}-{sysconfig.get_platform()}-{libc or 'musl'}-{version or '1.2'}"
 
@@ -71,21 +73,21 @@ def _user_exists(user: str) -> bool:
         return False
 
 
-def _existing(path: str) -> str:
-    """The path, or the nearest folder above it that exists."""
+def _nearest_existing(path: str) -> str:
+    """The path, or the nearest directory above it that exists."""
     while not os.path.exists(path):
         path = os.path.dirname(path)
     return path
 
 
 def _is_writable(path: str) -> bool:
-    folder = _existing(path)
+    folder = _nearest_existing(path)
     return os.path.isdir(folder) and os.access(folder, os.W_OK | os.X_OK)
 
 
-def _directory(path: str) -> dict[str, Any]:
-    """A data directory: its contents, whether we may write there, and its disk space."""
-    disk = shutil.disk_usage(_existing(path))
+def _describe_directory(path: str) -> dict[str, Any]:
+    """Describe a data directory: its contents, whether it is writable, and its disk space."""
+    disk = shutil.disk_usage(_nearest_existing(path))
     state = {"free_bytes": disk.free, "total_bytes": disk.total, "writable": _is_writable(path), "meta": None}
     if not os.path.lexists(path):
         return state | {"holds": "missing"}
@@ -104,7 +106,7 @@ def _directory(path: str) -> dict[str, Any]:
 
 
 def _is_partition(name: str) -> bool:
-    """Whether a folder is called TOPIC-NUMBER, like those of partitions; deleted ones have another suffix."""
+    """Return whether a directory name has a partition's TOPIC-NUMBER form. Deleted partitions have another suffix."""
     topic, dash, number = name.rpartition("-")
     return bool(topic and dash) and number.isdigit()
 

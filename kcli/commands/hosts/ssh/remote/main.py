@@ -28,16 +28,16 @@ def main() -> None:
     for line in iter(sys.stdin.buffer.readline, b""):
         request = json.loads(line)
         try:
-            answer = handlers[request["action"]](request)
+            response = handlers[request["action"]](request)
         except Refusal as refusal:
-            answer = {"refused": str(refusal)}
+            response = {"refused": str(refusal)}
         except EOFError:  # the session has ended
             return
         except OSError as error:
             path = f"{error.filename}: " if error.filename else ""
-            answer = {"refused": f"{path}{error.strerror or error}"}
+            response = {"refused": f"{path}{error.strerror or error}"}
         try:
-            sys.stdout.write(f"{MARK}{json.dumps(answer)}\n")
+            sys.stdout.write(f"{MARK}{json.dumps(response)}\n")
             sys.stdout.flush()
         except BrokenPipeError:  # the session has ended
             os._exit(0)

@@ -2,11 +2,11 @@
 
 from typing import Any
 
-MARK = "kcli> "  # the beginning of a response: a login shell may have printed something before
+MARK = "kcli> "  # prefixes each response, since a login shell may have printed something before it
 
 Request = dict[str, Any]
 Answer = dict[str, Any]
 
 
 class Refusal(Exception):
-    """A request cannot be carried out. The text is for the user."""
+    """A request cannot be carried out. The message is shown to the user."""

@@ -12,7 +12,7 @@ from kcli.commands.hosts.ssh.remote.files import read_text
 from kcli.commands.hosts.ssh.remote.messages import Answer, Request
 from kcli.commands.hosts.ssh.remote.processes import wait_for
 
-PATIENCE_S = 20.0  # after an interrupt, the agent of the other operator still finishes its request
+PATIENCE_S = 20.0  # after an interrupt, the other operator's agent still finishes its current request
 
 
 class OperatorLock:
@@ -20,9 +20,9 @@ class OperatorLock:
         self._folder: int | None = None
 
     def acquire(self, request: Request) -> Answer:
-        """Lock the cluster's folder, and record `operator` there for others.
+        """Lock the cluster's directory, and record the request's `operator` there for other operators to see.
 
-        taken_by, pid  another operator who has the lock, and the process of its agent; None: we have the lock
+        taken_by, pid  in the response: the operator who holds the lock (None on success), and their agent's pid
         """
         home = request["home"]
         if not os.path.isdir(home):  # the cluster is new here
@@ -31,8 +31,8 @@ class OperatorLock:
             self._folder = os.open(home, os.O_RDONLY)  # stays open, and locked, until this process ends
         note = os.path.join(home, ".operator")
         if not wait_for(self._try_lock, PATIENCE_S):
-            other = json.loads(read_text(note) or "{}")
-            return {"taken_by": other.get("operator", "an unknown operator"), "pid": other.get("pid")}
+            holder = json.loads(read_text(note) or "{}")
+            return {"taken_by": holder.get("operator", "an unknown operator"), "pid": holder.get("pid")}
         with contextlib.suppress(OSError), open(note, "w", encoding="utf-8") as file:  # the lock works without it
             file.write(json.dumps({"operator": request["operator"], "pid": os.getpid()}))
         return {"taken_by": None}

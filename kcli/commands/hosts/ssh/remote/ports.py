@@ -1,4 +1,4 @@
-"""Test the connections between hosts: each opens its ports for a moment, and connects to those of the others."""
+"""Test connectivity between hosts: each host briefly opens its ports, and connects to the other hosts' ports."""
 
 import contextlib
 import errno
@@ -20,12 +20,12 @@ class OpenPorts:
         self._sockets: list[socket.socket] = []
 
     def open(self, request: Request) -> Answer:
-        """Listen at `ports`, unless a node is starting: it would end if its port were in use.
+        """Listen on `ports`, unless a node is starting: the node would exit if its port were in use.
 
-        greeting  what clients get
+        greeting  the string to send to each client
         serves    whether a node was running when this host was queried. If not, any node counts as starting
-        Returns `taken`, the ports that are not free, each with whether that is for lack of permission; and `closed`,
-        those that were left free.
+        Returns `taken`, a list of [port, whether permission was denied] for the ports that could not be bound; and
+        `closed`, the ports that were left unopened.
         """
         home = request["home"]
         has_begun = not request["serves"] and (processes.keeper(home) is not None or processes.servers(home))
@@ -62,7 +62,7 @@ def _greet(listener: socket.socket, greeting: bytes) -> None:
 
 
 def reach(request: Request) -> Answer:
-    """Connect to each of `places`, a host and a port. Returns for each the greeting or the error."""
+    """Connect to each (host, port) in the request's `places`, and return the greeting or the error for each."""
     results: list[Answer] = [{} for _ in request["places"]]
 
     def connect(index: int, host: str, port: int) -> None:

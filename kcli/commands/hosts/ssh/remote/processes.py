@@ -1,4 +1,4 @@
-"""The processes of this host: its Kafka servers, and the keeper that runs them.
+"""Finds this host's Kafka server processes, and the keeper process that supervises them.
 
 Source: proc(5).
 """
@@ -12,15 +12,15 @@ from typing import Any
 
 from kcli.commands.hosts.ssh.remote.files import read_text
 
-START_DIGEST = "KCLI_HOSTS"  # a variable of servers, as kcli.commands.hosts.plan.host_files sets it
-SERVERS = (b"kcli_server", b"kafka.Kafka")  # a word in their command lines
+START_DIGEST = "KCLI_HOSTS"  # an environment variable of servers, set by kcli.commands.hosts.plan.host_files
+SERVERS = (b"kcli_server", b"kafka.Kafka")  # one of these appears in every server's command line
 LISTENING = "0A"  # a state in /proc/net/tcp
 ENDED = frozenset({"Z", "X"})  # zombies and dead processes
 POLL_S = 0.1
 
 
 def servers(home: str) -> dict[str, dict[str, Any]]:
-    """The servers whose server.properties is in a folder, by its path: pid, uptime_ms, start_digest."""
+    """Return pid, uptime_ms and start_digest of each running server whose config is in `home`, by config path."""
     results, prefix = {}, os.path.join(home, "server").encode()
     for pid, words in _command_lines():
         config = next((word for word in words if word.startswith(prefix) and word.endswith(b".properties")), None)
@@ -42,13 +42,13 @@ def servers(home: str) -> dict[str, dict[str, Any]]:
 
 
 def keeper(home: str) -> int | None:
-    """The pid of the keeper; None if it does not run."""
+    """Return the pid of the keeper (the nodes' supervisor process), or None if it is not running."""
     arguments = {os.path.join(home, name).encode() for name in ("keeper.py", "nodes.json")}
     return next((pid for pid, words in _command_lines() if arguments.issubset(words)), None)
 
 
 def has_starting_server(home: str) -> bool:
-    """Whether a server runs that does not listen at its port yet."""
+    """Return whether a server is running but not yet listening on its port."""
     running = servers(home)
     nodes = json.loads(read_text(os.path.join(home, "nodes.json")) or "[]") if running else []
     ports = {node["command"][-1]: node["port"] for node in nodes}
@@ -72,7 +72,7 @@ def _stat(pid: int) -> list[str]:
 
 
 def has_ended(pid: int) -> bool:
-    """Zombies count as ended."""
+    """Return whether a process has exited. A zombie counts as exited."""
     try:
         return _stat(pid)[0] in ENDED
     except (FileNotFoundError, ProcessLookupError):
@@ -85,7 +85,7 @@ def send_signal(pid: int, number: int) -> None:
 
 
 def wait_for(condition: Callable[[], bool], seconds: float) -> bool:
-    """Returns False if the condition does not become true in time."""
+    """Poll until `condition` is true, and return whether that happened within `seconds`."""
     deadline = time.monotonic() + seconds
     while not condition():
         if time.monotonic() >= deadline:
@@ -95,30 +95,30 @@ def wait_for(condition: Callable[[], bool], seconds: float) -> bool:
 
 
 def listening_sockets(port: int) -> set[str]:
-    """The sockets that listen at a port, as /proc/PID/fd names them."""
+    """Return the sockets listening on a port, as the `socket:[INODE]` strings used in /proc/PID/fd."""
     sockets = set()
     for table in ("/proc/net/tcp", "/proc/net/tcp6"):
         with contextlib.suppress(FileNotFoundError), open(table, encoding="ascii") as file:
-            for row in file.readlines()[1:]:
-                fields = row.split()
+            for line in file.readlines()[1:]:
+                fields = line.split()
                 if fields[3] == LISTENING and int(fields[1].rpartition(":")[2], 16) == port:
                     sockets.add(f"socket:[{fields[9]}]")
     return sockets
 
 
 def listens(pid: int, port: int) -> bool:
-    """Whether this process, and not another one, listens at a port."""
+    """Return whether process `pid` itself is listening on `port`."""
     sockets = listening_sockets(port)
     if not sockets:
         return False
-    for descriptor in _listed(f"/proc/{pid}/fd"):
+    for descriptor in _list_directory(f"/proc/{pid}/fd"):
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # it has been closed
             if os.readlink(f"/proc/{pid}/fd/{descriptor}") in sockets:
                 return True
     return False
 
 
-def _listed(folder: str) -> list[str]:
+def _list_directory(folder: str) -> list[str]:
     try:
         return os.listdir(folder)
     except (FileNotFoundError, ProcessLookupError):

@@ -32,7 +32,7 @@ OPEN_FILES = 100_000
 START_S = 120.0
 STOP_S = 90.0  # then nodes are killed, like TimeoutStopSec in the systemd unit
 KILL_S = 10.0
-NO_PROCESS_S = 15.0  # a node without a process for so long cannot start
+NO_PROCESS_S = 15.0  # a node that has no process for this long has failed to start
 FULL_DISK_BYTES = 1 << 20  # a disk with less free space counts as full
 
 # Nodes that this agent has started: home, node, size of its log before the start.
@@ -40,7 +40,7 @@ _started: list[tuple[str, dict[str, Any], int]] = []
 
 
 def call(request: Request) -> Answer:
-    """Run a command of the program that was copied here, and return its output. Raises Refusal: it fails."""
+    """Run a command of the program installed on this host, and return its output. Raises Refusal if it fails."""
     with locked(request["home"]):
         return {"output": _run(request["words"])}
 
@@ -53,9 +53,10 @@ def _run(words: list[str]) -> str:
 
 
 def serve(request: Request) -> Answer:
-    """Stop the nodes of this host, start them, or both, as `steps` says. A restart leaves no node stopped.
+    """Stop this host's nodes, start them, or both, according to `steps`. A restart runs the start even if the stop
+    fails.
 
-    unit  the name of their systemd unit; None: their keeper is a daemon
+    unit  the name of the nodes' systemd unit, or None if their keeper runs as a daemon
     """
     home = request["home"]
     unit = request["unit"]
@@ -73,7 +74,7 @@ def serve(request: Request) -> Answer:
 
 
 def retire(request: Request) -> Answer:
-    """Stop the nodes of this host for good; they do not start with the machine, either.
+    """Stop this host's nodes permanently, so that they do not start at boot either.
 
     The files in `forget` are removed.
     """
@@ -93,10 +94,10 @@ def retire(request: Request) -> Answer:
 
 
 def failure(request: Request) -> Answer:
-    """Why a node that this agent has started has ended since; None if none has."""
+    """Return the reason if a node that this agent started has since exited; otherwise the reason is None."""
     for home, node, log_end in _started:
         if any(line.startswith(FAILED) for line in _log_lines(_log(node), log_end)):
-            return {"reason": _reason(home, node, log_end)}
+            return {"reason": _exit_reason(home, node, log_end)}
     return {"reason": None}
 
 
@@ -105,54 +106,54 @@ def _has_unit(unit: str | None) -> bool:
 
 
 def _stop(home: str, unit: str | None) -> None:
-    """Stop the nodes of a host, by force if necessary. Raises Refusal if one does not end even then."""
+    """Stop this host's nodes, by force if necessary. Raises Refusal if a process survives SIGKILL."""
     if _has_unit(unit):
         _run(["systemctl", "stop", str(unit)])
-    if (keeper := processes.keeper(home)) is not None and not _end([keeper], signal.SIGTERM, STOP_S):
+    if (keeper := processes.keeper(home)) is not None and not _signal_and_wait([keeper], signal.SIGTERM, STOP_S):
         _kill([keeper])  # it waits for its nodes
     nodes = [server["pid"] for server in processes.servers(home).values()]  # without a keeper
-    if not _end(nodes, signal.SIGTERM, 0 if keeper else STOP_S):
+    if not _signal_and_wait(nodes, signal.SIGTERM, 0 if keeper else STOP_S):
         _kill(nodes)
 
 
-def _end(pids: list[int], number: int, seconds: float) -> bool:
-    """Signal processes; returns whether they have ended in time."""
+def _signal_and_wait(pids: list[int], number: int, seconds: float) -> bool:
+    """Send a signal to processes, and return whether they all exited within `seconds`."""
     for pid in pids:
         send_signal(pid, number)
     return wait_for(lambda: all(map(has_ended, pids)), seconds)
 
 
 def _kill(pids: list[int]) -> None:
-    """Kill processes. Raises Refusal if one does not end, usually because it waits for a disk."""
-    if not _end(pids, signal.SIGKILL, KILL_S):
+    """Kill processes. Raises Refusal if a process does not exit, usually because it is blocked on a disk."""
+    if not _signal_and_wait(pids, signal.SIGKILL, KILL_S):
         left = next(pid for pid in pids if not has_ended(pid))
         raise Refusal(f"Process {left} is still running after it was killed. Check for a hung disk.")
 
 
 def _start(home: str, unit: str | None) -> None:
-    """Start the nodes that do not run, and wait until each listens at its port.
+    """Start the nodes that are not running, and wait until each listens on its port.
 
-    Raises Refusal: a node ends, or takes too long. If no node ran before, none is left running.
+    Raises Refusal if a node exits or takes too long. If no node was running before, none is left running.
     """
     with open(os.path.join(home, "nodes.json"), encoding="utf-8") as file:
         nodes = json.load(file)
     running = processes.servers(home)
     log_ends = {path: os.path.getsize(path) if os.path.exists(path) else 0 for path in map(_log, nodes)}
-    if any(_config(node) not in running for node in nodes):
+    if any(_config_path(node) not in running for node in nodes):
         _start_keeper(home, unit, nodes, running)
     _started[:] = [(home, node, log_ends[_log(node)]) for node in nodes]
     for node in nodes:
         try:
             _wait_until_listening(home, node, log_ends[_log(node)])
         except _Ended:
-            reason = _reason(home, node, log_ends[_log(node)])
+            reason = _exit_reason(home, node, log_ends[_log(node)])
             if not running:
                 _stop(home, unit)
             raise Refusal(reason) from None
 
 
-def _config(node: dict[str, Any]) -> str:
-    """The path of its server.properties."""
+def _config_path(node: dict[str, Any]) -> str:
+    """Return the path of the node's server.properties."""
     return str(node["command"][-1])
 
 
@@ -161,7 +162,7 @@ def _log(node: dict[str, Any]) -> str:
 
 
 def _start_keeper(home: str, unit: str | None, nodes: list[dict[str, Any]], running: dict[str, Any]) -> None:
-    """Start the keeper; if it runs, let it start the missing nodes."""
+    """Start the keeper (the nodes' supervisor), or signal a running keeper to start the missing nodes."""
     account = pwd.getpwnam(nodes[0]["user"]) if nodes[0]["user"] and os.geteuid() == 0 else None
     if account is not None:
         below = [os.path.join(home, name) for name in os.listdir(home)]
@@ -182,7 +183,7 @@ def _start_keeper(home: str, unit: str | None, nodes: list[dict[str, Any]], runn
 
 
 def _change_owner(paths: list[str], account: pwd.struct_passwd) -> None:
-    """Change the owner of files, and of folders with their contents; a folder itself is changed last."""
+    """Change the owner of files, and of directories with their contents; a directory itself is changed last."""
     for path in paths:
         if os.lstat(path).st_uid == account.pw_uid:
             continue
@@ -193,9 +194,9 @@ def _change_owner(paths: list[str], account: pwd.struct_passwd) -> None:
 
 
 def _start_daemon(home: str, account: pwd.struct_passwd | None) -> None:
-    _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
-    files = OPEN_FILES if most == resource.RLIM_INFINITY else min(OPEN_FILES, most)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (files, most))
+    _, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+    files = OPEN_FILES if hard_limit == resource.RLIM_INFINITY else min(OPEN_FILES, hard_limit)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files, hard_limit))
     with open(os.path.join(home, "keeper.out"), "wb") as log:
         subprocess.Popen(
             [sys.executable, os.path.join(home, "keeper.py"), os.path.join(home, "nodes.json")],
@@ -211,18 +212,18 @@ def _start_daemon(home: str, account: pwd.struct_passwd | None) -> None:
 
 
 class _Ended(Exception):
-    """A node has ended while it started."""
+    """A node exited during startup."""
 
 
 def _wait_until_listening(home: str, node: dict[str, Any], log_end: int) -> None:
-    """Wait until the node itself listens at its port: another program may have it.
+    """Wait until the node's own process listens on its port, which another program might be using.
 
-    Raises _Ended, Refusal: it takes too long.
+    Raises _Ended if the node exits, and Refusal on timeout.
     """
     began = time.monotonic()
     first_pid = None
     while True:
-        server = processes.servers(home).get(_config(node))
+        server = processes.servers(home).get(_config_path(node))
         if server is not None and processes.listens(server["pid"], node["port"]):
             return
         if first_pid is None and server is not None:
@@ -240,8 +241,8 @@ def _wait_until_listening(home: str, node: dict[str, Any], log_end: int) -> None
         time.sleep(processes.POLL_S)
 
 
-def _reason(home: str, node: dict[str, Any], log_end: int) -> str:
-    """Why a node has ended: its last log lines, and full disks."""
+def _exit_reason(home: str, node: dict[str, Any], log_end: int) -> str:
+    """Explain why a node exited: return its last log lines and any full disks."""
     lines = [line for line in _log_lines(_log(node), log_end) if not line.startswith(FAILED)][-SHOWN_LINES:]
     lines = lines or ["Its node exited without a message."]
     full = [f"The disk that is mounted at {path} is full." for path in _full_disks(home, node)]
@@ -265,7 +266,7 @@ def _log_lines(path: str, begin: int) -> list[str]:
 
 
 def _remove_old_programs(home: str) -> None:
-    """Remove old programs, but keep the previous one, so that the cluster can go back to it."""
+    """Remove old program versions, but keep the previous version so that the cluster can roll back."""
     programs = os.path.join(home, "program")
     current = (read_text(os.path.join(home, "kcli")) or "") + (read_text(os.path.join(home, "nodes.json")) or "")
     paths = {name: os.path.join(programs, name) for name in (os.listdir(programs) if os.path.isdir(programs) else [])}

@@ -1,19 +1,19 @@
 """What has limited the rate, judged by the lowest rate that was missed.
 
-A client cannot look into a cluster. It blames the cluster only if it has seen that neither this machine nor the network
-held the requests up.
+A client cannot see inside a cluster. It blames the cluster only if it has seen that neither this machine nor the
+network delayed the requests.
 """
 
 from collections.abc import Sequence
 
 from kcli.commands.perf.max_rate.model import Bottleneck, Cause, Outcome, Step
 
-# Shares of the time of all processors, and of one.
+# Utilization thresholds: of all CPUs for the machine, and of one CPU for a process.
 BUSY_MACHINE = 0.9
 BUSY_PROCESS = 0.85
 IDLE_PROCESS = 0.1
 MOSTLY = 0.5
-# The share of the records that decides about the 99th percentile.
+# The share of the records that determines the 99th percentile.
 SLOWEST = 0.01
 # A quota counts as the cause if it throttled at up to this many times the rate that was missed.
 NEARBY = 1.1
@@ -27,7 +27,7 @@ ABOUT_CONSUMERS = (Outcome.LAGGING, Outcome.LATE)
 
 
 def find_bottleneck(missed: Step, steps: Sequence[Step], *, runs_here: bool, lacks_producers: bool) -> Bottleneck:
-    """The cause of a miss.
+    """Return the bottleneck that made the step `missed` miss the limit.
 
     runs_here        whether the brokers are on this machine
     lacks_producers  whether more producers might have achieved more
@@ -41,7 +41,7 @@ def find_bottleneck(missed: Step, steps: Sequence[Step], *, runs_here: bool, lac
     if missed.outcome is Outcome.BEHIND and not depends_on_rate:
         # The step has given up on responses that are late at any rate.
         missed = missed._replace(outcome=Outcome.SLOW)
-    own_cause = _own_cause(missed, runs_here, depends_on_rate=depends_on_rate)
+    own_cause = _local_cause(missed, runs_here, depends_on_rate=depends_on_rate)
     cause, symptom = own_cause or _other_cause(missed, runs_here, lacks_producers)
     return _bottleneck(cause, missed.plan.rate, symptom)
 
@@ -50,8 +50,8 @@ def _bottleneck(cause: Cause, rate: int, symptom: str) -> Bottleneck:
     return Bottleneck(cause, f"At {rate:,} record{'s' * (rate != 1)}/s, {symptom}.")
 
 
-def _own_cause(missed: Step, runs_here: bool, *, depends_on_rate: bool) -> tuple[Cause, str] | None:
-    """The cause, if it may lie with this machine or its network."""
+def _local_cause(missed: Step, runs_here: bool, *, depends_on_rate: bool) -> tuple[Cause, str] | None:
+    """Return the cause and symptom of a miss if this machine or its network may be responsible; otherwise None."""
     evidence = missed.measurement.evidence
     is_about_latency = missed.outcome not in ABOUT_CONSUMERS
     p99_ms = missed.measurement.latencies.p99_ms or 0.0

@@ -1,7 +1,7 @@
 """Whether a step has met the limit.
 
-A low latency is not enough. A rate slightly above what the cluster takes needs minutes to exceed a generous limit, so
-a latency or a lag that keeps growing fails a step, too. So does any throttling: a quota only allows a burst.
+A low latency is not enough. A rate slightly above the cluster's capacity needs minutes to exceed a generous limit, so a
+latency or a lag that keeps growing fails a step, too. So does any throttling: a quota only allows a burst.
 """
 
 from collections.abc import Sequence

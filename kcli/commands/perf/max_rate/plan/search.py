@@ -3,8 +3,8 @@
 Noise     A miss that a short disturbance could explain counts only if the step misses again. A pass that was luck
           fails the confirmation, and then lower rates are confirmed.
 Warm-up   Brokers on a JVM need minutes to reach their speed. So a rate well above the result is tried once more at
-          the end; if it is met now, the search goes on from there.
-Clients   If a step falls behind while this machine has processors to spare, or hardly uses them, it is repeated with
+          the end; if it is met now, the search continues from there.
+Clients   If a step falls behind while this machine has CPUs to spare, or hardly uses them, it is repeated with
           twice the producers, as long as that helps.
 Lag       A constant lag builds up at first, and rises between two fetches. In a short step that looks like growth. So
           the first step whose lag grows is repeated for longer; if that helps, all steps outlast the consumers' delay.
@@ -37,9 +37,9 @@ CUTS = (0.97, 0.88, 0.75, 0.5)
 RECHECKED = 1.2
 # More producers are kept if they achieve this many times the rate.
 WORTHWHILE = 1.1
-# A producer that uses this share of a processor may be the cause of long latencies.
+# A producer that uses this share of a CPU may be the cause of long latencies.
 LOADED_PROCESS = 0.7
-# A client that uses less than this share of a processor waits for the brokers, even on a busy machine.
+# A client that uses less than this share of a CPU waits for the brokers, even on a busy machine.
 WAITING_PROCESS = 0.25
 # A step whose lag grows is repeated this many times as long; while no rate is met, until it has the given length.
 STRETCH = 4
@@ -54,9 +54,11 @@ QUOTA_BURST = 0.93
 
 
 class Search:
-    """`measure` carries out a step, and `on_step` gets its result. If either raises, the steps so far remain.
+    """The search for the highest rate that meets the latency limit.
 
-    confirmed        the result; None if there is none
+    `measure` runs a step, and `on_step` receives its result. If either raises, the steps so far remain.
+
+    confirmed        the step that confirmed the result; None if there is none
     missed           the step with the lowest rate that counts as missed
     lacks_producers  whether more producers than the goal allows might have achieved more
     """
@@ -97,13 +99,13 @@ class Search:
         self.is_finished = True
 
     def _confirm(self, rate: int | None) -> bool:
-        """Confirm this rate or a lower one, if that improves the result. Returns whether this very rate was met."""
+        """Confirm `rate` or a lower rate, if that improves the result. Returns whether `rate` itself was met."""
         first_rate = rate
         cuts = iter(CUTS)
         while rate and rate > (self.confirmed.plan.rate if self.confirmed else 0):
             had_quota = self._has_quota
             step = self._outlast_lag(self._run_step(Phase.CONFIRM, rate, self._producers))
-            self._note(step)
+            self._record_step(step)
             if step.is_met:
                 self.confirmed = step
                 return rate == first_rate
@@ -121,9 +123,9 @@ class Search:
         return True
 
     def _narrow(self) -> int | None:
-        """The highest rate that meets the limit in a short step; None if none does."""
+        """Return the highest rate that meets the limit in a short step; None if no rate does."""
         while rate := self._next_rate():
-            self._note(self._try_rate(rate))
+            self._record_step(self._try_rate(rate))
         return self.highest_met
 
     def _next_rate(self) -> int | None:
@@ -136,11 +138,11 @@ class Search:
             return None
         guesses = [round(self._ceiling * share) for share in GUESSES] if self._ceiling else []
         middle = max(round(sqrt(low * high)), low + 1) if low else max(high // DESCENT, 1)
-        # A guess next to a rate that has been tried would tell nothing new.
+        # A guess close to a rate that has been tried would show nothing new.
         return next((rate for rate in guesses if 1.01 * (low or 0) < rate < 0.99 * high), middle)
 
-    def _note(self, step: Step) -> None:
-        """Let a step count."""
+    def _record_step(self, step: Step) -> None:
+        """Record a step as met or missed, and update the estimate of the maximum rate after a miss."""
         if step.is_met:
             self._met_rates.append(step.plan.rate)
             return
@@ -150,12 +152,12 @@ class Search:
         if step.outcome is Outcome.THROTTLED:
             ceiling = 1000 * measurement.written / max(measurement.elapsed_ms, self.goal.quota_window_ms * QUOTA_BURST)
         # While no rate is met, a step that falls behind may only show a long delay, which no lower rate shortens.
-        is_telling = step.outcome is Outcome.THROTTLED or self.highest_met is not None
-        if is_telling and ceiling < OVERLOADED * step.plan.rate:
+        shows_ceiling = step.outcome is Outcome.THROTTLED or self.highest_met is not None
+        if shows_ceiling and ceiling < OVERLOADED * step.plan.rate:
             self._ceiling = ceiling
 
     def _try_rate(self, rate: int) -> Step:
-        """The step that decides about a rate."""
+        """Try a rate, with more producers or a repetition if needed, and return the step that decides it."""
         phase = Phase.NARROW if self.missed else Phase.RAISE
         step = self._outlast_lag(self._run_step(phase, rate, self._producers))
         while not self._has_enough_producers and _may_need_producers(step):
@@ -172,13 +174,13 @@ class Search:
             step = wider
         if step.outcome in (Outcome.MET, Outcome.THROTTLED):
             return step
-        # The first miss ends the rise for good, so it is repeated however clear it is.
+        # The first miss permanently ends the raising phase, so it is repeated however clear it is.
         if self.missed and is_clear_miss(step.measurement, self.goal.p99_ms):
             return step
         return self._outlast_lag(self._run_step(phase, rate, self._producers))
 
     def _outlast_lag(self, step: Step) -> Step:
-        """The step itself, or a longer one if it is the first whose lag has grown."""
+        """Return `step`; or, if it is the first step whose consumer lag grew, a longer repetition of it."""
         if step.outcome is not Outcome.LAGGING or self._has_tried_longer_steps:
             return step
         self._has_tried_longer_steps = True
@@ -224,7 +226,7 @@ class Search:
 
 
 def _may_need_producers(step: Step) -> bool:
-    """One producer is limited by its processor, and by the requests that it may have in flight."""
+    """Whether more producers may help a step: one producer is limited by its CPU and its in-flight requests."""
     evidence = step.measurement.evidence
     lacks_processors = (evidence.machine_busy or 0) >= BUSY_MACHINE and evidence.process_busy >= WAITING_PROCESS
     if step.outcome in (Outcome.MET, Outcome.THROTTLED) or lacks_processors:

@@ -12,14 +12,14 @@ from kcli.perf.model import Latencies
 from kcli.perf.plan import Pace
 from kcli_protocol.records.batch import Header
 
-# The places of a look at a connection that has requests in flight.
+# Where a probe may find a connection's in-flight requests.
 CONGESTED = "congested"
 ON_THE_WAY = "on the way"
 AT_BROKER = "at the broker"
 
 
 def _ends_ms(plan: StepPlan, parts: int) -> list[float]:
-    """The end of the warm-up, and those of equal parts of the measured time."""
+    """Return the end times of the warm-up and of `parts` equal parts of the measured time."""
     return [plan.warmup_ms + plan.measured_ms * index / parts for index in range(parts + 1)]
 
 
@@ -28,7 +28,7 @@ class Arrivals:
 
     def __init__(self, plan: StepPlan) -> None:
         self.ends_ms = _ends_ms(plan, LAG_SAMPLES)
-        # The last place is for records that arrive after the step's time.
+        # The last slot is for records that arrive after the step's time.
         self._counts = [0] * (LAG_SAMPLES + 2)
         self.records = 0
 
@@ -37,7 +37,7 @@ class Arrivals:
         self.records += count
 
     def totals(self) -> list[int]:
-        """The records so far at each sample."""
+        """Return the cumulative record count at each lag sample."""
         return [*accumulate(self._counts)][1:-1]
 
 
@@ -67,7 +67,7 @@ class Timeline:
             indexes = indexes[count:]
 
     def close(self, stopped_ms: float, elapsed_ms: float) -> None:
-        """Count the records that were due by `stopped_ms` and are not acknowledged, with the least they have waited."""
+        """Count the records due by `stopped_ms` that were never acknowledged, with a lower bound as their latency."""
         due = self.pace.due(stopped_ms)
         for latencies, (first, stop) in zip(self.latencies, pairwise(self._firsts), strict=True):
             missing = min(stop, due) - first - latencies.records
@@ -77,9 +77,9 @@ class Timeline:
 
 
 class ProducerReport(NamedTuple):
-    """`written` records were acknowledged when it stopped sending, after `elapsed_ms`.
+    """One producer's results for a step. `written` records were acknowledged when it stopped, after `elapsed_ms`.
 
-    pauses_ms  by how much it woke up later than it had asked for, each time after the warm-up
+    pauses_ms  how late the producer woke up, for each late wake-up after the warm-up
     """
 
     timeline: Timeline
@@ -97,7 +97,9 @@ class ProducerReport(NamedTuple):
         return self.written == self.timeline.planned
 
     def delayed_share(self, delay_ms: float) -> float:
-        """The share of its measured records that were due at least this long before the end of a pause."""
+        """Return the share of the measured records that were delayed by at least `delay_ms` while the producer
+        paused.
+        """
         measured_ms = max(self.elapsed_ms - self.timeline.arrivals.ends_ms[0], 1.0)
         return min(sum(max(pause_ms - delay_ms, 0.0) for pause_ms in self.pauses_ms) / measured_ms, 1.0)
 
@@ -121,17 +123,23 @@ def add_end_to_end(latencies: Latencies, batch: Header, read_ms: float) -> None:
 
 
 def join_reports(producers: Sequence[ProducerReport], consumers: Sequence[ConsumerReport]) -> Measurement:
-    warmup, *slices = (_joined(parts) for parts in zip(*(row.timeline.latencies for row in producers), strict=True))
+    warmup, *slices = (
+        _joined(parts) for parts in zip(*(report.timeline.latencies for report in producers), strict=True)
+    )
     is_complete = all(producer.is_complete for producer in producers)
     latencies = _joined(slices)
     if not is_complete or not latencies.records:
         latencies.join(warmup)
-    groups = [[row for row in consumers if row.group == group] for group in {row.group for row in consumers}]
+    groups = [
+        [report for report in consumers if report.group == group] for group in {report.group for report in consumers}
+    ]
     written = _sums([producer.timeline.arrivals for producer in producers])
     read_by_group = [_sums([member.arrivals for member in members]) for members in groups]
-    read_rates = [sum(1000 * row.arrivals.records / max(row.elapsed_ms, 1.0) for row in members) for members in groups]
+    read_rates = [
+        sum(1000 * report.arrivals.records / max(report.elapsed_ms, 1.0) for report in members) for members in groups
+    ]
     end_to_end = [_joined([member.end_to_end for member in members]) for members in groups]
-    is_throttled = any(row.is_throttled for row in producers) or any(row.is_throttled for row in consumers)
+    is_throttled = any(report.is_throttled for report in producers) or any(report.is_throttled for report in consumers)
     return Measurement(
         latencies,
         unanswered=sum(producer.timeline.unanswered for producer in producers),
@@ -155,17 +163,21 @@ def _joined(parts: Sequence[Latencies]) -> Latencies:
 
 
 def _sums(arrivals: Sequence[Arrivals]) -> list[int]:
-    return [sum(totals) for totals in zip(*(row.totals() for row in arrivals), strict=True)]
+    return [sum(totals) for totals in zip(*(client_arrivals.totals() for client_arrivals in arrivals), strict=True)]
 
 
 def _evidence(producers: Sequence[ProducerReport], consumers: Sequence[ConsumerReport], p99_ms: float) -> Evidence:
     places = Counter(place for producer in producers for place in producer.places)
-    looks = places.total()
+    probes = places.total()
     return Evidence(
-        machine_busy=max((row.machine_busy for row in producers if row.machine_busy is not None), default=None),
-        process_busy=max([row.process_busy for row in producers] + [row.process_busy for row in consumers]),
+        machine_busy=max(
+            (report.machine_busy for report in producers if report.machine_busy is not None), default=None
+        ),
+        process_busy=max([report.process_busy for report in producers] + [report.process_busy for report in consumers]),
         delayed_here=sum(producer.delayed_share(p99_ms / 2) for producer in producers) / len(producers),
-        congested=places[CONGESTED] / looks if looks else None,
-        at_brokers=places[AT_BROKER] / looks if looks else None,
-        round_trip_ms=max((row.round_trip_ms for row in producers if row.round_trip_ms is not None), default=None),
+        congested=places[CONGESTED] / probes if probes else None,
+        at_brokers=places[AT_BROKER] / probes if probes else None,
+        round_trip_ms=max(
+            (report.round_trip_ms for report in producers if report.round_trip_ms is not None), default=None
+        ),
     )

@@ -1,4 +1,4 @@
-"""kcli acls check has the result of the broker's authorizer."""
+"""kcli acls check reaches the same decision as the broker's authorizer."""
 
 import pytest
 from hypothesis import given
@@ -78,7 +78,7 @@ ALLOW, DENY = acl("ALLOW"), acl("DENY")
 @pytest.mark.parametrize(
     ("acls", "settings", "allowed", "unknown"),
     [
-        # Kafka's brokers report that these settings are set, but not their values.
+        # Kafka's brokers report that these configs are set, but not their values.
         ([ALLOW], {SUPER_USERS: None, ALLOW_IF_NO_ACL: None}, True, ()),
         ([DENY], {SUPER_USERS: None}, None, (SUPER_USERS,)),
         ([], {SUPER_USERS: None, ALLOW_IF_NO_ACL: None}, None, (ALLOW_IF_NO_ACL, SUPER_USERS)),
@@ -96,7 +96,7 @@ ALLOW, DENY = acl("ALLOW"), acl("DENY")
         ([ALLOW, acl("ALLOW", "10.0.0.7")], {}, True, ()),
     ],
 )
-def test_the_result_is_unknown_if_settings_are_unknown(
+def test_acl_verdict_is_unknown_if_authorizer_configs_are_hidden(
     acls: list[Acl], settings: dict[str, str | None] | None, allowed: bool | None, unknown: tuple[str, ...]
 ) -> None:
     verdict = rights.check_access(acls, QUESTION, rights.authorizer_settings(settings))

@@ -1,4 +1,4 @@
-"""What stopping nodes does to the quorum, compared with a count by hand."""
+"""The predicted effect of stopping nodes on the quorum, compared with a manual count."""
 
 from itertools import product
 
@@ -34,21 +34,21 @@ def test_a_quorum_survives_if_more_voters_work_than_do_not(size):
         assert outage.can_recover == wins_a_vote([state != "stopped" for state in states]), states
 
 
-def test_a_voter_is_alive_only_when_it_has_fetched_twice_more():
+def test_voter_counts_as_alive_only_after_two_more_fetches():
     quorums = [quorum_with(times) for times in ([5, 5, 5, 5], [6, 6, 6, 5], [7, 7, 6, 5])]
     assert [silent_voters(quorums[:count]) for count in (1, 2, 3)] == [{1, 2, 3}, {1, 2, 3}, {2, 3}]
 
 
-def test_a_leader_that_dies_meanwhile_is_silent():
+def test_quorum_leader_that_dies_between_polls_is_reported_silent():
     quorums = [quorum_with([5, 5, 5]), quorum_with([-1, 6, 6], leader=1), quorum_with([-1, 7, 7], leader=1)]
     assert silent_voters(quorums) == {0}
 
 
-def test_no_voter_is_silent_in_a_release_that_reports_no_times():
+def test_no_voter_is_reported_silent_if_fetch_times_are_unavailable():
     assert silent_voters([quorum_with([-1, -1, -1])]) == set()
 
 
-def test_a_partition_is_offline_for_want_of_a_replica_in_sync_whatever_its_minimum_is():
+def test_partition_without_in_sync_replica_is_offline_regardless_of_min_isr():
     topic = Topic("orders", "", (Partition(0, 1, (1, 2, 3), (1,)),))
     outage = predict_outage({1}, set(), [topic], {"orders": TopicRules(min_isr=3)}, None)
     assert "offline  no replica in sync; brokers 2, 3 down or behind" in outage_text.text(outage, "broker 1", ())

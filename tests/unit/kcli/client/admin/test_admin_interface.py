@@ -7,11 +7,11 @@ import pytest
 
 from kcli.client.admin import admin_interface, kafka_admin
 
-KEPT = {"within", "pause", "fail_over_quota"}  # what the connection itself does
+KEPT = {"within", "pause", "fail_over_quota"}  # implemented by the connection itself
 CALLS = [name for name, value in vars(admin_interface.Admin).items() if inspect.isfunction(value) and name[0] != "_"]
 
 
-def named(of: Any) -> list[tuple[str, Any, Any]]:
+def parameters_of(of: Any) -> list[tuple[str, Any, Any]]:
     return [
         (parameter.name, parameter.kind, parameter.default) for parameter in inspect.signature(of).parameters.values()
     ][1:]
@@ -20,4 +20,4 @@ def named(of: Any) -> list[tuple[str, Any, Any]]:
 @pytest.mark.parametrize("call", sorted({*CALLS} - KEPT))
 def test_each_method_has_the_parameters_and_defaults_of_the_interface(call: str) -> None:
     function = vars(kafka_admin.KafkaAdmin)[call].load_function()
-    assert (function.__name__, named(function)) == (call, named(getattr(admin_interface.Admin, call)))
+    assert (function.__name__, parameters_of(function)) == (call, parameters_of(getattr(admin_interface.Admin, call)))

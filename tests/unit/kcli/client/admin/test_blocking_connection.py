@@ -1,14 +1,16 @@
-"""One connection: for how long it may be used."""
+"""How long a blocking connection stays usable."""
 
 from kcli.client.admin.blocking_connection import BlockingConnection
 from tests.support.hasty import Hasty
 from tests.support.login_frames import DONE, VERSIONS, WELCOME, broker, plain
 
 
-def test_a_connection_ends_before_its_login_does() -> None:
-    """KIP-368: brokers close the connection at later requests, so the result of a change would be unknown."""
+def test_connection_is_unusable_before_its_sasl_session_expires() -> None:
+    """KIP-368: a broker closes the connection on a request after the session expires, leaving a change's outcome
+    unknown.
+    """
     time = Hasty()
-    nothing = b""  # to a request that does not come: until then the broker stays
+    nothing = b""  # the response to a request that never comes, which keeps the broker connected
     with broker(VERSIONS, WELCOME, DONE, VERSIONS, nothing) as (port, _):
         wire = BlockingConnection(("localhost", port), plain(), 5, 5, time.ports)
         assert wire.is_usable()

@@ -1,4 +1,4 @@
-"""Removed brokers and voters: a request whose response was lost is not repeated if it was carried out."""
+"""Unregistering brokers and adding voters: after a lost response, the request is retried only if it had no effect."""
 
 from kcli_protocol.ids import uuid_of
 from kcli_protocol.messages import add_raft_voter as adding
@@ -11,29 +11,29 @@ from tests.support.scripted_admin import admin
 DIRECTORY = "JEXY6aqzQY-32P5TStzaFg"
 
 
-def test_a_broker_that_is_gone_was_forgotten() -> None:
-    answers = {"UnregisterBroker": HANG_UP, "DescribeCluster": clusters.DescribeClusterResponse()}
-    with ScriptedBroker(answers) as broker, admin(broker) as kafka:
+def test_unregister_broker_is_not_retried_if_the_broker_is_gone() -> None:
+    responses = {"UnregisterBroker": HANG_UP, "DescribeCluster": clusters.DescribeClusterResponse()}
+    with ScriptedBroker(responses) as broker, admin(broker) as kafka:
         kafka.unregister_broker(4)
     assert [name for name, *_ in broker.asked].count("UnregisterBroker") == 1
 
 
-def test_a_broker_that_is_still_there_is_asked_about_again() -> None:
+def test_unregister_broker_is_retried_if_still_registered() -> None:
     turns = [HANG_UP, forgetting.UnregisterBrokerResponse()]
-    rows = (clusters.DescribeClusterBroker(4, "b", 1, None, True),)
-    response = clusters.DescribeClusterResponse(brokers=rows)
-    answers = {"UnregisterBroker": lambda _: turns.pop(0), "DescribeCluster": response}
-    with ScriptedBroker(answers) as broker, admin(broker) as kafka:
+    brokers = (clusters.DescribeClusterBroker(4, "b", 1, None, True),)
+    response = clusters.DescribeClusterResponse(brokers=brokers)
+    responses = {"UnregisterBroker": lambda _: turns.pop(0), "DescribeCluster": response}
+    with ScriptedBroker(responses) as broker, admin(broker) as kafka:
         kafka.unregister_broker(4)
     assert not turns
 
 
-def test_a_controller_that_votes_was_added() -> None:
-    """A second request would be refused as DUPLICATE_VOTER."""
+def test_add_raft_voter_is_not_retried_if_already_a_voter() -> None:
+    """A second request would be rejected as DUPLICATE_VOTER."""
     voter = quorums.ReplicaState(7, uuid_of(DIRECTORY))
     partition = quorums.ResponsePartitionData(0, current_voters=(voter,))
     quorum = quorums.DescribeQuorumResponse(topics=(quorums.ResponseTopicData("__cluster_metadata", (partition,)),))
     with ScriptedBroker({"AddRaftVoter": HANG_UP, "DescribeQuorum": quorum}) as broker, admin(broker) as kafka:
         kafka.add_raft_voter(7, DIRECTORY, [("CONTROLLER", "c", 9093)])
-    asked = [message for name, _, message in broker.asked if name == "AddRaftVoter"]
-    assert asked == [adding.AddRaftVoterRequest(None, 30_000, 7, uuid_of(DIRECTORY), asked[0].listeners)]
+    requests = [message for name, _, message in broker.asked if name == "AddRaftVoter"]
+    assert requests == [adding.AddRaftVoterRequest(None, 30_000, 7, uuid_of(DIRECTORY), requests[0].listeners)]

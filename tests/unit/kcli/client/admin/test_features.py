@@ -1,4 +1,4 @@
-"""Features over sockets, also with older brokers."""
+"""The admin client's feature APIs over real sockets, including with older brokers."""
 
 import pytest
 
@@ -12,7 +12,7 @@ from tests.support.scripted import ScriptedBroker
 from tests.support.scripted_admin import admin
 
 
-def test_an_old_broker_is_sent_only_whether_a_level_may_go_down() -> None:
+def test_update_features_v0_sends_allow_downgrade() -> None:
     with (
         ScriptedBroker({"UpdateFeatures": UpdateFeaturesResponse()}, {"UpdateFeatures": (0, 0)}) as broker,
         admin(broker) as kafka,
@@ -22,18 +22,18 @@ def test_an_old_broker_is_sent_only_whether_a_level_may_go_down() -> None:
     assert (update.feature, update.max_version_level, update.allow_downgrade) == ("metadata.version", 3, True)
 
 
-def test_a_trial_is_never_a_change() -> None:
-    """Version 0 has no dry run: it would carry the request out."""
+def test_update_features_dry_run_is_not_sent_to_a_v0_broker() -> None:
+    """UpdateFeatures v0 has no dry run, so the broker would apply the change."""
     with (
         ScriptedBroker({"UpdateFeatures": UpdateFeaturesResponse()}, {"UpdateFeatures": (0, 0)}) as broker,
         admin(broker) as kafka,
     ):
-        (answer,) = kafka.update_features({"metadata.version": 3}, "upgrade", validate_only=True).values()
-    assert isinstance(answer, Refused)
+        (result,) = kafka.update_features({"metadata.version": 3}, "upgrade", validate_only=True).values()
+    assert isinstance(result, Refused)
     assert [name for name, *_ in broker.asked] == ["ApiVersions"]
 
 
-def test_a_cluster_that_cannot_unregister_controllers_gets_a_message_about_which_version_can() -> None:
+def test_unsupported_unregister_controller_advises_kafka_4_4() -> None:
     with ScriptedBroker({}) as broker, admin(broker) as kafka, pytest.raises(Refused) as refused:
         kafka.unregister_controller(1)
     assert refused.value.advice == "Apache Kafka 4.4 or newer is needed for this."
@@ -54,10 +54,10 @@ def test_a_cluster_with_an_old_metadata_version_gets_advice_on_how_to_raise_it()
     ("setting", "advice"),
     [
         ("remote.copy.lag.ms", "Apache Kafka 4.4 or newer is needed for this config."),
-        ("errors.deadletterqueue.topic.name", None),  # it is new, but a setting of groups
+        ("errors.deadletterqueue.topic.name", None),  # it is new, but a config of groups
     ],
 )
-def test_an_unknown_setting_comes_with_the_version_that_has_it(setting: str, advice: str | None) -> None:
+def test_unknown_config_error_advises_the_required_kafka_version(setting: str, advice: str | None) -> None:
     message = f"Unknown topic config name: {setting}"
     row = CreatableTopicResult("t", error_code=ErrorCode.INVALID_CONFIG, error_message=message)
     with ScriptedBroker({"CreateTopics": CreateTopicsResponse(topics=[row])}) as broker, admin(broker) as kafka:

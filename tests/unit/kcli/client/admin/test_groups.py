@@ -25,20 +25,20 @@ from tests.support.scripted_admin import admin
 
 
 def cluster(*brokers: ScriptedBroker) -> metadata.MetadataResponse:
-    rows = [
+    nodes = [
         metadata.MetadataResponseBroker(node_id=index, host=broker.address[0], port=broker.address[1])
         for index, broker in enumerate(brokers)
     ]
-    return metadata.MetadataResponse(brokers=tuple(rows), topics=())
+    return metadata.MetadataResponse(brokers=tuple(nodes), topics=())
 
 
 def test_the_groups_of_all_coordinators_are_listed() -> None:
     response = listing.ListGroupsResponse(groups=(listing.ListedGroup("b", "consumer", "Stable", "consumer"),))
-    turns = [listing.ListGroupsResponse(error_code=14), response]
-    two = listing.ListGroupsResponse(groups=(listing.ListedGroup("a", "", "Empty", "classic"),))
+    responses = [listing.ListGroupsResponse(error_code=14), response]
+    classic_response = listing.ListGroupsResponse(groups=(listing.ListedGroup("a", "", "Empty", "classic"),))
     with (
-        ScriptedBroker({"ListGroups": lambda _: turns.pop(0)}) as second,
-        ScriptedBroker({"ListGroups": two}) as third,
+        ScriptedBroker({"ListGroups": lambda _: responses.pop(0)}) as second,
+        ScriptedBroker({"ListGroups": classic_response}) as third,
         ScriptedBroker({"Metadata": lambda _: cluster(second, third)}) as first,
         admin(first) as kafka,
     ):
@@ -49,9 +49,9 @@ def test_the_groups_of_all_coordinators_are_listed() -> None:
     assert [name for name, *_ in third.asked].count("ListGroups") == 1
 
 
-def test_a_coordinator_that_refuses_or_is_none_keeps_back_its_own_groups_only() -> None:
-    rows = tuple(metadata.MetadataResponsePartition(partition_index=at, leader_id=-at) for at in (0, 1))
-    topics = (metadata.MetadataResponseTopic(name="__consumer_offsets", partitions=rows),)
+def test_failed_or_missing_coordinator_omits_only_its_groups_from_the_list() -> None:
+    partitions = tuple(metadata.MetadataResponsePartition(partition_index=at, leader_id=-at) for at in (0, 1))
+    topics = (metadata.MetadataResponseTopic(name="__consumer_offsets", partitions=partitions),)
     response = listing.ListGroupsResponse(groups=(listing.ListedGroup("b", "consumer", "Stable", "consumer"),))
     missing: dict[FailedItem, Refused] = {}
     with (
@@ -61,20 +61,20 @@ def test_a_coordinator_that_refuses_or_is_none_keeps_back_its_own_groups_only() 
         admin(first) as kafka,
     ):
         assert [group.id for group in kafka.list_groups(missing)] == ["b"]
-    assert {response: no.code for response, no in missing.items()} == {1: 31, ("__consumer_offsets", 1): 5}
+    assert {item: error.code for item, error in missing.items()} == {1: 31, ("__consumer_offsets", 1): 5}
 
 
-def test_an_old_broker_has_classic_groups_and_says_nothing_of_their_state() -> None:
-    answer = listing.ListGroupsResponse(groups=(listing.ListedGroup("b", "connect"),))
+def test_groups_from_an_old_broker_are_classic_with_unknown_state() -> None:
+    response = listing.ListGroupsResponse(groups=(listing.ListedGroup("b", "connect"),))
     with (
-        ScriptedBroker({"ListGroups": answer}, {"ListGroups": (0, 3)}) as second,
+        ScriptedBroker({"ListGroups": response}, {"ListGroups": (0, 3)}) as second,
         ScriptedBroker({"Metadata": lambda _: cluster(second)}) as first,
         admin(first) as kafka,
     ):
         assert kafka.list_groups() == (GroupListing("b", "Classic", "connect", "Unknown"),)
 
 
-def test_a_missing_right_to_list_groups_is_reported() -> None:
+def test_list_groups_raises_when_authorization_fails() -> None:
     with (
         ScriptedBroker({"ListGroups": listing.ListGroupsResponse(error_code=31)}) as second,
         ScriptedBroker({"Metadata": lambda _: cluster(second)}) as first,
@@ -85,42 +85,47 @@ def test_a_missing_right_to_list_groups_is_reported() -> None:
 
 
 def coordinated(broker: ScriptedBroker) -> dict[str, object]:
-    """The responses of the first broker, while broker 1 coordinates all groups."""
+    """Return the bootstrap broker's scripted responses, which make `broker` (ID 1) the coordinator of all groups."""
 
-    def found(request: finding.FindCoordinatorRequest) -> finding.FindCoordinatorResponse:
-        rows = [finding.Coordinator(key, 1, *broker.address) for key in request.coordinator_keys]
-        return finding.FindCoordinatorResponse(coordinators=tuple(rows))
+    def find_coordinator(request: finding.FindCoordinatorRequest) -> finding.FindCoordinatorResponse:
+        coordinators = [finding.Coordinator(key, 1, *broker.address) for key in request.coordinator_keys]
+        return finding.FindCoordinatorResponse(coordinators=tuple(coordinators))
 
     brokers = (metadata.MetadataResponseBroker(1, *broker.address),)
-    return {"FindCoordinator": found, "Metadata": lambda _: metadata.MetadataResponse(brokers=brokers, topics=())}
+    return {
+        "FindCoordinator": find_coordinator,
+        "Metadata": lambda _: metadata.MetadataResponse(brokers=brokers, topics=()),
+    }
 
 
 @pytest.mark.parametrize(("leader", "seconds"), [(-1, ELECTION_S), (1, FAILOVER_S)])
-def test_a_coordinator_is_waited_for_no_longer_than_somebody_may_take_its_place(leader: int, seconds: float) -> None:
-    """If its partition has no leader, it waits as long as an election takes."""
+def test_wait_for_a_coordinator_is_limited_to_election_or_failover_time(leader: int, seconds: float) -> None:
+    """If the __consumer_offsets partition has no leader, the client waits as long as an election takes."""
 
-    def found(request: finding.FindCoordinatorRequest) -> finding.FindCoordinatorResponse:
-        rows = [finding.Coordinator(key, -1, "", -1, 15) for key in request.coordinator_keys]
-        return finding.FindCoordinatorResponse(coordinators=tuple(rows))
+    def find_coordinator(request: finding.FindCoordinatorRequest) -> finding.FindCoordinatorResponse:
+        coordinators = [finding.Coordinator(key, -1, "", -1, 15) for key in request.coordinator_keys]
+        return finding.FindCoordinatorResponse(coordinators=tuple(coordinators))
 
-    def seen(all_: metadata.MetadataResponse) -> metadata.MetadataResponse:
-        rows = (metadata.MetadataResponsePartition(partition_index=0, leader_id=leader),)
-        return replace(all_, topics=(metadata.MetadataResponseTopic(name="__consumer_offsets", partitions=rows),))
+    def with_offsets_topic(all_: metadata.MetadataResponse) -> metadata.MetadataResponse:
+        partitions = (metadata.MetadataResponsePartition(partition_index=0, leader_id=leader),)
+        return replace(all_, topics=(metadata.MetadataResponseTopic(name="__consumer_offsets", partitions=partitions),))
 
     time = Hasty()
     with (
         ScriptedBroker({"OffsetFetch": None}) as second,
-        ScriptedBroker({"FindCoordinator": found, "Metadata": seen(cluster(second, second))}) as first,
+        ScriptedBroker(
+            {"FindCoordinator": find_coordinator, "Metadata": with_offsets_topic(cluster(second, second))}
+        ) as first,
         admin(first, time=time) as kafka,
     ):
         assert isinstance(kafka.list_group_offsets(["g"])["g"], Refused)
     assert seconds <= sum(time.slept) < 2 * seconds
 
 
-def test_a_group_that_is_no_consumer_group_is_asked_for_as_a_classic_one() -> None:
+def test_describe_groups_falls_back_to_the_classic_api_for_other_groups() -> None:
     topics = modern.Assignment((modern.TopicPartitions(topic_name="t", partitions=(1, 0)),))
     member = modern.Member("q", "i", None, 4, "app", "/h", (), None, topics, topics, 1)
-    rows = (
+    described = (
         modern.DescribedGroup(0, None, "new", "Stable", 5, 6, "uniform", (member,)),
         modern.DescribedGroup(69, "Group old is not a consumer group.", "old"),
         modern.DescribedGroup(69, "Group absent not found.", "absent"),
@@ -132,17 +137,17 @@ def test_a_group_that_is_no_consumer_group_is_asked_for_as_a_classic_one() -> No
         classic.DescribedGroup(0, None, "old", "Stable", "consumer", "range", members),
         classic.DescribedGroup(0, None, "absent", "Dead"),
     )
-    answers = {
-        "ConsumerGroupDescribe": modern.ConsumerGroupDescribeResponse(groups=rows),
+    responses = {
+        "ConsumerGroupDescribe": modern.ConsumerGroupDescribeResponse(groups=described),
         "DescribeGroups": classic.DescribeGroupsResponse(groups=classics),
     }
     with (
-        ScriptedBroker(answers) as second,
+        ScriptedBroker(responses) as second,
         ScriptedBroker(coordinated(second)) as first,
         admin(first) as kafka,
     ):
         groups = dict(kafka.describe_groups(["new", "old", "absent", "secret"]))
-        place = Broker(1, *second.address)
+        coordinator = Broker(1, *second.address)
     gone, secret = groups.pop("absent"), groups.pop("secret")
     assert isinstance(gone, Refused)
     assert isinstance(secret, Refused)
@@ -155,12 +160,17 @@ def test_a_group_that_is_no_consumer_group_is_asked_for_as_a_classic_one() -> No
             "Stable",
             "uniform",
             (GroupMember("q", "i", "app", "/h", assigned, 4, assigned, True),),
-            place,
+            coordinator,
             5,
             6,
         ),
         "old": Group(
-            "old", "Classic", "Stable", "range", (GroupMember("m", None, "app", "/h", (("u", 3), ("u", 7))),), place
+            "old",
+            "Classic",
+            "Stable",
+            "range",
+            (GroupMember("m", None, "app", "/h", (("u", 3), ("u", 7))),),
+            coordinator,
         ),
     }
     assert list(second.asked[-1][2].groups) == ["old", "absent"]
@@ -172,55 +182,61 @@ def test_an_unreadable_assignment_has_no_partitions(data: bytes) -> None:
 
 
 def test_committed_offsets_are_returned_by_name() -> None:
-    rows = (
+    partitions = (
         fetching.OffsetFetchResponsePartitions(0, 5, 2, "note"),
         fetching.OffsetFetchResponsePartitions(1, -1),
         fetching.OffsetFetchResponsePartitions(2, 7, -1, None),
     )
-    response = fetching.OffsetFetchResponseGroup("g", (fetching.OffsetFetchResponseTopics("t", partitions=rows),))
-    answer = fetching.OffsetFetchResponse(groups=(response, fetching.OffsetFetchResponseGroup("h", (), 30)))
+    group = fetching.OffsetFetchResponseGroup("g", (fetching.OffsetFetchResponseTopics("t", partitions=partitions),))
+    fetch_response = fetching.OffsetFetchResponse(groups=(group, fetching.OffsetFetchResponseGroup("h", (), 30)))
     with (
-        ScriptedBroker({"OffsetFetch": answer}) as second,
+        ScriptedBroker({"OffsetFetch": fetch_response}) as second,
         ScriptedBroker(coordinated(second)) as first,
         admin(first) as kafka,
     ):
         offsets = kafka.list_group_offsets(["g", "h"])
     assert offsets["g"] == {("t", 0): CommittedOffset(5, 2, "note"), ("t", 2): CommittedOffset(7)}
     assert isinstance(offsets["h"], Refused)
-    _, version, asked = second.asked[-1]
-    assert (version, [(row.group_id, row.topics) for row in asked.groups]) == (9, [("g", None), ("h", None)])
+    _, version, request = second.asked[-1]
+    assert (version, [(requested.group_id, requested.topics) for requested in request.groups]) == (
+        9,
+        [("g", None), ("h", None)],
+    )
 
 
-def test_an_old_broker_is_asked_for_one_group_at_a_time() -> None:
-    rows = (fetching.OffsetFetchResponsePartition(0, 5),)
-    answer = fetching.OffsetFetchResponse(topics=(fetching.OffsetFetchResponseTopic("t", rows),))
+def test_offset_fetch_to_an_old_broker_requests_one_group_at_a_time() -> None:
+    partitions = (fetching.OffsetFetchResponsePartition(0, 5),)
+    response = fetching.OffsetFetchResponse(topics=(fetching.OffsetFetchResponseTopic("t", partitions),))
     with (
-        ScriptedBroker({"OffsetFetch": answer}, {"OffsetFetch": (1, 4)}) as second,
+        ScriptedBroker({"OffsetFetch": response}, {"OffsetFetch": (1, 4)}) as second,
         ScriptedBroker(coordinated(second)) as first,
         admin(first) as kafka,
     ):
         assert kafka.list_group_offsets(["g", "h"]) == {name: {("t", 0): CommittedOffset(5)} for name in "gh"}
 
 
-def test_offsets_are_committed_at_a_coordinator_that_may_have_moved() -> None:
+def test_offset_commit_is_retried_after_not_coordinator() -> None:
     def committed(*codes: int) -> committing.OffsetCommitResponse:
-        rows = tuple(committing.OffsetCommitResponsePartition(index, code) for index, code in enumerate(codes))
-        return committing.OffsetCommitResponse(topics=(committing.OffsetCommitResponseTopic("t", partitions=rows),))
+        partitions = tuple(committing.OffsetCommitResponsePartition(index, code) for index, code in enumerate(codes))
+        return committing.OffsetCommitResponse(
+            topics=(committing.OffsetCommitResponseTopic("t", partitions=partitions),)
+        )
 
-    turns = [committed(16, 16), committed(0, 3)]
+    responses = [committed(16, 16), committed(0, 3)]
     with (
-        ScriptedBroker({"OffsetCommit": lambda _: turns.pop(0)}) as second,
+        ScriptedBroker({"OffsetCommit": lambda _: responses.pop(0)}) as second,
         ScriptedBroker(coordinated(second)) as first,
         admin(first) as kafka,
     ):
-        answers = kafka.alter_group_offsets(
+        results = kafka.alter_group_offsets(
             "g", {TopicPartition("t", 0): CommittedOffset(5, 2, "n"), TopicPartition("t", 1): CommittedOffset(6)}
         )
-    assert {partition: no and no.code for partition, no in answers.items()} == {("t", 0): None, ("t", 1): 3}
-    _, version, asked = second.asked[-1]
-    assert (version, asked.generation_id_or_member_epoch, asked.member_id) == (9, -1, "")
+    assert {partition: error and error.code for partition, error in results.items()} == {("t", 0): None, ("t", 1): 3}
+    _, version, request = second.asked[-1]
+    assert (version, request.generation_id_or_member_epoch, request.member_id) == (9, -1, "")
     assert [
-        (row.committed_offset, row.committed_leader_epoch, row.committed_metadata) for row in asked.topics[0].partitions
+        (partition.committed_offset, partition.committed_leader_epoch, partition.committed_metadata)
+        for partition in request.topics[0].partitions
     ] == [
         (5, 2, "n"),
         (6, -1, ""),
@@ -228,16 +244,19 @@ def test_offsets_are_committed_at_a_coordinator_that_may_have_moved() -> None:
 
 
 def test_many_offsets_are_committed_in_several_requests(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The offsets of a request are one batch in the log, and a batch that is too large is refused as a whole."""
+    """The offsets of a request are one batch in the log, and a batch that is too large is rejected as a whole."""
     monkeypatch.setattr(groups, "MAX_BATCH_BYTES", 2 * groups.RECORD_BYTES + 2 * len("gt") + 100)
 
     def committed(request: committing.OffsetCommitRequest) -> committing.OffsetCommitResponse:
-        rows = tuple(
-            committing.OffsetCommitResponsePartition(row.partition_index) for row in request.topics[0].partitions
+        partitions = tuple(
+            committing.OffsetCommitResponsePartition(partition.partition_index)
+            for partition in request.topics[0].partitions
         )
-        return committing.OffsetCommitResponse(topics=(committing.OffsetCommitResponseTopic("t", partitions=rows),))
+        return committing.OffsetCommitResponse(
+            topics=(committing.OffsetCommitResponseTopic("t", partitions=partitions),)
+        )
 
-    wanted = {
+    offsets = {
         TopicPartition("t", 0): CommittedOffset(5),
         TopicPartition("t", 1): CommittedOffset(6, -1, "n" * 100),
         TopicPartition("t", 2): CommittedOffset(7),
@@ -248,34 +267,34 @@ def test_many_offsets_are_committed_in_several_requests(monkeypatch: pytest.Monk
         ScriptedBroker(coordinated(second)) as first,
         admin(first) as kafka,
     ):
-        assert kafka.alter_group_offsets("g", wanted) == dict.fromkeys(wanted)
-    sizes = [len(asked.topics[0].partitions) for name, _, asked in second.asked if name == "OffsetCommit"]
+        assert kafka.alter_group_offsets("g", offsets) == dict.fromkeys(offsets)
+    sizes = [len(request.topics[0].partitions) for name, _, request in second.asked if name == "OffsetCommit"]
     assert sizes == [2, 2]
 
 
-def test_the_offsets_of_a_group_are_forgotten_or_it_is_said_why_not() -> None:
-    rows = (forgetting.OffsetDeleteResponsePartition(0, 0), forgetting.OffsetDeleteResponsePartition(1, 86))
-    turns = [
-        forgetting.OffsetDeleteResponse(topics=(forgetting.OffsetDeleteResponseTopic("t", rows),)),
+def test_offset_delete_returns_partition_errors_and_raises_group_errors() -> None:
+    partitions = (forgetting.OffsetDeleteResponsePartition(0, 0), forgetting.OffsetDeleteResponsePartition(1, 86))
+    responses = [
+        forgetting.OffsetDeleteResponse(topics=(forgetting.OffsetDeleteResponseTopic("t", partitions),)),
         forgetting.OffsetDeleteResponse(error_code=69),
     ]
     with (
-        ScriptedBroker({"OffsetDelete": lambda _: turns.pop(0)}) as second,
+        ScriptedBroker({"OffsetDelete": lambda _: responses.pop(0)}) as second,
         ScriptedBroker(coordinated(second)) as first,
         admin(first) as kafka,
     ):
-        answers = kafka.delete_group_offsets("g", [TopicPartition("t", 0), TopicPartition("t", 1)])
+        results = kafka.delete_group_offsets("g", [TopicPartition("t", 0), TopicPartition("t", 1)])
         with pytest.raises(Refused):
             kafka.delete_group_offsets("g", [TopicPartition("t", 0)])
-    assert {partition: no and no.code for partition, no in answers.items()} == {("t", 0): None, ("t", 1): 86}
+    assert {partition: error and error.code for partition, error in results.items()} == {("t", 0): None, ("t", 1): 86}
 
 
 def test_groups_are_deleted() -> None:
-    rows = (deleting.DeletableGroupResult("g", 0), deleting.DeletableGroupResult("h", 68))
+    group_results = (deleting.DeletableGroupResult("g", 0), deleting.DeletableGroupResult("h", 68))
     with (
-        ScriptedBroker({"DeleteGroups": deleting.DeleteGroupsResponse(results=rows)}) as second,
+        ScriptedBroker({"DeleteGroups": deleting.DeleteGroupsResponse(results=group_results)}) as second,
         ScriptedBroker(coordinated(second)) as first,
         admin(first) as kafka,
     ):
-        answers = kafka.delete_groups(["g", "h"])
-    assert {name: no and no.code for name, no in answers.items()} == {"g": None, "h": 68}
+        results = kafka.delete_groups(["g", "h"])
+    assert {name: error and error.code for name, error in results.items()} == {"g": None, "h": 68}

@@ -1,5 +1,5 @@
-"""Changes with a broker that loses requests, responses and its role as controller. Each change is made at most once,
-and the reported result is true.
+"""Admin changes against a broker that loses requests, responses and its controller role. Each change is made at most
+once, and the reported result is true.
 """
 
 import random
@@ -25,7 +25,7 @@ UNKNOWN_TOPIC, LOADING, EXISTS, BAD_PARTITIONS, NOT_CONTROLLER, NOT_THERE, NOT_M
 
 
 class World:
-    """One broker with its topics, as numbers of partitions; its groups; and what moves."""
+    """A flaky scripted broker with its state: partition counts by topic, groups, and reassignments in progress."""
 
     def __init__(self, seed: int) -> None:
         self._rng = random.Random(seed)
@@ -34,17 +34,17 @@ class World:
         self.moving = {TopicPartition("t", 0)}
         self.broker = ScriptedBroker(
             {
-                "CreateTopics": lambda asked: self.changed(self.create, asked),
-                "DeleteTopics": lambda asked: self.changed(self.delete, asked),
-                "CreatePartitions": lambda asked: self.changed(self.grow, asked),
-                "AlterPartitionReassignments": lambda asked: self.changed(self.cancel, asked),
-                "DeleteGroups": lambda asked: self.changed(self.forget, asked),
+                "CreateTopics": lambda request: self.changed(self.create, request),
+                "DeleteTopics": lambda request: self.changed(self.delete, request),
+                "CreatePartitions": lambda request: self.changed(self.grow, request),
+                "AlterPartitionReassignments": lambda request: self.changed(self.cancel, request),
+                "DeleteGroups": lambda request: self.changed(self.forget, request),
                 "Metadata": lambda _: self.seen(),
                 "ListPartitionReassignments": lambda _: self.moves(),
-                "DescribeGroups": lambda asked: self.described(asked),
-                "FindCoordinator": lambda asked: finding.FindCoordinatorResponse(
+                "DescribeGroups": lambda request: self.described(request),
+                "FindCoordinator": lambda request: finding.FindCoordinatorResponse(
                     coordinators=tuple(
-                        finding.Coordinator(key, 1, *self.broker.address) for key in asked.coordinator_keys
+                        finding.Coordinator(key, 1, *self.broker.address) for key in request.coordinator_keys
                     )
                 ),
             }
@@ -54,47 +54,49 @@ class World:
         fate = self._rng.choice(["answered", "not done", "answer lost", "refused"])
         if fate == "not done":
             return HANG_UP
-        answer = change(asked, refused=fate == "refused")
-        return HANG_UP if fate == "answer lost" else answer
+        response = change(asked, refused=fate == "refused")
+        return HANG_UP if fate == "answer lost" else response
 
     def create(self, asked: Any, *, refused: bool) -> Any:
-        (row,) = asked.topics
-        code = NOT_CONTROLLER if refused else EXISTS if row.name in self.topics else 0
+        (topic,) = asked.topics
+        code = NOT_CONTROLLER if refused else EXISTS if topic.name in self.topics else 0
         if not code:
-            self.topics[row.name] = row.num_partitions
+            self.topics[topic.name] = topic.num_partitions
         response = creating.CreatableTopicResult(
-            row.name, error_code=code, num_partitions=row.num_partitions, replication_factor=1
+            topic.name, error_code=code, num_partitions=topic.num_partitions, replication_factor=1
         )
         return creating.CreateTopicsResponse(topics=(response,))
 
-    def delete(self, asked: Any, *, refused: bool) -> Any:
-        (row,) = asked.topics
-        code = NOT_CONTROLLER if refused else 0 if self.topics.pop(row.name, 0) else UNKNOWN_TOPIC
-        return deleting.DeleteTopicsResponse(responses=(deleting.DeletableTopicResult(row.name, error_code=code),))
+    def delete(self, request: Any, *, refused: bool) -> Any:
+        (topic,) = request.topics
+        code = NOT_CONTROLLER if refused else 0 if self.topics.pop(topic.name, 0) else UNKNOWN_TOPIC
+        return deleting.DeleteTopicsResponse(responses=(deleting.DeletableTopicResult(topic.name, error_code=code),))
 
-    def grow(self, asked: Any, *, refused: bool) -> Any:
-        (row,) = asked.topics
-        code = NOT_CONTROLLER if refused else BAD_PARTITIONS if self.topics[row.name] >= row.count else 0
+    def grow(self, request: Any, *, refused: bool) -> Any:
+        (topic,) = request.topics
+        code = NOT_CONTROLLER if refused else BAD_PARTITIONS if self.topics[topic.name] >= topic.count else 0
         if not code:
-            self.topics[row.name] = row.count
-        return growing.CreatePartitionsResponse(results=(growing.CreatePartitionsTopicResult(row.name, code),))
+            self.topics[topic.name] = topic.count
+        return growing.CreatePartitionsResponse(results=(growing.CreatePartitionsTopicResult(topic.name, code),))
 
-    def cancel(self, asked: Any, *, refused: bool) -> Any:
+    def cancel(self, request: Any, *, refused: bool) -> Any:
         if refused:
             return altering.AlterPartitionReassignmentsResponse(error_code=NOT_CONTROLLER)
         code = 0 if self.moving else NOT_MOVING
         self.moving.clear()
-        rows = (altering.ReassignablePartitionResponse(0, code),)
-        return altering.AlterPartitionReassignmentsResponse(responses=(altering.ReassignableTopicResponse("t", rows),))
+        partitions = (altering.ReassignablePartitionResponse(0, code),)
+        return altering.AlterPartitionReassignmentsResponse(
+            responses=(altering.ReassignableTopicResponse("t", partitions),)
+        )
 
-    def forget(self, asked: Any, *, refused: bool) -> Any:
+    def forget(self, request: Any, *, refused: bool) -> Any:
         code = LOADING if refused else 0 if self.groups else NOT_THERE
         if not refused:
             self.groups.clear()
         return forgetting.DeleteGroupsResponse(results=(forgetting.DeletableGroupResult("g", code),))
 
     def seen(self) -> Any:
-        rows = tuple(
+        topics = tuple(
             metadata.MetadataResponseTopic(
                 name=name,
                 partitions=tuple(
@@ -105,21 +107,21 @@ class World:
             for name, n in self.topics.items()
         )
         brokers = (metadata.MetadataResponseBroker(1, *self.broker.address),)
-        return metadata.MetadataResponse(brokers=brokers, controller_id=1, topics=rows)
+        return metadata.MetadataResponse(brokers=brokers, controller_id=1, topics=topics)
 
     def moves(self) -> Any:
-        rows = tuple(listing.OngoingPartitionReassignment(index, (1, 2), (2,)) for _, index in self.moving)
-        return listing.ListPartitionReassignmentsResponse(topics=(listing.OngoingTopicReassignment("t", rows),))
+        partitions = tuple(listing.OngoingPartitionReassignment(index, (1, 2), (2,)) for _, index in self.moving)
+        return listing.ListPartitionReassignmentsResponse(topics=(listing.OngoingTopicReassignment("t", partitions),))
 
-    def described(self, asked: Any) -> Any:
+    def described(self, request: Any) -> Any:
         state = "Empty" if self.groups else "Dead"
         return describing.DescribeGroupsResponse(
-            groups=tuple(describing.DescribedGroup(0, None, group, state) for group in asked.groups)
+            groups=tuple(describing.DescribedGroup(0, None, group, state) for group in request.groups)
         )
 
 
 @pytest.mark.parametrize("seed", seeds(8, thorough=25))
-def test_a_change_is_made_once_and_reported_as_it_was(seed: int) -> None:
+def test_admin_changes_succeed_once_despite_lost_requests_and_responses(seed: int) -> None:
     world = World(seed)
     with world.broker as broker, admin(broker) as kafka:
         (created,) = kafka.create_topics([NewTopic("t", 2, 1)])

@@ -16,39 +16,39 @@ from tests.support.scripted import HANG_UP, ScriptedBroker
 from tests.support.scripted_admin import admin
 
 
-def errors_of(answers: Mapping[tuple[str, int], Refused | None]) -> dict[tuple[str, int], tuple[int, str] | None]:
-    return {partition: None if no is None else (no.code, no.message) for partition, no in answers.items()}
+def errors_of(results: Mapping[tuple[str, int], Refused | None]) -> dict[tuple[str, int], tuple[int, str] | None]:
+    return {partition: None if error is None else (error.code, error.message) for partition, error in results.items()}
 
 
 def test_leaders_are_elected_by_topic() -> None:
-    rows = (electing.PartitionResult(0), electing.PartitionResult(1, 84, None))
-    answer = electing.ElectLeadersResponse(
-        replica_election_results=(electing.ReplicaElectionResult("orders", rows),),
+    partitions = (electing.PartitionResult(0), electing.PartitionResult(1, 84, None))
+    response = electing.ElectLeadersResponse(
+        replica_election_results=(electing.ReplicaElectionResult("orders", partitions),),
     )
-    with ScriptedBroker({"ElectLeaders": answer}) as broker, admin(broker) as kafka:
-        answers = kafka.elect_leaders("UNCLEAN", [TopicPartition("orders", 0), TopicPartition("orders", 1)])
-        assert errors_of(answers) == {
+    with ScriptedBroker({"ElectLeaders": response}) as broker, admin(broker) as kafka:
+        results = kafka.elect_leaders("UNCLEAN", [TopicPartition("orders", 0), TopicPartition("orders", 1)])
+        assert errors_of(results) == {
             ("orders", 0): None,
             ("orders", 1): (84, "Leader election not needed for topic partition."),
         }
         kafka.elect_leaders("PREFERRED", None)
     first, second = broker.asked[1][2], broker.asked[2][2]
     assert (first.election_type, second.election_type, second.topic_partitions) == (1, 0, None)
-    assert [(row.topic, list(row.partitions)) for row in first.topic_partitions] == [("orders", [0, 1])]
+    assert [(topic.topic, list(topic.partitions)) for topic in first.topic_partitions] == [("orders", [0, 1])]
 
 
-def test_an_election_that_is_refused_as_a_whole_is_raised() -> None:
-    answer = electing.ElectLeadersResponse(error_code=31)
-    with ScriptedBroker({"ElectLeaders": answer}) as broker, admin(broker) as kafka, pytest.raises(Refused):
+def test_elect_leaders_raises_a_request_level_error() -> None:
+    response = electing.ElectLeadersResponse(error_code=31)
+    with ScriptedBroker({"ElectLeaders": response}) as broker, admin(broker) as kafka, pytest.raises(Refused):
         kafka.elect_leaders("PREFERRED", None)
 
 
-def test_an_election_of_too_many_leaders_is_repeated_with_the_names_of_the_partitions() -> None:
+def test_too_large_election_is_retried_with_an_explicit_partition_list() -> None:
     def elect(request, *_):
         if request.topic_partitions is None:
             return electing.ElectLeadersResponse(error_code=44)
-        rows = (electing.PartitionResult(1), electing.PartitionResult(2, 84, None))
-        return electing.ElectLeadersResponse(replica_election_results=(electing.ReplicaElectionResult("t", rows),))
+        results = (electing.PartitionResult(1), electing.PartitionResult(2, 84, None))
+        return electing.ElectLeadersResponse(replica_election_results=(electing.ReplicaElectionResult("t", results),))
 
     def describe(*_):
         partitions = [
@@ -63,26 +63,29 @@ def test_an_election_of_too_many_leaders_is_repeated_with_the_names_of_the_parti
 
     with ScriptedBroker({"ElectLeaders": elect, "Metadata": describe}) as broker, admin(broker) as kafka:
         assert kafka.elect_leaders("PREFERRED", None) == {("t", 1): None}
-    assert [(row.topic, list(row.partitions)) for row in broker.asked[-1][2].topic_partitions] == [("t", [1, 2])]
+    assert [(topic.topic, list(topic.partitions)) for topic in broker.asked[-1][2].topic_partitions] == [("t", [1, 2])]
 
 
-def test_moves_are_begun_and_cancelled() -> None:
-    rows = (
+def test_reassignments_are_started_and_cancelled() -> None:
+    partitions = (
         altering.ReassignablePartitionResponse(0, 0, None),
         altering.ReassignablePartitionResponse(1, 85, "No reassignment is in progress."),
     )
-    answer = altering.AlterPartitionReassignmentsResponse(
-        responses=(altering.ReassignableTopicResponse("orders", rows),), error_message=None
+    response = altering.AlterPartitionReassignmentsResponse(
+        responses=(altering.ReassignableTopicResponse("orders", partitions),), error_message=None
     )
-    with ScriptedBroker({"AlterPartitionReassignments": answer}) as broker, admin(broker) as kafka:
-        answers = kafka.alter_partition_reassignments(
+    with ScriptedBroker({"AlterPartitionReassignments": response}) as broker, admin(broker) as kafka:
+        results = kafka.alter_partition_reassignments(
             {TopicPartition("orders", 0): (2, 3), TopicPartition("orders", 1): None}
         )
         kafka.alter_partition_reassignments({TopicPartition("orders", 0): (2,)}, allow_factor_change=False)
         assert kafka.alter_partition_reassignments({}) == {}
-    assert errors_of(answers) == {("orders", 0): None, ("orders", 1): (85, "No reassignment is in progress.")}
+    assert errors_of(results) == {("orders", 0): None, ("orders", 1): (85, "No reassignment is in progress.")}
     first, second = broker.asked[1][2], broker.asked[2][2]
-    assert [(row.partition_index, row.replicas) for row in first.topics[0].partitions] == [(0, (2, 3)), (1, None)]
+    assert [(partition.partition_index, partition.replicas) for partition in first.topics[0].partitions] == [
+        (0, (2, 3)),
+        (1, None),
+    ]
     assert (first.allow_replication_factor_change, second.allow_replication_factor_change) == (True, False)
 
 
@@ -91,11 +94,11 @@ def directories(*results: describing.DescribeLogDirsResult) -> describing.Descri
 
 
 def known(*brokers: tuple[int, ScriptedBroker]) -> metadata.MetadataResponse:
-    rows = [metadata.MetadataResponseBroker(number, *broker.address) for number, broker in brokers]
-    return metadata.MetadataResponse(brokers=tuple(rows))
+    nodes = [metadata.MetadataResponseBroker(number, *broker.address) for number, broker in brokers]
+    return metadata.MetadataResponse(brokers=tuple(nodes))
 
 
-def test_directories_are_asked_of_their_broker() -> None:
+def test_describe_log_dirs_is_sent_to_the_requested_broker() -> None:
     good = describing.DescribeLogDirsResult(
         0,
         "/data/a",
@@ -105,8 +108,8 @@ def test_directories_are_asked_of_their_broker() -> None:
     )
     bad = describing.DescribeLogDirsResult(56, "/data/b")
     with ScriptedBroker({"DescribeLogDirs": directories(good, bad)}) as second:
-        answers = {"Metadata": lambda _: known((2, second))}
-        with ScriptedBroker(answers) as first, admin(first) as kafka:
+        responses = {"Metadata": lambda _: known((2, second))}
+        with ScriptedBroker(responses) as first, admin(first) as kafka:
             log_dirs = kafka.describe_log_dirs(2)
             with pytest.raises(Unreachable, match="Broker 3 is not in the cluster, or not alive"):
                 kafka.describe_log_dirs(3)
@@ -115,11 +118,11 @@ def test_directories_are_asked_of_their_broker() -> None:
     assert (log_dirs[1].path, log_dirs[1].replicas, log_dirs[1].error_code) == ("/data/b", (), 56)
 
 
-def test_a_question_to_one_broker_is_asked_again_there() -> None:
-    turns = [HANG_UP, directories()]
-    with ScriptedBroker({"DescribeLogDirs": lambda _: turns.pop(0)}) as second:
-        answers = {"Metadata": lambda _: known((2, second))}
-        with ScriptedBroker(answers) as first, admin(first) as kafka:
+def test_describe_log_dirs_is_retried_on_the_same_broker_after_a_disconnect() -> None:
+    replies = [HANG_UP, directories()]
+    with ScriptedBroker({"DescribeLogDirs": lambda _: replies.pop(0)}) as second:
+        responses = {"Metadata": lambda _: known((2, second))}
+        with ScriptedBroker(responses) as first, admin(first) as kafka:
             assert kafka.describe_log_dirs(2) == ()
     assert [name for name, _, _ in second.asked].count("DescribeLogDirs") == 2
 
@@ -129,19 +132,24 @@ def test_replicas_move_between_directories() -> None:
         placing.AlterReplicaLogDirTopicResult("orders", (placing.AlterReplicaLogDirPartitionResult(0),)),
         placing.AlterReplicaLogDirTopicResult("audit", (placing.AlterReplicaLogDirPartitionResult(1, 57),)),
     )
-    answer = placing.AlterReplicaLogDirsResponse(results=results)
+    response = placing.AlterReplicaLogDirsResponse(results=results)
     with (
-        ScriptedBroker({"AlterReplicaLogDirs": answer}) as second,
+        ScriptedBroker({"AlterReplicaLogDirs": response}) as second,
         ScriptedBroker({"Metadata": lambda _: known((2, second))}) as first,
         admin(first) as kafka,
     ):
-        answers = kafka.alter_replica_log_dirs(2, {TopicPartition("orders", 0): "/b", TopicPartition("audit", 1): "/a"})
-    assert {partition: no and no.code for partition, no in answers.items()} == {("orders", 0): None, ("audit", 1): 57}
-    asked = second.asked[1][2]
-    assert [(row.path, row.topics[0].name) for row in asked.dirs] == [("/a", "audit"), ("/b", "orders")]
+        outcomes = kafka.alter_replica_log_dirs(
+            2, {TopicPartition("orders", 0): "/b", TopicPartition("audit", 1): "/a"}
+        )
+    assert {partition: error and error.code for partition, error in outcomes.items()} == {
+        ("orders", 0): None,
+        ("audit", 1): 57,
+    }
+    request = second.asked[1][2]
+    assert [(log_dir.path, log_dir.topics[0].name) for log_dir in request.dirs] == [("/a", "audit"), ("/b", "orders")]
 
 
-def test_every_connection_is_closed() -> None:
+def test_closing_the_admin_client_closes_every_connection() -> None:
     with (
         ScriptedBroker({"DescribeLogDirs": directories()}) as second,
         ScriptedBroker({"Metadata": lambda _: known((2, second))}) as first,

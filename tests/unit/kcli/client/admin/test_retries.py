@@ -7,9 +7,9 @@ from kcli.client.admin.retries import chunks
 
 
 @given(st.lists(st.integers(1, 9)), st.integers(1, 20))
-def test_parts_hold_everything_in_order_and_keep_to_the_limit(sizes: list[int], limit: int) -> None:
+def test_chunks_keep_all_items_in_order_within_the_size_limit(sizes: list[int], limit: int) -> None:
     items = [*enumerate(sizes)]
-    found = [*chunks(items, limit, lambda item: item[1])]
-    assert [item for part in found for item in part] == items
-    assert all(sum(size for _, size in part) <= limit or len(part) == 1 for part in found)
-    assert all(part for part in found)
+    parts = [*chunks(items, limit, lambda item: item[1])]
+    assert [item for part in parts for item in part] == items
+    assert all(sum(size for _, size in part) <= limit or len(part) == 1 for part in parts)
+    assert all(part for part in parts)

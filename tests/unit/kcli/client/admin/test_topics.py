@@ -29,14 +29,16 @@ def controlled(broker: ScriptedBroker) -> metadata.MetadataResponse:
 
 
 def created(code: int) -> Callable[[creating.CreateTopicsRequest], creating.CreateTopicsResponse]:
-    return lambda asked: creating.CreateTopicsResponse(
-        topics=tuple(creating.CreatableTopicResult(row.name, error_code=code, num_partitions=1) for row in asked.topics)
+    return lambda request: creating.CreateTopicsResponse(
+        topics=tuple(
+            creating.CreatableTopicResult(topic.name, error_code=code, num_partitions=1) for topic in request.topics
+        )
     )
 
 
 def deleted(code: int) -> Callable[[deleting.DeleteTopicsRequest], deleting.DeleteTopicsResponse]:
-    return lambda asked: deleting.DeleteTopicsResponse(
-        responses=tuple(deleting.DeletableTopicResult(row.name, error_code=code) for row in asked.topics)
+    return lambda request: deleting.DeleteTopicsResponse(
+        responses=tuple(deleting.DeletableTopicResult(topic.name, error_code=code) for topic in request.topics)
     )
 
 
@@ -66,67 +68,71 @@ CHANGES: dict[str, tuple[Callable[[Any], Any], Any, Any]] = {
 
 
 @pytest.mark.parametrize("name", CHANGES)
-def test_who_is_not_the_controller_names_it_and_it_is_asked(name: str) -> None:
-    """Brokers of a cluster with ZooKeeper do not pass requests on. Source: KafkaAdminClient.ControllerNodeProvider."""
-    ask, refusal, answer = CHANGES[name]
+def test_not_controller_makes_the_client_find_and_use_the_controller(name: str) -> None:
+    """Brokers of a ZooKeeper cluster do not forward requests. Source: KafkaAdminClient.ControllerNodeProvider."""
+    call, refusal, response = CHANGES[name]
     with (
-        ScriptedBroker({name: answer}) as controller,
+        ScriptedBroker({name: response}) as controller,
         ScriptedBroker({name: refusal, "Metadata": lambda _: controlled(controller)}) as other,
         admin(other) as kafka,
     ):
-        assert ask(kafka) in ("a", {"a": None}, {TopicPartition("a", 0): None}, ())
-        ask(kafka)
-    assert [asked for asked, *_ in other.asked] == ["ApiVersions", "Metadata", name, "Metadata"]
-    assert [asked for asked, *_ in controller.asked] == ["ApiVersions", name, name]
+        assert call(kafka) in ("a", {"a": None}, {TopicPartition("a", 0): None}, ())
+        call(kafka)
+    assert [api_name for api_name, *_ in other.asked] == ["ApiVersions", "Metadata", name, "Metadata"]
+    assert [api_name for api_name, *_ in controller.asked] == ["ApiVersions", name, name]
 
 
-def test_a_controller_that_leads_no_more_is_looked_for_among_controllers() -> None:
-    """With --bootstrap-controller: they do not know Metadata, but one another."""
+def test_active_controller_is_found_through_describe_cluster() -> None:
+    """With --bootstrap-controller: controllers do not serve Metadata, but know each other."""
     name = "ListPartitionReassignments"
     refusal = moving.ListPartitionReassignmentsResponse(error_code=NOT_CONTROLLER)
     with ScriptedBroker({name: moving.ListPartitionReassignmentsResponse()}) as active:
-        rows = (clusters.DescribeClusterBroker(7, *active.address),)
-        response = clusters.DescribeClusterResponse(endpoint_type=2, controller_id=7, brokers=rows)
+        nodes = (clusters.DescribeClusterBroker(7, *active.address),)
+        response = clusters.DescribeClusterResponse(endpoint_type=2, controller_id=7, brokers=nodes)
         with ScriptedBroker({name: refusal, "DescribeCluster": response}) as other, admin(other) as kafka:
             assert kafka.list_partition_reassignments() == ()
     assert other.asked[-1][2].endpoint_type == 2
 
 
 @pytest.mark.parametrize("named", [-1, 2], ids=["nobody", "one that is gone"])
-def test_there_may_be_no_controller_for_long(named: int) -> None:
+def test_not_controller_is_returned_after_30_seconds_without_a_controller(named: int) -> None:
     time = Hasty()
-    nobody = metadata.MetadataResponse(controller_id=named, topics=())
-    answers = {"DeleteTopics": deleted(NOT_CONTROLLER), "Metadata": nobody}
-    with ScriptedBroker(answers) as broker, admin(broker, time=time) as kafka:
+    no_controller = metadata.MetadataResponse(controller_id=named, topics=())
+    responses = {"DeleteTopics": deleted(NOT_CONTROLLER), "Metadata": no_controller}
+    with ScriptedBroker(responses) as broker, admin(broker, time=time) as kafka:
         (refused,) = kafka.delete_topics(["a"]).values()
     assert isinstance(refused, Refused)
     assert refused.code == NOT_CONTROLLER
     assert 30 <= sum(time.slept) < 32
 
 
-def test_a_change_over_the_quota_is_asked_for_again_when_its_time_has_come() -> None:
-    """KIP-599: controllers refuse requests beyond the quota, and return the throttle time."""
+def test_change_over_the_quota_is_retried_after_the_throttle_time() -> None:
+    """KIP-599: controllers reject requests beyond the quota, and return the throttle time."""
     time = Hasty()
     over = deleting.DeleteTopicsResponse(
         throttle_time_ms=1500,
         responses=(deleting.DeletableTopicResult("a"), deleting.DeletableTopicResult("b", error_code=89)),
     )
-    turns = [lambda _: over, deleted(0)]
+    handlers = [lambda _: over, deleted(0)]
     with (
-        ScriptedBroker({"DeleteTopics": lambda asked: turns.pop(0)(asked)}) as broker,
+        ScriptedBroker({"DeleteTopics": lambda request: handlers.pop(0)(request)}) as broker,
         admin(broker, time=time) as kafka,
     ):
         assert kafka.delete_topics(["a", "b"]) == {"a": None, "b": None}
-    assert [row.name for row in broker.asked[-1][2].topics] == ["b"]
+    assert [topic.name for topic in broker.asked[-1][2].topics] == ["b"]
     assert sum(time.slept) == pytest.approx(1.5, abs=0.4)
 
 
-def test_many_changes_go_in_several_requests(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A new topic counts with its partitions, for controllers count records."""
+def test_many_topic_creations_are_split_into_several_requests(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A new topic's partitions count toward the limit, because controllers count metadata records."""
     monkeypatch.setattr(routing, "MAX_CHANGES", 6)
     with ScriptedBroker({"CreateTopics": created(0)}) as broker, admin(broker) as kafka:
         topics = kafka.create_topics(
             [NewTopic(name, count) for name, count in {"a": 2, "b": 2, "c": 9, "d": 1}.items()]
         )
     assert [topic.name for topic in topics if not isinstance(topic, Refused)] == ["a", "b", "c", "d"]
-    assert [[row.name for row in asked.topics] for _, _, asked in broker.asked[1:]] == [["a", "b"], ["c"], ["d"]]
+    assert [[topic.name for topic in request.topics] for _, _, request in broker.asked[1:]] == [
+        ["a", "b"],
+        ["c"],
+        ["d"],
+    ]

@@ -19,38 +19,41 @@ from tests.support.scripted_admin import admin
 
 
 def around(broker: ScriptedBroker) -> dict[str, Any]:
-    """The responses of the first broker, while broker 1 is coordinator and leader of everything."""
+    """Return the bootstrap broker's scripted responses, which make `broker` (ID 1) every coordinator and leader."""
 
-    def found(request: finding.FindCoordinatorRequest) -> finding.FindCoordinatorResponse:
+    def find_coordinator(request: finding.FindCoordinatorRequest) -> finding.FindCoordinatorResponse:
         assert request.key_type == 1
-        rows = [finding.Coordinator(key, 1, *broker.address) for key in request.coordinator_keys]
-        return finding.FindCoordinatorResponse(coordinators=tuple(rows))
+        coordinators = [finding.Coordinator(key, 1, *broker.address) for key in request.coordinator_keys]
+        return finding.FindCoordinatorResponse(coordinators=tuple(coordinators))
 
     def known(_: object) -> metadata.MetadataResponse:
-        rows = (metadata.MetadataResponsePartition(partition_index=0, leader_id=1),)
+        partitions = (metadata.MetadataResponsePartition(partition_index=0, leader_id=1),)
         brokers = (metadata.MetadataResponseBroker(1, *broker.address),)
-        topic = metadata.MetadataResponseTopic(name="t", partitions=rows)
+        topic = metadata.MetadataResponseTopic(name="t", partitions=partitions)
         return metadata.MetadataResponse(brokers=brokers, topics=(topic,))
 
-    return {"FindCoordinator": found, "Metadata": known}
+    return {"FindCoordinator": find_coordinator, "Metadata": known}
 
 
 def test_the_transactions_of_all_coordinators_are_listed() -> None:
-    rows = (listing.TransactionState("b", 7, "Ongoing"), listing.TransactionState("a", 8, "Empty"))
-    turns = [listing.ListTransactionsResponse(error_code=14), listing.ListTransactionsResponse(transaction_states=rows)]
+    states = (listing.TransactionState("b", 7, "Ongoing"), listing.TransactionState("a", 8, "Empty"))
+    responses = [
+        listing.ListTransactionsResponse(error_code=14),
+        listing.ListTransactionsResponse(transaction_states=states),
+    ]
     with (
-        ScriptedBroker({"ListTransactions": lambda _: turns.pop(0)}) as second,
+        ScriptedBroker({"ListTransactions": lambda _: responses.pop(0)}) as second,
         ScriptedBroker(around(second)) as first,
         admin(first) as kafka,
     ):
         transactions = kafka.list_transactions(longer_than_ms=5, pattern="x.*", producers=[7])
     assert transactions == (TransactionListing("a", 1, 8, "Empty"), TransactionListing("b", 1, 7, "Ongoing"))
-    asked = second.asked[-1][2]
-    assert (asked.duration_filter, asked.transactional_id_pattern) == (5, "x.*")
-    assert list(asked.producer_id_filters) == [7]
+    request = second.asked[-1][2]
+    assert (request.duration_filter, request.transactional_id_pattern) == (5, "x.*")
+    assert list(request.producer_id_filters) == [7]
 
 
-def test_a_filter_that_a_broker_does_not_know_is_not_left_out() -> None:
+def test_list_transactions_fails_if_the_broker_lacks_a_requested_filter() -> None:
     with (
         ScriptedBroker(
             {"ListTransactions": listing.ListTransactionsResponse()}, {"ListTransactions": (0, 1)}
@@ -65,14 +68,14 @@ def test_a_filter_that_a_broker_does_not_know_is_not_left_out() -> None:
 
 def test_a_transaction_is_described_by_its_coordinator() -> None:
     topics = (describing.TopicData("t", (1, 0)),)
-    rows = (
+    states = (
         describing.TransactionState(0, "a", "Ongoing", 60, 1000, 7, 2, topics),
         describing.TransactionState(0, "b", "Empty", 60, -1, 8, 0, ()),
         describing.TransactionState(105, "c"),
     )
-    answer = describing.DescribeTransactionsResponse(transaction_states=rows)
+    response = describing.DescribeTransactionsResponse(transaction_states=states)
     with (
-        ScriptedBroker({"DescribeTransactions": answer}) as second,
+        ScriptedBroker({"DescribeTransactions": response}) as second,
         ScriptedBroker(around(second)) as first,
         admin(first) as kafka,
     ):
@@ -87,11 +90,11 @@ def test_a_transaction_is_described_by_its_coordinator() -> None:
 
 def test_producers_are_returned_by_the_leader_or_by_a_replica() -> None:
     states = (producing.ProducerState(8, 1, 2, 3000, 4, 5), producing.ProducerState(7, 1, 2, 3000, 4, -1))
-    rows = (producing.PartitionResponse(0, 0, None, states),)
-    answer = producing.DescribeProducersResponse(topics=(producing.TopicResponse("t", rows),))
+    partitions = (producing.PartitionResponse(0, 0, None, states),)
+    response = producing.DescribeProducersResponse(topics=(producing.TopicResponse("t", partitions),))
     expected = {TopicPartition("t", 0): (ActiveProducer(7, 1, 4, 2, 3000, None), ActiveProducer(8, 1, 4, 2, 3000, 5))}
     with (
-        ScriptedBroker({"DescribeProducers": answer}) as second,
+        ScriptedBroker({"DescribeProducers": response}) as second,
         ScriptedBroker(around(second)) as first,
         admin(first) as kafka,
     ):
@@ -99,15 +102,15 @@ def test_producers_are_returned_by_the_leader_or_by_a_replica() -> None:
         assert kafka.describe_producers([TopicPartition("t", 0)], 1) == expected
 
 
-def test_a_marker_aborts_and_is_written_once() -> None:
+def test_abort_transaction_writes_one_abort_marker_and_raises_errors() -> None:
     def marked(code: int) -> marking.WriteTxnMarkersResponse:
-        rows = (marking.WritableTxnMarkerPartitionResult(0, code),)
-        topics = (marking.WritableTxnMarkerTopicResult("t", rows),)
+        partitions = (marking.WritableTxnMarkerPartitionResult(0, code),)
+        topics = (marking.WritableTxnMarkerTopicResult("t", partitions),)
         return marking.WriteTxnMarkersResponse((marking.WritableTxnMarkerResult(7, topics),))
 
-    turns = [marked(0), marked(47), HANG_UP]
+    responses = [marked(0), marked(47), HANG_UP]
     with (
-        ScriptedBroker({"WriteTxnMarkers": lambda _: turns.pop(0)}) as second,
+        ScriptedBroker({"WriteTxnMarkers": lambda _: responses.pop(0)}) as second,
         ScriptedBroker(around(second)) as first,
         admin(first) as kafka,
     ):
@@ -120,12 +123,12 @@ def test_a_marker_aborts_and_is_written_once() -> None:
 
 
 def test_a_producer_is_fenced_by_a_new_epoch() -> None:
-    turns = [fencing.InitProducerIdResponse(error_code=16), fencing.InitProducerIdResponse()]
+    responses = [fencing.InitProducerIdResponse(error_code=16), fencing.InitProducerIdResponse()]
     with (
-        ScriptedBroker({"InitProducerId": lambda _: turns.pop(0)}) as second,
+        ScriptedBroker({"InitProducerId": lambda _: responses.pop(0)}) as second,
         ScriptedBroker(around(second)) as first,
         admin(first) as kafka,
     ):
         kafka.fence_producers("t1")
-    asked = second.asked[-1][2]
-    assert (asked.transactional_id, asked.producer_id, asked.transaction_timeout_ms) == ("t1", -1, 30_000)
+    request = second.asked[-1][2]
+    assert (request.transactional_id, request.producer_id, request.transaction_timeout_ms) == ("t1", -1, 30_000)

@@ -16,10 +16,10 @@ from tests.support.hasty import Hasty
 from tests.support.scripted import HANG_UP, SILENCE, ScriptedBroker
 from tests.support.scripted_admin import ID, TEXT_ID, admin, listed
 
-SOON = {"request.timeout.ms": "1000"}  # for brokers that say nothing
+SOON = {"request.timeout.ms": "1000"}  # for brokers that never respond
 
 
-def test_nothing_listens() -> None:
+def test_refused_connection_is_reported_as_unreachable_with_advice() -> None:
     with ScriptedBroker({}) as broker:
         pass
     host, port = broker.address
@@ -29,13 +29,13 @@ def test_nothing_listens() -> None:
     assert "kcli cluster up" in (unreachable.value.advice or "")
 
 
-def test_nothing_listens_at_any_of_several_addresses() -> None:
+def test_unreachable_error_lists_all_bootstrap_addresses() -> None:
     with ScriptedBroker({}) as first, ScriptedBroker({}) as other:
         pass
     with admin(first, other) as kafka, pytest.raises(Unreachable) as unreachable:
         kafka.list_topics()
-    named = ",".join(f"{host}:{port}" for host, port in (first.address, other.address))
-    assert unreachable.value.message == f"No broker answers at {named}"
+    addresses = ",".join(f"{host}:{port}" for host, port in (first.address, other.address))
+    assert unreachable.value.message == f"No broker answers at {addresses}"
 
 
 def test_an_unknown_host_is_reported() -> None:
@@ -45,7 +45,7 @@ def test_an_unknown_host_is_reported() -> None:
     assert unreachable.value.advice == "Check the host name: it is not in DNS or /etc/hosts."
 
 
-def test_the_next_address_is_tried() -> None:
+def test_next_bootstrap_address_is_tried_after_a_refused_connection() -> None:
     with ScriptedBroker({}) as gone:
         pass
     with ScriptedBroker({"Metadata": listed("a")}) as alive, admin(gone, alive) as kafka:
@@ -54,15 +54,15 @@ def test_the_next_address_is_tried() -> None:
 
 @pytest.mark.parametrize("mute", ["ApiVersions", "Metadata"])
 def test_a_silent_broker_is_given_up_after_the_request_time_out(mute: str) -> None:
-    answers = {"Metadata": listed()} | {mute: SILENCE}
-    with ScriptedBroker(answers) as broker, admin(broker, settings=SOON) as kafka:
+    responses = {"Metadata": listed()} | {mute: SILENCE}
+    with ScriptedBroker(responses) as broker, admin(broker, settings=SOON) as kafka:
         complaint = f"did not answer {mute} within 1 s"
         with pytest.raises(Unreachable, match=complaint):
             kafka.list_topics()
     assert [name for name, *_ in broker.asked].count(mute) == 1  # a second try would take as long again
 
 
-def test_the_next_address_is_asked_when_one_is_silent() -> None:
+def test_next_bootstrap_address_is_tried_when_a_broker_is_silent() -> None:
     with (
         ScriptedBroker({"Metadata": SILENCE}) as mute,
         ScriptedBroker({"Metadata": listed("a")}) as alive,
@@ -71,34 +71,34 @@ def test_the_next_address_is_asked_when_one_is_silent() -> None:
         assert [topic.name for topic in kafka.list_topics()] == ["a"]
 
 
-def test_a_question_is_asked_again_when_the_connection_breaks() -> None:
-    answers = iter([HANG_UP, listed("a")])
-    with ScriptedBroker({"Metadata": lambda _: next(answers)}) as broker, admin(broker) as kafka:
+def test_read_only_request_is_retried_when_the_connection_breaks() -> None:
+    responses = iter([HANG_UP, listed("a")])
+    with ScriptedBroker({"Metadata": lambda _: next(responses)}) as broker, admin(broker) as kafka:
         assert [topic.name for topic in kafka.list_topics()] == ["a"]
     assert [name for name, *_ in broker.asked] == ["ApiVersions", "Metadata"] * 2
 
 
-def test_a_change_that_may_have_been_made_is_looked_up() -> None:
+def test_create_topics_with_a_lost_response_is_verified_not_resent() -> None:
     """The response was lost with the connection; a repeated request would fail, because the topic exists."""
-    row = metadata.MetadataResponsePartition(partition_index=0, leader_id=1, replica_nodes=(1,))
+    partition = metadata.MetadataResponsePartition(partition_index=0, leader_id=1, replica_nodes=(1,))
     response = metadata.MetadataResponse(
-        topics=(metadata.MetadataResponseTopic(name="a", topic_id=ID, partitions=(row,)),)
+        topics=(metadata.MetadataResponseTopic(name="a", topic_id=ID, partitions=(partition,)),)
     )
     with ScriptedBroker({"CreateTopics": HANG_UP, "Metadata": response}) as broker, admin(broker) as kafka:
         assert kafka.create_topics([NewTopic("a", 1)]) == (CreatedTopic("a", TEXT_ID, 1, 1),)
     assert [name for name, *_ in broker.asked].count("CreateTopics") == 1
 
 
-def test_a_change_that_was_not_made_is_asked_for_again() -> None:
+def test_create_topics_that_had_no_effect_is_retried_after_a_disconnect() -> None:
     response = creating.CreateTopicsResponse(topics=(creating.CreatableTopicResult("a", ID, 0, None, 0, 1, 1),))
-    turns = [HANG_UP, response]
-    answers = {"CreateTopics": lambda _: turns.pop(0), "Metadata": listed()}
-    with ScriptedBroker(answers) as broker, admin(broker) as kafka:
+    replies = [HANG_UP, response]
+    responses = {"CreateTopics": lambda _: replies.pop(0), "Metadata": listed()}
+    with ScriptedBroker(responses) as broker, admin(broker) as kafka:
         assert kafka.create_topics([NewTopic("a", 1)]) == (CreatedTopic("a", TEXT_ID, 1, 1),)
 
 
-def test_a_change_without_an_answer_leads_to_the_controllers() -> None:
-    """Brokers forward the request, and wait for a controller as long as its time-out allows."""
+def test_create_topics_timeout_suggests_doctor_quorum() -> None:
+    """Brokers forward the request, and wait for a controller as long as its timeout allows."""
     settings = {"request.timeout.ms": "100", "default.api.timeout.ms": "200"}
     with (
         ScriptedBroker({"CreateTopics": SILENCE, "Metadata": listed()}) as broker,
@@ -109,7 +109,7 @@ def test_a_change_without_an_answer_leads_to_the_controllers() -> None:
     assert unanswered.value.command == ("doctor", "quorum")
 
 
-def test_a_change_goes_out_on_a_new_connection_where_the_old_one_was_closed_meanwhile() -> None:
+def test_admin_change_reconnects_if_the_broker_closed_the_connection() -> None:
     """Brokers and load balancers close idle connections; the next request must not be lost."""
     response = deleting.DeleteTopicsResponse(responses=(deleting.DeletableTopicResult("a"),))
     with ScriptedBroker({"Metadata": listed("a"), "DeleteTopics": response}) as broker, admin(broker) as kafka:
@@ -120,7 +120,7 @@ def test_a_change_goes_out_on_a_new_connection_where_the_old_one_was_closed_mean
 
 
 @pytest.mark.parametrize(("asked", "idle_s"), [({}, IDLE_S), ({"connections.max.idle.ms": "5000"}, 5)])
-def test_a_connection_that_nobody_used_for_long_is_not_trusted(asked: dict[str, str], idle_s: float) -> None:
+def test_long_idle_connection_is_replaced_before_the_next_request(asked: dict[str, str], idle_s: float) -> None:
     """A firewall that has dropped the connection discards the request silently."""
     time = Hasty()
     with ScriptedBroker({"Metadata": listed("a")}) as broker, admin(broker, settings=asked, time=time) as kafka:
@@ -130,17 +130,20 @@ def test_a_connection_that_nobody_used_for_long_is_not_trusted(asked: dict[str, 
     assert [name for name, *_ in broker.asked] == ["ApiVersions", "Metadata"] * 2
 
 
-def test_a_broker_that_was_learnt_of_takes_the_place_of_the_one_that_was_named() -> None:
+def test_discovered_broker_replaces_a_stopped_bootstrap_broker() -> None:
     with ScriptedBroker({"Metadata": listed("b")}) as other:
-        place = metadata.MetadataResponseBroker(2, *other.address)
-        with ScriptedBroker({"Metadata": metadata.MetadataResponse(brokers=(place,))}) as named, admin(named) as kafka:
+        discovered = metadata.MetadataResponseBroker(2, *other.address)
+        with (
+            ScriptedBroker({"Metadata": metadata.MetadataResponse(brokers=(discovered,))}) as named,
+            admin(named) as kafka,
+        ):
             kafka.list_topics()
             named.hang_up()
             named.stop()
             assert [topic.name for topic in kafka.list_topics()] == ["b"]
 
 
-def test_an_address_that_swallows_what_it_gets_costs_a_moment() -> None:
+def test_silent_bootstrap_address_is_skipped_before_the_request_timeout() -> None:
     with (
         ScriptedBroker({"ApiVersions": SILENCE}) as mute,
         ScriptedBroker({"Metadata": listed("a")}) as alive,
@@ -149,7 +152,7 @@ def test_an_address_that_swallows_what_it_gets_costs_a_moment() -> None:
         assert [topic.name for topic in kafka.list_topics()] == ["a"]
 
 
-def test_a_wait_for_what_may_be_no_broker_is_reported(
+def test_long_wait_for_api_versions_prints_a_hint_about_the_address(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(parallel, "SILENCE_S", 0.01)
@@ -164,7 +167,7 @@ def test_a_wait_for_what_may_be_no_broker_is_reported(
 
 
 def test_a_value_that_is_too_large_for_the_protocol_is_rejected() -> None:
-    """Strings of the protocol end at 32,767 bytes, offsets at 2^63."""
+    """Protocol strings are limited to 32,767 bytes, and offsets to 2^63."""
     with ScriptedBroker({"DeleteTopics": HANG_UP}) as broker, admin(broker) as kafka:
         with pytest.raises(Refused, match="The values do not fit into a request DeleteTopics") as refused:
             kafka.delete_topics(["a" * 40_000])
@@ -172,8 +175,8 @@ def test_a_value_that_is_too_large_for_the_protocol_is_rejected() -> None:
     assert [name for name, *_ in broker.asked] == ["ApiVersions"]
 
 
-def test_a_broker_that_throttles_is_left_alone_for_that_time() -> None:
-    """KIP-219: the broker has answered, and reads nothing more until then."""
+def test_client_waits_for_the_throttle_time_before_its_next_request() -> None:
+    """KIP-219: the broker responds at once, and reads no more requests during the throttle time."""
     time = Hasty()
     throttled = metadata.MetadataResponse(throttle_time_ms=1500)
     with ScriptedBroker({"Metadata": throttled}) as broker, admin(broker, time=time) as kafka:
@@ -183,11 +186,11 @@ def test_a_broker_that_throttles_is_left_alone_for_that_time() -> None:
     assert time.slept == [pytest.approx(1.5, abs=0.4)]
 
 
-def test_a_balancer_that_has_no_broker_for_a_moment_is_tried_again() -> None:
-    turns = [HANG_UP, HANG_UP]
+def test_load_balancer_that_briefly_closes_connections_is_retried() -> None:
+    hang_ups = [HANG_UP, HANG_UP]
     versions = ApiVersionsResponse(api_keys=(ApiVersion(api_key=3, min_version=13, max_version=13),))
-    answers = {"ApiVersions": lambda _: turns.pop() if turns else versions, "Metadata": listed("a")}
-    with ScriptedBroker(answers) as broker, admin(broker) as kafka:
+    responses = {"ApiVersions": lambda _: hang_ups.pop() if hang_ups else versions, "Metadata": listed("a")}
+    with ScriptedBroker(responses) as broker, admin(broker) as kafka:
         assert [topic.name for topic in kafka.list_topics()] == ["a"]
 
 
@@ -198,11 +201,11 @@ def test_a_broker_that_always_hangs_up_is_given_up() -> None:
         assert "security.protocol" in (unreachable.value.advice or "")
 
 
-def test_a_last_attempt_without_time_does_not_hide_that_the_broker_hangs_up() -> None:
-    turns, time = [HANG_UP], Hasty()
+def test_timeout_of_the_last_retry_does_not_mask_an_earlier_disconnect() -> None:
+    hang_ups, time = [HANG_UP], Hasty()
     time.ports = time.ports._replace(sleep=lambda seconds: time.slept.append(3600))
     with (
-        ScriptedBroker({"ApiVersions": lambda _: turns.pop() if turns else SILENCE}) as broker,
+        ScriptedBroker({"ApiVersions": lambda _: hang_ups.pop() if hang_ups else SILENCE}) as broker,
         admin(broker, time=time) as kafka,
         pytest.raises(Unreachable, match="closed the connection"),
     ):
@@ -231,7 +234,7 @@ def test_a_server_with_another_protocol_is_reported(junk: bytes) -> None:
 
 
 @pytest.mark.parametrize("body", [b"", b"\0\0\0\0\x05", b"\0\0\0\0\x02\0\0\0\x01\xff\xff\xff\xff\x0f"])
-def test_an_answer_that_cannot_be_read_is_reported(body: bytes) -> None:
+def test_malformed_response_is_reported_as_unreadable(body: bytes) -> None:
     frame = (len(body) + 5).to_bytes(4) + (2).to_bytes(4) + b"\0" + body
     with (
         ScriptedBroker({"Metadata": frame}) as broker,
@@ -248,7 +251,7 @@ def test_a_time_out_must_be_a_number() -> None:
         admin_client.connect(Connection((("localhost", 1),), {"request.timeout.ms": "soon"}))
 
 
-def test_a_port_that_hangs_up_after_the_versions_may_need_a_login() -> None:
+def test_disconnect_after_api_versions_suggests_that_sasl_is_required() -> None:
     with ScriptedBroker({"Metadata": HANG_UP}) as broker, admin(broker) as kafka, pytest.raises(Unreachable) as raised:
         kafka.list_topics()
     assert raised.value.advice.startswith("This port may require SASL: set security.protocol=SASL_PLAINTEXT,")
@@ -268,7 +271,7 @@ def test_a_value_in_the_syntax_of_another_format_is_explained(name: str, value: 
     assert raised.value.advice == advice
 
 
-def test_a_change_over_the_quota_waits_and_says_so_unless_it_is_to_fail(capsys) -> None:
+def test_change_over_the_quota_waits_with_a_notice_or_fails_on_request(capsys) -> None:
     codes = [89, 0, 89, 0]
 
     def delete(_):
@@ -281,7 +284,7 @@ def test_a_change_over_the_quota_waits_and_says_so_unless_it_is_to_fail(capsys) 
         assert kafka.delete_topics(["a"])["a"].name == "THROTTLING_QUOTA_EXCEEDED"
 
 
-def test_an_invalid_topic_is_named() -> None:
+def test_invalid_topic_error_includes_the_topic_name() -> None:
     response = metadata.MetadataResponse(topics=[metadata.MetadataResponseTopic(error_code=17, name="bad name")])
     with ScriptedBroker({"Metadata": response}) as broker, admin(broker) as kafka, pytest.raises(Refused) as raised:
         kafka.describe_topics(["bad name"])

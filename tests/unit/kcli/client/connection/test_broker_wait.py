@@ -8,7 +8,7 @@ from kcli.errors import Setup, Unreachable
 
 
 class StartingBroker:
-    """A broker that answers from `ready_s` on, with a clock that only sleeping moves."""
+    """A fake broker that is reachable from `ready_s` on, with a clock that only sleeping advances."""
 
     def __init__(self, ready_s: float, cause: Exception | None = None) -> None:
         self.now_s = 0.0
@@ -35,13 +35,13 @@ class StartingBroker:
         (900, math.inf, "No broker answers at kafka:9092. Waiting until a broker answers.\n"),
     ],
 )
-def test_a_long_wait_is_announced_once(ready_s, timeout_ms, notice, capsys) -> None:
+def test_long_wait_for_a_starting_broker_is_announced_once(ready_s, timeout_ms, notice, capsys) -> None:
     broker = StartingBroker(ready_s)
     assert broker.wait(timeout_ms).until_connected(broker.connect) == ready_s
     assert capsys.readouterr() == ("", notice)
 
 
-def test_a_command_waits_only_once() -> None:
+def test_broker_wait_timeout_is_spent_only_once_per_command() -> None:
     broker = StartingBroker(math.inf)
     wait = broker.wait(10_100)
     for _ in range(2):

@@ -1,4 +1,4 @@
-"""Clients stay with the cluster that answered first, whichever address leads to another one later."""
+"""Clients stay pinned to the first cluster that responded, even if an address later leads to another cluster."""
 
 import pytest
 
@@ -33,7 +33,7 @@ def test_a_change_is_not_sent_to_another_cluster_after_a_reconnect():
         assert (list(cluster.ids), kafka.cluster_id()) == (["first"], "c")
 
 
-def test_a_proxy_that_keeps_the_connection_open_is_noticed_by_the_next_metadata():
+def test_cluster_change_behind_a_proxy_is_detected_by_the_next_metadata():
     with LogCluster({}) as cluster, admin(cluster.nodes[0]) as kafka:
         kafka.list_topics()
         cluster.cluster_id = "other"
@@ -45,7 +45,7 @@ def test_a_proxy_that_keeps_the_connection_open_is_noticed_by_the_next_metadata(
 
 
 @pytest.mark.parametrize("supports_kip_1242", [False, True])
-def test_an_admin_client_ends_if_another_cluster_has_the_address_of_one_broker(supports_kip_1242):
+def test_admin_client_fails_if_a_broker_address_leads_to_another_cluster(supports_kip_1242):
     with LogCluster({"t": 2}, nodes=2) as cluster, LogCluster({"t": 2}, checks_clients=supports_kip_1242) as other:
         other.cluster_id = "other"
         cluster.advertised[1] = other.nodes[0].address
@@ -54,7 +54,7 @@ def test_an_admin_client_ends_if_another_cluster_has_the_address_of_one_broker(s
         assert {name for name, *_ in other.nodes[0].asked} == {"ApiVersions", "Metadata"}
 
 
-def test_a_producer_ends_if_another_cluster_has_the_address_of_one_broker():
+def test_producer_fails_if_a_broker_address_leads_to_another_cluster():
     with LogCluster({"t": 2}, nodes=2) as cluster, LogCluster({"t": 2}) as other:
         other.cluster_id = "other"
         cluster.advertised[1] = other.nodes[0].address
@@ -87,7 +87,7 @@ def test_a_consumer_does_not_continue_at_another_cluster():
             consumer.until(T0, 1)
 
 
-def test_the_clients_of_a_connection_share_its_pin():
+def test_clients_of_one_connection_share_the_pinned_cluster_id():
     with LogCluster({}) as cluster:
         connection = Connection((cluster.nodes[0].address,), {}, pin=ClusterPin())
         with KafkaAdmin(connection) as kafka:
@@ -107,7 +107,7 @@ def test_a_cluster_without_an_id_works_after_a_reconnect(no_id):
         assert list(cluster.ids) == ["t"]
 
 
-def test_a_command_that_begins_with_metadata_sends_no_further_request():
+def test_pinning_the_cluster_id_needs_no_extra_metadata_request():
     with LogCluster({}) as cluster, admin(cluster.nodes[0]) as kafka:
         kafka.list_topics()
         kafka.create_topics([NewTopic(kafka.cluster_id())])

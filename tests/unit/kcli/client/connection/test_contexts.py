@@ -19,7 +19,7 @@ def config(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path / "kcli-kafka" / "config.toml"
 
 
-def test_no_file_is_no_context(config: Path) -> None:
+def test_missing_config_file_gives_no_contexts_and_the_default_bootstrap(config: Path) -> None:
     assert (contexts.load(), contexts.cluster_source().bootstrap) == (Contexts(None, {}), contexts.DEFAULT_BOOTSTRAP)
 
 
@@ -32,8 +32,8 @@ def test_saved_contexts_are_loaded_unchanged(config: Path) -> None:
     assert contexts.load() == Contexts(None, {})
 
 
-def test_a_link_to_the_file_stays_one(config: Path, tmp_path: Path) -> None:
-    """Settings are often kept together in a folder of their own."""
+def test_saving_contexts_keeps_a_symlinked_config_file_a_symlink(config: Path, tmp_path: Path) -> None:
+    """Config files are often kept together in a separate directory."""
     config.symlink_to(tmp_path / "kept.toml")
     contexts.save(Contexts("a", {"a": {"bootstrap-server": "a:1"}}))
     assert config.is_symlink()
@@ -50,14 +50,14 @@ def test_a_link_to_the_file_stays_one(config: Path, tmp_path: Path) -> None:
         ('[contexts.x]\nbootstrap = "a:1"', "a context has bootstrap-server, command-config, schema-registry"),
     ],
 )
-def test_a_file_that_is_wrong_is_reported(text: str, complaint: str, config: Path) -> None:
+def test_invalid_contexts_file_is_reported(text: str, complaint: str, config: Path) -> None:
     config.write_text(text)
     with pytest.raises(Setup) as refusal:
         contexts.load()
     assert complaint in refusal.value.message
 
 
-def test_a_place_that_cannot_be_used_is_reported(config: Path) -> None:
+def test_contexts_path_that_is_a_directory_is_reported(config: Path) -> None:
     config.mkdir()
     with pytest.raises(Setup, match=r"Cannot read .*: Is a directory"):
         contexts.load()
@@ -65,7 +65,7 @@ def test_a_place_that_cannot_be_used_is_reported(config: Path) -> None:
         contexts.save(Contexts(None, {}))
 
 
-def test_contexts_that_are_set_at_once_are_all_there(config: Path) -> None:
+def test_concurrently_added_contexts_are_all_saved(config: Path) -> None:
     def add(at: int) -> None:
         with contexts.changing() as known:
             contexts.save(Contexts("c0", known.named | {"c0": {}, f"c{at}": {"bootstrap-server": f"h:{at}"}}))
@@ -82,17 +82,17 @@ def test_the_readable_contexts_of_a_corrupt_file_are_kept(config: Path) -> None:
     """Two writers at once left such a file."""
     text = f'current = "b c"\n{WHOLE.partition(chr(10))[2]}[contexts.a]\nbootstrap-server = "x:1"\ncommand-conf'
     config.write_text(text)
-    found, lost, copy = contexts.repair()
+    repaired, lost, copy = contexts.repair()
     named = {"a": {"bootstrap-server": "x:1"}, "b c": {"command-config": "/b"}}
-    assert (found, lost) == (Contexts("b c", named), ("command-conf",))
-    assert contexts.load() == found
+    assert (repaired, lost) == (Contexts("b c", named), ("command-conf",))
+    assert contexts.load() == repaired
     assert copy is not None
     assert Path(copy).read_text() == text
-    assert contexts.repair() == (found, (), None)
+    assert contexts.repair() == (repaired, (), None)
 
 
 @given(st.data())
-def test_every_broken_file_can_be_repaired(data: st.DataObject) -> None:
+def test_any_corrupted_contexts_file_can_be_repaired(data: st.DataObject) -> None:
     text = bytearray(WHOLE.encode())
     for _ in range(data.draw(st.integers(1, 4))):
         at, end = sorted(data.draw(st.integers(0, len(text))) for _ in range(2))
@@ -102,6 +102,6 @@ def test_every_broken_file_can_be_repaired(data: st.DataObject) -> None:
     try:
         contexts.parse_contexts(bytes(text))
     except ValueError:
-        found, _ = contexts.read_damaged(bytes(text))
-        assert found.current is None or found.current in found.named
-        assert all({*settings} <= {*contexts.KEYS} for settings in found.named.values())
+        salvaged, _ = contexts.read_damaged(bytes(text))
+        assert salvaged.current is None or salvaged.current in salvaged.named
+        assert all({*settings} <= {*contexts.KEYS} for settings in salvaged.named.values())

@@ -1,4 +1,4 @@
-"""Logins with librdkafka's names of settings, as cloud providers print them, work like those with Kafka's."""
+"""Credentials under librdkafka's config names, as cloud providers print them, work like those under Kafka's names."""
 
 from pathlib import Path
 
@@ -17,7 +17,7 @@ sasl.password=a"b\\\\c d
 """
 
 
-def test_a_name_and_a_password(tmp_path: Path) -> None:
+def test_librdkafka_sasl_username_and_password_become_a_jaas_config(tmp_path: Path) -> None:
     (tmp_path / "client.properties").write_text(CONFLUENT)
     settings = target.connection(None, str(tmp_path / "client.properties")).settings
     assert settings["sasl.mechanism"] == "PLAIN"
@@ -26,7 +26,7 @@ def test_a_name_and_a_password(tmp_path: Path) -> None:
     assert not [name for name in settings if name in ("sasl.mechanisms", "sasl.username", "sasl.password")]
 
 
-def test_certificates(tmp_path: Path) -> None:
+def test_librdkafka_certificate_locations_become_kafka_ssl_configs(tmp_path: Path) -> None:
     for name in ("ca.pem", "service.cert", "service.key"):
         (tmp_path / name).write_text(f"-- {name} --")
     pairs = [
@@ -41,12 +41,12 @@ def test_certificates(tmp_path: Path) -> None:
     }
 
 
-def test_a_password_without_a_name_is_reported() -> None:
+def test_sasl_password_without_sasl_username_is_reported() -> None:
     with pytest.raises(Setup, match=r"sasl\.username is not set"):
         target.connection("h:1", None, ["sasl.password=x"])
 
 
-def test_kafkas_own_words_are_not_overruled() -> None:
-    """Other settings are refused as unknown: two logins in one file may belong to two clusters."""
+def test_librdkafka_credentials_do_not_override_sasl_jaas_config() -> None:
+    """The librdkafka configs are rejected as unknown: two sets of credentials may belong to two clusters."""
     pairs = ["sasl.jaas.config=x required username=a password=b;", "sasl.username=c", "sasl.password=d"]
     assert target.connection("h:1", None, pairs).settings["sasl.username"] == "c"

@@ -1,4 +1,4 @@
-"""Which mark applies to a cluster."""
+"""Which read-only or protected mark applies to a cluster."""
 
 from pathlib import Path
 
@@ -13,20 +13,20 @@ PROD = Mark(READ_ONLY, "prod", "id-1", (ADDRESS,))
 ADMIN = PROD._replace(level=PROTECTED, context="admin")
 
 
-def never_asked():
+def fail_if_called():
     pytest.fail("the cluster was asked for its id")
 
 
-def test_the_id_is_requested_only_if_it_decides():
-    assert applicable_mark([], None, [ADDRESS], never_asked) is None
-    assert applicable_mark([PROD], "prod", [ADDRESS], never_asked) == PROD
-    assert applicable_mark([PROD._replace(cluster_id=None)], None, [OTHER_ADDRESS], never_asked) is None
+def test_cluster_id_is_requested_only_if_it_decides_which_mark_applies():
+    assert applicable_mark([], None, [ADDRESS], fail_if_called) is None
+    assert applicable_mark([PROD], "prod", [ADDRESS], fail_if_called) == PROD
+    assert applicable_mark([PROD._replace(cluster_id=None)], None, [OTHER_ADDRESS], fail_if_called) is None
 
 
-def test_the_variable_comes_before_the_chosen_context_and_that_before_the_strictest():
+def test_mark_precedence_is_environment_then_chosen_context_then_strictest():
     variable = Mark(READ_ONLY, None)
-    assert applicable_mark([ADMIN, PROD, variable], "admin", [ADDRESS], never_asked) == variable
-    assert applicable_mark([ADMIN, PROD], "admin", [ADDRESS], never_asked) == ADMIN
+    assert applicable_mark([ADMIN, PROD, variable], "admin", [ADDRESS], fail_if_called) == variable
+    assert applicable_mark([ADMIN, PROD], "admin", [ADDRESS], fail_if_called) == ADMIN
     assert applicable_mark([ADMIN, PROD], "unmarked", [OTHER_ADDRESS], lambda: "id-1") == PROD
 
 
@@ -44,7 +44,7 @@ def test_another_cluster_at_the_same_address_is_not_marked():
         ('damaged\nprotection = "read-only"\ncluster-id = "id-1"', "utf-8", [PROD]),
     ],
 )
-def test_marks_are_found_in_any_file(text, encoding, marks, tmp_path, monkeypatch):
+def test_marks_are_read_from_config_files_in_any_form_and_encoding(text, encoding, marks, tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
     path = Path(contexts.path())
     path.parent.mkdir()
@@ -74,5 +74,5 @@ def test_a_registry_is_recognized_by_its_address_or_its_cluster(url, cluster_id,
 def test_only_a_context_of_the_same_cluster_can_relax_the_mark_of_a_registry():
     registry = RegistryIdentity(("http://127.0.0.1",), lambda: None)
     staging = Mark(PROTECTED, "staging", "id-2", (OTHER_ADDRESS,))
-    assert applicable_mark([staging, ADMIN, REGISTRY], "staging", [OTHER_ADDRESS], never_asked, registry) == REGISTRY
-    assert applicable_mark([staging, ADMIN, REGISTRY], "admin", [ADDRESS], never_asked, registry) == ADMIN
+    assert applicable_mark([staging, ADMIN, REGISTRY], "staging", [OTHER_ADDRESS], fail_if_called, registry) == REGISTRY
+    assert applicable_mark([staging, ADMIN, REGISTRY], "admin", [ADDRESS], fail_if_called, registry) == ADMIN

@@ -9,7 +9,7 @@ from kcli.client.connection import Connection, properties
 from kcli.errors import Setup
 
 
-def test_the_last_of_a_key_counts(tmp_path: Path) -> None:
+def test_last_value_of_a_repeated_property_wins(tmp_path: Path) -> None:
     path = tmp_path / "x"
     path.write_text("a=1\na=2\n")
     assert properties.load(str(path)) == {"a": "2"}
@@ -30,20 +30,20 @@ def test_a_line_that_cannot_be_read_is_reported(tmp_path: Path) -> None:
     assert caught.value.advice == properties.BACKSLASHES
 
 
-def test_a_file_that_is_no_file_of_settings_is_refused_at_once() -> None:
+def test_endless_properties_file_is_rejected_at_the_size_limit() -> None:
     with pytest.raises(Setup, match="/dev/zero is larger than 4 MB"):
         properties.load("/dev/zero")
 
 
-def test_a_pipe_has_its_text_for_every_reader() -> None:
+def test_properties_from_a_pipe_can_be_loaded_repeatedly() -> None:
     read, write = os.pipe()
     os.write(write, b"security.protocol=SSL\n")
     os.close(write)
     try:
-        found = [properties.load(f"/dev/fd/{read}") for _ in range(2)]
+        loaded = [properties.load(f"/dev/fd/{read}") for _ in range(2)]
     finally:
         os.close(read)
-    assert found == [{"security.protocol": "SSL"}] * 2
+    assert loaded == [{"security.protocol": "SSL"}] * 2
 
 
 def test_an_encoding_that_was_guessed_is_reported_once(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -54,7 +54,7 @@ def test_an_encoding_that_was_guessed_is_reported_once(tmp_path: Path, capsys: p
 
 
 def test_pairs_split_at_the_first_equals_sign() -> None:
-    """CommandLineUtilsTest"""
+    """The cases are from Kafka's CommandLineUtilsTest."""
     texts = ["first.property==first", "second.property=second=", "third.property=thi=rd", "my.empty.property"]
     assert properties.parse_pairs(texts) == {
         "first.property": "=first",
@@ -74,7 +74,7 @@ def test_pairs_split_at_the_first_equals_sign() -> None:
         ("127.0.0.1:9", [("127.0.0.1", 9)]),
     ],
 )
-def test_addresses(text: str, expected: list[tuple[str, int]]) -> None:
+def test_bootstrap_servers_are_parsed_into_hosts_and_ports(text: str, expected: list[tuple[str, int]]) -> None:
     assert list(properties.parse_addresses(text)) == expected
 
 
@@ -85,7 +85,7 @@ def test_an_invalid_address_is_reported(text: str) -> None:
 
 
 @pytest.mark.parametrize("text", ["", " , "])
-def test_no_address_is_reported(text: str) -> None:
+def test_empty_bootstrap_servers_is_reported(text: str) -> None:
     with pytest.raises(Setup, match="No resolvable bootstrap urls"):
         properties.parse_addresses(text)
 
@@ -96,18 +96,18 @@ def test_an_invalid_port_is_reported(port: int) -> None:
         properties.parse_addresses(f"a:{port}")
 
 
-def test_a_port_of_thousands_of_digits_is_refused_in_a_short_message() -> None:
+def test_port_with_thousands_of_digits_is_rejected_with_a_short_message() -> None:
     with pytest.raises(Setup, match=r"Invalid port in bootstrap\.servers: a:999") as refused:
         properties.parse_addresses("a:" + 5_000 * "9")
     assert len(refused.value.message) < 300
     assert properties.parse_addresses("a:" + 5_000 * "0" + "9092") == (("a", 9092),)
 
 
-def test_a_connection_is_named_as_it_is_typed() -> None:
+def test_connection_is_displayed_in_bootstrap_servers_syntax() -> None:
     assert Connection((("a", 1), ("::1", 2)), {}).named == "a:1,[::1]:2"
 
 
-def test_a_secret_may_be_in_a_file(tmp_path: Path) -> None:
+def test_secret_property_with_an_at_prefix_is_read_from_a_file(tmp_path: Path) -> None:
     path = tmp_path / "key"
     path.write_text("se=cret\n")
     pairs = properties.parse_pairs([f"ssl.key.password=@{path}", f"client.id=@{path}", "ssl.keystore.password=@home"])

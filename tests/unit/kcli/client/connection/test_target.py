@@ -1,4 +1,4 @@
-"""Address and login of a call come from one source."""
+"""A command's cluster address and credentials come from the same source."""
 
 from pathlib import Path
 
@@ -7,11 +7,11 @@ import pytest
 from kcli.client.connection import contexts, properties, target
 from kcli.errors import Setup
 
-LOGIN = "security.protocol=SASL_SSL\nsasl.jaas.config="
+CREDENTIALS = "security.protocol=SASL_SSL\nsasl.jaas.config="
 
 
 class Home:
-    """A folder with files of settings, contexts and variables."""
+    """A temporary config home, with helpers to set up properties files, contexts and environment variables."""
 
     def __init__(self, folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         self.folder, self.monkeypatch = folder, monkeypatch
@@ -33,7 +33,7 @@ class Home:
     def where(
         self, bootstrap: str | None = None, config: str | None = None, *typed: str, context: str | None = None
     ) -> tuple[str, str]:
-        """The cluster, and who logs in there."""
+        """Return the bootstrap address and the sasl.jaas.config ("nobody" if unset) that these options resolve to."""
         connection = target.connection(bootstrap, config, typed, context)
         return connection.named, connection.settings.get("sasl.jaas.config", "nobody")
 
@@ -41,7 +41,7 @@ class Home:
 @pytest.fixture
 def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Home:
     home = Home(tmp_path, monkeypatch)
-    home.file("prod.properties", f"{LOGIN}prod\nclient.id=p\n")
+    home.file("prod.properties", f"{CREDENTIALS}prod\nclient.id=p\n")
     home.contexts(
         'current = "prod"\n[contexts.prod]\nbootstrap-server = "prod:1"\ncommand-config = "~/prod.properties"\n'
         '[contexts.dev]\nbootstrap-server = "dev:1"\n'
@@ -49,22 +49,22 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Home:
     return home
 
 
-def test_the_nearest_source_names_the_cluster_and_the_login(home: Home) -> None:
+def test_most_specific_source_provides_both_address_and_credentials(home: Home) -> None:
     assert home.where() == ("prod:1", "prod")
     assert home.where(context="dev") == ("dev:1", "nobody")
     assert home.where("typed:1") == ("typed:1", "nobody")
-    assert home.where(None, home.file("a", f"bootstrap.servers=file:1\n{LOGIN}file")) == ("file:1", "file")
+    assert home.where(None, home.file("a", f"bootstrap.servers=file:1\n{CREDENTIALS}file")) == ("file:1", "file")
     assert home.where(None, None, "bootstrap.servers=typed:1") == ("typed:1", "nobody")
 
 
-def test_a_variable_takes_neither_address_nor_login_from_the_current_context(home: Home) -> None:
+def test_bootstrap_env_var_ignores_the_current_contexts_credentials(home: Home) -> None:
     home.variables(KCLI_BOOTSTRAP_SERVER="variable:1")
     assert home.where() == ("variable:1", "nobody")
-    assert home.where(None, home.file("a", f"{LOGIN}file")) == ("variable:1", "file")
+    assert home.where(None, home.file("a", f"{CREDENTIALS}file")) == ("variable:1", "file")
     assert home.where(context="prod") == ("prod:1", "prod")
 
 
-def test_a_shell_may_have_a_context_of_its_own(home: Home) -> None:
+def test_kcli_context_env_var_overrides_the_current_context(home: Home) -> None:
     home.variables(KCLI_CONTEXT="dev")
     assert home.where() == ("dev:1", "nobody")
     home.variables(KCLI_BOOTSTRAP_SERVER="variable:1")
@@ -72,14 +72,14 @@ def test_a_shell_may_have_a_context_of_its_own(home: Home) -> None:
         home.where()
 
 
-def test_a_place_is_where_calls_lead_to_or_not(home: Home) -> None:
-    assert [contexts.leads_to(place) for place in ("prod:1", "dev:1")] == [True, False]
+def test_leads_to_checks_whether_an_address_is_the_default_cluster(home: Home) -> None:
+    assert [contexts.leads_to(address) for address in ("prod:1", "dev:1")] == [True, False]
     home.variables(KCLI_CONTEXT="gone")
     assert not contexts.leads_to("prod:1")
 
 
-def test_a_login_goes_to_no_cluster_that_has_another(home: Home) -> None:
-    other = home.file("other", f"{LOGIN}other")
+def test_credentials_file_needs_an_explicit_context_to_override_its_own(home: Home) -> None:
+    other = home.file("other", f"{CREDENTIALS}other")
     with pytest.raises(
         Setup, match=r"has credentials but no bootstrap.servers, and context 'prod' has different credentials"
     ):
@@ -87,30 +87,30 @@ def test_a_login_goes_to_no_cluster_that_has_another(home: Home) -> None:
     assert home.where(None, other, context="prod") == ("prod:1", "other")
 
 
-def test_a_typed_login_replaces_all_of_a_contexts(home: Home) -> None:
-    home.file("prod.properties", f"{LOGIN}prod\nssl.keystore.location=/prod.pem\nclient.id=p\n")
-    connection = target.connection(None, home.file("other", f"{LOGIN}other"), (), "prod")
+def test_explicit_credentials_replace_all_credentials_of_the_context(home: Home) -> None:
+    home.file("prod.properties", f"{CREDENTIALS}prod\nssl.keystore.location=/prod.pem\nclient.id=p\n")
+    connection = target.connection(None, home.file("other", f"{CREDENTIALS}other"), (), "prod")
     assert connection.settings == {"security.protocol": "SASL_SSL", "sasl.jaas.config": "other", "client.id": "p"}
 
 
-def test_a_contexts_stores_are_found_from_any_folder(home: Home) -> None:
+def test_relative_store_path_is_resolved_next_to_the_contexts_config_file(home: Home) -> None:
     store = home.file("trust.pem", "")
     home.file("prod.properties", "ssl.truststore.location=trust.pem\nssl.keystore.location=elsewhere.pem\n")
     connection = target.connection(None, None, (), "prod")
     assert connection.settings == {"ssl.truststore.location": store, "ssl.keystore.location": "elsewhere.pem"}
 
 
-def test_settings_beside_a_context_keep_its_login(home: Home) -> None:
+def test_config_file_without_credentials_keeps_the_contexts_credentials(home: Home) -> None:
     assert home.where(None, home.file("a", "max.poll.records=5")) == ("prod:1", "prod")
 
 
-def test_two_names_of_a_cluster_are_refused(home: Home) -> None:
-    for asked in (("typed:1", None), (None, home.file("a", "bootstrap.servers=typed:1"))):
+def test_context_together_with_a_bootstrap_address_is_rejected(home: Home) -> None:
+    for arguments in (("typed:1", None), (None, home.file("a", "bootstrap.servers=typed:1"))):
         with pytest.raises(Setup, match=r"--context prod and .* typed:1 both specify a cluster"):
-            home.where(*asked, context="prod")
+            home.where(*arguments, context="prod")
 
 
-def test_a_context_that_is_not_there_is_no_default(home: Home) -> None:
+def test_unknown_context_is_an_error_instead_of_using_the_default(home: Home) -> None:
     with pytest.raises(Setup, match="There is no context 'prd'") as caught:
         home.where(context="prd")
     assert caught.value.advice == "Did you mean prod?"
@@ -119,14 +119,14 @@ def test_a_context_that_is_not_there_is_no_default(home: Home) -> None:
         home.where()
 
 
-def test_an_address_of_a_variable_that_is_not_set_is_no_default(home: Home) -> None:
-    for asked in (("", None), (None, None, "bootstrap.servers="), (None, home.file("a", "bootstrap.servers = \n"))):
+def test_empty_bootstrap_address_is_an_error_instead_of_using_the_default(home: Home) -> None:
+    for arguments in (("", None), (None, None, "bootstrap.servers="), (None, home.file("a", "bootstrap.servers = \n"))):
         with pytest.raises(Setup, match="No resolvable bootstrap urls"):
-            home.where(*asked)
+            home.where(*arguments)
 
 
-def test_a_context_may_leave_its_address_to_its_file(home: Home) -> None:
-    home.file("prod.properties", f"bootstrap.servers=file:1\n{LOGIN}prod")
+def test_context_can_take_bootstrap_servers_from_its_config_file(home: Home) -> None:
+    home.file("prod.properties", f"bootstrap.servers=file:1\n{CREDENTIALS}prod")
     home.variables(KCLI_CONTEXT="only")
     (home.folder / "kcli-kafka" / "config.toml").write_text(
         f'[contexts.only]\ncommand-config = "{home.folder}/prod.properties"'
@@ -134,12 +134,12 @@ def test_a_context_may_leave_its_address_to_its_file(home: Home) -> None:
     assert home.where() == ("file:1", "prod")
 
 
-def test_values_are_taken_without_the_blanks_around_them(home: Home) -> None:
+def test_property_values_are_stripped_of_surrounding_whitespace(home: Home) -> None:
     connection = target.connection("a:1", home.file("a", "group.id=orders \n"), ["client.id= me\t"])
     assert connection.settings == {"group.id": "orders", "client.id": "me"}
 
 
-def test_a_password_may_stand_in_a_variable(home: Home) -> None:
+def test_env_config_provider_resolves_passwords_and_addresses(home: Home) -> None:
     home.variables(PW="secret")
     provider = (
         "config.providers=env\nconfig.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider"
@@ -151,12 +151,24 @@ def test_a_password_may_stand_in_a_variable(home: Home) -> None:
         target.connection("a:1", file, ["sasl.jaas.config=${env:NO}"])
 
 
-def test_the_options_of_a_pasted_line_lead_to_the_same_cluster_from_anywhere(home: Home) -> None:
-    login = home.file("ann.properties", f"{LOGIN}ann")
+def test_suggested_options_identify_the_same_cluster_in_any_shell(home: Home) -> None:
+    credentials_file = home.file("ann.properties", f"{CREDENTIALS}ann")
     assert target.options(None, None) == ("--context", "prod")
-    assert target.options(None, login, context="dev") == ("--context", "dev", "--command-config", login)
-    assert target.options("a:1", login, ["client.id=x", "ssl.key.password=y"]) == (
-        *("--bootstrap-server", "a:1", "--command-config", login, "--command-property", "ssl.key.password=y"),
+    assert target.options(None, credentials_file, context="dev") == (
+        "--context",
+        "dev",
+        "--command-config",
+        credentials_file,
+    )
+    assert target.options("a:1", credentials_file, ["client.id=x", "ssl.key.password=y"]) == (
+        *(
+            "--bootstrap-server",
+            "a:1",
+            "--command-config",
+            credentials_file,
+            "--command-property",
+            "ssl.key.password=y",
+        ),
     )
     assert target.options("a:1", None, controllers=True) == ("--bootstrap-controller", "a:1")
     home.variables(KCLI_CONTEXT="dev")
@@ -165,13 +177,13 @@ def test_the_options_of_a_pasted_line_lead_to_the_same_cluster_from_anywhere(hom
     assert target.options(None, None) == ("--bootstrap-server", "b:1")
 
 
-def test_a_file_that_names_the_cluster_is_found_from_any_folder(home: Home, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_suggested_command_config_option_has_an_absolute_path(home: Home, monkeypatch: pytest.MonkeyPatch) -> None:
     path = home.file("other.properties", "bootstrap.servers=c:1")
     monkeypatch.chdir(home.folder)
     assert target.options(None, "other.properties") == ("--command-config", path)
 
 
-def test_the_login_of_one_registry_does_not_reach_another(home: Home) -> None:
+def test_schema_registry_credentials_are_not_sent_to_another_registry(home: Home) -> None:
     url, user = "schema.registry.url", "basic.auth.user.info"
     file = home.file("prod.properties", f"{url}=https://a,https://b\n{user}=ann:secret\n")
 

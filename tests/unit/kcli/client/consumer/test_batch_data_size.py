@@ -15,7 +15,7 @@ from tests.support.thorough import seeds
 
 
 def data_size(records: bytes, count: int, receive=None) -> int | None:
-    """What a performance tool counts in a batch of these records; None: it finds the batch corrupt."""
+    """Return the bytes that a performance tool counts in a batch of these records, or None if it is corrupt."""
     batch = build.assemble(Header(0, 0, 0, 2, 0, 0, count - 1, 0, 0, -1, -1, -1, count), records)
     fetched = SimpleNamespace(topic="t", partition=0, records=memoryview(batch), aborted=())
     try:
@@ -25,7 +25,7 @@ def data_size(records: bytes, count: int, receive=None) -> int | None:
 
 
 def random_records(rng: random.Random) -> list[bytes]:
-    """Records in runs of one shape, as batches hold them."""
+    """Return random records in runs of the same layout, as is typical in batches."""
     records: list[bytes] = []
     for _ in range(rng.randrange(1, 4)):
         size, key_size = rng.choice([None, 0, 1, 63, 64, 200, 9000]), rng.choice([None, None, 0, 3])
@@ -37,7 +37,7 @@ def random_records(rng: random.Random) -> list[bytes]:
 
 
 @pytest.mark.parametrize("seed", seeds(12, thorough=60))
-def test_counting_agrees_with_reading_also_after_a_flipped_bit(seed: int) -> None:
+def test_counting_and_decoding_give_the_same_size_even_after_a_bit_flip(seed: int) -> None:
     rng = random.Random(seed)
     records = random_records(rng)
     data, count = b"".join(records), len(records)
@@ -47,14 +47,14 @@ def test_counting_agrees_with_reading_also_after_a_flipped_bit(seed: int) -> Non
     assert data_size(bytes(damaged), count) == data_size(bytes(damaged), count, record_bytes)
 
 
-def test_the_third_batch_of_a_kind_is_not_read() -> None:
+def test_data_size_of_a_batch_layout_seen_twice_is_cached() -> None:
     first, second, third = (
         b"".join(record(index, 0, b"k", fill * 7, ()) for index in range(77)) for fill in (b"a", b"b", b"\n")
     )
     assert data_size(first, 77) == data_size(second, 77) == known_data_size(third, 77, 0, len(third)) == 77 * 8
 
 
-def test_a_batch_with_another_count_than_it_says_is_corrupt() -> None:
+def test_batch_with_wrong_record_count_is_corrupt() -> None:
     records = b"".join(record(index, 0, None, b"x", ()) for index in range(10))
     assert [data_size(records, count) for count in (10, 10, 9, 11)] == [10, 10, None, None]
 

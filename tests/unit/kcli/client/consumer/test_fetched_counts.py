@@ -1,4 +1,4 @@
-"""Reading or counting fetched records: both give what a consumer would see, and refuse what it would refuse."""
+"""Reading or counting fetched records: both give what a consumer would see, and reject what it would reject."""
 
 import random
 from typing import Any, NamedTuple
@@ -17,10 +17,10 @@ ALL = 1 << 62
 
 
 class Written(NamedTuple):
-    """A batch, and what is known of it."""
+    """A generated record batch, and the facts that the tests expect of it."""
 
     base: int
-    sizes: list[tuple[int, int]]  # of each record: bytes of its key and value, and of all of it
+    sizes: list[tuple[int, int]]  # for each record: the size of its key and value, and its total size
     data: bytes
     marker: bool = False
     aborted: bool = False
@@ -43,7 +43,7 @@ def _batch(rng: random.Random, base: int, producer: int, marker: bool, aborted: 
 
 
 def _log(rng: random.Random) -> tuple[list[Written], list[tuple[int, int]]]:
-    """Batches of two transactional producers and of one without transactions, and the aborted transactions."""
+    """Return batches of two transactional producers and one plain producer, and the aborted transactions."""
     log: list[Written] = []
     aborted: list[tuple[int, int]] = []
     pending: dict[int, bool] = {}  # by producer: whether its transaction will be aborted
@@ -75,27 +75,27 @@ def _sum(batches: list[list[tuple[int, int]]]) -> FetchedCount:
 def test_visible_records_are_counted(seed: int, committed: bool, receive: Receive | None) -> None:
     rng = random.Random(seed)
     log, aborted = _log(rng)
-    cut = rng.choice([0, 1, 50])  # brokers may cut the last one off
+    cut = rng.choice([0, 1, 50])  # brokers may truncate the last batch
     data = b"".join(written.data for written in log)
     whole = log[:-1] if cut else log
     start = log[0].base + rng.randrange(len(log[0].sizes))
-    shown = [each for each in whole if not each.marker and not (committed and each.aborted)]
-    seen = [each.sizes[max(start - each.base, 0) :] for each in shown]
-    row = FetchedPartition("t", 0, 0, 0, 0, 0, tuple(aborted), memoryview(data)[: len(data) - cut])
-    count, position = count_partition(row, start, ALL, committed=committed, check=True, receive=receive)
+    shown = [written for written in whole if not written.marker and not (committed and written.aborted)]
+    seen = [written.sizes[max(start - written.base, 0) :] for written in shown]
+    fetched = FetchedPartition("t", 0, 0, 0, 0, 0, tuple(aborted), memoryview(data)[: len(data) - cut])
+    count, position = count_partition(fetched, start, ALL, committed=committed, check=True, receive=receive)
     assert count == _sum(seen)
     assert position == whole[-1].base + len(whole[-1].sizes)
     enough = rng.randint(1, max(count.records, 1))
     last = next((n for n in range(len(seen)) if sum(map(len, seen[: n + 1])) >= enough), None)
     if last is not None:
-        part, position = count_partition(row, start, enough, committed=committed, check=True, receive=receive)
+        part, position = count_partition(fetched, start, enough, committed=committed, check=True, receive=receive)
         assert part == _sum(seen[: last + 1])
         assert position == shown[last].base + len(shown[last].sizes)
 
 
 @pytest.mark.parametrize("codec", range(5))
-def test_records_have_all_their_fields(codec: int) -> None:
-    """`receive` gets them as an application does: offset, timestamp, key, value and headers."""
+def test_receive_callback_gets_all_record_fields(codec: int) -> None:
+    """`receive` gets records as an application does: offset, timestamp, key, value and headers."""
     batch = OpenBatch(1000)
     batch.add(b"k", b"v", [("h", b"x")], 1007)
     batch.add(None, None, [], 1009)
@@ -103,21 +103,23 @@ def test_records_have_all_their_fields(codec: int) -> None:
     received = []
 
     def receive(records: Any) -> int:
-        received.extend((each.offset, each.timestamp, each.key, each.value, list(each.headers)) for each in records)
+        received.extend(
+            (record.offset, record.timestamp, record.key, record.value, list(record.headers)) for record in records
+        )
         return 0
 
-    row = FetchedPartition("t", 0, 0, 0, 0, 0, (), memoryview(data))
-    count_partition(row, 0, ALL, committed=False, check=True, receive=receive)
+    fetched = FetchedPartition("t", 0, 0, 0, 0, 0, (), memoryview(data))
+    count_partition(fetched, 0, ALL, committed=False, check=True, receive=receive)
     assert received == [(0, 1007, b"k", b"v", [("h", b"x")]), (1, 1009, None, None, [])]
 
 
 @pytest.mark.parametrize("codec", range(5))
-def test_a_changed_byte_is_reported(codec: int) -> None:
+def test_changed_byte_in_a_batch_is_reported_as_crc_mismatch(codec: int) -> None:
     batch = OpenBatch(1000)
     batch.add_values([b"x" * 100] * 20, [100] * 20, 1000)
     data = bytearray(b"".join(batch.close(codec).pieces()))
     data[-1] ^= 1
-    row = FetchedPartition("t", 3, 0, 0, 0, 0, (), memoryview(data))
+    fetched = FetchedPartition("t", 3, 0, 0, 0, 0, (), memoryview(data))
     with pytest.raises(Corrupt) as failure:
-        count_partition(row, 0, ALL, committed=False, check=True)
+        count_partition(fetched, 0, ALL, committed=False, check=True)
     assert failure.value.message == "The batch at offset 0 of t-3 is corrupt: its CRC does not match its bytes"

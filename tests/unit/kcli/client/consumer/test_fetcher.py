@@ -17,7 +17,7 @@ from kcli_protocol.records.build import build
 from kcli_protocol.records.control import EndTxn, batch_of
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 from tests.support.log_broker import LogCluster
-from tests.support.message_sets import GIVEN, messages
+from tests.support.message_sets import RECORDS, messages
 from tests.support.readers import T0, Reader, batch, filled, reader
 from tests.support.unhurried import Unhurried
 
@@ -40,7 +40,7 @@ def test_reading_begins_in_the_middle_of_a_batch(start: int) -> None:
         assert consumer.until(T0, 50) == values[start:]
 
 
-def test_reading_from_the_latest_offset_sees_what_comes() -> None:
+def test_reading_from_the_latest_offset_returns_only_new_records() -> None:
     with LogCluster({"t": 1}) as cluster, reader(cluster) as consumer:
         filled(cluster)
         consumer.fetcher.assign({T0: LATEST})
@@ -51,8 +51,8 @@ def test_reading_from_the_latest_offset_sees_what_comes() -> None:
         assert consumer.until(T0, 51) == [b"new"]
 
 
-def test_a_small_response_after_a_large_one_ends_the_wait() -> None:
-    """After a large response, the socket has a low-water mark that a small one does not reach."""
+def test_small_fetch_response_after_a_large_one_is_received() -> None:
+    """After a large response, the socket has a low-water mark that a small response does not reach."""
     large_value = b"x" * 200_000
     with LogCluster({"t": 1}) as cluster, reader(cluster, {"max.partition.fetch.bytes": "1"}) as consumer:
         with cluster.lock:
@@ -63,14 +63,14 @@ def test_a_small_response_after_a_large_one_ends_the_wait() -> None:
     assert consumer.notices == []
 
 
-def test_small_answers_lose_nothing() -> None:
+def test_tiny_max_partition_fetch_bytes_loses_no_records() -> None:
     with LogCluster({"t": 2}) as cluster, reader(cluster, {"max.partition.fetch.bytes": "1"}) as consumer:
         values = filled(cluster)
         consumer.fetcher.assign({T0: 0, TopicPartition("t", 1): 0})
         assert consumer.until(T0, 50) == values
 
 
-def test_a_quota_costs_a_reader_time_and_nothing_else() -> None:
+def test_throttled_fetches_cause_no_timeouts_or_notices() -> None:
     settings = {"request.timeout.ms": "50", "fetch.max.wait.ms": "0", "fetch.max.bytes": "1"}
     with LogCluster({"t": 1}, throttle_ms=60) as cluster, reader(cluster, settings, Unhurried) as consumer:
         values = filled(cluster)
@@ -79,18 +79,18 @@ def test_a_quota_costs_a_reader_time_and_nothing_else() -> None:
     assert consumer.notices == []
 
 
-def test_no_partition_starves_when_answers_have_room_for_one() -> None:
+def test_no_partition_starves_when_a_response_fits_only_one_batch() -> None:
     settings = {"max.partition.fetch.bytes": "1", "fetch.max.bytes": "1"}
     with LogCluster({"t": 3}) as cluster, reader(cluster, settings) as consumer:
         filled(cluster)
-        keys = [TopicPartition(*key) for key in cluster.logs]
-        consumer.fetcher.assign(dict.fromkeys(keys, 0))
+        partitions = [TopicPartition(*partition) for partition in cluster.logs]
+        consumer.fetcher.assign(dict.fromkeys(partitions, 0))
         for offset in range(5, 55, 5):
-            consumer.until(keys[0], offset)
-            assert all(abs(consumer.fetcher.position(key) - offset) <= 10 for key in keys)
+            consumer.until(partitions[0], offset)
+            assert all(abs(consumer.fetcher.position(partition) - offset) <= 10 for partition in partitions)
 
 
-def test_an_answer_to_what_was_asked_before_is_not_taken() -> None:
+def test_fetch_response_for_an_outdated_position_is_discarded() -> None:
     with LogCluster({"t": 1}) as cluster, reader(cluster) as consumer:
         values = filled(cluster)
         consumer.until_known()
@@ -100,20 +100,20 @@ def test_an_answer_to_what_was_asked_before_is_not_taken() -> None:
         assert consumer.until(T0, 50) == values
 
 
-def test_leaders_may_move_at_any_time() -> None:
+def test_all_records_are_read_across_leader_changes() -> None:
     with LogCluster({"t": 1}, nodes=3) as cluster, reader(cluster, {"max.partition.fetch.bytes": "1"}) as consumer:
         values = filled(cluster)
         consumer.fetcher.assign({T0: EARLIEST})
-        found: list[bytes | None] = []
+        received: list[bytes | None] = []
         for offset in range(5, 55, 5):
-            found += consumer.until(T0, offset)
+            received += consumer.until(T0, offset)
             with cluster.lock:
                 cluster.move()
-        assert found == values
+        assert received == values
 
 
 @pytest.mark.parametrize("error", [3, 5, 6, 9, 56, 74, 75, 78, 100, 103])
-def test_passing_errors_are_waited_out(error: int) -> None:
+def test_retriable_fetch_errors_are_retried(error: int) -> None:
     with LogCluster({"t": 1}) as cluster, reader(cluster) as consumer:
         values = filled(cluster)
         cluster.fetch_error[T0] = [error] * 3
@@ -122,7 +122,7 @@ def test_passing_errors_are_waited_out(error: int) -> None:
 
 
 @pytest.mark.parametrize(("reset", "expected"), [("earliest", 20), ("latest", 50)])
-def test_an_offset_that_is_gone_is_reset(reset: str, expected: int) -> None:
+def test_out_of_range_offset_follows_auto_offset_reset(reset: str, expected: int) -> None:
     with LogCluster({"t": 1}) as cluster, reader(cluster, {"auto.offset.reset": reset}) as consumer:
         values = filled(cluster)
         cluster.log_start[T0] = 20
@@ -133,7 +133,7 @@ def test_an_offset_that_is_gone_is_reset(reset: str, expected: int) -> None:
 
 @pytest.mark.parametrize("start", [BY_DURATION, 999])
 @pytest.mark.parametrize("new", [[], [b"new"]])
-def test_a_reset_by_duration_starts_at_the_first_record_in_it_or_at_the_end(start: int, new: list[bytes]) -> None:
+def test_reset_by_duration_starts_at_first_recent_record_or_log_end(start: int, new: list[bytes]) -> None:
     with LogCluster({"t": 1}) as cluster, reader(cluster, {"auto.offset.reset": "by_duration:PT1H"}) as consumer:
         filled(cluster)
         if new:
@@ -146,7 +146,7 @@ def test_a_reset_by_duration_starts_at_the_first_record_in_it_or_at_the_end(star
         assert values + consumer.until(T0, 51 + len(new)) == [*new, b"later"]
 
 
-def test_an_offset_that_is_gone_may_be_an_error() -> None:
+def test_out_of_range_offset_fails_with_auto_offset_reset_none() -> None:
     with LogCluster({"t": 1}) as cluster, reader(cluster, {"auto.offset.reset": "none"}) as consumer:
         consumer.fetcher.assign({T0: 3})
         with pytest.raises(Failure) as failure:
@@ -154,7 +154,7 @@ def test_an_offset_that_is_gone_may_be_an_error() -> None:
     assert failure.value.message == "Offset 3 of t-0 is out of range, and auto.offset.reset is none"
 
 
-def test_a_topic_that_may_not_be_read_is_reported() -> None:
+def test_topic_authorization_failed_on_fetch_is_reported() -> None:
     with LogCluster({"t": 1}) as cluster, reader(cluster) as consumer:
         cluster.fetch_error[T0] = [29]
         consumer.fetcher.assign({T0: 0})
@@ -173,13 +173,13 @@ def test_a_corrupt_batch_ends_the_reading() -> None:
             consumer.until(T0, 50)
 
 
-def test_messages_from_before_kafka_0_11_are_read_like_all_others() -> None:
+def test_legacy_message_sets_are_read_like_record_batches() -> None:
     with LogCluster({"t": 1}) as cluster, reader(cluster) as consumer:
         log = cluster.logs[T0]
         log.batches, log.end = [(0, messages(1, 1)), (4, messages(0, 0, 4))], 8
         log.read = lambda offset, max_bytes=0: b"".join(data for base, data in log.batches if base + 3 >= offset)
         consumer.fetcher.assign({T0: 2})
-        assert consumer.until(T0, 8) == [value for _, value, _ in [*GIVEN[2:], *GIVEN]]
+        assert consumer.until(T0, 8) == [value for _, value, _ in [*RECORDS[2:], *RECORDS]]
 
 
 def test_dropped_partitions_are_read_no_more() -> None:
@@ -194,19 +194,23 @@ def test_dropped_partitions_are_read_no_more() -> None:
         assert consumer.until(T0, 51) == [b"more"]
 
 
-def test_offsets_are_looked_up() -> None:
+def test_look_up_offsets_finds_earliest_latest_and_timestamp_offsets() -> None:
     with LogCluster({"t": 2}, nodes=2) as cluster, reader(cluster) as consumer:
         filled(cluster)
         cluster.log_start[T0] = 7
-        keys = [T0, TopicPartition("t", 1)]
+        partitions = [T0, TopicPartition("t", 1)]
         look_up = consumer.fetcher.look_up_offsets
-        assert {key: row.offset for key, row in look_up(dict.fromkeys(keys, EARLIEST)).items()} == {T0: 7, keys[1]: 0}
-        assert {key: row.offset for key, row in look_up(dict.fromkeys(keys, LATEST)).items()} == dict.fromkeys(keys, 50)
+        assert {
+            partition: result.offset for partition, result in look_up(dict.fromkeys(partitions, EARLIEST)).items()
+        } == {T0: 7, partitions[1]: 0}
+        assert {
+            partition: result.offset for partition, result in look_up(dict.fromkeys(partitions, LATEST)).items()
+        } == dict.fromkeys(partitions, 50)
         assert look_up({T0: 1021})[T0].offset == 21
         assert look_up({T0: 99_999})[T0].offset == -1
 
 
-def test_offsets_of_a_partition_without_a_leader_are_reported_after_a_while() -> None:
+def test_offset_lookup_of_leaderless_partition_times_out() -> None:
     with LogCluster({"t": 1}) as cluster, reader(cluster) as consumer:
         cluster.leaders[T0] = -1
         with pytest.raises(Failure) as failure:
@@ -218,12 +222,17 @@ def test_offsets_of_a_partition_without_a_leader_are_reported_after_a_while() ->
 
 
 def transactions(cluster: LogCluster) -> None:
-    """Offsets: 0 plain, 1 of A, 2 of B, 3 A aborts, 4 B commits, 5 of A, 6 plain, 7 A commits."""
+    """Write a log with two transactional producers, A and B.
+
+    Offsets: 0 plain, 1 of A, 2 of B, 3 A aborts, 4 B commits, 5 of A, 6 plain, 7 A commits.
+    """
     log = cluster.logs[T0]
 
     def records(value: bytes, producer: int = -1) -> bytes:
-        rows = [Record(0, 1000, None, value)]
-        return build(rows, producer_id=producer, producer_epoch=0, base_sequence=0, transactional=producer >= 0)
+        batch_records = [Record(0, 1000, None, value)]
+        return build(
+            batch_records, producer_id=producer, producer_epoch=0, base_sequence=0, transactional=producer >= 0
+        )
 
     def marker(producer: int, commit: bool) -> bytes:
         end = EndTxn(commit=commit, coordinator_epoch=0)
@@ -250,7 +259,9 @@ def transactions(cluster: LogCluster) -> None:
     ],
 )
 @pytest.mark.parametrize("start", [0, 2])
-def test_isolation(isolation: str, expected: list[bytes], start: int) -> None:
+def test_isolation_level_decides_whether_aborted_records_are_returned(
+    isolation: str, expected: list[bytes], start: int
+) -> None:
     """Markers are never returned, and with read_committed no records of aborted transactions."""
     with LogCluster({"t": 1}) as cluster, reader(cluster, {"isolation.level": isolation}) as consumer:
         transactions(cluster)
@@ -260,19 +271,21 @@ def test_isolation(isolation: str, expected: list[bytes], start: int) -> None:
     assert seen == [value for value in expected if start == 0 or value not in (b"plain", b"a1")]
 
 
-# --- which partitions
+# --- subscriptions
 
 
-def subscribed(consumer: Reader, wanted: TopicSelection, **rest: Any) -> Subscription:
-    return Subscription(consumer.network, consumer.fetcher, wanted, lambda keys: dict.fromkeys(keys, EARLIEST), **rest)
+def subscribed(consumer: Reader, selection: TopicSelection, **rest: Any) -> Subscription:
+    return Subscription(
+        consumer.network, consumer.fetcher, selection, lambda partitions: dict.fromkeys(partitions, EARLIEST), **rest
+    )
 
 
-def discovered(consumer: Reader, found: Subscription, count: int) -> set[TopicPartition]:
-    while len(found.seen) < count:
-        found.discover()
+def discovered(consumer: Reader, subscription: Subscription, count: int) -> set[TopicPartition]:
+    while len(subscription.seen) < count:
+        subscription.discover()
         consumer.network.refresh_metadata()
         consumer.fetcher.poll(10)
-    return found.seen
+    return subscription.seen
 
 
 def test_all_partitions_of_a_topic_are_found() -> None:
@@ -282,13 +295,13 @@ def test_all_partitions_of_a_topic_are_found() -> None:
         assert not subscription.missing
 
 
-def test_one_partition_may_be_wanted() -> None:
+def test_subscription_can_select_a_single_partition() -> None:
     with LogCluster({"t": 3}) as cluster, reader(cluster) as consumer:
         assert discovered(consumer, subscribed(consumer, TopicSelection("t", partition=1)), 1) == {("t", 1)}
 
 
 @pytest.mark.parametrize(("internal", "expected"), [(False, {"ab", "ac"}), (True, {"ab", "ac", "__ax"})])
-def test_topics_are_found_by_an_expression_that_matches_the_whole_name(internal: bool, expected: set[str]) -> None:
+def test_subscription_regex_must_match_the_whole_topic_name(internal: bool, expected: set[str]) -> None:
     topics = {"ab": 1, "ac": 1, "abc": 1, "xab": 1, "__ax": 1}
     with LogCluster(topics) as cluster, reader(cluster) as consumer:
         subscription = subscribed(consumer, TopicSelection(include=re.compile("(__)?a."), internal=internal))
@@ -301,7 +314,7 @@ def test_a_topic_that_appears_later_is_read_from_its_first_record() -> None:
             consumer.network,
             consumer.fetcher,
             TopicSelection(include=re.compile("a.")),
-            lambda keys: dict.fromkeys(keys, LATEST),
+            lambda partitions: dict.fromkeys(partitions, LATEST),
         )
         discovered(consumer, subscription, 1)
         with cluster.lock:

@@ -9,37 +9,37 @@ from kcli.client.pipeline import decoding
 from kcli.client.pipeline.decoding import Corrupt, FetchedBatch, OldMessageFormat
 from kcli.client.pipeline.encoding import OpenBatch
 from kcli_protocol.records.batch import APPEND_TIME, Record
-from tests.support.message_sets import GIVEN, GZIP, LZ4, NONE, NOW, SNAPPY, messages, sealed
+from tests.support.message_sets import GZIP, LZ4, NONE, NOW, RECORDS, SNAPPY, messages, sealed
 
 
 def expected(magic: int, first: int = 0, *, gap: int = 0) -> list[Record]:
     return [
         Record(first + at + (gap if at == 3 else 0), NOW + later if magic else -1, key, value, ())
-        for at, (key, value, later) in enumerate(GIVEN)
+        for at, (key, value, later) in enumerate(RECORDS)
     ]
 
 
 def read(data: bytes, start: int = 0) -> list[Record]:
-    found: list[Record] = []
+    records: list[Record] = []
     for head, batch in decoding.split_batches(message_sets.batches_of(memoryview(data), "t-0")):
         block = FetchedBatch("t", 0, head, batch, start)
         block.verify()
-        found += block.records()
-    return found
+        records += block.records()
+    return records
 
 
 @pytest.mark.parametrize("gap", [0, 7])
 @pytest.mark.parametrize("codec", [NONE, GZIP, SNAPPY, LZ4])
 @pytest.mark.parametrize("magic", [0, 1])
-def test_messages_are_what_they_were(magic: int, codec: int, gap: int) -> None:
+def test_legacy_messages_decode_to_the_original_records(magic: int, codec: int, gap: int) -> None:
     data = messages(magic, codec, 40, gap=gap) + messages(magic, codec, 60)
-    wanted = expected(magic, 40, gap=gap) + expected(magic, 60)
-    assert read(data) == wanted
-    assert read(data, 42) == wanted[2:]
-    assert read(data[:-1]) == (wanted[:-1] if codec == NONE else wanted[:4]), "a broker cut the last one off"
+    records = expected(magic, 40, gap=gap) + expected(magic, 60)
+    assert read(data) == records
+    assert read(data, 42) == records[2:]
+    assert read(data[:-1]) == (records[:-1] if codec == NONE else records[:4]), "a broker cut the last one off"
 
 
-def test_batches_may_stand_between_them() -> None:
+def test_record_batches_and_legacy_messages_can_be_interleaved() -> None:
     """A topic's message.format.version may have gone up and down."""
     open_batch = OpenBatch(NOW)
     open_batch.add(b"new", None, (("h", b""),), NOW)
@@ -50,7 +50,7 @@ def test_batches_may_stand_between_them() -> None:
 
 
 @pytest.mark.parametrize("codec", [NONE, GZIP])
-def test_the_brokers_time_is_that_of_all_within(codec: int) -> None:
+def test_log_append_time_of_a_wrapper_applies_to_its_inner_messages(codec: int) -> None:
     data = bytearray(messages(1, codec))
     size = 12 + struct.unpack_from(">i", data, 8)[0]
     data[17] |= APPEND_TIME
@@ -60,7 +60,7 @@ def test_the_brokers_time_is_that_of_all_within(codec: int) -> None:
     assert {record.timestamp for record in read(bytes(data))[: 4 if codec else 1]} == {head.max_timestamp}
 
 
-def test_a_flipped_bit_is_noticed() -> None:
+def test_flipped_bit_in_a_legacy_message_raises_corrupt() -> None:
     data = bytearray(messages(1, NONE, 40))
     data[30] ^= 1
     with pytest.raises(Corrupt, match="The message at offset 40 of t-0 is corrupt"):
@@ -68,6 +68,6 @@ def test_a_flipped_bit_is_noticed() -> None:
 
 
 @pytest.mark.parametrize("data", [messages(0, NONE)[:27], messages(1, GZIP), messages(0, NONE)])
-def test_a_search_for_the_end_finds_them(data: bytes) -> None:
+def test_last_header_raises_old_message_format_for_legacy_messages(data: bytes) -> None:
     with pytest.raises(OldMessageFormat):
         decoding.last_header(memoryview(data))

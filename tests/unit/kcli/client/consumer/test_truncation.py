@@ -15,7 +15,7 @@ from tests.support.thorough import seeds
 NEW = [b"new-%d" % number for number in range(40)]
 
 
-def test_a_new_leader_with_all_records_changes_nothing() -> None:
+def test_new_leader_with_all_records_causes_no_truncation_notice() -> None:
     with LogCluster({"t": 1}, nodes=2) as cluster, reader(cluster) as consumer:
         filled(cluster)
         consumer.fetcher.assign({T0: 0})
@@ -24,7 +24,7 @@ def test_a_new_leader_with_all_records_changes_nothing() -> None:
         assert (consumer.until(T0, 90), consumer.notices) == (NEW, [])
 
 
-def test_reading_continues_at_the_first_lost_offset() -> None:
+def test_reading_continues_at_first_lost_offset_after_unclean_election() -> None:
     with LogCluster({"t": 1}, nodes=2) as cluster, reader(cluster) as consumer:
         filled(cluster)
         consumer.fetcher.assign({T0: 0})
@@ -37,7 +37,7 @@ def test_reading_continues_at_the_first_lost_offset() -> None:
         ]
 
 
-def test_without_a_reset_policy_reading_fails() -> None:
+def test_log_truncation_fails_with_auto_offset_reset_none() -> None:
     with LogCluster({"t": 1}, nodes=2) as cluster, reader(cluster, {"auto.offset.reset": "none"}) as consumer:
         filled(cluster)
         consumer.fetcher.assign({T0: 0})
@@ -55,7 +55,7 @@ def read_two_epochs(cluster: LogCluster, consumer) -> None:
     consumer.until(T0, 60)
 
 
-def test_a_leader_that_lacks_a_compacted_epoch_has_lost_nothing() -> None:
+def test_epoch_removed_by_compaction_is_not_reported_as_truncation() -> None:
     with LogCluster({"t": 1}, nodes=2) as cluster, reader(cluster) as consumer:
         read_two_epochs(cluster, consumer)
         del cluster.logs[T0].batches[-1]
@@ -63,7 +63,7 @@ def test_a_leader_that_lacks_a_compacted_epoch_has_lost_nothing() -> None:
         assert (consumer.until(T0, 100), consumer.notices) == (NEW, [])
 
 
-def test_a_leader_with_records_of_an_older_epoch_in_their_place_has_lost_them() -> None:
+def test_records_replaced_by_an_older_leader_epoch_raise_log_truncated() -> None:
     with LogCluster({"t": 1}, nodes=2) as cluster, reader(cluster, {"auto.offset.reset": "none"}) as consumer:
         read_two_epochs(cluster, consumer)
         log = cluster.logs[T0]
@@ -86,7 +86,7 @@ def test_a_topic_that_was_created_again_is_read_from_its_start() -> None:
         assert consumer.until(T0, 40) == NEW
 
 
-def test_a_range_is_not_read_after_a_position_that_the_log_has_lost() -> None:
+def test_resuming_a_range_at_a_truncated_position_raises_log_truncated() -> None:
     with LogCluster({"t": 1}, nodes=2) as cluster, opened(cluster) as source:
         filled(cluster)
         (whole,) = source.resolve([T0])
@@ -98,7 +98,7 @@ def test_a_range_is_not_read_after_a_position_that_the_log_has_lost() -> None:
 
 
 @pytest.mark.parametrize("seed", seeds(10, thorough=50))
-def test_a_position_counts_as_lost_exactly_if_the_logs_differ_before_it(seed: int) -> None:
+def test_is_truncated_exactly_if_the_logs_diverge_before_the_position(seed: int) -> None:
     """Two replicas lead in turn, and sometimes follow each other."""
     rng, logs = random.Random(seed), [PartitionLog(), PartitionLog()]
     for epoch in range(8):

@@ -1,4 +1,4 @@
-"""Record batches, written and read as by kafka-python, by the fast and the slow code."""
+"""Record batch encoding and decoding matches kafka-python, on both the fast and the slow code paths."""
 
 import contextlib
 import struct
@@ -32,15 +32,15 @@ START_MS = 1_700_000_000_000
 Row = tuple[bytes | None, bytes | None, tuple[tuple[str, bytes | None], ...], int]
 
 
-def built(given: list[Row], codec: int = 0) -> Batch:
-    batch = OpenBatch(START_MS + given[0][3])
-    for key, value, headers, later in given:
+def built(entries: list[Row], codec: int = 0) -> Batch:
+    batch = OpenBatch(START_MS + entries[0][3])
+    for key, value, headers, later in entries:
         batch.add(key, value, headers, START_MS + later)
     return batch.close(codec)
 
 
 def records(given: list[Row]) -> list[Record]:
-    return [Record(index, START_MS + row[3], row[0], row[1], row[2]) for index, row in enumerate(given)]
+    return [Record(index, START_MS + entry[3], entry[0], entry[1], entry[2]) for index, entry in enumerate(given)]
 
 
 def block(raw: bytes, start: int = 0) -> FetchedBatch:
@@ -69,7 +69,7 @@ def test_a_batch_is_byte_for_byte_what_kafka_python_builds(given: list[Row]) -> 
 
 
 @given(row_lists, st.sampled_from(CODECS))
-def test_the_server_reads_what_is_written(given: list[Row], codec: int) -> None:
+def test_server_decodes_batches_encoded_by_the_client(given: list[Row], codec: int) -> None:
     assert [tuple(record) for record in body.of_batch(raw(built(given, codec)))] == [
         tuple(record) for record in records(given)
     ]
@@ -77,11 +77,11 @@ def test_the_server_reads_what_is_written(given: list[Row], codec: int) -> None:
 
 @given(row_lists, st.sampled_from([0, 1]))
 def test_kafka_python_reads_what_is_written(given: list[Row], codec: int) -> None:
-    """Where it has the codec's library: plain and gzip."""
+    """Only for the codecs that kafka-python supports without extra libraries: none and gzip."""
     theirs = MemoryRecords(raw(built(given, codec))).next_batch()
     assert theirs.validate_crc()
-    found = [Record(r.offset, r.timestamp, r.key, r.value, tuple(r.headers)) for r in theirs]
-    assert found == records(given)
+    decoded = [Record(r.offset, r.timestamp, r.key, r.value, tuple(r.headers)) for r in theirs]
+    assert decoded == records(given)
 
 
 @given(row_lists, st.sampled_from(CODECS))
@@ -96,8 +96,8 @@ def test_an_encoded_batch_is_decoded_to_the_same_records(given: list[Row], codec
 @given(
     st.lists(st.binary(max_size=70), min_size=1, max_size=300), st.integers(0, 3), st.sampled_from([0, 1, 200, 10**7])
 )
-def test_values_in_bulk_are_written_as_one_by_one(values: list[bytes], cut: int, later: int) -> None:
-    """Also when they come in several portions, and across offsets that take a byte more (64)."""
+def test_add_values_encodes_the_same_bytes_as_single_adds(values: list[bytes], cut: int, later: int) -> None:
+    """Even if the values come in several calls, and across offset 64, where the varint grows by a byte."""
     slow, fast = OpenBatch(START_MS), OpenBatch(START_MS)
     for value in values:
         slow.add(None, value, (), START_MS + later)
@@ -109,8 +109,8 @@ def test_values_in_bulk_are_written_as_one_by_one(values: list[bytes], cut: int,
 
 @pytest.mark.parametrize("later", [0, 200])
 @pytest.mark.parametrize(("count", "size"), [(1, 0), (15, 1000), (70, 64), (1024, 63), (1025, 9)])
-def test_values_of_one_size_are_written_as_one_by_one(count: int, size: int, later: int) -> None:
-    """Few records take a faster path. They are read twice, because cached data must not change."""
+def test_equal_size_values_encode_the_same_bytes_as_single_adds(count: int, size: int, later: int) -> None:
+    """Small batches take a faster path. The test runs twice, because cached data must not change."""
     for turn in range(2):
         slow, fast = OpenBatch(START_MS), OpenBatch(START_MS)
         values = [bytes([turn + index % 100]) * size for index in range(count)]
@@ -121,7 +121,7 @@ def test_values_of_one_size_are_written_as_one_by_one(count: int, size: int, lat
         assert raw(fast.close(0)) == raw(slow.close(0))
 
 
-def test_the_marks_of_a_part_of_a_batch() -> None:
+def test_marks_between_returns_the_marks_of_a_record_range() -> None:
     marks = [("a", range(3)), ("b", [2]), ("c", [0, 4, 5, 9])]
     assert encoding.marks_between(marks, 0, 8) == marks
     assert encoding.marks_between(marks, 2, 6) == [("a", range(2, 3)), ("b", [2]), ("c", [0, 4])]
@@ -130,7 +130,7 @@ def test_the_marks_of_a_part_of_a_batch() -> None:
 
 @pytest.mark.parametrize("count", [63, 64, 65, 8191, 8192, 8193])
 @pytest.mark.parametrize("size", [0, 1, 50, 63, 64, 200])
-def test_runs_of_values_of_one_size_are_read(count: int, size: int) -> None:
+def test_runs_of_equal_size_values_are_decoded(count: int, size: int) -> None:
     values = [str(index).zfill(size)[-size:].encode() if size else b"" for index in range(count)]
     read = block(raw(values_batch(values, later=5)))
     assert read.values() == values
@@ -138,15 +138,17 @@ def test_runs_of_values_of_one_size_are_read(count: int, size: int) -> None:
 
 @pytest.mark.parametrize(("first", "later"), [(0, 0), (0, 200), (64, 0), (64, 100_000), (8192, 0)])
 @pytest.mark.parametrize("size", [0, 7, 100])
-def test_a_run_is_taken_whole(first: int, later: int, size: int) -> None:
-    """From a record to the next one whose offset needs one more byte: this makes counting fast."""
+def test_run_of_equal_size_records_is_decoded_in_one_step(first: int, later: int, size: int) -> None:
+    """A run extends up to the first record whose offset delta needs one more byte, which makes counting fast."""
     value = b"v" * size
     record = encode_record(first, later, None, value, ())
     run = b"".join(encode_record(first + index, later, None, value, ()) for index in range(50))
     sizes = len(zigzag(later)), len(zigzag(first))
-    found: list[bytes | None] = []
-    assert decoding._run(b"before" + run + b"behind", 6, len(record), size, *sizes, found) == 6 + len(run)
-    assert found == [value] * 50
+    values: list[bytes | None] = []
+    assert decoding._read_same_size_run(b"before" + run + b"behind", 6, len(record), size, *sizes, values) == 6 + len(
+        run
+    )
+    assert values == [value] * 50
 
 
 @given(st.lists(st.tuples(st.integers(0, 66), st.integers(1, 12)), min_size=1, max_size=12))
@@ -155,16 +157,16 @@ def test_values_in_runs_of_many_sizes_are_read(runs: list[tuple[int, int]]) -> N
     assert block(raw(values_batch(values))).values() == values
 
 
-def test_a_run_that_only_looks_like_one_is_read_record_by_record() -> None:
+def test_equal_size_records_with_different_layouts_are_decoded_singly() -> None:
     """Values that hold the bytes of records, nulls and keys between records of the same size."""
-    given: list[Row] = [(None, b"abcdefg", (), 0)] * 5
-    given += [(b"x", b"abcdef", (), 0), (None, None, (), 0)] + [(None, b"abcdef", (("", b""),), 0)] * 3
-    given += [(None, raw(values_batch([b"abcdefg"] * 6))[61:], (), 0)] * 6
-    assert block(raw(built(given))).values() == [row[1] for row in given]
+    entries: list[Row] = [(None, b"abcdefg", (), 0)] * 5
+    entries += [(b"x", b"abcdef", (), 0), (None, None, (), 0)] + [(None, b"abcdef", (("", b""),), 0)] * 3
+    entries += [(None, raw(values_batch([b"abcdefg"] * 6))[61:], (), 0)] * 6
+    assert block(raw(built(entries))).values() == [row[1] for row in entries]
 
 
 @given(row_lists, st.integers(0, 45), st.integers(0, 45))
-def test_a_block_gives_what_lies_between_start_and_end(given: list[Row], start: int, end: int) -> None:
+def test_fetched_batch_returns_only_records_between_start_and_end(given: list[Row], start: int, end: int) -> None:
     part = block(raw(built(given)), start)
     part.end = min(part.end, end)
     assert part.records() == records(given)[start:end]
@@ -173,14 +175,14 @@ def test_a_block_gives_what_lies_between_start_and_end(given: list[Row], start: 
 
 def test_a_compacted_batch_is_read_by_the_offsets_of_its_records() -> None:
     """Compaction removes records and keeps the offsets of the others."""
-    kept = b"".join(encode_record(index, 0, None, b"v%d" % index, ()) for index in (2, 5))
-    read = block(rehead(kept, count=2, last_delta=9), start=3)
+    retained = b"".join(encode_record(index, 0, None, b"v%d" % index, ()) for index in (2, 5))
+    read = block(rehead(retained, count=2, last_delta=9), start=3)
     assert read.values() == [b"v5"]
     assert [record.offset for record in read.records()] == [5]
     assert (read.head.next_offset, read.end) == (10, 10)
 
 
-def test_an_append_time_is_that_of_every_record() -> None:
+def test_log_append_time_applies_to_every_record_in_a_batch() -> None:
     body = encode_record(0, 0, None, b"a", ()) + encode_record(1, 77, None, b"b", ())
     read = block(rehead(body, count=2, last_delta=1, attributes=APPEND_TIME))
     assert [record.timestamp for record in read.records()] == [START_MS + 9] * 2
@@ -192,7 +194,7 @@ def rehead(body: bytes, *, count: int, last_delta: int, attributes: int = 0) -> 
     return struct.pack(">qiibI", 0, len(covered) + len(body) + 9, 0, 2, crc) + covered + body
 
 
-def test_a_flipped_bit_is_found() -> None:
+def test_flipped_bit_fails_the_crc_check() -> None:
     sound = raw(values_batch([b"abc", b"def"]))
     for at in range(21, len(sound)):
         broken = bytearray(sound)
@@ -202,7 +204,7 @@ def test_a_flipped_bit_is_found() -> None:
 
 
 @given(row_lists, st.randoms(use_true_random=False))
-def test_broken_records_are_corrupt_and_nothing_else(given: list[Row], random: object) -> None:
+def test_corrupt_record_bytes_raise_only_corrupt(given: list[Row], random: object) -> None:
     body = bytearray(built(given).body)
     for _ in range(3):
         body[random.randrange(len(body))] = random.randrange(256)  # type: ignore[attr-defined]
@@ -212,26 +214,26 @@ def test_broken_records_are_corrupt_and_nothing_else(given: list[Row], random: o
             read()
 
 
-def test_a_cut_off_batch_at_the_end_is_left_out() -> None:
+def test_split_batches_omits_a_truncated_last_batch() -> None:
     first, second = raw(values_batch([b"a"])), raw(values_batch([b"b"]))
     for size in range(len(first), len(first) + len(second)):
         assert [bytes(view) for _, view in decoding.split_batches(memoryview((first + second)[:size]))] == [first]
 
 
 @pytest.mark.parametrize("length", [-1, 0, 48])
-def test_an_impossible_length_is_corrupt(length: int) -> None:
+def test_impossible_batch_length_raises_corrupt(length: int) -> None:
     with pytest.raises(Corrupt, match="impossible length"):
         list(decoding.split_batches(memoryview(struct.pack(">qi", 0, length) + bytes(61))))
 
 
-def test_old_formats_are_recognized() -> None:
+def test_message_format_v1_is_reported_as_corrupt() -> None:
     old = bytearray(raw(values_batch([b"a"])))
     old[16] = 1
     with pytest.raises(Corrupt, match="format version 1"):
         block(bytes(old)).verify()
 
 
-def test_a_batch_that_promises_more_records_is_corrupt() -> None:
+def test_batch_with_fewer_records_than_its_count_is_corrupt() -> None:
     body = encode_record(0, 0, None, b"a", ())
     for read in (block(rehead(body, count=2, last_delta=1)).values, block(rehead(body, count=2, last_delta=1)).records):
         with pytest.raises(Corrupt, match="t-0 has a record that cannot be read"):
@@ -239,7 +241,7 @@ def test_a_batch_that_promises_more_records_is_corrupt() -> None:
 
 
 @pytest.mark.parametrize("padding", [b"\0", b"\0\0\0"])
-def test_a_record_that_is_not_as_long_as_it_says_is_corrupt(padding: bytes) -> None:
+def test_record_with_wrong_length_prefix_is_corrupt(padding: bytes) -> None:
     sound = encode_record(0, 0, None, b"a", ())
     padded = zigzag(len(sound) - 1 + len(padding)) + sound[1:] + padding
     damaged = block(rehead(padded, count=1, last_delta=0))
@@ -250,13 +252,13 @@ def test_a_record_that_is_not_as_long_as_it_says_is_corrupt(padding: bytes) -> N
 
 @pytest.mark.parametrize("codec", CODECS)
 @pytest.mark.parametrize("size", [0, 1, 40_000, 200_000])
-def test_compression_and_back(codec: int, size: int) -> None:
+def test_compression_round_trip(codec: int, size: int) -> None:
     text = bytes(index * 7 & 0xFF for index in range(size))
     assert bytes(decoding.decompress_records(codec, memoryview(compress(codec, text)))) == text
 
 
 @pytest.mark.parametrize("codec", [1, 2, 3, 4])
-def test_a_bomb_is_not_unpacked(codec: int) -> None:
+def test_decompression_bomb_is_rejected_at_the_size_limit(codec: int) -> None:
     bomb = compress(codec, bytes(1 << 20))
     with pytest.raises(Failure, match="more than 65536 bytes"):
         decoding.decompress_records(codec, memoryview(bomb), limit=1 << 16)
@@ -269,7 +271,7 @@ def test_corrupt_compressed_data_is_reported(codec: int) -> None:
 
 
 def test_a_bare_snappy_block_is_read() -> None:
-    """librdkafka writes one without a frame."""
+    """librdkafka writes Snappy blocks without framing."""
     import cramjam
 
     block = bytes(cramjam.snappy.compress_raw(b"abc" * 100))
@@ -277,7 +279,7 @@ def test_a_bare_snappy_block_is_read() -> None:
 
 
 @given(row_lists)
-def test_the_upper_bound_holds(given: list[Row]) -> None:
+def test_max_encoded_size_is_an_upper_bound(given: list[Row]) -> None:
     for key, value, headers, _ in given:
         size = len(encode_record(999_999, 10**12, key, value, headers))
         assert size <= encoding.max_encoded_size(key, value, headers) - HEADER_SIZE
@@ -291,31 +293,31 @@ def test_the_overhead_of_values_is_an_upper_bound(values: list[bytes], delta_ms:
         assert len(encode_record((1 << 19) - 1, delta_ms, None, value, ())) <= len(value) + overhead
 
 
-def test_the_limit_of_a_request_counts_as_kafkas_producer_does() -> None:
+def test_max_encoded_size_matches_the_java_producer() -> None:
     """Apache Kafka 4.3.1 reported this size for a value of 2,000,000 bytes."""
     assert encoding.max_encoded_size(None, bytes(2_000_000), ()) == 2_000_088
 
 
-def test_a_header_counts_with_its_encoded_size() -> None:
+def test_max_encoded_size_includes_record_headers() -> None:
     """As in Kafka's DefaultRecord.sizeOf: one byte for each of its two lengths."""
     without_headers = encoding.max_encoded_size(None, b"", ())
     assert encoding.max_encoded_size(None, b"", [("ab", b"cde")]) == without_headers + 7
 
 
-def test_a_header_is_read_as_it_was_written() -> None:
+def test_batch_header_round_trip() -> None:
     batch = values_batch([b"a", b"b"], later=3)
     head = block(raw(batch, (7, 3, 42))).head
     assert head == Header(0, batch.size - 12, -1, 2, head.crc, 0, 1, START_MS, START_MS + 3, 7, 3, 42, 2)
 
 
 @given(st.lists(st.binary(max_size=200), min_size=1, max_size=100), st.sampled_from(CODECS))
-def test_a_batch_that_was_never_open_is_the_same(values: list[bytes], codec: int) -> None:
+def test_encode_values_matches_a_batch_built_incrementally(values: list[bytes], codec: int) -> None:
     batch = OpenBatch(START_MS)
     batch.add_values(values, list(map(len, values)), START_MS)
     assert encoding.encode_values(values, list(map(len, values)), START_MS, codec, None) == batch.close(codec)
 
 
-def test_the_records_of_one_chunk_are_reported_together() -> None:
+def test_merge_marks_combines_the_records_of_each_chunk() -> None:
     marks = [("a", range(3)), ("b", [0, 7]), ("a", [4]), ("c", [1, 3]), ("b", range(2, 4)), ("a", [3, 5])]
     assert list(encoding.merge_marks(marks)) == [("a", range(6)), ("b", [0, 2, 3, 7]), ("c", [1, 3])]
     assert list(encoding.merge_marks([])) == []

@@ -1,4 +1,4 @@
-"""One connection: frames of all sizes in pieces of all sizes, servers that are no brokers, TLS."""
+"""A broker connection: framing with any frame and read sizes, peers that are not brokers, and TLS."""
 
 import select
 import shutil
@@ -56,73 +56,73 @@ def frame(correlation: int, body: bytes) -> bytes:
     return struct.pack(">ii", len(body) + 4, correlation) + body
 
 
-def asked(link: BrokerConnection, count: int) -> list[bytes | None]:
-    """Send `count` requests; their answers will be put into the list."""
-    found: list[bytes | None] = []
+def send_requests(link: BrokerConnection, count: int) -> list[bytes | None]:
+    """Send `count` requests, and return the list that will collect their responses."""
+    responses: list[bytes | None] = []
 
-    def answered(answers) -> None:
-        found.extend(None if answer is None else bytes(answer) for answer in answers)
+    def on_responses(received) -> None:
+        responses.extend(None if response is None else bytes(response) for response in received)
 
     for _ in range(count):
-        link.request_encoded(ApiKey.FETCH, VERSION, [[b"body"]], 1000, answered)
+        link.request_encoded(ApiKey.FETCH, VERSION, [[b"body"]], 1000, on_responses)
     link.flush()
-    return found
+    return responses
 
 
 @pytest.mark.parametrize("piece", [1, 3, 1000, 1 << 20])
-def test_answers_come_in_any_pieces(piece: int) -> None:
+def test_responses_are_reassembled_from_reads_of_any_size(piece: int) -> None:
     bodies = [b"", b"a", b"b" * 100, b"c" * STAGING_BYTES, b"", b"d" * (STAGING_BYTES // 2), b"e" * 200_000, b"f"]
     stream = b"".join(frame(number, body) for number, body in enumerate(bodies, 1))
     if piece < 1000:
         stream, bodies = stream[: 12 + 9 + 108], bodies[:3]
     with linked() as (link, broker):
-        found = asked(link, len(bodies))
+        responses = send_requests(link, len(bodies))
         broker.setblocking(False)
         while stream:
             with suppress(BlockingIOError):
                 stream = stream[broker.send(stream[:piece]) :]
             link.receive()
-        assert found == bodies
+        assert responses == bodies
 
 
 @pytest.mark.parametrize("piece", [7, 1000, 70_000])
-def test_many_small_answers_come_in_any_pieces(piece: int) -> None:
+def test_many_small_responses_are_reassembled_from_any_reads(piece: int) -> None:
     bodies = [bytes([number % 256]) * (number % 90) for number in range(3000)]
     stream = b"".join(frame(number, body) for number, body in enumerate(bodies, 1))
     with linked() as (link, broker):
-        found = asked(link, len(bodies))
+        responses = send_requests(link, len(bodies))
         for at in range(0, len(stream), piece):
             broker.sendall(stream[at : at + piece])
             link.receive()
-        assert found == bodies
+        assert responses == bodies
 
 
 def test_a_response_that_is_still_in_use_is_not_overwritten() -> None:
-    """Large answers share memory, one after the other."""
-    kept: list[memoryview] = []
+    """Consecutive large responses reuse the same buffer."""
+    held: list[memoryview] = []
     bodies = [bytes([number]) * 100_000 for number in range(6)]
     with linked() as (link, broker):
         for number, body in enumerate(bodies, 1):
-            link.request_encoded(ApiKey.FETCH, VERSION, [[]], 1000, kept.extend)
+            link.request_encoded(ApiKey.FETCH, VERSION, [[]], 1000, held.extend)
             broker.sendall(frame(number, body))
-            while len(kept) < min(number, 3):
+            while len(held) < min(number, 3):
                 link.receive()
-            assert kept == bodies[max(number - 3, 0) : number]
+            assert held == bodies[max(number - 3, 0) : number]
             if number >= 3:
-                kept.pop(0)
+                held.pop(0)
 
 
-def test_reads_and_writes_are_counted_if_somebody_asks() -> None:
+def test_meter_counts_socket_reads_and_writes() -> None:
     with linked() as (link, broker):
         link.meter = Meter(lambda: 0.0)
-        asked(link, 2)  # in one write
+        send_requests(link, 2)  # in one write
         for number in (1, 2):
             broker.sendall(frame(number, b""))
             link.receive()
         assert link.meter.rows[CLIENT, "operation"].times == 3
 
 
-def test_a_name_that_a_request_has_no_room_for_is_refused() -> None:
+def test_topic_name_too_long_to_encode_is_rejected() -> None:
     with (
         linked(spoken={ApiKey.METADATA: (0, 13)}) as (link, _),
         pytest.raises(Refused, match="do not fit into a request"),
@@ -132,7 +132,7 @@ def test_a_name_that_a_request_has_no_room_for_is_refused() -> None:
 
 def test_requests_are_framed_and_numbered() -> None:
     with linked() as (link, broker):
-        asked(link, 2)
+        send_requests(link, 2)
         head = struct.pack(">hh", ApiKey.FETCH, VERSION)
         expected = b"".join(
             struct.pack(">i", 16) + head + struct.pack(">ih", number, 2) + b"me" + b"body" for number in (1, 2)
@@ -153,20 +153,20 @@ def test_bytes_that_the_socket_does_not_accept_are_sent_later() -> None:
             link.flush()
         assert got.endswith(body)
         assert len(got) == len(body) + 16
-        assert link.in_flight == 0  # it expects no answer
+        assert link.in_flight == 0  # it expects no response
 
 
-def test_nothing_is_sent_to_a_broker_that_reads_no_more() -> None:
-    """KIP-219. Meanwhile no time-out expires, neither of sent requests nor of waiting ones."""
+def test_nothing_is_sent_while_the_connection_is_throttled() -> None:
+    """KIP-219. While throttled, neither sent nor queued requests time out."""
     now = [1000.0]
     with linked(lambda: now[0]) as (link, broker):
-        asked(link, 2)
+        send_requests(link, 2)
         broker.recv(1000)
         link.mute(300)
         assert (link.muted_until_ms, link.next_deadline_ms) == (1300, 1300)
         now[0] = 1100
-        link.mute(100)  # that is within the time that it keeps still anyway
-        link.request_encoded(ApiKey.FETCH, VERSION, [[b"body"]], 1150, lambda answer: None)
+        link.mute(100)  # within the existing throttle time
+        link.request_encoded(ApiKey.FETCH, VERSION, [[b"body"]], 1150, lambda response: None)
         link.flush()
         assert select.select([broker], [], [], 0)[0] == []
         for number in (1, 2):
@@ -181,41 +181,40 @@ def test_nothing_is_sent_to_a_broker_that_reads_no_more() -> None:
 @pytest.mark.parametrize(
     ("key", "version"), [(key, version) for key in VERSIONS for version in {VERSIONS[key][0], THROTTLED_FROM[key]}]
 )
-def test_every_answer_reports_how_long_a_broker_reads_no_more(key: int, version: int) -> None:
-    """Older brokers delayed their response instead. The versions are those of `shouldClientThrottle` in Kafka's
-    clients."""
+def test_throttle_time_in_any_response_mutes_the_connection(key: int, version: int) -> None:
+    """Older brokers delayed their response instead. The versions match `shouldClientThrottle` in Kafka's clients."""
     request, response = api.request_struct(key, version).make(), api.response_struct(key, version).make()
     if hasattr(response, "throttle_time_ms"):
         response.throttle_time_ms = 70
-    found = []
+    responses = []
     with linked(lambda: 0.0, {key: VERSIONS[key]}) as (link, broker):
-        link.request(key, request, 1000, found.append, newest=version)
+        link.request(key, request, 1000, responses.append, newest=version)
         body = api.encode_response(key, version, response)
         broker.sendall(frames.response_frame(1, api.header_versions(key, version)[1], body))
         link.receive()
         assert link.muted_until_ms == (70 if version >= THROTTLED_FROM[key] else 0), api_name(key)
-    assert [type(answer) for answer in found] == [type(response)]
+    assert [type(response) for response in responses] == [type(response)]
 
 
-def test_a_dropped_link_notifies_everybody_who_waits() -> None:
+def test_dropped_connection_notifies_all_pending_requests() -> None:
     with linked() as (link, _):
-        found = asked(link, 2)
+        responses = send_requests(link, 2)
         link.drop()
-        assert found == [None, None]
+        assert responses == [None, None]
 
 
-def test_the_end_of_the_connection_is_an_error() -> None:
+def test_connection_closed_by_broker_raises_connection_error() -> None:
     with linked() as (link, broker):
-        asked(link, 1)
+        send_requests(link, 1)
         broker.close()
         with pytest.raises(ConnectionError):
             link.receive()
 
 
 @pytest.mark.parametrize("stream", [frame(99, b""), b"HTTP/1.1 400 Bad Request", struct.pack(">i", -1), bytes(4)])
-def test_strangers_are_reported(stream: bytes) -> None:
+def test_bad_frame_or_correlation_id_raises_malformed(stream: bytes) -> None:
     with linked() as (link, broker):
-        asked(link, 1)
+        send_requests(link, 1)
         broker.sendall(stream)
         with pytest.raises(Malformed):
             link.receive()
@@ -230,13 +229,13 @@ def test_strangers_are_reported(stream: bytes) -> None:
         (b"SSH-2.0-OpenSSH_9.2p1 Debian-2+deb12u3\r\n", "does not speak Kafka's protocol"),
     ],
 )
-def test_a_peer_that_does_not_answer_as_a_broker_is_reported(answer: object, words: str) -> None:
+def test_peer_without_a_valid_api_versions_response_is_reported(answer: object, words: str) -> None:
     with ScriptedBroker({"ApiVersions": answer}) as broker, pytest.raises(Failure, match=words) as failure:
         open_connection(broker.address, {}, 0.2)
     assert isinstance(failure.value, Unreachable) or isinstance(answer, bytes)
 
 
-def test_the_first_broker_that_answers_is_taken() -> None:
+def test_bootstrap_uses_the_first_reachable_broker() -> None:
     with LogCluster({}) as gone:
         pass
     with LogCluster({"t": 1}) as cluster:
@@ -299,17 +298,17 @@ class TlsFront:
             ):
                 while True:
                     ready = [front] if front.pending() else select.select([front, back], [], [])[0]
-                    for source, other in ((front, back), (back, front)):
+                    for source, target in ((front, back), (back, front)):
                         if source in ready:
                             data = source.recv(50_000)
                             if not data:
                                 return
-                            other.sendall(data)
+                            target.sendall(data)
         except OSError:
             return  # the client hung up
 
 
-def test_over_tls(identity: tuple[Path, Path]) -> None:
+def test_produce_and_fetch_over_tls(identity: tuple[Path, Path]) -> None:
     settings = {"security.protocol": "SSL", "ssl.truststore.location": str(identity[1]), "ssl.truststore.type": "PEM"}
     with LogCluster({"t": 1}) as cluster:
         front = TlsFront(cluster.nodes[0].address, *identity)
@@ -329,17 +328,17 @@ def test_over_tls(identity: tuple[Path, Path]) -> None:
     assert (sender.delivered, sender.failed) == (403, [])
 
 
-def test_an_old_broker_is_asked_for_its_versions_once_more() -> None:
+def test_api_versions_is_retried_with_v0_for_an_old_broker() -> None:
     unknown = struct.pack(">iihi", 10, 0, 35, 0)
-    answers = iter([unknown, ApiVersionsResponse(api_keys=[ApiVersion(ApiKey.FETCH, 4, 11)])])
-    with ScriptedBroker({"ApiVersions": lambda request: next(answers)}) as broker:
+    responses = iter([unknown, ApiVersionsResponse(api_keys=[ApiVersion(ApiKey.FETCH, 4, 11)])])
+    with ScriptedBroker({"ApiVersions": lambda request: next(responses)}) as broker:
         link = open_connection(broker.address, {}, 5)
         link.close()
         assert [version for _, version, _ in broker.asked] == [3, 0]
         assert (link.version(ApiKey.FETCH), link.features) == (11, {})
 
 
-def test_the_levels_of_features_are_learnt() -> None:
+def test_finalized_feature_levels_are_read_from_api_versions() -> None:
     response = ApiVersionsResponse(
         api_keys=[ApiVersion(ApiKey.FETCH, 4, 11)],
         finalized_features=[FinalizedFeatureKey("transaction.version", 2, 1)],

@@ -1,4 +1,4 @@
-"""Client settings: each known one has an effect or is refused; errors have Kafka's words."""
+"""Client configs: each known config has an effect or is rejected, and errors use Kafka's wording."""
 
 from pathlib import Path
 
@@ -12,8 +12,8 @@ from kcli.errors import Failure, Setup
 from kcli_protocol.records.batch import CODECS
 
 
-def test_a_setting_that_is_known_is_read_somewhere() -> None:
-    """Or `names` says why it need not be."""
+def test_every_known_client_config_is_read_by_the_code() -> None:
+    """The exceptions are the configs listed in `NO_EFFECT`."""
     folders = (Path(package.__file__).parent for package in (kcli, kcli_security))
     sources = (path for folder in folders for path in folder.rglob("*.py") if path != Path(known_settings.__file__))
     written = "".join(path.read_text() for path in sources)
@@ -22,7 +22,7 @@ def test_a_setting_that_is_known_is_read_somewhere() -> None:
     assert unread == known_settings.NO_EFFECT - {"buffer.memory.allocation.strategy", "key.serializer"}
 
 
-def test_a_setting_of_another_client_is_reported() -> None:
+def test_consumer_only_and_producer_only_configs_are_identified() -> None:
     texts = dict.fromkeys(["ssl.truststore.location", "group.id", "linger.ms", "x"], "")
     assert known_settings.consumer_only_settings(texts) == ["group.id"]
     assert known_settings.producer_only_settings(texts) == ["linger.ms"]
@@ -46,11 +46,11 @@ def test_a_setting_of_another_client_is_reported() -> None:
         ("foo", None, False),
     ],
 )
-def test_a_name_that_nobody_knows_is_a_stranger(name: str, meant: str | None, decisive: bool) -> None:
+def test_unknown_config_is_reported_with_a_suggested_name(name: str, meant: str | None, decisive: bool) -> None:
     assert known_settings.unknown_settings([name]) == [known_settings.UnknownSetting(name, meant, decisive)]
 
 
-def test_another_programs_address_is_no_danger_where_the_cluster_is_named() -> None:
+def test_foreign_bootstrap_config_is_harmless_if_an_address_is_given() -> None:
     """MirrorMaker and Spark have such names in files that they share with Kafka's tools."""
     for name in ("source.bootstrap.servers", "kafka.bootstrap.servers", "metadata.broker.list"):
         assert known_settings.unknown_settings([name]) == [
@@ -62,20 +62,22 @@ def test_another_programs_address_is_no_danger_where_the_cluster_is_named() -> N
     assert known_settings.unknown_settings(["securty.protocol"], addressed=True)[0].affects_connection
 
 
-def test_one_wrong_letter_in_a_decisive_name_never_goes_by() -> None:
+def test_typo_in_a_connection_config_name_is_always_detected() -> None:
     known = known_settings.PRODUCERS | known_settings.CONSUMERS
-    for name in sorted(each for each in known if each.startswith(("bootstrap.", "sasl.", "security.", "ssl."))):
+    for name in sorted(
+        candidate for candidate in known if candidate.startswith(("bootstrap.", "sasl.", "security.", "ssl."))
+    ):
         at = len(name) // 2
         for typed in (name[:at] + name[at + 1 :], name[:at] + "_" + name[at:], name[:at] + "x" + name[at + 1 :]):
             assert known_settings.unknown_settings([typed]) == [known_settings.UnknownSetting(typed, name, True)]
 
 
-def test_a_file_of_something_else_is_refused_at_once() -> None:
+def test_file_with_very_many_unknown_configs_is_rejected() -> None:
     with pytest.raises(Setup, match=r"100000 of its configs are unknown, e.g. word.0"):
         known_settings.unknown_settings(f"word.{number}" for number in range(100_000))
 
 
-def test_files_that_serve_several_clients_have_no_strangers() -> None:
+def test_configs_of_other_kafka_clients_are_not_reported_as_unknown() -> None:
     texts = (
         "schema.registry.url basic.auth.user.info num.stream.threads producer.acks acks group.id sasl.login.class "
         "config.providers.env.class sasl.oauthbearer.scope default.api.timeout.ms node.id"
@@ -98,7 +100,7 @@ def test_a_fixed_config_accepts_only_the_value_that_the_client_implements(name: 
             settings.of({name: other})
 
 
-def test_transactions_are_refused_where_nobody_begins_one() -> None:
+def test_transactional_id_is_rejected_without_transactions_or_idempotence() -> None:
     with pytest.raises(Failure, match=r"transactional\.id=x is not supported"):
         ProducerSettings.of({"transactional.id": "x"})
     with pytest.raises(Failure, match=r"Cannot set a transactional\.id without also enabling idempotence\."):
@@ -134,13 +136,13 @@ def test_transactions_are_refused_where_nobody_begins_one() -> None:
         ),
     ],
 )
-def test_wrong_settings_are_reported_as_kafka_reports_them(texts: dict[str, str], words: str) -> None:
+def test_invalid_producer_configs_get_kafkas_error_messages(texts: dict[str, str], words: str) -> None:
     with pytest.raises(Failure) as failure:
         ProducerSettings.of(texts)
     assert failure.value.message == words
 
 
-def test_a_reset_by_duration_has_a_duration_in_the_past() -> None:
+def test_offset_reset_by_duration_requires_a_non_negative_iso_duration() -> None:
     """KIP-1106"""
     settings = FetchSettings.of({"auto.offset.reset": "by_duration:PT1H"})
     assert (settings.reset, settings.reset_duration_ms) == ("by_duration", 3_600_000)
@@ -149,7 +151,7 @@ def test_a_reset_by_duration_has_a_duration_in_the_past() -> None:
             FetchSettings.of({"auto.offset.reset": text})
 
 
-def test_a_connection_may_take_longer_after_each_failure() -> None:
+def test_connection_setup_timeout_grows_after_each_failure() -> None:
     """KIP-601"""
     settings = NetworkSettings.of({"socket.connection.setup.timeout.ms": "100"})
     assert [settings.patience_ms(failures) for failures in (0, 1, 2, 8, 9, 99)] == [
@@ -163,18 +165,18 @@ def test_a_connection_may_take_longer_after_each_failure() -> None:
     assert NetworkSettings(connect_ms=10, connect_max_ms=5).patience_ms(3) == 10
 
 
-def test_a_codec_has_its_own_level() -> None:
+def test_each_codec_uses_its_own_compression_level_config() -> None:
     levels = {"compression.gzip.level": "-1", "compression.lz4.level": "17", "compression.zstd.level": "-5"}
-    found = {codec: ProducerSettings.of(levels | {"compression.type": codec}).level for codec in CODECS}
-    assert found == {"none": None, "gzip": -1, "snappy": None, "lz4": 17, "zstd": -5}
+    by_codec = {codec: ProducerSettings.of(levels | {"compression.type": codec}).level for codec in CODECS}
+    assert by_codec == {"none": None, "gzip": -1, "snappy": None, "lz4": 17, "zstd": -5}
 
 
 @pytest.mark.parametrize("texts", [{"acks": "1"}, {"retries": "0"}, {"max.in.flight.requests.per.connection": "6"}])
-def test_settings_that_rule_idempotence_out_turn_it_off(texts: dict[str, str]) -> None:
+def test_conflicting_configs_disable_default_idempotence(texts: dict[str, str]) -> None:
     assert not ProducerSettings.of(texts).idempotence
     assert ProducerSettings.of({}).idempotence
 
 
 @pytest.mark.parametrize(("text", "back"), [("none", False), ("NONE", False), ("rebootstrap", True), (None, True)])
-def test_who_may_go_back_to_the_brokers_that_were_named(text: str | None, back: bool) -> None:
+def test_metadata_recovery_strategy_controls_rebootstrap(text: str | None, back: bool) -> None:
     assert NetworkSettings.of({"metadata.recovery.strategy": text} if text else {}).rebootstrap is back

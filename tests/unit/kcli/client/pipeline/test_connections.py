@@ -1,4 +1,4 @@
-"""Connections that are closed and opened during work lose nothing, and are only reported if that causes a problem."""
+"""Reconnecting in the middle of work loses no data, and is reported only if it causes a problem."""
 
 import random
 import time
@@ -24,14 +24,14 @@ LOGIN = {
 
 
 def network(*clusters: LogCluster, notices: list[str]) -> Network:
-    """The settings of a client that knows the first node of each cluster."""
+    """Return a Network that bootstraps from the first node of each cluster."""
     addresses = tuple(cluster.nodes[0].address for cluster in clusters)
     return Network(Connection(addresses, QUICK), rng=random.Random(1), notice=notices.append)
 
 
 @pytest.mark.parametrize("acks", ["all", "1", "0"])
 @pytest.mark.slow
-def test_a_login_that_ends_loses_nothing_and_reorders_nothing(acks: str) -> None:
+def test_sasl_session_expiry_neither_loses_nor_reorders_records(acks: str) -> None:
     """KIP-368: after the end of the session a broker closes the connection at the next request."""
     settings = LOGIN | {"acks": acks, "linger.ms": "0", "enable.idempotence": "false"}
     with LogCluster({"t": 1}, session_ms=300, slack_s=6) as cluster:
@@ -48,7 +48,7 @@ def test_a_login_that_ends_loses_nothing_and_reorders_nothing(acks: str) -> None
     assert (sender.delivered, sender.failed, sender.notices) == (sent, [], [])
 
 
-def test_a_reader_reads_on_when_its_login_ends() -> None:
+def test_consumer_keeps_reading_after_sasl_session_expiry() -> None:
     with LogCluster({"t": 1}, session_ms=300, slack_s=6) as cluster, reader(cluster, LOGIN) as consumer:
         values = filled(cluster)
         consumer.fetcher.assign({T0: 0})
@@ -75,7 +75,7 @@ def test_a_connection_closed_between_polls_is_noticed_before_sending(acks: str) 
     assert (sender.delivered, sender.notices) == (3, [])
 
 
-def test_a_broker_that_is_also_the_bootstrap_server_gets_one_new_connection_at_a_time() -> None:
+def test_broker_that_is_also_bootstrap_server_gets_one_connection_at_a_time() -> None:
     with LogCluster({"t": 1}) as cluster:
         broker = cluster.nodes[0]
         with Network(Connection((broker.address,), QUICK | {"reconnect.backoff.ms": "0"})) as client:
@@ -92,7 +92,7 @@ def test_a_broker_that_is_also_the_bootstrap_server_gets_one_new_connection_at_a
             assert (broker.connections, client.connection_count) == (5, 1)
 
 
-def test_a_balancer_that_forgot_an_idle_connection_is_no_news() -> None:
+def test_idle_connection_dropped_by_a_load_balancer_is_reopened_silently() -> None:
     """The connection only fails when something is sent."""
     later = [0.0]
     with LogCluster({"t": 1}, troubles=[None, DROP]) as cluster:
@@ -106,8 +106,8 @@ def test_a_balancer_that_forgot_an_idle_connection_is_no_news() -> None:
     assert (sender.delivered, sender.notices) == (2, [])
 
 
-def test_who_hangs_up_at_the_first_contact_is_tried_again() -> None:
-    """As a load balancer does while its brokers are offline."""
+def test_bootstrap_is_retried_if_closed_during_api_versions() -> None:
+    """A load balancer closes connections this way while its brokers are offline."""
     notices: list[str] = []
     with LogCluster({"t": 1}) as cluster, network(cluster, notices=notices) as client:
         cluster.nodes[0].away = 3
@@ -119,7 +119,7 @@ def test_who_hangs_up_at_the_first_contact_is_tried_again() -> None:
     ]
 
 
-def test_a_port_that_hangs_up_at_the_first_request_may_need_a_login() -> None:
+def test_disconnect_at_first_request_suggests_that_sasl_is_required() -> None:
     notices: list[str] = []
     with ScriptedBroker({"Metadata": HANG_UP}) as broker:
         connection = Connection((broker.address,), {"reconnect.backoff.ms": "1", "retry.backoff.ms": "1"})
@@ -131,7 +131,7 @@ def test_a_port_that_hangs_up_at_the_first_request_may_need_a_login() -> None:
     assert [notice.startswith("This port may require SASL") for notice in notices[:3]] == [False, True, False]
 
 
-def test_who_hangs_up_is_passed_over_for_the_next_address() -> None:
+def test_bootstrap_skips_an_address_that_closes_the_connection() -> None:
     notices: list[str] = []
     with LogCluster({"t": 1}) as first, LogCluster({"t": 1}) as other, network(first, other, notices=notices) as client:
         first.nodes[0].away = 1000
@@ -140,7 +140,7 @@ def test_who_hangs_up_is_passed_over_for_the_next_address() -> None:
     assert notices == []
 
 
-def test_a_peer_that_hangs_up_for_ever_is_reported() -> None:
+def test_bootstrap_fails_if_the_peer_always_closes_the_connection() -> None:
     now = iter(range(1_000))
     with LogCluster({"t": 1}) as cluster:
         cluster.nodes[0].away = 1000
@@ -154,8 +154,8 @@ def test_a_peer_that_hangs_up_for_ever_is_reported() -> None:
 
 @pytest.mark.parametrize("nodes", [1, 2, 3])
 @pytest.mark.parametrize("place", [0, 1, 2])
-def test_when_all_brokers_are_gone_each_address_has_its_turn(nodes: int, place: int) -> None:
-    """KIP-899: whatever their numbers are."""
+def test_rebootstrap_tries_every_address_when_all_brokers_are_gone(nodes: int, place: int) -> None:
+    """KIP-899: for any number of brokers, and any position of the live bootstrap address."""
     notices: list[str] = []
     with LogCluster({"new": 1}) as living:
         with LogCluster({"old": 1}, nodes=nodes) as gone:
@@ -171,7 +171,7 @@ def test_when_all_brokers_are_gone_each_address_has_its_turn(nodes: int, place: 
                 network.poll(100)
 
 
-def test_a_cluster_that_has_moved_is_asked_for_where_the_user_said() -> None:
+def test_client_rebootstraps_when_the_cluster_has_moved() -> None:
     """KIP-1102."""
     notices: list[str] = []
     with (
@@ -191,21 +191,22 @@ def test_a_cluster_that_has_moved_is_asked_for_where_the_user_said() -> None:
     assert notices == []
 
 
-def test_requests_keep_to_their_largest_size() -> None:
+def test_produce_requests_respect_max_request_size() -> None:
     settings = {"max_request_size": "1000", "batch_size": "400", "linger_ms": "60000"}
     with LogCluster({"t": 8}) as cluster, sender(cluster, **settings) as producer:
         for index, value in enumerate(VALUES):
             producer.producer.send("t", None, value, partition=index % 8)
         producer.producer.flush()
-        asked = [request for name, _, request in cluster.nodes[0].asked if name == "Produce"]
+        requests = [request for name, _, request in cluster.nodes[0].asked if name == "Produce"]
         sizes = [
-            sum(len(row.records) for topic in request.topic_data for row in topic.partition_data) for request in asked
+            sum(len(partition.records) for topic in request.topic_data for partition in topic.partition_data)
+            for request in requests
         ]
     assert 700 < max(sizes) <= 1000
 
 
 @pytest.mark.parametrize("seed", seeds(2, thorough=5))
-def test_logins_that_end_among_all_other_troubles_neither_lose_nor_double(seed: int) -> None:
+def test_sasl_session_expiry_amid_other_faults_causes_no_loss_or_duplicates(seed: int) -> None:
     rng = random.Random(seed)
     troubles = [rng.choice([None, None, None, DROP, LOSE, MOVE, 6, 20]) for _ in range(40)]
     with LogCluster({"t": 3}, nodes=2, troubles=troubles, session_ms=60, throttle_ms=rng.choice([0, 3])) as cluster:

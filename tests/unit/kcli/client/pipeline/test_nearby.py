@@ -1,4 +1,4 @@
-"""The fetcher in a rack (KIP-392) reads from the replica there, and from the leader if that is not possible."""
+"""Fetch from follower (KIP-392): the fetcher reads from the replica in its rack, and falls back to the leader."""
 
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
@@ -13,7 +13,7 @@ LEADER, NEAR = 0, 1
 
 @contextmanager
 def nearby(settings: Mapping[str, str] | None = None) -> Iterator[tuple[LogCluster, Reader]]:
-    """A reader in a rack, of a partition with a replica there."""
+    """Yield a cluster and a consumer whose rack holds a follower replica of the partition."""
     with LogCluster({"t": 1}, nodes=2) as cluster:
         cluster.near[T0] = NEAR
         with reader(
@@ -25,11 +25,11 @@ def nearby(settings: Mapping[str, str] | None = None) -> Iterator[tuple[LogClust
 
 
 def fetches(cluster: LogCluster, node: int) -> list[str]:
-    """The racks in the fetch requests to a node."""
+    """Return the rack ID of each Fetch request that the node received."""
     return [request.rack_id for name, _, request in cluster.nodes[node].asked if name == "Fetch"]
 
 
-def test_a_reader_in_a_rack_reads_from_the_replica_there() -> None:
+def test_consumer_fetches_from_the_replica_in_its_rack() -> None:
     with nearby() as (cluster, consumer):
         values = filled(cluster)
         assert consumer.until(T0, 50) == values
@@ -38,7 +38,7 @@ def test_a_reader_in_a_rack_reads_from_the_replica_there() -> None:
 
 
 @pytest.mark.parametrize("error", [1, 3, 6, 9, 78])
-def test_whatever_is_wrong_there_the_leader_is_asked_again(error: int) -> None:
+def test_fetch_error_from_follower_falls_back_to_the_leader(error: int) -> None:
     """A follower may not have the offset yet, so no offset is reset."""
     with nearby() as (cluster, consumer):
         values = filled(cluster)
@@ -50,7 +50,7 @@ def test_whatever_is_wrong_there_the_leader_is_asked_again(error: int) -> None:
         assert consumer.notices == []
 
 
-def test_the_leader_is_asked_again_after_a_while() -> None:
+def test_preferred_read_replica_expires_after_metadata_max_age() -> None:
     with nearby({"metadata.max.age.ms": "20"}) as (cluster, consumer):
         filled(cluster)
         consumer.until(T0, 50)
@@ -58,7 +58,7 @@ def test_the_leader_is_asked_again_after_a_while() -> None:
             consumer.fetcher.poll(10)
 
 
-def test_a_replica_that_cannot_be_reached_keeps_nobody_from_reading() -> None:
+def test_unreachable_preferred_replica_falls_back_to_the_leader() -> None:
     with LogCluster({}) as gone:
         pass
     with LogCluster({"t": 1}, nodes=2) as cluster, reader(cluster, {"client.rack": "here"}) as consumer:

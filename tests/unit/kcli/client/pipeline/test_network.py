@@ -10,7 +10,7 @@ from tests.support.scripted import ScriptedBroker
 BROKER = metadata.MetadataResponseBroker(7, "127.0.0.1", 1)
 
 
-def test_an_address_that_was_never_reached_is_laid_at_its_brokers_door() -> None:
+def test_unreachable_advertised_address_is_attributed_to_its_broker() -> None:
     with ScriptedBroker({}) as gone:
         pass
     brokers = (metadata.MetadataResponseBroker(7, *gone.address),)
@@ -30,8 +30,8 @@ def test_an_address_that_was_never_reached_is_laid_at_its_brokers_door() -> None
     assert "advertised.listeners" in notices[1]
 
 
-def test_old_metadata_wakes_nobody_while_a_quota_holds_the_question() -> None:
-    """KIP-219: a throttled client waits, and must not use the processor meanwhile."""
+def test_stale_metadata_causes_no_busy_polling_while_throttled() -> None:
+    """KIP-219: a throttled client must wait without using CPU."""
     throttled = metadata.MetadataResponse(throttle_time_ms=1_000, brokers=(BROKER,))
     with ScriptedBroker({"Metadata": throttled}) as broker:
         settings = {"metadata.max.age.ms": "50"}

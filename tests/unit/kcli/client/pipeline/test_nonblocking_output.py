@@ -32,7 +32,7 @@ def test_a_full_pipe_takes_no_more_and_holds_whole_lines(pipe: tuple[int, int]) 
     assert outlet.write(data[out:], 0) > 0
 
 
-def test_a_reader_that_is_gone_is_noticed_when_nothing_more_is_taken(pipe: tuple[int, int]) -> None:
+def test_closed_read_end_of_the_pipe_is_detected(pipe: tuple[int, int]) -> None:
     outlet = NonblockingOutput(pipe[1])
     assert not outlet.is_closed
     os.close(pipe[0])
@@ -41,21 +41,21 @@ def test_a_reader_that_is_gone_is_noticed_when_nothing_more_is_taken(pipe: tuple
         outlet.write(memoryview(b"x"), 0)
 
 
-def test_who_has_to_end_waits_only_while_something_is_taken(pipe: tuple[int, int]) -> None:
+def test_write_rest_gives_up_when_the_reader_stops_reading(pipe: tuple[int, int]) -> None:
     clock = iter(range(0, 1 << 20, 600))
     data = b"x" * (1 << 20)
     out = write_rest(NonblockingOutput(pipe[1]), data, lambda: float(next(clock)))
     assert 0 < out < len(data)
 
 
-def test_a_file_takes_all_at_once(tmp_path: Path) -> None:
+def test_regular_file_accepts_all_data_in_one_write(tmp_path: Path) -> None:
     with (tmp_path / "out").open("wb") as file:
         data = b"x" * (1 << 20)
         assert NonblockingOutput(file.fileno()).write(memoryview(data), 0) == len(data)
     assert (tmp_path / "out").read_bytes() == data
 
 
-def test_a_line_that_is_longer_than_a_piece_is_cut() -> None:
+def test_line_longer_than_pipe_buf_is_split() -> None:
     long = memoryview(b"x" * 2 * select.PIPE_BUF + b"\n")
     assert len(pipe_portion(long)) == select.PIPE_BUF
     assert bytes(pipe_portion(memoryview(b"ab\n" + bytes(long)))) == b"ab\n"

@@ -51,14 +51,14 @@ def versions(key: int) -> range:
 
 
 @pytest.mark.parametrize("key", VERSIONS)
-def test_every_version_that_is_spoken_has_its_messages(key: int) -> None:
+def test_every_supported_api_version_has_message_classes(key: int) -> None:
     for version in versions(key):
         assert api.request_struct(key, version).make.__name__ == f"{api_versions.api_name(key)}Request"
         assert "throttle_time_ms" in api.response_struct(key, api_versions.THROTTLED_FROM[key]).make.__slots__
 
 
 @pytest.mark.parametrize("version", versions(ApiKey.PRODUCE))
-def test_a_batch_that_goes_alone_is_sent_as_among_many(version: int) -> None:
+def test_single_batch_request_matches_the_general_produce_encoding(version: int) -> None:
     alone = SingleBatchRequest(version, 1, 900, Topic("a", ID), 300)
     for size in (40, 40, 0, 20_000, 40):
         batch = b"h" * 61, bytes([size % 251]) * size
@@ -77,22 +77,20 @@ def test_a_batch_that_goes_alone_is_sent_as_among_many(version: int) -> None:
         PartitionProduceResponse(3, 0, 77, -1, 5, (BatchIndexAndErrorMessage(0, "why"),)),
     ],
 )
-def test_success_is_known_at_a_glance_and_nothing_else_is_taken_for_it(
-    version: int, row: PartitionProduceResponse
-) -> None:
-    """Records that the fast path does not recognise are parsed."""
+def test_produce_fast_path_recognizes_only_successful_responses(version: int, row: PartitionProduceResponse) -> None:
+    """Responses that the fast path does not recognize are fully parsed."""
     message = ProduceResponse((TopicProduceResponse("a", ID, (row,)),), 0)
     response = api.encode_response(ApiKey.PRODUCE, version, message)
     offsets = SingleBatchRequest(version, 1, 900, Topic("a", ID), 3).success_offsets([response, None, response])
     if offsets:
-        (offset,) = offsets  # those after a missing response are not looked at
+        (offset,) = offsets  # responses after a missing one are ignored
         assert produce_request.read_results(message, {}) == {("a", 3): ProduceResult(0, offset, None, ())}
     if api.header_versions(ApiKey.PRODUCE, version)[0] > 1:
         assert bool(offsets) == (row == PartitionProduceResponse(3, 0, 77, -1, 5))
 
 
 @pytest.mark.parametrize("version", versions(ApiKey.PRODUCE))
-def test_batches_are_sent(version: int) -> None:
+def test_produce_request_encoding_matches_the_generated_codec(version: int) -> None:
     payload: dict[Topic, list[tuple[int, produce_request.BatchPieces]]] = {
         Topic("a", ID): [(0, (b"head", b"body" * 100)), (5, (b"x",))],
         Topic("b", OTHER_ID): [(1, (b"", b"y"))],
@@ -120,15 +118,15 @@ def test_batches_are_sent_without_a_copy() -> None:
 
 
 @pytest.mark.parametrize("names", [("a", ID), ("", ID)], ids=["by name", "by id"])
-def test_answers_to_batches_are_understood(names: tuple[str, UUID]) -> None:
+def test_produce_response_is_parsed_into_partition_results(names: tuple[str, UUID]) -> None:
     error = BatchIndexAndErrorMessage(2, "no key")
-    rows = PartitionProduceResponse(0, 0, 42, -1, 7), PartitionProduceResponse(3, 87, -1, -1, -1, (error,), "no")
-    read = produce_request.read_results(ProduceResponse((TopicProduceResponse(*names, rows),)), {ID: "a"})
+    partitions = PartitionProduceResponse(0, 0, 42, -1, 7), PartitionProduceResponse(3, 87, -1, -1, -1, (error,), "no")
+    read = produce_request.read_results(ProduceResponse((TopicProduceResponse(*names, partitions),)), {ID: "a"})
     assert read == {("a", 0): ProduceResult(0, 42, None, ()), ("a", 3): ProduceResult(87, -1, "no", ((2, "no key"),))}
 
 
-def test_records_are_asked_for() -> None:
-    wanted = {
+def test_fetch_request_is_built_from_positions_and_limits() -> None:
+    positions = {
         Topic("a", ID): [FetchPosition(0, 5, 1 << 40), FetchPosition(3, 6, 0)],
         Topic("b", OTHER_ID): [FetchPosition(1, 7, 9)],
     }
@@ -139,12 +137,12 @@ def test_records_are_asked_for() -> None:
     expected = FetchRequest(
         max_wait_ms=500, min_bytes=2, max_bytes=300, isolation_level=1, topics=topics, rack_id="here"
     )
-    assert fetch_request.build_request(FetchLimits(500, 2, 300, 400, "here"), True, wanted) == expected
+    assert fetch_request.build_request(FetchLimits(500, 2, 300, 400, "here"), True, positions) == expected
 
 
 @pytest.mark.parametrize("version", versions(ApiKey.FETCH))
-def test_records_are_understood(version: int) -> None:
-    rows = (
+def test_fetch_response_is_parsed_into_fetched_partitions(version: int) -> None:
+    partition_data = (
         fetch_messages.PartitionData(
             0, 0, 50, 40, 30,
             current_leader=fetch_messages.LeaderIdAndEpoch(3, 4),
@@ -154,7 +152,9 @@ def test_records_are_understood(version: int) -> None:
         ),
         fetch_messages.PartitionData(3, 6, aborted_transactions=None, records=None),
     )  # fmt: skip
-    body = api.encode_response(ApiKey.FETCH, version, FetchResponse(responses=(FetchableTopicResponse("a", ID, rows),)))
+    body = api.encode_response(
+        ApiKey.FETCH, version, FetchResponse(responses=(FetchableTopicResponse("a", ID, partition_data),))
+    )
     partitions = list(fetch_request.fetched_partitions(api.decode_response(ApiKey.FETCH, version, body), {ID: "a"}))
     start, near = 30 if version >= 5 else -1, 2 if version >= 11 else fetch_request.NO_REPLICA
     assert partitions == [
@@ -163,7 +163,7 @@ def test_records_are_understood(version: int) -> None:
     ]
 
 
-ANSWERS: dict[int, Any] = {
+RESPONSES: dict[int, Any] = {
     ApiKey.METADATA: MetadataResponse(
         brokers=(MetadataResponseBroker(1, "one", 9092),),
         topics=(MetadataResponseTopic(0, "a", ID, False, (MetadataResponsePartition(0, 0, 1, 5, (1,), (1,)),)),),
@@ -180,13 +180,13 @@ ANSWERS: dict[int, Any] = {
 }
 
 
-@pytest.mark.parametrize("key", ANSWERS)
-def test_an_answer_that_ends_anywhere_is_malformed_and_nothing_else(key: int) -> None:
+@pytest.mark.parametrize("key", RESPONSES)
+def test_truncated_response_always_raises_malformed(key: int) -> None:
     ours, theirs = socket.socketpair()
     with ours, theirs:
         link = BrokerConnection(ours, ("h", 1), "me", BrokerVersions({}, {}))
         for version in versions(key):
-            whole = bytes(api.encode_response(key, version, ANSWERS[key]))
+            whole = bytes(api.encode_response(key, version, RESPONSES[key]))
             assert link.decode_response(key, version, whole)
             for size in range(len(whole)):
                 with pytest.raises(
@@ -195,7 +195,7 @@ def test_an_answer_that_ends_anywhere_is_malformed_and_nothing_else(key: int) ->
                     link.decode_response(key, version, whole[:size])
 
 
-def test_versions_are_chosen_from_both_sides() -> None:
+def test_common_version_is_the_newest_that_both_sides_support() -> None:
     chosen = [api_versions.common_version(ApiKey.FETCH, *theirs) for theirs in ((0, 11), (4, 99), (18, 20))]
     assert chosen == [11, 17, None]
     assert TOPIC_IDS in versions(ApiKey.FETCH)
@@ -209,7 +209,7 @@ def test_a_broker_without_a_common_version_is_reported() -> None:
             link.version(key)
 
 
-def test_expected_messages_have_fields_for_all_that_is_sent() -> None:
+def test_request_field_counts_match_what_the_pipeline_handles() -> None:
     """New fields in a newer schema must be handled in the code."""
     counts = {kind: len(dataclasses.fields(kind)) for kind in (ProduceRequest, FetchRequest, ListOffsetsRequest)}
     assert counts == {ProduceRequest: 4, FetchRequest: 12, ListOffsetsRequest: 4}

@@ -15,7 +15,7 @@ def test_a_signal_raises_with_the_exit_code_of_its_kind(number: int, code: int) 
     assert stopped.value.exit_code == code
 
 
-def test_a_hangup_that_was_ignored_at_the_start_stays_ignored() -> None:
+def test_sighup_that_was_ignored_at_startup_stays_ignored() -> None:
     """As nohup requires."""
     before = signal.signal(signal.SIGHUP, signal.SIG_IGN)
     try:
@@ -25,8 +25,8 @@ def test_a_hangup_that_was_ignored_at_the_start_stays_ignored() -> None:
         signal.signal(signal.SIGHUP, before)
 
 
-def test_a_terminal_that_reports_its_end_twice_tears_nothing_up() -> None:
-    """The shell ignores the signal, and then the system does."""
+def test_second_sighup_does_not_interrupt_cleanup() -> None:
+    """A closing terminal can deliver SIGHUP twice."""
     tidied = False
 
     def run() -> None:
@@ -42,7 +42,7 @@ def test_a_terminal_that_reports_its_end_twice_tears_nothing_up() -> None:
     assert tidied
 
 
-def test_a_hold_keeps_the_first_signal_until_it_is_asked_and_lets_another_one_through() -> None:
+def test_deferred_stop_holds_first_signal_but_not_a_different_one() -> None:
     woken = []
     with stop_on_signals(), suppress(Stopped), DeferredStop(lambda: woken.append(True)) as hold:
         signal.raise_signal(signal.SIGHUP)

@@ -1,9 +1,9 @@
-"""The messages about the time that quotas cost."""
+"""Messages that report time spent throttled by quotas."""
 
 from kcli.client.pipeline.throttling import ThrottleTime
 
 
-def test_waits_for_several_brokers_count_once() -> None:
+def test_overlapping_throttle_times_of_several_brokers_count_once() -> None:
     held_up = ThrottleTime(0)
     assert held_up.add_wait(1_000, 3_000, "a:1") is None
     assert held_up.add_wait(2_000, 4_000, "b:1") is None
@@ -13,7 +13,7 @@ def test_waits_for_several_brokers_count_once() -> None:
     )
 
 
-def test_the_rest_of_a_throttle_time_is_not_counted_at_the_end() -> None:
+def test_summary_counts_only_throttle_time_that_has_elapsed() -> None:
     held_up = ThrottleTime(0)
     notice = held_up.add_wait(1_000, 61_000, "a:1")
     assert notice == "This client is throttled by a quota: the broker at a:1 accepts requests again in 60 s"

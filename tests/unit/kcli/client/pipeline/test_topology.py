@@ -1,4 +1,4 @@
-"""The known leaders: the newest metadata of any broker."""
+"""The client's view of partition leaders follows the newest metadata from any broker."""
 
 from uuid import UUID
 
@@ -19,44 +19,44 @@ def metadata_of(leader: int, epoch: int, *, identity: int = 1, name: str = "t") 
     return MetadataResponse(brokers=NODES, topics=(topic,))
 
 
-def known(*answers: MetadataResponse, whole: bool = False) -> Topology:
+def known(*responses: MetadataResponse, whole: bool = False) -> Topology:
     topology = Topology()
-    for answer in answers:
-        topology.update(answer, whole=whole)
+    for response in responses:
+        topology.update(response, whole=whole)
     return topology
 
 
-def test_a_leader_is_known() -> None:
+def test_leader_is_returned_only_for_known_partitions() -> None:
     assert known(metadata_of(1, 5)).leader("t", 0) == Leader(1, 5)
     assert known(metadata_of(1, 5)).leader("t", 1) is None
     assert known(metadata_of(1, 5)).leader("u", 0) is None
 
 
-def test_a_broker_that_lags_behind_does_not_bring_an_old_leader_back() -> None:
+def test_metadata_with_an_older_leader_epoch_is_ignored() -> None:
     assert known(metadata_of(1, 5), metadata_of(2, 4)).leader("t", 0) == Leader(1, 5)
     assert known(metadata_of(1, 5), metadata_of(2, 6)).leader("t", 0) == Leader(2, 6)
 
 
-def test_a_topic_that_was_made_anew_has_new_epochs() -> None:
+def test_recreated_topic_may_have_a_lower_leader_epoch() -> None:
     assert known(metadata_of(1, 5), metadata_of(2, 0, identity=2)).leader("t", 0) == Leader(2, 0)
 
 
-def test_old_brokers_tell_no_epochs() -> None:
+def test_latest_metadata_wins_if_brokers_report_no_leader_epoch() -> None:
     assert known(metadata_of(1, -1), metadata_of(2, -1)).leader("t", 0) == Leader(2, -1)
 
 
-def test_a_leader_that_is_no_node_is_none() -> None:
+def test_leader_missing_from_the_broker_list_is_none() -> None:
     assert known(metadata_of(-1, 5)).leader("t", 0) is None
     assert known(metadata_of(3, 5)).leader("t", 0) is None
 
 
-def test_topics_that_were_not_asked_about_stay() -> None:
-    answers = metadata_of(1, 5), metadata_of(1, 5, name="u")
-    assert set(known(*answers).topics) == {"t", "u"}
-    assert set(known(*answers, whole=True).topics) == {"u"}
+def test_partial_metadata_update_keeps_other_topics() -> None:
+    responses = metadata_of(1, 5), metadata_of(1, 5, name="u")
+    assert set(known(*responses).topics) == {"t", "u"}
+    assert set(known(*responses, whole=True).topics) == {"u"}
 
 
-def test_an_error_does_not_make_a_topic_forgotten() -> None:
+def test_topic_error_in_metadata_keeps_the_known_leader() -> None:
     response = MetadataResponse(brokers=NODES, topics=(MetadataResponseTopic(5, "t", UUID(int=1)),))
-    found = known(metadata_of(1, 5), response)
-    assert (found.leader("t", 0), found.topics["t"].error) == (Leader(1, 5), 5)
+    topology = known(metadata_of(1, 5), response)
+    assert (topology.leader("t", 0), topology.topics["t"].error) == (Leader(1, 5), 5)

@@ -1,4 +1,4 @@
-"""The batches of one partition with many random faults at once."""
+"""The producer's batch queue for one partition under many simultaneous random faults."""
 
 import random
 from collections import Counter
@@ -28,7 +28,7 @@ class World:
         self.now = 0.0
         self.next_value = 0
         self.under_way: list[tuple[QueuedBatch, bytes]] = []  # requests on the wire, in order
-        self.connection: list[tuple[QueuedBatch, int]] = []  # answers on the way back, in order
+        self.connection: list[tuple[QueuedBatch, int]] = []  # responses on their way back, in order
         self.acknowledged: list[bytes] = []
         self.failed: list[bytes] = []
         self.ids = ID
@@ -45,14 +45,14 @@ class World:
 
     def step(self, *, adding: bool = True) -> None:
         self.now += self.rng.choice([0, 1, 20, 100])
-        what = self.rng.random()
-        if adding and what < 0.3:
+        draw = self.rng.random()
+        if adding and draw < 0.3:
             values = [b"%d" % (self.next_value + index) for index in range(self.rng.randint(1, 4))]
             self.next_value += len(values)
             add(self.box, values, self.now)
-        elif what < 0.6:
+        elif draw < 0.6:
             self.send()
-        elif what < 0.8:
+        elif draw < 0.8:
             self.arrive()
         else:
             self.answer()
@@ -65,12 +65,12 @@ class World:
             self.under_way.append((batch, b"".join(batch.pieces(0))))
 
     def arrive(self) -> None:
-        """The next request reaches the broker; or it does not; or the connection breaks."""
+        """Deliver the next request to the broker, which may reject it, or break the connection."""
         if self.rng.random() < self.trouble / 4:
             return self.hang_up()
         if not self.under_way:
             return None
-        parcel, data = self.under_way.pop(0)
+        batch, data = self.under_way.pop(0)
         if self.forgetful and self.rng.random() < self.trouble / 8:
             self.log.producers.clear()  # all its batches expired, or were deleted
         error = 0
@@ -87,33 +87,34 @@ class World:
             error, _ = self.log.append(data)
             if not error and self.rng.random() < self.trouble:
                 error = self.rng.choice(sorted(UNCERTAIN))
-        self.connection.append((parcel, error))
+        self.connection.append((batch, error))
         return None
 
     def hang_up(self) -> None:
-        """Some of the requests on the wire still reach the broker, all answers are lost."""
+        """Break the connection: some in-flight requests still reach the broker, and all responses are lost."""
         for _, data in self.under_way[: self.rng.randint(0, len(self.under_way))]:
             self.log.append(data)
-        lost = [parcel for parcel, _ in self.connection] + [parcel for parcel, _ in self.under_way]
+        lost = [batch for batch, _ in self.connection] + [batch for batch, _ in self.under_way]
         self.connection, self.under_way = [], []
-        for parcel in lost:
-            self.settle(parcel, NO_RESPONSE.error)
+        for batch in lost:
+            self.settle(batch, NO_RESPONSE.error)
 
     def answer(self) -> None:
         if self.connection:
             self.settle(*self.connection.pop(0))
 
-    def settle(self, parcel: QueuedBatch, error: int) -> None:
-        values = [record.value or b"" for record in own_records(parcel.encoded)]
+    def settle(self, batch: QueuedBatch, error: int) -> None:
+        values = [record.value or b"" for record in own_records(batch.encoded)]
         if error in IN_THE_LOG:
-            self.box.on_delivered([parcel])
+            self.box.on_delivered([batch])
             self.acknowledged += values
-        elif self.box.on_error(parcel, error, self.now) is FAILED:
+        elif self.box.on_error(batch, error, self.now) is FAILED:
             self.failed += values
 
 
-@pytest.mark.parametrize("seed", [*seeds(30, thorough=300), 3058])  # 3058: halves of a batch behind one in doubt
-def test_nothing_is_lost_doubled_or_reordered(seed: int) -> None:
+# 3058: a split batch behind a possibly written batch.
+@pytest.mark.parametrize("seed", [*seeds(30, thorough=300), 3058])
+def test_random_faults_never_lose_duplicate_or_reorder_records(seed: int) -> None:
     """With any network faults, acknowledged records are in the log once, failed ones at most once, all in order."""
     world = World(seed, forgetful=False)
     world.run()
@@ -125,9 +126,10 @@ def test_nothing_is_lost_doubled_or_reordered(seed: int) -> None:
 
 
 @pytest.mark.parametrize("seed", seeds(30, thorough=300))
-def test_a_broker_that_forgets_producers_loses_nothing(seed: int) -> None:
-    """Then a batch without a response may be written twice, because the broker cannot recognise it. Kafka's producer
-    does the same."""
+def test_no_acknowledged_record_is_lost_if_broker_drops_producer_state(seed: int) -> None:
+    """Without producer state the broker cannot detect a retry, so a batch may be written twice, as with Kafka's
+    producer.
+    """
     world = World(seed, forgetful=True)
     world.run()
     assert set(world.acknowledged) <= {value or b"" for value in world.log.values()}

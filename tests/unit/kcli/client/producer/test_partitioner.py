@@ -1,4 +1,4 @@
-"""Where records go: as Kafka's producers send them."""
+"""The partitioner assigns records to partitions as Kafka's producers do."""
 
 import random
 
@@ -11,18 +11,18 @@ from kcli.client.producer.partitioner import StickyPartitioner, murmur2, partiti
 
 
 @given(st.integers(0, 40).flatmap(lambda size: st.lists(st.binary(min_size=size, max_size=size), min_size=1)))
-def test_the_hash_is_kafka_pythons(keys: list[bytes]) -> None:
+def test_murmur2_matches_kafka_python(keys: list[bytes]) -> None:
     assert list(murmur2(keys)) == [theirs(key) & 0xFFFFFFFF for key in keys]
 
 
-def test_the_lanes_of_keys_do_not_overflow_into_each_other() -> None:
+def test_vectorized_murmur2_lanes_do_not_overflow_into_each_other() -> None:
     for size in range(14):
         keys = [bytes([byte]) * size for byte in (255, 255, 0, 255, 128, 0, 1)]
         assert list(murmur2(keys)) == [theirs(key) & 0xFFFFFFFF for key in keys]
 
 
 @given(st.lists(st.none() | st.binary(max_size=9)), st.integers(1, 1000))
-def test_keys_of_any_lengths_get_their_partitions_together(keys: list[bytes | None], count: int) -> None:
+def test_partitions_by_key_handles_keys_of_mixed_lengths(keys: list[bytes | None], count: int) -> None:
     expected = {key: (theirs(key) & 0x7FFFFFFF) % count for key in keys if key is not None}
     assert partitions_by_key(keys, count) == expected
 
@@ -38,18 +38,18 @@ def test_keys_of_any_lengths_get_their_partitions_together(keys: list[bytes | No
         (b"abc", 479470107),
     ],
 )
-def test_the_hash_is_javas(key: bytes, value: int) -> None:
+def test_murmur2_matches_the_java_client(key: bytes, value: int) -> None:
     """Vectors of Kafka's UtilsTest."""
     assert list(murmur2([key])) == [value & 0xFFFFFFFF]
 
 
-def test_a_key_has_a_partition() -> None:
+def test_keys_map_to_the_same_partitions_as_in_apache_kafka() -> None:
     """As recorded from Apache Kafka 4.3.1 (tests/golden/records/console.record)."""
     placed = {b"k2": 0, b"k5": 0, b"k11": 0, b"k3": 1, b"k4": 1, b"k6": 1, b"k0": 2, b"k1": 2, b"k9": 2}
     assert {key: partition_for_key(key, 3) for key in placed} == placed
 
 
-def test_records_without_a_key_stay_for_a_batch_and_then_move() -> None:
+def test_sticky_partitioner_switches_after_batch_size_bytes() -> None:
     sticky = StickyPartitioner(100, random.Random(1))
     first = sticky.partition([0, 1, 2])
     for _ in range(3):
@@ -59,7 +59,7 @@ def test_records_without_a_key_stay_for_a_batch_and_then_move() -> None:
     assert sticky.partition([0, 1, 2]) != first
 
 
-def test_a_full_batch_moves_on_and_a_lost_leader_too() -> None:
+def test_sticky_partitioner_switches_on_full_batch_or_lost_leader() -> None:
     sticky = StickyPartitioner(100, random.Random(1))
     first = sticky.partition([0, 1])
     sticky.change_partition()
@@ -68,7 +68,7 @@ def test_a_full_batch_moves_on_and_a_lost_leader_too() -> None:
     assert sticky.partition([first]) == first
 
 
-def test_all_partitions_get_their_share() -> None:
+def test_sticky_partitioner_spreads_records_evenly() -> None:
     sticky, chosen = StickyPartitioner(1, random.Random(1)), []
     for _ in range(4000):
         chosen.append(sticky.partition(range(4)))
@@ -76,7 +76,7 @@ def test_all_partitions_get_their_share() -> None:
     assert all(850 < chosen.count(index) < 1150 for index in range(4))
 
 
-def test_partitions_that_lag_behind_get_less() -> None:
+def test_partitions_with_longer_queues_are_chosen_less_often() -> None:
     rng, queues = random.Random(1), {0: 3, 1: 0, 2: 3}
     chosen = [StickyPartitioner(1, rng, queues.__getitem__).partition(range(3)) for _ in range(4000)]
     assert [round(9 * chosen.count(index) / 4000) for index in range(3)] == [2, 5, 2]

@@ -25,12 +25,12 @@ from tests.support.unhurried import Unhurried
 from tests.support.waiting import free_port, until
 
 INVALID_RECORD, NOT_ENOUGH_REPLICAS = 87, 19
-# With these, a wait that nothing ends lasts longer than a test may.
+# These configs disable the timers, so that a wait that nothing else ends outlasts the test's timeout.
 NO_TIMERS = {"connections.max.idle.ms": "-1", "metadata.max.age.ms": "3600000"}
 
 
 def sent(cluster: LogCluster, network: Callable[..., Network] = Network, **settings: str) -> Sender:
-    """Send VALUES to `t`, and wait for the answers."""
+    """Send VALUES to `t`, and wait for the responses."""
     with sender(cluster, network, **settings) as producer:
         producer.producer.send_chunk("t", RecordChunk(VALUES))
         producer.producer.flush()
@@ -38,7 +38,7 @@ def sent(cluster: LogCluster, network: Callable[..., Network] = Network, **setti
     return producer
 
 
-def test_sending_no_values_does_not_ask_for_the_topic() -> None:
+def test_sending_an_empty_chunk_requests_no_topic_metadata() -> None:
     with LogCluster({"t": 1}) as cluster, sender(cluster, max_block_ms="50") as producer:
         producer.producer.send_chunk("missing", RecordChunk([]))
         assert "missing" not in producer.network.topology.topics
@@ -48,7 +48,7 @@ def test_sending_no_values_does_not_ask_for_the_topic() -> None:
 def test_values_arrive_in_order(acks: str) -> None:
     with LogCluster({"t": 1}) as cluster:
         producer = sent(cluster, acks=acks)
-        # Without acknowledgements nobody knows when they have arrived.
+        # With acks=0 the producer does not know when the records have arrived.
         until(lambda: len(cluster.values()) >= len(VALUES), 10, "the records")
         assert cluster.values() == VALUES
     assert (producer.delivered, producer.failed, producer.notices) == (400, [], [])
@@ -69,7 +69,7 @@ def test_values_arrive_in_order(acks: str) -> None:
     ],
     ids=str,
 )
-def test_trouble_neither_loses_nor_doubles_nor_reorders(troubles: list[Any]) -> None:
+def test_broker_faults_cause_no_lost_duplicate_or_reordered_records(troubles: list[Any]) -> None:
     with LogCluster({"t": 1}, nodes=3, troubles=troubles) as cluster:
         producer = sent(cluster)
         assert cluster.values() == VALUES
@@ -78,7 +78,7 @@ def test_trouble_neither_loses_nor_doubles_nor_reorders(troubles: list[Any]) -> 
 
 
 @pytest.mark.parametrize("seed", seeds(8, thorough=20))
-def test_seeded_trouble_neither_loses_nor_doubles(seed: int) -> None:
+def test_random_broker_faults_cause_no_lost_or_duplicate_records(seed: int) -> None:
     rng = random.Random(seed)
     troubles = [rng.choice([None, None, DROP, LOSE, MOVE, 6, 19, 20, 7]) for _ in range(12)]
     with LogCluster({"t": 3}, nodes=2, troubles=troubles) as cluster:
@@ -89,7 +89,7 @@ def test_seeded_trouble_neither_loses_nor_doubles(seed: int) -> None:
     assert (producer.delivered, producer.failed) == (400, [])
 
 
-def test_a_broker_that_falls_silent_is_left_after_the_request_time_out() -> None:
+def test_produce_is_retried_after_request_timeout_of_a_silent_broker() -> None:
     with LogCluster({"t": 1}, troubles=[None, STALL]) as cluster:
         producer = sent(cluster, request_timeout_ms="1500", max_in_flight_requests_per_connection="1")
         assert cluster.values() == VALUES
@@ -99,8 +99,8 @@ def test_a_broker_that_falls_silent_is_left_after_the_request_time_out() -> None
 
 @pytest.mark.parametrize("acks", ["all", "1", "0"])
 @pytest.mark.parametrize("partitions", [1, 3])
-def test_a_quota_costs_time_and_nothing_else(acks: str, partitions: int) -> None:
-    """The broker reads nothing for longer than the request time-out, and there are no retries."""
+def test_throttling_delays_records_but_causes_no_failures(acks: str, partitions: int) -> None:
+    """The broker reads nothing for longer than the request timeout, and there are no retries."""
     settings = {"request_timeout_ms": "50", "retries": "1", "max_in_flight_requests_per_connection": "1"}
     with LogCluster({"t": partitions}, throttle_ms=60) as cluster:
         producer = sent(cluster, Unhurried, acks=acks, batch_size="1000", **settings)
@@ -109,8 +109,8 @@ def test_a_quota_costs_time_and_nothing_else(acks: str, partitions: int) -> None
     assert (producer.delivered, producer.failed, producer.notices) == (400, [], [])
 
 
-def test_a_quota_slows_down_who_sends_rather_than_let_records_grow_old() -> None:
-    """The buffer has room for all of them; there they would wait longer than their delivery time-out."""
+def test_throttling_blocks_the_sender_so_that_records_do_not_expire() -> None:
+    """The buffer has room for all records, but they would wait there longer than delivery.timeout.ms."""
     settings = {"delivery_timeout_ms": "400", "request_timeout_ms": "100", "linger_ms": "0"}
     with LogCluster({"t": 1}, throttle_ms=40) as cluster:
         producer = sent(cluster, Unhurried, max_in_flight_requests_per_connection="1", **settings)
@@ -119,7 +119,7 @@ def test_a_quota_slows_down_who_sends_rather_than_let_records_grow_old() -> None
 
 
 @pytest.mark.parametrize("size", ["0", "1", "70"])
-def test_where_no_record_fits_into_a_batch_each_has_one_of_its_own(size: str) -> None:
+def test_tiny_batch_size_still_delivers_all_records(size: str) -> None:
     """As in Kafka, where batch.size=0 turns batching off."""
     with LogCluster({"t": 2}) as cluster:
         producer = sent(cluster, batch_size=size)
@@ -127,7 +127,7 @@ def test_where_no_record_fits_into_a_batch_each_has_one_of_its_own(size: str) ->
     assert (producer.delivered, producer.failed) == (400, [])
 
 
-def test_a_leader_with_a_long_queue_gets_less_than_its_half() -> None:
+def test_leader_with_a_long_queue_gets_fewer_unkeyed_records() -> None:
     with LogCluster({"t": 2}, nodes=2, troubles=[STALL]) as cluster, sender(cluster) as producer:
         for value in VALUES[:200]:
             producer.producer.send("t", None, value, partition=0)
@@ -138,7 +138,7 @@ def test_a_leader_with_a_long_queue_gets_less_than_its_half() -> None:
 
 @pytest.mark.parametrize("acks", ["all", "1"])
 @pytest.mark.parametrize(("troubles", "tick_ms"), [([], 0.001), ([None, STALL], 1)])
-def test_who_hurries_leaves_little_behind_but_does_not_wait_for_long(
+def test_reduce_backlog_drains_the_buffer_unless_the_broker_stalls(
     troubles: list[Any], tick_ms: float, acks: str
 ) -> None:
     """The producer does not wait for a silent broker while its buffer has room. Each reading of the clock takes
@@ -155,7 +155,7 @@ def test_who_hurries_leaves_little_behind_but_does_not_wait_for_long(
             assert (sender.producer.held_bytes > AMPLE_BYTES) == bool(troubles)
 
 
-def test_batches_that_may_be_in_flight_are_no_backlog() -> None:
+def test_reduce_backlog_does_not_wait_for_batches_within_max_in_flight() -> None:
     """The broker does not respond while its lock is held. Each reading of the clock takes a millisecond."""
     settings, ticks = {"batch.size": "10000", "acks": "1", "max.in.flight.requests.per.connection": "100"}, count()
     with LogCluster({"t": 1}) as cluster:
@@ -175,8 +175,8 @@ def test_a_lost_connection_is_reported_once() -> None:
     assert producer.notices == [f"Lost the connection to the broker at {cluster.bootstrap}; trying again"]
 
 
-def test_without_idempotence_a_lost_answer_doubles() -> None:
-    """Without idempotence a batch is written twice, so the broker of these tests would notice a fault."""
+def test_lost_response_duplicates_records_without_idempotence() -> None:
+    """This also shows that the fake broker would reveal duplicates in the other tests."""
     with LogCluster({"t": 1}, troubles=[LOSE]) as cluster:
         sent(cluster, acks="1")
         assert len(cluster.values()) > len(VALUES)
@@ -191,14 +191,14 @@ def test_every_version_of_produce_works(version: int) -> None:
         assert {v for name, v, _ in cluster.nodes[0].asked if name == "Produce"} == {version}
 
 
-def test_without_topic_ids_topics_are_named() -> None:
+def test_produce_uses_topic_names_if_metadata_has_no_topic_ids() -> None:
     """A broker may support the newest Produce, and only a Metadata version without topic ids."""
     with LogCluster({"t": 1}, versions={"Produce": (3, 13), "Metadata": (4, 9), "InitProducerId": (0, 4)}) as cluster:
         sent(cluster)
         assert {v for name, v, _ in cluster.nodes[0].asked if name == "Produce"} == {12}
 
 
-def test_a_refused_batch_is_reported_and_the_rest_arrives() -> None:
+def test_rejected_batch_is_reported_and_other_batches_are_delivered() -> None:
     with LogCluster({"t": 1}, troubles=[None, INVALID_RECORD]) as cluster:
         producer = sent(cluster)
         stored = cluster.values()
@@ -208,7 +208,7 @@ def test_a_refused_batch_is_reported_and_the_rest_arrives() -> None:
     assert set(producer.reasons) == {"This record has failed the validation on broker and hence will be rejected."}
 
 
-def test_retries_end() -> None:
+def test_record_fails_when_retries_are_exhausted() -> None:
     with LogCluster({"t": 1}, troubles=[19] * 4) as cluster, sender(cluster, retries="3") as producer:
         producer.producer.send("t", b"k", b"v")
         producer.producer.flush()
@@ -236,7 +236,7 @@ def test_a_record_that_is_too_large_for_the_broker_fails_alone() -> None:
 
 
 @pytest.mark.parametrize("limit", ["max.request.size", "buffer.memory"])
-def test_a_record_that_no_request_or_buffer_has_room_for_is_not_even_sent(limit: str) -> None:
+def test_record_over_max_request_size_or_buffer_memory_fails_unsent(limit: str) -> None:
     with LogCluster({"t": 1}) as cluster, sender(cluster, **{limit: "1000"}) as producer:
         producer.producer.send_chunk("t", RecordChunk([b"a", b"x" * 1000, b"b"]))
         producer.producer.flush()
@@ -247,7 +247,7 @@ def test_a_record_that_no_request_or_buffer_has_room_for_is_not_even_sent(limit:
     ]
 
 
-def test_keys_choose_their_partitions() -> None:
+def test_keyed_records_go_to_the_partition_of_their_key_hash() -> None:
     keys = [b"k%d" % number for number in range(30)]
     with LogCluster({"t": 3}) as cluster, sender(cluster) as producer:
         for key in keys:
@@ -259,7 +259,7 @@ def test_keys_choose_their_partitions() -> None:
 
 @pytest.mark.parametrize("seed", seeds(6, thorough=60))
 def test_the_records_of_chunks_reach_their_partitions_whole_and_in_order(seed: int) -> None:
-    """With random combinations of columns. A record's value ends with its number."""
+    """The chunks have random combinations of optional fields. A record's value ends with its sequence number."""
     rng, numbers = random.Random(seed), count()
     expected: list[tuple[int | None, tuple[Any, ...]]] = []
 
@@ -294,7 +294,7 @@ def test_the_records_of_chunks_reach_their_partitions_whole_and_in_order(seed: i
         ]
 
 
-def test_null_and_empty_values_stay_apart() -> None:
+def test_null_and_empty_values_stay_distinct() -> None:
     with LogCluster({"t": 1}) as cluster, sender(cluster) as producer:
         producer.producer.send_chunk("t", RecordChunk([b"a", b"", None]))
         producer.producer.send_chunk("t", RecordChunk([b"", b"b"]))
@@ -323,14 +323,14 @@ def test_values_without_keys_go_to_all_partitions() -> None:
         assert all(log.end > 50 for log in cluster.logs.values())
 
 
-def test_each_batch_goes_elsewhere_than_the_one_before() -> None:
+def test_unkeyed_batches_alternate_between_partitions() -> None:
     with LogCluster({"t": 2}) as cluster:
         sent(cluster)
         counts = [len(log.batches) for log in cluster.logs.values()]
         assert max(counts) - min(counts) <= 1
 
 
-def test_records_go_round_whatever_their_keys() -> None:
+def test_round_robin_partitioner_ignores_keys() -> None:
     settings = {"partitioner.class": "org.apache.kafka.clients.producer.RoundRobinPartitioner"}
     with LogCluster({"t": 3}) as cluster:
         sender = Sender(cluster, settings)
@@ -342,7 +342,7 @@ def test_records_go_round_whatever_their_keys() -> None:
         assert [cluster.logs["t", index].values() for index in range(3)] == [VALUES[index:9:3] for index in range(3)]
 
 
-def test_a_partition_may_be_chosen() -> None:
+def test_explicit_partition_overrides_the_key() -> None:
     with LogCluster({"t": 4}) as cluster, sender(cluster) as producer:
         producer.producer.send("t", b"key", b"v", [("h", b"x")], partition=2)
         producer.producer.flush()
@@ -357,7 +357,7 @@ def test_a_partition_may_be_chosen() -> None:
         ("new", ["Topic new did not exist and was created."]),
     ],
 )
-def test_a_topic_may_be_created_by_the_first_record_and_that_is_reported(topic: str, notices: list[str]) -> None:
+def test_topic_auto_creation_by_the_first_record_is_reported(topic: str, notices: list[str]) -> None:
     with LogCluster({"orders": 1}, auto_create=True) as cluster, sender(cluster) as producer:
         producer.producer.send(topic, None, b"v")
         producer.producer.flush()
@@ -388,7 +388,7 @@ def test_a_batch_without_a_response_expires() -> None:
 
 
 def test_batches_for_a_leader_that_is_gone_expire() -> None:
-    """Also the batch that is still open for records."""
+    """The batch that is still open for records expires too."""
     settings = {"delivery_timeout_ms": "300", "linger_ms": "0", "request_timeout_ms": "100"}
     with LogCluster({"s": 1, "t": 1}, nodes=2) as cluster:
         cluster.advertised[1] = HOST, free_port()
@@ -400,7 +400,7 @@ def test_batches_for_a_leader_that_is_gone_expire() -> None:
     assert (producer.delivered, len(producer.reasons)) == (0, len(VALUES))
 
 
-def test_nobody_waits_for_a_batch_that_expires_just_before_the_wait() -> None:
+def test_flush_returns_if_the_last_batch_expires_just_before_it_waits() -> None:
     skipped_s = 0.0
     with LogCluster({"t": 1}) as cluster:
         settings = NO_TIMERS | {"linger.ms": "0", "retry.backoff.ms": "600000", "retry.backoff.max.ms": "600000"}
@@ -431,7 +431,7 @@ def test_a_batch_that_becomes_due_just_before_a_wait_is_sent(linger_ms: int) -> 
         assert cluster.values() == [b"v"]
 
 
-def test_the_buffer_has_a_limit() -> None:
+def test_full_buffer_fails_a_send_after_max_block_ms() -> None:
     settings = {"buffer_memory": "1000", "max_block_ms": "50", "request_timeout_ms": "100", "linger_ms": "0"}
     with (
         LogCluster({"t": 1}, troubles=[DROP] * 1000) as cluster,
@@ -456,7 +456,7 @@ def test_records_that_share_a_large_header_are_encoded_only_as_the_buffer_has_ro
     assert peak_bytes < 20_000_000  # half of the chunk
 
 
-def test_a_small_buffer_is_enough() -> None:
+def test_small_buffer_memory_still_delivers_all_records() -> None:
     with LogCluster({"t": 1}) as cluster:
         producer = sent(cluster, buffer_memory="600")
         assert cluster.values() == VALUES
@@ -471,7 +471,7 @@ def test_compressed_batches_arrive(codec: str) -> None:
         assert len(cluster.logs["t", 0].batches) > 5
 
 
-def test_nobody_listens() -> None:
+def test_producer_raises_unreachable_if_no_broker_listens() -> None:
     with LogCluster({}) as cluster:
         pass
     with pytest.raises(Unreachable) as unreachable:
@@ -480,8 +480,8 @@ def test_nobody_listens() -> None:
     assert "kcli cluster up" in (unreachable.value.advice or "")
 
 
-def test_marks_come_back_with_their_records() -> None:
-    """Also when a batch had to be split, and when records of one call went into several batches."""
+def test_delivery_reports_carry_the_mark_and_indexes_of_their_chunk() -> None:
+    """This holds even if a batch had to be split, or the records of one call went into several batches."""
     with LogCluster({"t": 1}, max_message_bytes=150) as cluster, sender(cluster, batch_size="400") as producer:
         producer.producer.send_chunk("t", RecordChunk(VALUES[:100]), mark="bulk")
         producer.producer.send_chunk("t", RecordChunk(VALUES[:100], VALUES[:100]), mark="keyed")
@@ -505,12 +505,12 @@ def test_a_rack_aware_partitioner_needs_a_rack() -> None:
         ProducerSettings.of({"partitioner.rack.aware": "true"})
 
 
-def test_a_partitioner_without_random_sends_all_records_without_a_key_to_one_partition() -> None:
+def test_consistent_partitioner_sends_unkeyed_records_to_one_partition() -> None:
     with LogCluster({"t": 3}) as cluster:
         sent(cluster, partitioner="consistent", **{"batch.size": "100"})
         assert [cluster.logs["t", index].values() for index in range(3)] == [VALUES, [], []]
 
 
-def test_two_partitioners_are_rejected() -> None:
+def test_partitioner_and_partitioner_class_cannot_both_be_set() -> None:
     with pytest.raises(Failure, match="cannot be set together"):
         ProducerSettings.of({"partitioner": "random", "partitioner.class": ROUND_ROBIN})

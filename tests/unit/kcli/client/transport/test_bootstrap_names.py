@@ -10,14 +10,14 @@ from tests.support.hasty import Hasty
 CONNECTION = Connection((("kafka-0", 9092), ("kafka-1", 9092)), {})
 
 
-def test_the_wait_ends_when_any_name_resolves() -> None:
+def test_wait_for_names_returns_when_any_bootstrap_host_resolves() -> None:
     clock, sleep = Hasty().ports
     start_s = clock()
     wait_for_names(CONNECTION, 60_000, lambda host: host == "kafka-1" and clock() - start_s >= 20, clock, sleep)
     assert 20 <= clock() - start_s < 30
 
 
-def test_the_wait_ends_with_kafkas_message() -> None:
+def test_bootstrap_resolve_timeout_raises_with_kafkas_message() -> None:
     clock, sleep = Hasty().ports
     with pytest.raises(Unreachable, match="Failed to resolve bootstrap servers after 3000ms"):
         wait_for_names(CONNECTION, 3_000, lambda host: False, clock, sleep)

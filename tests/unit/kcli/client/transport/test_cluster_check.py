@@ -11,12 +11,12 @@ from tests.support.senders import sender
 
 
 def named_brokers(broker: ScriptedBroker) -> list[tuple[str | None, int]]:
-    """The cluster and node of each request that names them."""
+    """Return the cluster id and node id of each ApiVersions v5 request that the broker received."""
     requests = [request for name, version, request in broker.asked if (name, version) == ("ApiVersions", 5)]
     return [(request.cluster_id, request.node_id) for request in requests]
 
 
-def test_only_addresses_of_the_metadata_are_checked() -> None:
+def test_cluster_check_applies_to_advertised_but_not_bootstrap_addresses() -> None:
     with LogCluster({"t": 2}, nodes=2, checks_clients=True) as cluster, sender(cluster) as producer:
         producer.producer.send("t", None, b"a", partition=1)
         producer.producer.flush()
@@ -24,7 +24,7 @@ def test_only_addresses_of_the_metadata_are_checked() -> None:
     assert (producer.delivered, producer.notices) == (1, [])
 
 
-def test_a_producer_returns_to_its_bootstrap_servers_and_writes_nothing_to_another_cluster() -> None:
+def test_producer_rebootstraps_instead_of_writing_to_another_cluster() -> None:
     with LogCluster({"t": 2}, nodes=2) as cluster, LogCluster({"t": 2}, checks_clients=True) as other:
         cluster.advertised[1] = other.nodes[0].address
         with sender(cluster) as producer:
@@ -40,7 +40,7 @@ def test_a_producer_returns_to_its_bootstrap_servers_and_writes_nothing_to_anoth
     ]
 
 
-def test_an_admin_client_returns_to_its_bootstrap_servers() -> None:
+def test_admin_client_rebootstraps_after_reaching_the_wrong_broker() -> None:
     with LogCluster({}, nodes=2, checks_clients=True) as cluster, admin(cluster.nodes[0]) as kafka:
         cluster.advertised[0] = cluster.nodes[1].address
         with pytest.raises(cluster_check.WrongBroker, match="is not broker 0 of the cluster c"):
@@ -51,20 +51,20 @@ def test_an_admin_client_returns_to_its_bootstrap_servers() -> None:
 
 
 @pytest.mark.parametrize("settings", [{cluster_check.SETTING: "false"}, {"metadata.recovery.strategy": "none"}])
-def test_the_check_can_be_turned_off(settings: dict[str, str]) -> None:
+def test_cluster_check_can_be_disabled(settings: dict[str, str]) -> None:
     with LogCluster({}, nodes=2, checks_clients=True) as cluster, admin(cluster.nodes[0], settings=settings) as kafka:
         cluster.advertised[0] = cluster.nodes[1].address
         assert kafka.api_versions(0)
     assert named_brokers(cluster.nodes[1]) == []
 
 
-def test_an_older_broker_is_not_asked() -> None:
+def test_cluster_check_is_skipped_without_api_versions_v5() -> None:
     versions = {"ApiVersions": (0, 4), "Metadata": (0, 13)}
     with LogCluster({}, nodes=2, versions=versions) as cluster, admin(cluster.nodes[0]) as kafka:
         assert kafka.api_versions(1)
     assert [version for _, version, _ in cluster.nodes[1].asked] == [0]
 
 
-def test_an_invalid_value_is_refused() -> None:
+def test_non_boolean_cluster_check_config_is_rejected() -> None:
     with pytest.raises(Setup, match="Expected value to be either true or false"):
         cluster_check.is_enabled({cluster_check.SETTING: "no"})

@@ -1,4 +1,4 @@
-"""Every wait for a response ends, also if single bytes arrive."""
+"""Every wait for a response ends at its deadline, even if single bytes keep arriving."""
 
 import struct
 from collections.abc import Callable
@@ -21,7 +21,7 @@ TLS = {"security.protocol": "SSL"}
 METADATA_ONLY = struct.pack(">hi3h", 0, 1, 3, 0, 13)
 
 
-def log_in(port: int) -> object:
+def authenticate(port: int) -> object:
     return sockets.open_session(("127.0.0.1", port), plain(), TIMEOUT_S)
 
 
@@ -48,8 +48,8 @@ def read_metrics(port: int) -> object:
 @pytest.mark.parametrize(
     ("connect", "begin", "answers", "complaint"),
     [
-        (log_in, SOME_FRAME, [], "did not answer the SASL handshake in time"),
-        (log_in, SOME_FRAME, [VERSIONS, WELCOME], "did not answer the SASL handshake in time"),
+        (authenticate, SOME_FRAME, [], "did not answer the SASL handshake in time"),
+        (authenticate, SOME_FRAME, [VERSIONS, WELCOME], "did not answer the SASL handshake in time"),
         (encrypt, bytes([22, 3, 3, 64, 0]), [], "did not answer the TLS handshake in time"),
         (produce_or_consume, SOME_FRAME, [], "did not answer ApiVersions within 0.3 s"),
         (administer, SOME_FRAME, [], "did not answer ApiVersions within 0.3 s"),
@@ -58,7 +58,7 @@ def read_metrics(port: int) -> object:
         (read_metrics, b"HTTP/1.1 200 OK\r\n\r\n", [], "has not sent its metrics within 0.3 s"),
     ],
 )
-def test_an_answer_that_drips_is_given_up_at_the_deadline(
+def test_response_that_arrives_byte_by_byte_times_out_at_the_deadline(
     connect: Callable[[int], object], begin: bytes, answers: list[bytes], complaint: str
 ) -> None:
     with dripping(begin, *answers) as port, pytest.raises(Unreachable) as given_up:

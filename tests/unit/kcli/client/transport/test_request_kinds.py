@@ -1,4 +1,4 @@
-"""Which requests need the approval of the guard."""
+"""Which requests change the cluster, and so need the approval of the guard."""
 
 import re
 
@@ -31,14 +31,14 @@ def connection(broker, monkeypatch):
     return Connection((("127.0.0.1", broker.port),), {})
 
 
-def test_only_queries_are_listed():
+def test_read_only_api_list_contains_exactly_the_query_apis():
     others = {"ApiVersions", "Metadata", "Fetch", "OffsetFetch", "OffsetForLeaderEpoch", "FindCoordinator"}
     others |= {"GetReplicaLogInfo", "ReadTelemetry"}
     assert {name for name in NAMES if re.search("^List|Describe|^Sasl", name)} | others == READING
     assert not only_reads("AnApiOfTheFuture")
 
 
-def test_a_field_makes_a_dry_run_or_a_creation():
+def test_validate_only_and_auto_creation_decide_if_a_request_is_read_only():
     assert only_reads("CreateTopics", CreateTopicsRequest([], 0, validate_only=True))
     assert not only_reads("CreateTopics", CreateTopicsRequest([], 0, validate_only=False))
     assert only_reads("AlterClientQuotas", AlterClientQuotasRequest(entries=[], validate_only=True))
@@ -46,7 +46,7 @@ def test_a_field_makes_a_dry_run_or_a_creation():
     assert not only_reads("Metadata", MetadataRequest([], allow_auto_topic_creation=True))
 
 
-def test_the_admin_client_sends_no_other_request(connection):
+def test_read_only_guard_blocks_mutating_requests_of_the_admin_client(connection):
     with admin_client.connect(connection) as admin:
         for name in sorted(NAMES - READING):
             request = type(f"{name}Request", (), {})()
@@ -55,7 +55,7 @@ def test_the_admin_client_sends_no_other_request(connection):
                     send(0, request)
 
 
-def test_the_pipeline_sends_no_other_request(connection):
+def test_read_only_guard_blocks_mutating_requests_of_pipelined_clients(connection):
     with Network(connection) as network:
         network.start()
         to_broker = network.any_connection()

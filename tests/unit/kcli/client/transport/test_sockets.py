@@ -1,4 +1,4 @@
-"""Connections with TLS, PLAIN and SCRAM, and refused settings."""
+"""Connections with TLS, PLAIN and SCRAM, and rejected configs."""
 
 import gc
 import shutil
@@ -53,23 +53,23 @@ from tests.support.login_frames import DONE, VERSIONS, WELCOME, broker, plain
         (plain() | {"sasl.login.class": "x.Login"}, "sasl.login.class is not supported"),
     ],
 )
-def test_settings_that_do_not_hold_are_refused_before_connecting(settings: dict[str, str], complaint: str) -> None:
+def test_invalid_security_configs_are_rejected_before_connecting(settings: dict[str, str], complaint: str) -> None:
     with pytest.raises(Setup) as refused:
         connect(("localhost", 1), settings, 5)
     assert complaint in refused.value.message
 
 
 @pytest.mark.parametrize(
-    "connect", [sockets.open_session, open_connection, lambda *given: BlockingConnection(*given, 5, Ports())]
+    "connect", [sockets.open_session, open_connection, lambda *args: BlockingConnection(*args, 5, Ports())]
 )
-def test_a_name_that_no_request_has_room_for_is_refused(connect: Callable[..., object]) -> None:
+def test_client_id_too_long_for_a_request_header_is_rejected(connect: Callable[..., object]) -> None:
     settings = plain() | {"client.id": 40_000 * "x"}
     with broker(VERSIONS) as (port, _), pytest.raises(Setup, match=r"client\.id has 40000 characters"):
         connect(("127.0.0.1", port), settings, 5)
 
 
 @pytest.mark.parametrize(("asked", "expected"), [("7000", 7000), ("-1", None)])
-def test_buffers_are_as_large_as_is_asked_for(asked: str, expected: int | None) -> None:
+def test_socket_buffer_sizes_follow_send_and_receive_buffer_bytes(asked: str, expected: int | None) -> None:
     """Linux reports twice the requested size, and has a minimum."""
     settings = {"send.buffer.bytes": asked, "receive.buffer.bytes": asked}
     options = [socket.SO_SNDBUF, socket.SO_RCVBUF]
@@ -84,7 +84,7 @@ def connect(address: tuple[str, int], settings: Mapping[str, str], timeout_s: fl
     return sockets.open_session(address, settings, timeout_s).socket
 
 
-def test_plain_says_name_and_password() -> None:
+def test_sasl_plain_sends_username_and_password() -> None:
     with broker(VERSIONS, WELCOME, DONE) as (port, got):
         connect(("localhost", port), plain() | {"client.id": "me"}, 5).close()
     assert got == [
@@ -94,7 +94,7 @@ def test_plain_says_name_and_password() -> None:
     ]
 
 
-def test_an_old_broker_is_asked_in_its_own_version() -> None:
+def test_sasl_authenticate_uses_version_0_with_an_old_broker() -> None:
     """SaslAuthenticate has version 1 since Kafka 2.2; an older broker closes the connection."""
     versions = struct.pack(">hi6h", 0, 2, 17, 0, 1, 36, 0, 0)
     with broker(versions, WELCOME, DONE[:8]) as (port, got):
@@ -104,7 +104,7 @@ def test_an_old_broker_is_asked_in_its_own_version() -> None:
     assert got[2][:4] == struct.pack(">hh", 36, 0)
 
 
-def test_a_session_says_when_it_ends() -> None:
+def test_sasl_session_has_the_lifetime_that_the_broker_returns() -> None:
     """KIP-368"""
     with broker(VERSIONS, WELCOME, DONE) as (port, _):
         session = sockets.open_session(("localhost", port), plain(), 5)
@@ -112,7 +112,7 @@ def test_a_session_says_when_it_ends() -> None:
     assert session.lifetime_ms == 60_000
 
 
-def test_a_password_that_is_refused_is_reported_as_the_broker_reports_it() -> None:
+def test_wrong_password_is_reported_with_the_broker_message() -> None:
     refusal = struct.pack(">hh5siq", 58, 5, b"wrong", 0, 0)
     with (
         broker(VERSIONS, WELCOME, refusal) as (port, _),
@@ -121,7 +121,7 @@ def test_a_password_that_is_refused_is_reported_as_the_broker_reports_it() -> No
         connect(("localhost", port), plain(), 5)
 
 
-def test_a_mechanism_that_is_refused_is_reported_with_those_that_are_not() -> None:
+def test_unsupported_sasl_mechanism_error_lists_the_supported_ones() -> None:
     refusal = struct.pack(">hih5sh4s", 33, 2, 5, b"SCRAM", 4, b"NULL")
     with (
         broker(VERSIONS, refusal) as (port, _),
@@ -131,13 +131,13 @@ def test_a_mechanism_that_is_refused_is_reported_with_those_that_are_not() -> No
 
 
 @pytest.mark.parametrize("answers", [(), (VERSIONS,), (VERSIONS, WELCOME)])
-def test_a_hang_up_during_a_handshake_passes(answers: tuple[bytes, ...]) -> None:
-    """As in Kafka's NetworkClient, only an explicit refusal is final."""
+def test_disconnect_during_sasl_handshake_is_a_retriable_error(answers: tuple[bytes, ...]) -> None:
+    """As in Kafka's NetworkClient, only an explicit rejection is final."""
     with broker(*answers) as (port, _), pytest.raises(HungUp, match="closed the connection during the SASL handshake"):
         connect(("localhost", port), plain(), 5)
 
 
-def test_a_balancer_without_brokers_hangs_up_on_tls() -> None:
+def test_disconnect_during_tls_handshake_raises_hung_up() -> None:
     def hang_up() -> None:
         connection, _ = listener.accept()
         connection.recv(10_000)
@@ -207,7 +207,7 @@ def identity(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, Path]:
     return key, certificate
 
 
-def test_tls_carries_sasl(identity: tuple[Path, Path]) -> None:
+def test_sasl_ssl_authenticates_over_tls(identity: tuple[Path, Path]) -> None:
     key, certificate = identity
     settings = plain() | {"security.protocol": "SASL_SSL", "ssl.truststore.location": str(certificate)}
     with (
@@ -218,7 +218,7 @@ def test_tls_carries_sasl(identity: tuple[Path, Path]) -> None:
     assert len(got) == 3
 
 
-def test_a_certificate_may_be_in_the_settings(identity: tuple[Path, Path]) -> None:
+def test_truststore_certificates_can_be_inline_in_the_config(identity: tuple[Path, Path]) -> None:
     key, certificate = identity
     settings = plain() | {"security.protocol": "SASL_SSL", "ssl.truststore.certificates": certificate.read_text()}
     with broker(VERSIONS, WELCOME, DONE, key=key, certificate=certificate) as (port, _):
@@ -235,7 +235,7 @@ def test_a_certificate_may_be_in_the_settings(identity: tuple[Path, Path]) -> No
         ("localhost", False, {"ssl.endpoint.identification.algorithm": ""}, True),
     ],
 )
-def test_a_broker_must_prove_its_name_by_somebody_trusted(
+def test_broker_certificate_must_be_trusted_and_match_the_hostname(
     host: str, trust: bool, check: Mapping[str, str], fails: bool, identity: tuple[Path, Path]
 ) -> None:
     key, certificate = identity
@@ -252,7 +252,9 @@ def test_a_broker_must_prove_its_name_by_somebody_trusted(
     ("asked", "version"),
     [({}, "TLSv1.3"), ({"ssl.enabled.protocols": "TLSv1.2"}, "TLSv1.2"), ({"ssl.protocol": "TLSv1.2"}, "TLSv1.2")],
 )
-def test_tls_is_spoken_as_is_asked_for(asked: dict[str, str], version: str, identity: tuple[Path, Path]) -> None:
+def test_tls_version_follows_ssl_protocol_configs(
+    asked: dict[str, str], version: str, identity: tuple[Path, Path]
+) -> None:
     key, certificate = identity
     settings = {"security.protocol": "SSL", "ssl.truststore.location": str(certificate)} | asked
     with (
@@ -263,7 +265,7 @@ def test_tls_is_spoken_as_is_asked_for(asked: dict[str, str], version: str, iden
         assert opened.version() == version
 
 
-def test_a_jaas_text_may_be_quoted_any_way() -> None:
+def test_jaas_config_values_accept_any_quoting_style() -> None:
     for text in ('username="user" password="pen\\"cil"', "password='pen\"cil' username=user"):
         settings = plain() | {"sasl.jaas.config": f"x required {text};"}
         with broker(VERSIONS, WELCOME, DONE) as (port, got):
@@ -271,7 +273,7 @@ def test_a_jaas_text_may_be_quoted_any_way() -> None:
         assert got[2].endswith(b'\0user\0pen"cil')
 
 
-def test_a_client_shows_its_certificate(identity: tuple[Path, Path], tmp_path: Path) -> None:
+def test_client_presents_its_certificate_for_mutual_tls(identity: tuple[Path, Path], tmp_path: Path) -> None:
     key, certificate = identity
     both = tmp_path / "both.pem"
     both.write_text(key.read_text() + certificate.read_text())
@@ -286,8 +288,8 @@ def test_a_client_shows_its_certificate(identity: tuple[Path, Path], tmp_path: P
             assert receive(opened, 13, Deadline(5)).endswith(b"hello")
 
 
-def test_a_client_without_a_certificate_gets_that_message(identity: tuple[Path, Path]) -> None:
-    """With TLS 1.3 the refusal comes after the handshake, when the connection seems to work."""
+def test_missing_client_certificate_is_reported_as_certificate_required(identity: tuple[Path, Path]) -> None:
+    """With TLS 1.3 the rejection comes after the handshake, when the connection seems to work."""
     key, certificate = identity
     settings = {"security.protocol": "SSL", "ssl.truststore.location": str(certificate)}
     with (
@@ -301,13 +303,13 @@ def test_a_client_without_a_certificate_gets_that_message(identity: tuple[Path, 
     assert failure.message.endswith("rejects this client: certificate required")
 
 
-def test_an_address_of_a_name_that_swallows_packets_costs_a_moment(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_unresponsive_address_of_a_host_is_skipped_after_a_short_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
     with socket.create_server(("127.0.0.1", 0), backlog=0) as full, socket.create_server(("127.0.0.1", 0)) as free:
-        waiting = [socket.socket() for _ in range(3)]  # a queue that is full drops what comes
+        waiting = [socket.socket() for _ in range(3)]  # a full accept queue drops new connections
         for connection in waiting:
             connection.setblocking(False)
             connection.connect_ex(full.getsockname())
-        places = [(socket.AF_INET, socket.SOCK_STREAM, 6, "", each.getsockname()) for each in (full, free)]
+        places = [(socket.AF_INET, socket.SOCK_STREAM, 6, "", listener.getsockname()) for listener in (full, free)]
         monkeypatch.setattr(socket, "getaddrinfo", lambda *_, **__: places)
         monkeypatch.setattr(sockets, "ADDRESS_TIMEOUT_S", 0.05)
         with connect(("brokers", 9092), {}, 100) as opened:

@@ -14,7 +14,7 @@ from kcli_protocol.records.compression import compress
 from tests.support.thorough import tries
 from tests.support.world_telemetry import field, metric
 
-SOUND = field(1, field(2, metric("latency{node=1}=0.25") + metric("requests=5")))
+VALID = field(1, field(2, metric("latency{node=1}=0.25") + metric("requests=5")))
 
 
 def push(data: bytes, codec: int = 0) -> ClientTelemetry:
@@ -23,25 +23,27 @@ def push(data: bytes, codec: int = 0) -> ClientTelemetry:
 
 def test_metrics_have_names_tags_and_values() -> None:
     expected = (ClientMetric("latency", (("node", "1"),), 0.25), ClientMetric("requests", (), 5))
-    assert otlp_metrics.metrics(push(SOUND)) == expected
+    assert otlp_metrics.metrics(push(VALID)) == expected
 
 
 @seed(1)
 @settings(max_examples=tries(60, thorough=300), deadline=None, database=None)
 @given(
-    st.integers(0, len(SOUND) - 1), st.binary(max_size=12), st.integers(0, 12), st.integers(0, 5) | st.integers(-9, 99)
+    st.integers(0, len(VALID) - 1), st.binary(max_size=12), st.integers(0, 12), st.integers(0, 5) | st.integers(-9, 99)
 )
-def test_damaged_bytes_are_read_or_refused(at: int, written: bytes, left_out: int, codec: int) -> None:
-    data = SOUND[:at] + written + SOUND[at + left_out :]
+def test_corrupt_otlp_metrics_are_parsed_or_rejected_cleanly(
+    at: int, written: bytes, left_out: int, codec: int
+) -> None:
+    data = VALID[:at] + written + VALID[at + left_out :]
     with suppress(Failure):
         assert all(isinstance(metric, ClientMetric) for metric in otlp_metrics.metrics(push(data, codec)))
 
 
-def test_a_number_without_an_end_is_refused_at_once() -> None:
+def test_unterminated_varint_is_rejected_immediately() -> None:
     with pytest.raises(Failure, match="it is truncated"):
         otlp_metrics.metrics(push(b"\xff" * (8 << 20)))
 
 
-def test_a_small_push_that_unpacks_to_much_is_refused() -> None:
+def test_telemetry_push_that_decompresses_beyond_16_mb_is_rejected() -> None:
     with pytest.raises(Failure, match="are larger than 16 MB"):
         otlp_metrics.metrics(push(compress(ZSTD, bytes(17 << 20)), ZSTD))

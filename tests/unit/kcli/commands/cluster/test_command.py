@@ -27,7 +27,7 @@ SCHEMA = json.loads((Path(__file__).parents[5] / "schemas/output/cluster.schema.
 
 
 class User:
-    """A user with a state folder of their own, who calls `kcli cluster`."""
+    """A user with a private state directory, who runs `kcli cluster`."""
 
     def __init__(self, calls: Calls, folder: Path) -> None:
         self.calls, self.folder, self.port = calls, folder, free_ports(10)
@@ -56,7 +56,7 @@ class User:
             membership.create_cluster(cluster, nodes, {})
 
     def advice_of(self, *line: str) -> list[str]:
-        """What another command advises if no broker answers."""
+        """Return the advice that another kcli command prints when no broker responds."""
         variables = {"XDG_STATE_HOME": str(self.folder), "XDG_CONFIG_HOME": str(self.folder)}
         line_without_broker = [*line, "--bootstrap-server", f"localhost:{free_port()}"]
         return (
@@ -76,7 +76,7 @@ class User:
         return result.stdout.decode().splitlines()
 
     def clusters(self, below: Path) -> dict[str, list[str]]:
-        """The states of the nodes by the folders that `status --all` lists. Those of other tests are left out."""
+        """Return the node states of each cluster that `status --all` lists under `below`, by directory."""
         status = json.loads(self("status", "--all", "--output", "json")[0])
         jsonschema.Draft202012Validator(SCHEMA).validate(status)
         own = [cluster for cluster in status["clusters"] if Path(cluster["directory"]).is_relative_to(below)]
@@ -137,7 +137,7 @@ def test_all_commands_from_up_to_wipe(user: User) -> None:
     assert user("status")[1].splitlines()[0] == f"There is no cluster in {user.default}."
 
 
-def test_if_no_broker_answers_commands_suggest_the_address_of_the_local_cluster(user: User) -> None:
+def test_unreachable_broker_error_suggests_the_local_cluster_address(user: User) -> None:
     start = "Start one with 'kcli cluster up', or specify yours with --bootstrap-server HOST:PORT."
     assert user.advice_of("topics", "--list") == [start]
     user.up()
@@ -149,7 +149,7 @@ def test_if_no_broker_answers_commands_suggest_the_address_of_the_local_cluster(
 
 
 def test_doctor_reports_the_dead_node_at_the_given_address(user: User) -> None:
-    """It asks the other nodes of the local cluster."""
+    """The doctor queries the other nodes of the local cluster."""
     user.up("--brokers", "2")
     user("kill", "0")
     variables = {"XDG_STATE_HOME": str(user.folder), "XDG_CONFIG_HOME": str(user.folder)}
@@ -193,8 +193,8 @@ def test_controllers_can_be_separate_nodes(user: User) -> None:
         user("kill", "1")
 
 
-def test_ctrl_c_stops_what_up_has_started(user: User) -> None:
-    """A node that is paused before it answers keeps `up` waiting."""
+def test_ctrl_c_stops_the_nodes_that_cluster_up_started(user: User) -> None:
+    """A node that is paused before it responds keeps `up` waiting."""
     user.create()
     with RunningKcli("cluster", "up", XDG_STATE_HOME=str(user.folder)) as starting:
         account = user.default / "node-0" / "process"
@@ -207,7 +207,7 @@ def test_ctrl_c_stops_what_up_has_started(user: User) -> None:
     assert user.node()["state"] == "stopped"
 
 
-def test_damaged_settings_are_reported(user: User) -> None:
+def test_corrupt_server_properties_are_reported(user: User) -> None:
     user.create()
     (user.default / "node-0" / "server.properties").write_text("process.roles=broker\n")
     out, err, code = user("up")
@@ -218,7 +218,7 @@ def test_damaged_settings_are_reported(user: User) -> None:
     ]
 
 
-def test_missing_settings_are_reported(user: User) -> None:
+def test_missing_server_properties_are_reported(user: User) -> None:
     os.makedirs(user.default / "node-0" / "data")
     out, err, code = user("up")
     assert (out, code) == ("", 1)
@@ -228,7 +228,7 @@ def test_missing_settings_are_reported(user: User) -> None:
     ]
 
 
-def test_settings_and_ports_can_be_changed_while_the_cluster_is_down(user: User) -> None:
+def test_configs_and_ports_can_be_changed_only_while_the_cluster_is_down(user: User) -> None:
     user.up("--config", "log.retention.hours=1")
     settings = user.default / "node-0" / "server.properties"
     assert "log.retention.hours=1\n" in settings.read_text()
@@ -270,7 +270,7 @@ def test_two_clusters_can_run_at_the_same_time(user: User, tmp_path: Path) -> No
 
 
 def test_a_copy_of_a_cluster_is_independent(user: User, tmp_path: Path) -> None:
-    """It is copied while the original runs, and then runs on other ports."""
+    """The cluster is copied while the original runs, and the copy then runs on other ports."""
     user.up()
     user.topic(user.port, "before")
     copy = str(tmp_path / "copy")
@@ -334,7 +334,7 @@ def test_the_failure_of_a_node_that_cannot_start_shows_the_reason(user: User) ->
     assert user.node()["state"] == "crashed"
 
 
-def test_up_fails_as_soon_as_one_node_ends(user: User) -> None:
+def test_cluster_up_fails_as_soon_as_one_node_exits(user: User) -> None:
     port = 20_000 + user.port % 10_000
     with socket.create_server(("127.0.0.1", port + 1)):
         settings = f"metrics.listener=127.0.0.1:{port}"
@@ -344,7 +344,7 @@ def test_up_fails_as_soon_as_one_node_ends(user: User) -> None:
     user("kill", "0")
 
 
-def test_the_controllers_that_a_node_waits_for_are_named(user: User) -> None:
+def test_start_lists_the_stopped_controllers_that_a_node_waits_for(user: User) -> None:
     user.create(brokers=3)
     waiting = (
         "Node 1 has started and is waiting for a majority of the controllers. Not running: 0, 2 (of 0, 1, 2).\n"
@@ -413,7 +413,7 @@ def test_a_port_that_was_taken_since_the_last_stop_is_reported(user: User) -> No
         ("cluster-name", "invalid choice: 'cluster-name' (choose from 'up', "),
     ],
 )
-def test_invalid_requests_are_refused_and_create_nothing(line: str, words: str, user: User) -> None:
+def test_invalid_cluster_commands_are_rejected_and_create_nothing(line: str, words: str, user: User) -> None:
     out, err, code = user(*line.split(), *(["--port", str(user.port)] if line.startswith("up") else []))
     assert (out, code) == ("", 1)
     assert words in err.splitlines()[0]
@@ -432,7 +432,7 @@ def test_another_process_with_the_pid_of_a_node_is_not_touched(user: User) -> No
         other_process.kill()
 
 
-def test_a_node_that_does_not_exist_is_refused(user: User) -> None:
+def test_kill_of_an_unknown_node_id_is_rejected(user: User) -> None:
     user.create()
     assert user("kill", "7")[1:] == ("The cluster has no node 7: it has 0.\nSee: kcli cluster status\n", 1)
 
@@ -464,7 +464,7 @@ class RecordingWorld(World):
         ("list-endpoints --include", "ID         HOST      PORT ", "controllers=False fenced=True"),
     ],
 )
-def test_the_commands_of_kafka_cluster_sh(line: str, first: str, query: str, tmp_path: Path) -> None:
+def test_kafka_cluster_sh_subcommands_print_their_results(line: str, first: str, query: str, tmp_path: Path) -> None:
     world = RecordingWorld()
     out, err, code = run(["cluster", *line.split()], world, tmp_path)
     assert (err, code) == ("", 0)
@@ -502,7 +502,7 @@ def test_a_broker_is_unregistered(tmp_path: Path) -> None:
         ("cluster-id --command-config none", "Properties file none does not exist."),
     ],
 )
-def test_invalid_options_of_kafka_cluster_sh(line: str, words: str, tmp_path: Path) -> None:
+def test_invalid_options_of_kafka_cluster_sh_are_rejected(line: str, words: str, tmp_path: Path) -> None:
     out, err, code = run(["cluster", *line.split()], RecordingWorld(), tmp_path)
     assert (out, err.splitlines()[0], code) == ("", words, 1)
 

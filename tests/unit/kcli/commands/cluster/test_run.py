@@ -1,4 +1,4 @@
-"""kcli cluster run, as a process: what its command gets, and what is left of both afterwards."""
+"""kcli cluster run as a process: the environment that its command gets, and the cleanup afterwards."""
 
 import os
 import signal
@@ -40,7 +40,7 @@ def start(tmp_path):
     assert not [*temporary.iterdir()]
 
 
-def test_a_failing_command_has_its_cluster_and_gets_the_report_and_a_warning(start, tmp_path) -> None:
+def test_failing_command_gets_the_error_report_and_unused_fault_warning(start, tmp_path) -> None:
     (tmp_path / "kafka.yaml").write_text("topics: {orders: {partitions: 1}}")
     script = """
     test "$KAFKA_BOOTSTRAP_SERVERS" = "$KCLI_BOOTSTRAP_SERVER" || exit
@@ -79,7 +79,7 @@ print("orders" in AdminClient(config).list_topics(timeout=30).topics, registry.g
 """
 
 
-def test_the_command_connects_to_a_secured_cluster_on_fixed_ports_by_its_variables(start, tmp_path) -> None:
+def test_command_connects_to_a_secured_cluster_using_environment_variables(start, tmp_path) -> None:
     (tmp_path / "connect.py").write_text(CONNECT_BY_VARIABLES)
     port = free_ports(3)
     script = """
@@ -94,7 +94,7 @@ def test_the_command_connects_to_a_secured_cluster_on_fixed_ports_by_its_variabl
     assert out.splitlines() == [f"localhost:{port} https://localhost:{port + 2}", "Created topic orders.", "True []"]
 
 
-def test_a_chosen_port_that_is_taken_is_not_replaced(start) -> None:
+def test_run_fails_if_an_explicitly_chosen_port_is_in_use(start) -> None:
     with socket.create_server(("127.0.0.1", 0)) as taken:
         port = str(taken.getsockname()[1])
         with start("echo ran", "--schema-registry", port) as run:
@@ -112,7 +112,7 @@ def test_the_command_runs_on_a_clone_with_the_topics_of_a_manifest(start, tmp_pa
     assert (run.returncode, out) == (0, "invoices\norders\nbook\n"), err
 
 
-def test_a_signal_reaches_the_command_whose_cluster_still_runs_and_a_success_prints_nothing(start) -> None:
+def test_sigterm_reaches_the_command_while_its_cluster_still_runs(start) -> None:
     with start("trap 'kcli topics create last && exit 0' TERM; sleep 600 & echo ready; wait") as run:
         assert run.stdout.readline() == "ready\n"
         run.terminate()
@@ -120,7 +120,7 @@ def test_a_signal_reaches_the_command_whose_cluster_still_runs_and_a_success_pri
     assert run.returncode == 0
 
 
-def test_ctrl_c_at_a_terminal_reaches_a_command_that_can_read_from_it(start) -> None:
+def test_command_reads_from_the_terminal_and_receives_ctrl_c(start) -> None:
     keyboard, terminal = os.openpty()
     with start("read word; echo $word; exec sleep 600", stdin=terminal, launcher=("setsid", "--ctty")) as run:
         os.write(keyboard, b"typed\n")
@@ -132,7 +132,7 @@ def test_ctrl_c_at_a_terminal_reaches_a_command_that_can_read_from_it(start) -> 
     assert run.returncode == 128 + signal.SIGINT
 
 
-def test_nothing_is_left_after_kill_9(start) -> None:
+def test_no_processes_or_files_are_left_after_sigkill(start) -> None:
     with start("kcli cluster pause 0; setsid sleep 600 & env -i sleep 600 & echo ready; wait") as run:
         assert [run.stdout.readline() for _ in range(2)] == ["Node 0 paused.\n", "ready\n"]
         run.kill()
@@ -149,6 +149,6 @@ def test_nothing_is_left_after_kill_9(start) -> None:
         ("--api-versions 2.9 -- true", 1, "Unknown Apache Kafka release '2.9'."),
     ],
 )
-def test_a_line_that_cannot_work_is_rejected(tmp_path, line, exit_code, message) -> None:
+def test_invalid_cluster_run_command_line_is_rejected(tmp_path, line, exit_code, message) -> None:
     result = in_process.kcli(["cluster", "run", *line.split()], b"", tmp_path)
     assert (result.returncode, result.stderr.decode().splitlines()[0]) == (exit_code, message)

@@ -26,12 +26,12 @@ def run(folder: Path, user: str, tool: str, *words: str, stdin: bytes = b"") -> 
     settings = (folder / "node-0" / "server.properties").read_text()
     port = settings.partition("SASL_SSL\\://localhost\\:")[2] or settings.partition("SASL_SSL://localhost:")[2]
     bootstrap = f"localhost:{port.partition(',')[0].split()[0]}"
-    login = ["--command-config", str(folder / f"{user}.properties")] if user else []
-    result = kcli(tool, "--bootstrap-server", bootstrap, *login, *words, stdin=stdin)
+    credentials = ["--command-config", str(folder / f"{user}.properties")] if user else []
+    result = kcli(tool, "--bootstrap-server", bootstrap, *credentials, *words, stdin=stdin)
     return result.returncode, result.stdout, result.stderr
 
 
-def test_clients_need_a_login_and_acls(folder: Path) -> None:
+def test_secured_cluster_requires_authentication_and_acls(folder: Path) -> None:
     assert run(folder, "admin", "topics", "--create", "--topic", "t")[0] == 0
     assert run(folder, "", "topics", "--list")[0] == 1
     code, _, err = run(folder, "user", "console-producer", "--topic", "t", stdin=b"a\n")
@@ -54,7 +54,7 @@ def test_new_users_get_a_password(folder: Path) -> None:
     assert kcli("cluster", "user", "admin", "--dir", str(folder)).returncode == 1
 
 
-def test_the_schema_registry_takes_the_passwords_and_acls_of_the_cluster(folder: Path, capsys) -> None:
+def test_schema_registry_uses_the_clusters_passwords_and_acls(folder: Path, capsys) -> None:
     def as_user(user: str, *words: str) -> tuple[int, str]:
         code = cli.run([*words, "--command-config", str(folder / f"{user}.properties")])
         return code, "".join(capsys.readouterr())

@@ -1,4 +1,4 @@
-"""kcli configs, where golden texts are not sufficient."""
+"""kcli configs, for cases that golden tests cannot cover."""
 
 import json
 from pathlib import Path
@@ -49,8 +49,8 @@ def test_no_password_is_printed_or_recorded(script: Script, tmp_path: Path) -> N
 
 
 @pytest.mark.parametrize("more", [[], ["--dry-run"], ["--output", "json"]])
-def test_a_new_secret_is_not_printed_or_recorded(script: Script, tmp_path: Path, more: list[str]) -> None:
-    """Not even if a broker reports the former value."""
+def test_secret_config_value_is_not_printed_or_journaled(script: Script, tmp_path: Path, more: list[str]) -> None:
+    """Not even if a broker reports the secret's previous value."""
     name = "listener.name.x.ssl.key.password"
     for secret in ("first", "second"):
         line = ["configs", "--alter", "--broker", "0", "--add-config", f"{name}={secret}", *more]
@@ -62,7 +62,7 @@ def test_a_new_secret_is_not_printed_or_recorded(script: Script, tmp_path: Path,
 
 
 def test_a_password_may_be_in_a_file(script: Script, tmp_path: Path) -> None:
-    """Everybody on the machine can read a command line."""
+    """A command line is visible to every user on the machine."""
     (tmp_path / "password").write_text("secret\n")
     line = ["configs", "--alter", "--user", "ann", "--add-config"]
     _, err, code = run([*line, f"SCRAM-SHA-512=[password=@{tmp_path}/none]"], script.world, tmp_path)
@@ -81,12 +81,12 @@ def test_a_password_may_be_in_a_file(script: Script, tmp_path: Path) -> None:
         (",", {}),
     ],
 )
-def test_settings_are_parsed_like_kafkas(text: str, expected: dict[str, str]) -> None:
+def test_add_config_values_are_parsed_as_by_kafkas_tool(text: str, expected: dict[str, str]) -> None:
     assert plan.parse_settings(text) == expected
 
 
 @pytest.mark.parametrize("text", ["a", "a,=b", "a==", "a=[b,c,d=e", "k=[[1, 2], [3, 4]]"])
-def test_text_without_a_setting_is_an_error(text: str) -> None:
+def test_malformed_add_config_value_is_an_error(text: str) -> None:
     with pytest.raises(Setup, match="Invalid entity config"):
         plan.parse_settings(text)
 

@@ -31,16 +31,16 @@ def create(world: World, home: Path, *options: str, encoding: str = "utf-8") -> 
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
-def test_json_says_which_topics_are_new(encoding: str, tmp_path: Path) -> None:
+def test_json_output_marks_the_topics_that_were_created(encoding: str, tmp_path: Path) -> None:
     world = World()
     world.add("config", [])
     out, _, code = create(world, tmp_path, "--output", "json", encoding=encoding)
     jsonschema.Draft202012Validator(SCHEMA).validate(json.loads(out))
-    assert [row["created"] for row in json.loads(out)["topics"]] == [True, False, True]
+    assert [topic["created"] for topic in json.loads(out)["topics"]] == [True, False, True]
     assert ([len(world.topics[name].partitions) for name in ("offset", "status")], code) == ([25, 5], 0)
 
 
-def test_without_the_right_to_create_only_topics_that_exist_are_said_to(tmp_path: Path) -> None:
+def test_without_create_permission_only_real_topics_are_shown_as_existing(tmp_path: Path) -> None:
     world = WithoutRightToCreate()
     world.add("offset", [])
     out, err, code = create(world, tmp_path)

@@ -1,6 +1,6 @@
 """kcli console-consumer as a process, against a small cluster that may misbehave.
 
-What it prints where Kafka's tool prints the same is in tests/golden/records/console.record.
+Output that matches Kafka's tool is covered by tests/golden/records/console.record.
 """
 
 import json
@@ -50,14 +50,14 @@ from tests.support.waiting import until
         ("--from-beginning --until latest --command-property fetch.max.bytes=10", range(20)),
     ],
 )
-def test_start_and_end_of_reading(kcli: Kcli, options: str, expected: list[int]) -> None:
+def test_start_and_end_options_select_the_offset_range(kcli: Kcli, options: str, expected: list[int]) -> None:
     fill(kcli.cluster, *numbers(20))
     out, err, code = kcli.consume(options)
     assert [int(line) for line in out.splitlines()] == list(expected)
     assert (err, code) == (f"Processed a total of {len(expected)} messages\n", 0)
 
 
-def test_a_number_is_read_as_milliseconds_with_a_warning_if_that_is_in_1970(kcli: Kcli) -> None:
+def test_numeric_time_in_1970_is_read_as_milliseconds_with_a_warning(kcli: Kcli) -> None:
     fill(kcli.cluster, *numbers(20))
     out, err, code = kcli.consume("--since 1012 --until 1015")
     assert (out.split(), code) == ([b"12", b"13", b"14"], 0)
@@ -263,7 +263,7 @@ def test_unused_formatter_properties_are_reported(kcli: Kcli) -> None:
     )
 
 
-def test_a_search_says_what_it_has_covered(kcli: Kcli) -> None:
+def test_search_summary_reports_the_searched_records_and_matches(kcli: Kcli) -> None:
     fill(kcli.cluster, *numbers(20))
     fill(kcli.cluster, (b"ann", b"Eleven"), (b"bob", b"twelve"))
     searched = "Searched 22 records of 1 partition, with timestamps from 1970-01-01T00:00:01Z to 1970-01-01T00:00:01Z"
@@ -286,7 +286,7 @@ def test_a_search_says_what_it_has_covered(kcli: Kcli) -> None:
     )
 
 
-def test_systest_events(kcli: Kcli) -> None:
+def test_enable_systest_events_prints_shutdown_complete(kcli: Kcli) -> None:
     assert kcli.consume("--until latest --enable-systest-events")[0] == b"shutdown_complete\n"
 
 
@@ -348,7 +348,7 @@ def test_invalid_consumer_options_are_errors(kcli: Kcli, options: str, words: st
     assert (out, err.splitlines()[0], code) == (b"", words, 1)
 
 
-def test_warnings_of_deprecated_names_are_on_stderr_with_json(kcli: Kcli) -> None:
+def test_deprecated_option_warnings_go_to_stderr_with_json_output(kcli: Kcli) -> None:
     fill(kcli.cluster, *numbers(1))
     out, err, _ = kcli.consume("--from-beginning --max-messages 1 --output json --property print.key=true")
     assert json.loads(out)["value"] == "0"
@@ -366,7 +366,7 @@ def test_reading_without_a_broker_fails(kcli: Kcli, command: str) -> None:
     assert "kcli cluster up" in advice
 
 
-def test_only_kclis_own_view_escapes_control_characters(kcli: Kcli) -> None:
+def test_control_characters_are_escaped_on_a_terminal_but_not_in_a_pipe(kcli: Kcli) -> None:
     fill(kcli.cluster, (None, b"\x1b[2J\xff\tgr\xc3\xbcn\rover"))
     assert kcli.on_terminal("consume t -e") == ([r"\x1b[2J\xff" + "\tgrün" + r"\rover"], 0)
     assert kcli("consume t -e")[0] == b"\x1b[2J\xff\tgr\xc3\xbcn\rover\n"

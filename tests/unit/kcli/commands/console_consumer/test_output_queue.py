@@ -1,4 +1,4 @@
-"""PrintedRecords text that waits for a reader: which records are out is known to the byte."""
+"""The queue of printed text that waits for a slow reader tracks, to the byte, which records have been written."""
 
 from random import Random
 
@@ -11,16 +11,16 @@ from tests.support.thorough import seeds
 T0, T1 = TopicPartition("t", 0), TopicPartition("t", 1)
 
 
-def rows(key: tuple[str, int], first: int, *texts: bytes) -> PrintedRecords:
-    """Several printed records as one text, which can be divided into records again."""
-    each = [PrintedRecords(key, text, first + number + 1, 1) for number, text in enumerate(texts)]
-    return PrintedRecords(key, b"".join(texts), first + len(texts), len(texts), lambda: each)
+def rows(partition: tuple[str, int], first: int, *texts: bytes) -> PrintedRecords:
+    """Combine several printed records into one text, which can be split into records again."""
+    singles = [PrintedRecords(partition, text, first + number + 1, 1) for number, text in enumerate(texts)]
+    return PrintedRecords(partition, b"".join(texts), first + len(texts), len(texts), lambda: singles)
 
 
 def waiting() -> OutputQueue:
     queue = OutputQueue()
-    for row in (rows(T0, 10, b"a\n", b"bb\n", b"c\n"), rows(T1, 0, b"d\n", b"\n"), rows(T0, 13, b"e\n")):
-        queue.add(row)
+    for printed in (rows(T0, 10, b"a\n", b"bb\n", b"c\n"), rows(T1, 0, b"d\n", b"\n"), rows(T0, 13, b"e\n")):
+        queue.add(printed)
     return queue
 
 

@@ -24,8 +24,8 @@ FORMATTERS = [Text({}), Text(EVERY_FIELD), Json(), Template(r"%o %T %k %h %s\n")
 
 
 def chunks_of(batches, start=0, aborted=(), corrupt=None):
-    row = FetchedPartition("t", 0, 0, -1, -1, 0, tuple(aborted), memoryview(b"".join(batches)))
-    return ChunkSplitter(row, start, BatchRules(committed=True, check_crcs=True, corrupt=corrupt)).split()
+    fetched = FetchedPartition("t", 0, 0, -1, -1, 0, tuple(aborted), memoryview(b"".join(batches)))
+    return ChunkSplitter(fetched, start, BatchRules(committed=True, check_crcs=True, corrupt=corrupt)).split()
 
 
 def single_batches(values):
@@ -33,13 +33,15 @@ def single_batches(values):
 
 
 def busy(printer):
-    """The printer of a run that has printed enough records to use the compiled reader."""
+    """Make the printer count as having printed enough records to use the compiled reader."""
     printer.count = MIN_RECORDS_FOR_COMPILED_READER
     return printer
 
 
 def random_log(rng):
-    """Batches of all kinds, the aborted transactions, and the committed records with their timestamp type."""
+    """Return random batches of all kinds, the aborted transactions, and the committed records with their timestamp
+    type.
+    """
     batches, aborted, committed = [], [], []
     offset, codec, timestamp_type = 0, NONE, 0
     for _ in range(80):
@@ -127,7 +129,7 @@ def test_batches_that_are_too_large_together_are_decompressed_one_by_one(capfdbi
 
 
 class FullOutput:
-    """Accepts `room` bytes, and is closed then."""
+    """An output that accepts `room` bytes, and then raises BrokenPipeError."""
 
     def __init__(self, room):
         self.room = room

@@ -1,4 +1,4 @@
-"""Searches of kcli console-consumer: what is read first, and what the closing sentences admit."""
+"""Searches in kcli console-consumer: the read order, and what the final summary reports as not searched."""
 
 import re
 
@@ -33,7 +33,7 @@ def test_an_empty_partition_of_the_key_does_not_end_the_search(kcli):
         assert kcli(f"console-consumer --topic two {start} --until latest --key ann")[::2] == (b"elsewhere\n", 0)
 
 
-def test_a_partition_without_a_leader_is_named(kcli):
+def test_search_summary_lists_skipped_offline_partitions(kcli):
     leaderless = partition_for_key(b"ann", 2)
     fill(kcli.cluster, (b"ann", b"a"), topic="two", partition=1 - leaderless)
     kcli.cluster.leaders["two", leaderless] = -1
@@ -44,7 +44,7 @@ def test_a_partition_without_a_leader_is_named(kcli):
     )
 
 
-def test_records_that_are_deleted_meanwhile_are_counted_and_the_rest_is_searched(kcli):
+def test_search_reports_records_deleted_meanwhile_and_continues(kcli):
     fill(kcli.cluster, *numbers(10))
     fill(kcli.cluster, (None, b"late 1"))
 
@@ -69,7 +69,7 @@ def test_a_search_that_ends_early_says_so(kcli):
     assert err.endswith("0 records match. The search ended early. Not searched to the end: t-0.\n")
 
 
-def test_an_empty_window_is_refused(kcli):
+def test_since_later_than_until_is_rejected(kcli):
     _, err, code = kcli.consume("--since -1h --until -2h")
     assert (err.splitlines()[0], code) == ("The start -1h is after --until -2h", 1)
 
@@ -100,12 +100,12 @@ def test_newest_reads_only_the_end_of_a_long_partition(kcli):
     )
 
 
-def test_newest_does_not_claim_to_have_left_out_records_that_it_has_searched(kcli):
+def test_newest_reports_no_unsearched_records_after_a_full_scan(kcli):
     fill(kcli.cluster, *numbers(10))
     assert kcli.consume("--grep 3 --newest 1")[1].endswith(": 1 record matches.\n")
 
 
-def test_last_names_newest_if_its_filter_leaves_nothing(kcli):
+def test_last_suggests_newest_if_its_filter_matches_nothing(kcli):
     fill(kcli.cluster, (b"d7", b"a"), (b"d8", b"b"))
     out, err, code = kcli.consume("--key d7 --last 1")
     assert (out, code) == (b"", 0)
@@ -124,7 +124,7 @@ def test_follow_continues_with_new_records(kcli, start):
         assert (process.stdout.read(), process.wait(SECONDS)) == (b"new\n", 0)
 
 
-def test_on_a_terminal_a_short_form_has_no_count_and_wraps_its_sentences(kcli):
+def test_consume_on_a_terminal_omits_the_total_and_wraps_messages(kcli):
     fill(kcli.cluster, *numbers(3))
     assert kcli.on_terminal("consume t --last 1 --property print.offset=true") == (["Offset:2\t2"], 0)
     assert kcli.on_terminal("consume t --grep 1 --until latest")[0] == [

@@ -1,6 +1,6 @@
 """kcli console-producer as a process, against a small cluster that may misbehave.
 
-What it prints where Kafka's tool prints the same is in tests/golden/records/console.record.
+Output that matches Kafka's tool is covered by tests/golden/records/console.record.
 """
 
 import json
@@ -35,7 +35,7 @@ def test_lines_are_sent_unchanged(kcli: Kcli, text: bytes, values: list[bytes]) 
     assert kcli.cluster.values() == values
 
 
-def test_a_key_and_headers_are_given_to_every_line(kcli: Kcli) -> None:
+def test_key_and_header_options_apply_to_every_line(kcli: Kcli) -> None:
     assert kcli.produce("--key k --header env=prod --header query=a=b", b"one\ttwo\nthree\n") == (b"", "", 0)
     printed, _, _ = kcli.consume("--last 2 --json")
     headers = [{"key": "env", "value": "prod"}, {"key": "query", "value": "a=b"}]
@@ -50,7 +50,7 @@ def test_a_key_and_headers_are_given_to_every_line(kcli: Kcli) -> None:
         ("--key k --input json", "--key sets the key of all records, but --input json reads a key from each line"),
     ],
 )
-def test_an_unclear_key_or_header_is_refused(kcli: Kcli, options: str, message: str) -> None:
+def test_invalid_key_or_header_option_is_rejected(kcli: Kcli, options: str, message: str) -> None:
     _, err, code = kcli.produce(options, b"a\n")
     assert (err.splitlines()[0], code, kcli.cluster.values()) == (message, 1, [])
 
@@ -79,7 +79,7 @@ def test_a_line_is_sent_before_the_next_one_arrives(kcli: Kcli) -> None:
         assert process.wait(SECONDS) == 0
 
 
-def test_printed_records_are_copied_exactly(kcli: Kcli) -> None:
+def test_json_output_of_the_consumer_is_reproduced_exactly(kcli: Kcli) -> None:
     fill(kcli.cluster, (b"ann", b'{"id":1}'), (None, b"\xff\0"), (b"bob", None))
     printed, _, _ = kcli.consume("--from-beginning --until latest --output json")
     kcli.cluster.add_topic("copy", 1)
@@ -88,7 +88,7 @@ def test_printed_records_are_copied_exactly(kcli: Kcli) -> None:
     assert copied == printed.replace(b'"topic":"t"', b'"topic":"copy"')
 
 
-def test_invalid_json_ends_the_run_or_is_left_out(kcli: Kcli) -> None:
+def test_invalid_json_line_ends_the_run_or_is_skipped(kcli: Kcli) -> None:
     lines = b'{"value":"a"}\n{"vlaue":"b"}\n{"value":"c"}\n'
     problem = "Line 2 has the unknown field 'vlaue'"
     _, err, code = kcli.produce("--input json", lines)
@@ -98,7 +98,7 @@ def test_invalid_json_ends_the_run_or_is_left_out(kcli: Kcli) -> None:
     assert kcli.cluster.values() == [b"a", b"a", b"c"]
 
 
-def test_a_partition_that_does_not_exist_is_refused(kcli: Kcli) -> None:
+def test_line_for_a_nonexistent_partition_is_rejected(kcli: Kcli) -> None:
     line = b'{"value":"a","partition":7}\n'
     _, err, code = kcli.produce("--input json", line)
     assert err.splitlines()[0] == "Line 1 is for partition 7, and topic t has only 1"
@@ -151,7 +151,7 @@ def test_a_lost_response_is_retried_without_duplicates(kcli: Kcli) -> None:
 
 
 def test_throttling_by_a_quota_is_not_a_failure(kcli: Kcli) -> None:
-    """The broker reads nothing for longer than the request time-out."""
+    """The broker reads nothing for longer than the request timeout."""
     kcli.cluster.throttle_ms = 900
     lines = [b"%d" % number for number in range(60)]
     options = "--request-timeout-ms 800 --message-send-max-retries 0 --batch-size 400"
@@ -175,7 +175,9 @@ def test_lines_before_an_invalid_one_are_sent(kcli: Kcli) -> None:
         ("--input json", b'{"key":"k","value":"%099d"}\n', "Line 6001 is not JSON"),
     ],
 )
-def test_lines_are_counted_across_chunks(kcli: Kcli, options: str, line: bytes, message: str) -> None:
+def test_error_line_numbers_are_counted_across_input_chunks(
+    kcli: Kcli, options: str, line: bytes, message: str
+) -> None:
     text = b"".join(line % number for number in range(6000)) + b"oops\n" + line % 0
     _, err, code = kcli.produce(options, text)
     assert (err[: len(message)], code) == (message, 1)
@@ -213,20 +215,20 @@ def test_ctrl_c_sends_the_lines_that_were_read(kcli: Kcli) -> None:
         assert process.stdin
         process.stdin.write(b"a\n")
         process.stdin.flush()
-        asked = kcli.cluster.nodes[0].asked
-        until(lambda: any(name == "InitProducerId" for name, *_ in asked), SECONDS, "the line to be read")
+        requests = kcli.cluster.nodes[0].asked
+        until(lambda: any(name == "InitProducerId" for name, *_ in requests), SECONDS, "the line to be read")
         process.send_signal(signal.SIGINT)
         assert process.wait(SECONDS) == 130
     assert kcli.cluster.values() == [b"a"]
 
 
-def test_a_closed_terminal_loses_no_line(kcli: Kcli) -> None:
+def test_sighup_sends_the_lines_that_were_read(kcli: Kcli) -> None:
     with kcli.running("console-producer --topic t --timeout 60000") as process:
         assert process.stdin
         process.stdin.write(b"a\nb\n")
         process.stdin.flush()
-        asked = kcli.cluster.nodes[0].asked
-        until(lambda: any(name == "InitProducerId" for name, *_ in asked), SECONDS, "the lines to be read")
+        requests = kcli.cluster.nodes[0].asked
+        until(lambda: any(name == "InitProducerId" for name, *_ in requests), SECONDS, "the lines to be read")
         process.send_signal(signal.SIGHUP)
         assert process.wait(SECONDS) == 129
     assert kcli.cluster.values() == [b"a", b"b"]
@@ -234,7 +236,7 @@ def test_a_closed_terminal_loses_no_line(kcli: Kcli) -> None:
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGHUP, signal.SIGTERM])
 def test_unsent_records_are_counted_at_the_end(kcli: Kcli, number: int) -> None:
-    """The first signal says at once why the run does not end; another one ends it."""
+    """The first signal immediately reports why the run has not ended; a second signal ends it."""
     kcli.cluster.troubles = [DROP] * 1_000_000
     with kcli.running("console-producer --topic t --timeout 0 --message-send-max-retries 1000000") as process:
         assert process.stdin
@@ -252,7 +254,7 @@ def test_unsent_records_are_counted_at_the_end(kcli: Kcli, number: int) -> None:
 
 
 def test_a_terminal_gets_a_prompt_for_each_line(kcli: Kcli, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Also on a terminal that can only show lines."""
+    """Even on a dumb terminal, without line editing."""
     monkeypatch.setenv("TERM", "dumb")
     ours, theirs = pty.openpty()
     try:
@@ -290,8 +292,8 @@ def test_an_invalid_line_on_a_terminal_does_not_end_the_input(kcli: Kcli, monkey
         os.close(theirs)
 
 
-def test_settings_are_merged_like_kafkas() -> None:
-    """An option that was typed, else the file or a property, else the tool's default."""
+def test_producer_config_precedence_matches_kafkas_tool() -> None:
+    """An explicit option wins, then the config file or a property, then the tool's default."""
     typed = TuningOptions(**dict.fromkeys(TuningOptions._fields))._replace(timeout=7, batch_size=100)
     merged = producer_configs({"linger.ms": "5", "acks": "1", "other": "x"}, typed)
     assert {key: merged[key] for key in ("linger.ms", "acks", "retries", "batch.size", "other", "client.id")} == {
@@ -329,7 +331,7 @@ def test_one_record_can_come_from_an_option_or_a_whole_file(kcli: Kcli, tmp_path
     assert kcli.cluster.values() == [photo.read_bytes(), None, b"hello"]
 
 
-def test_records_go_to_the_partition_of_the_option(kcli: Kcli) -> None:
+def test_partition_option_sends_records_to_that_partition(kcli: Kcli) -> None:
     assert kcli("produce two -k a -H env:prod -p 1", b"one\ntwo\n") == (b"", "", 0)
     assert kcli("consume two --last 9 -f %p,%k,%h,%s;")[0] == b"1,a,env=prod,one;1,a,env=prod,two;"
     assert kcli("produce two -p 2", b"one\n") == (b"", "Topic two has no partition 2: its last partition is 1\n", 1)
@@ -344,12 +346,12 @@ def test_records_go_to_the_partition_of_the_option(kcli: Kcli) -> None:
         ("--value a:b -K:", "--value, --file and --null specify a single value, which is not parsed"),
     ],
 )
-def test_a_single_record_that_cannot_be_meant_is_rejected(kcli: Kcli, options: str, message: str) -> None:
+def test_invalid_single_record_options_are_rejected(kcli: Kcli, options: str, message: str) -> None:
     _, err, code = kcli.produce(options, b"")
     assert (err.splitlines()[0], code, kcli.cluster.values()) == (message, 1, [])
 
 
-def test_on_a_terminal_a_short_form_says_what_it_has_produced_and_creates_no_mistyped_topic(kcli: Kcli) -> None:
+def test_produce_on_a_terminal_prints_a_summary_and_catches_topic_typos(kcli: Kcli) -> None:
     assert kcli.on_terminal("produce two --value a") == (["Produced 1 record to two."], 0)
     assert kcli.on_terminal("produce twoo --value a") == (
         ["Topic twoo does not exist", "Did you mean two? To produce to a new topic, add --yes."],
@@ -363,7 +365,7 @@ def tombstone_partitions(cluster, topic):
 
 @pytest.fixture
 def users(kcli: Kcli) -> Kcli:
-    """With a topic in which Java's producers put the key u7 in partition 2, and librdkafka's in partition 1."""
+    """Add a topic in which Java producers put the key u7 in partition 2, and librdkafka puts it in partition 1."""
     kcli.cluster.add_topic("users", 3)
     return kcli
 
@@ -387,7 +389,7 @@ def test_a_tombstone_goes_to_the_partitions_that_have_the_key(users, with_key, o
     assert (tombstone_partitions(users.cluster, "users"), err, code) == (expected, notice if places else "", 0)
 
 
-def test_after_an_incomplete_search_a_tombstone_also_goes_to_javas_partition_with_a_warning(users):
+def test_tombstone_also_goes_to_javas_partition_if_key_search_is_incomplete(users):
     fill(users.cluster, (b"u7", b"value"), topic="users", partition=1)
     users.cluster.leaders["users", 0] = -1
     _, err, code = users("produce users --key u7 --null")

@@ -8,7 +8,7 @@ from kcli.client.pipeline.decoding import FetchedBatch, split_batches
 from kcli.client.pipeline.encoding import OpenBatch
 from kcli_protocol.records.batch import CODECS
 
-# Some are texts with line ends, marks or JSON; some begin like records with a schema, and one is decoded.
+# Strings with line endings, byte order marks or JSON; some start like schema-framed records, and one is decoded.
 TRICKY = [b"", b"null", b"\r\n", b"\xef\xbb\xbf", b'{"a": 1.10}', b"\0\0\0\0\1\xff", "\u2028\x85".encode()]
 FIELD = st.none() | st.sampled_from(TRICKY) | st.binary(max_size=30) | st.text(max_size=10).map(str.encode)
 HEADER = st.tuples(st.sampled_from(["a", "a", "", "ü", "\udcff"]), FIELD)
@@ -18,7 +18,7 @@ PARTITIONS = st.lists(st.lists(RECORD, min_size=25, max_size=40), min_size=2, ma
 
 
 def stored(cluster, topic, partition):
-    """The records of a partition without their offsets, and the codecs of its batches."""
+    """Return a partition's records without their offsets, and the codecs of its batches."""
     data = memoryview(cluster.logs[topic, partition].read(0))
     batches = [FetchedBatch(topic, partition, head, batch, 0) for head, batch in split_batches(data)]
     records = [(r.key, r.value, tuple(r.headers), r.timestamp) for batch in batches for r in batch.records()]

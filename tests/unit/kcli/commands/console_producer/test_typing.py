@@ -1,4 +1,4 @@
-"""Records that are typed at a terminal: a line editor that restores the terminal at its end."""
+"""Typing records at a terminal: the line editor, and restoring the terminal on exit."""
 
 import os
 import signal
@@ -15,7 +15,7 @@ from tests.support.terminal import Terminal
 from tests.support.waiting import until
 
 UP, LEFT = b"\x1b[A", b"\x1b[D"
-ENTERED = b"\x1b[?2004l"  # no paste is expected while no line is edited
+ENTERED = b"\x1b[?2004l"  # bracketed paste is turned off when no line is being edited
 PASTED = b"\x1b[200~%b\x1b[201~"
 
 
@@ -31,7 +31,7 @@ def terminal(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iterator[Termin
 
 @pytest.fixture
 def arrives(kcli: Kcli, terminal: Terminal) -> Callable[..., None]:
-    """Type keys, and wait for the values that they make."""
+    """A function that types keys, and waits until the expected values have been produced."""
 
     def typed(keys: bytes, *values: bytes) -> None:
         before = kcli.cluster.values()
@@ -69,7 +69,7 @@ def test_lines_can_be_edited_before_they_are_sent(
 def test_the_terminal_is_restored_while_the_last_lines_are_sent(
     kcli: Kcli, terminal: Terminal, stop: bytes | signal.Signals
 ) -> None:
-    """So that another Ctrl-C has an effect."""
+    """The terminal must be restored so that a second Ctrl-C takes effect."""
     kcli.cluster.troubles = [STALL] * 1000
     attributes = termios.tcgetattr(terminal.theirs)
     ends = {"stdin": terminal.theirs, "stdout": terminal.theirs, "stderr": terminal.theirs}
@@ -88,7 +88,7 @@ def test_the_terminal_is_restored_while_the_last_lines_are_sent(
         terminal.shows(b"1 record was not acknowledged by a broker.")
 
 
-def test_a_line_that_the_terminal_has_cut_is_reported(
+def test_line_truncated_by_the_terminal_is_reported(
     kcli: Kcli, terminal: Terminal, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """On a terminal without the line editor."""

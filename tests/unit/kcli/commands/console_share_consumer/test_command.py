@@ -23,7 +23,7 @@ KEY = TopicPartition("t", 0)
 
 
 class Slow:
-    """Accepts a few bytes at a time, and `room` bytes in total."""
+    """An output that accepts a few bytes at a time, and `room` bytes in total."""
 
     gone = False
 
@@ -41,7 +41,7 @@ class Slow:
 
 
 class Clock:
-    """Every reading of the clock moves it, so that nothing waits for ever."""
+    """A clock that advances on every reading, so that nothing waits forever."""
 
     now = 0.0
 
@@ -51,51 +51,51 @@ class Clock:
 
 
 def printer(out: Slow, said: list[tuple[int, int]], left: int = 100, **properties: str) -> SharePrinter:
-    def say(key: tuple[str, int], first: int, last: int, kind: int) -> None:
+    def acknowledge(partition: tuple[str, int], first: int, last: int, kind: int) -> None:
         said.extend((offset, kind) for offset in range(first, last + 1))
 
-    return SharePrinter(Text(properties), out, ACCEPT, say, left, Clock())
+    return SharePrinter(Text(properties), out, ACCEPT, acknowledge, left, Clock())
 
 
-def rows(*values: bytes) -> DeliveredRecords:
+def delivered(*values: bytes) -> DeliveredRecords:
     records: Sequence[DeliveredRecord] = [DeliveredRecord(at, 0, None, value, (), 1) for at, value in enumerate(values)]
     return DeliveredRecords(KEY, False, records)
 
 
-def test_a_record_counts_after_its_last_byte_is_written() -> None:
-    out, said = Slow(7), list[tuple[int, int]]()
-    printed = printer(out, said)
-    assert [*printed.print_records(rows(b"one", b"two", b"three"), rejects=False)] == []
+def test_record_is_acknowledged_after_its_last_byte_is_written() -> None:
+    out, acknowledged = Slow(7), list[tuple[int, int]]()
+    printed = printer(out, acknowledged)
+    assert [*printed.print_records(delivered(b"one", b"two", b"three"), rejects=False)] == []
     printed.write_some()
-    assert (out.text, said, printed.count) == (b"one\ntwo", [(0, ACCEPT)], 1)
+    assert (out.text, acknowledged, printed.count) == (b"one\ntwo", [(0, ACCEPT)], 1)
     out.room = 100
     printed.finish()
-    assert (out.text, said, printed.count) == (b"one\ntwo\n", [(0, ACCEPT), (1, ACCEPT)], 2)
+    assert (out.text, acknowledged, printed.count) == (b"one\ntwo\n", [(0, ACCEPT), (1, ACCEPT)], 2)
 
 
 def test_no_more_than_the_requested_records_are_printed() -> None:
-    out, said = Slow(100), list[tuple[int, int]]()
-    printed = printer(out, said, left=2)
-    assert [*printed.print_records(rows(b"a", b"b", b"c"), rejects=False)] == []
+    out, acknowledged = Slow(100), list[tuple[int, int]]()
+    printed = printer(out, acknowledged, left=2)
+    assert [*printed.print_records(delivered(b"a", b"b", b"c"), rejects=False)] == []
     printed.write_some()
-    assert (out.text, said, printed.remaining) == (b"a\nb\n", [(0, ACCEPT), (1, ACCEPT)], 0)
+    assert (out.text, acknowledged, printed.remaining) == (b"a\nb\n", [(0, ACCEPT), (1, ACCEPT)], 0)
 
 
 def test_unprintable_records_are_rejected_or_stop_the_run() -> None:
     number = {"value.deserializer": "IntegerDeserializer"}
-    out, said = Slow(100), list[tuple[int, int]]()
-    printed = printer(out, said, **number)
-    (notice,) = printed.print_records(rows(b"\0\0\0\1", b"x", b"\0\0\0\2"), rejects=True)
+    out, acknowledged = Slow(100), list[tuple[int, int]]()
+    printed = printer(out, acknowledged, **number)
+    (notice,) = printed.print_records(delivered(b"\0\0\0\1", b"x", b"\0\0\0\2"), rejects=True)
     assert "t-0 at offset 1" in notice
     printed.write_some()
-    assert (out.text, sorted(said)) == (b"1\n2\n", [(0, ACCEPT), (1, REJECT), (2, ACCEPT)])
-    said.clear()
-    printed = printer(out, said, **number)
-    assert [*printed.print_records(rows(b"\0\0\0\1", b"x", b"\0\0\0\2"), rejects=False)] == []
+    assert (out.text, sorted(acknowledged)) == (b"1\n2\n", [(0, ACCEPT), (1, REJECT), (2, ACCEPT)])
+    acknowledged.clear()
+    printed = printer(out, acknowledged, **number)
+    assert [*printed.print_records(delivered(b"\0\0\0\1", b"x", b"\0\0\0\2"), rejects=False)] == []
     printed.write_some()
     with pytest.raises(UnprintableRecord):
         printed.raise_unprintable()
-    assert (said, printed.count) == ([(0, ACCEPT)], 2)
+    assert (acknowledged, printed.count) == ([(0, ACCEPT)], 2)
 
 
 def test_json_has_the_delivery_count() -> None:
@@ -107,14 +107,14 @@ def test_json_has_the_delivery_count() -> None:
 def test_brokers_without_share_groups_are_reported_immediately(
     tmp_path: Path, capfd: pytest.CaptureFixture[str]
 ) -> None:
-    there: list[MetadataResponseBroker] = []
-    answers = {
-        "Metadata": lambda _: MetadataResponse(brokers=tuple(there)),
+    brokers: list[MetadataResponseBroker] = []
+    responses = {
+        "Metadata": lambda _: MetadataResponse(brokers=tuple(brokers)),
         "FindCoordinator": FindCoordinatorResponse(node_id=0),
     }
-    with ScriptedBroker(answers) as broker:
+    with ScriptedBroker(responses) as broker:
         host, port = broker.address
-        there.append(MetadataResponseBroker(node_id=0, host=host, port=port))
+        brokers.append(MetadataResponseBroker(node_id=0, host=host, port=port))
         line = ["console-share-consumer", "--topic", "t", "--bootstrap-server", f"{host}:{port}"]
         _, _, code = run(line, None, tmp_path)
     message = ["This cluster does not support share groups.", "They require Apache Kafka 4.2 or later."]

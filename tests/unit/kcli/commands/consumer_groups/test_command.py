@@ -1,4 +1,4 @@
-"""kcli consumer-groups: its JSON output follows the schema, it asks before changes, and they can be undone."""
+"""kcli consumer-groups: its JSON output follows the schema, it prompts before changes, and changes can be undone."""
 
 import json
 import re
@@ -74,12 +74,14 @@ def test_json_matches_its_schema(lines: list[str], world: World, tmp_path: Path)
         ("--reset-offsets --group app --from-file absent.csv --execute", []),
     ],
 )
-def test_few_requests_are_sent(line: str, asked: list[str], world: World, tmp_path: Path) -> None:
+def test_each_action_sends_only_the_requests_it_needs(
+    line: str, asked: list[str], world: World, tmp_path: Path
+) -> None:
     run_command(line, world, tmp_path)
     assert world.asked == asked
 
 
-def test_on_a_terminal_a_reset_shows_a_preview_and_asks(
+def test_reset_on_a_terminal_shows_a_preview_and_prompts(
     world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("sys.stdin", TerminalText("n\n"))
@@ -94,7 +96,9 @@ def test_on_a_terminal_a_reset_shows_a_preview_and_asks(
     assert not (tmp_path / "kcli-kafka/journal").exists()
 
 
-def test_a_long_plan_is_cut_and_summed_up(world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_long_reset_preview_is_truncated_and_summarized(
+    world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     world.add("wide", [world.topics["t"].partitions[0]._replace(id=index) for index in range(1000)])
     monkeypatch.setattr("sys.stdin", TerminalText("n\n"))
     _, err, _ = run_command("--reset-offsets --group app --topic wide --to-earliest --dry-run", world, tmp_path)
@@ -122,8 +126,8 @@ def test_on_a_terminal_the_undo_command_is_printed(
 ) -> None:
     monkeypatch.setattr("sys.stdin", TerminalText("y\n"))
     _, err, _ = run_command(f"{RESET} --execute", world, tmp_path)
-    way_back = r"To undo this: kcli undo (\S+)\n"
-    (entry,) = re.findall(way_back, err)
+    undo_hint = r"To undo this: kcli undo (\S+)\n"
+    (entry,) = re.findall(undo_hint, err)
     assert world.committed["app"] == {("t", 0): CommittedOffset(3), ("t", 1): CommittedOffset(3)}
     assert run_command(f"undo {entry} --yes", world, tmp_path)[2] == 0
     assert world.committed["app"] == {("t", 0): CommittedOffset(5, 2, "note")}
@@ -140,7 +144,7 @@ def test_undo_restores_the_offsets_of_a_deleted_group(world: World, tmp_path: Pa
     assert world.committed["app"] == {("t", 0): CommittedOffset(5, 2, "note")}
 
 
-def test_failed_changes_are_not_recorded(world: World, tmp_path: Path) -> None:
+def test_failed_offset_reset_is_not_recorded_in_the_journal(world: World, tmp_path: Path) -> None:
     world.refusals["alter_group_offsets"] = 30
     _, err, code = run_command(f"{RESET} --execute", world, tmp_path)
     assert (err.startswith("app  t-0, t-1: Group authorization failed"), code) == (True, 1)
@@ -184,7 +188,7 @@ def test_an_unwritable_journal_does_not_prevent_changes(world: World, tmp_path: 
 
 
 def test_names_are_escaped_on_a_terminal_but_not_in_a_pipe(world: World, tmp_path: Path) -> None:
-    """Not on standard error either."""
+    """Names are escaped on standard error too."""
     name = "\x1b[31mprod\x1b[0m"
     world.groups[name] = world.groups["app"]._replace(id=name)
     assert run_command("--list", world, tmp_path)[0].splitlines() == ["\x1b[31mprod\x1b[0m", "app", "busy"]
@@ -195,7 +199,7 @@ def test_names_are_escaped_on_a_terminal_but_not_in_a_pipe(world: World, tmp_pat
     assert "\x1b" not in screen.getvalue()
 
 
-def test_the_effect_on_a_running_group_is_shown_before_it_is_stopped(world, tmp_path, monkeypatch) -> None:
+def test_reset_of_an_active_group_can_be_previewed_but_not_executed(world, tmp_path, monkeypatch) -> None:
     world.committed["busy"] = {TopicPartition("t", 0): CommittedOffset(5)}
     monkeypatch.setattr("sys.stdin", TerminalText(""))
     line = "--reset-offsets --group busy --topic t:0 --shift-by 1"

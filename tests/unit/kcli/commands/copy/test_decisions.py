@@ -47,14 +47,14 @@ def test_a_compressed_transactional_batch_keeps_its_bytes_and_loses_its_producer
     assert (header(front).attributes, header(front).producer_id) == (GZIP, 9)
 
 
-def test_cut_filtered_and_compacted_batches_are_encoded_anew() -> None:
+def test_partial_filtered_and_compacted_batches_are_reencoded() -> None:
     data = build(RECORDS, codec=ZSTD)
     assert packed(fetched(data, start=4)) == contents(RECORDS[4:])
     assert packed(fetched(data), key="key-3") == contents(RECORDS[3:4])
     assert packed(fetched(rebuild(header(data), RECORDS[1::3], delete_horizon_ms=9000))) == contents(RECORDS[1::3])
 
 
-def test_the_time_of_the_source_broker_becomes_that_of_the_records() -> None:
+def test_log_append_time_of_the_source_becomes_the_record_timestamp() -> None:
     data = bytearray(build(RECORDS))
     restamp_append_time(data, 7777)
     assert packed(fetched(bytes(data))) == [(7777, *record[2:]) for record in RECORDS]
@@ -75,20 +75,20 @@ def test_a_batch_that_is_too_large_for_the_target_is_split() -> None:
 
 
 def test_the_order_in_which_partitions_arrive_does_not_change_the_batches() -> None:
-    """An interrupted round is packed again, and has to give the same batches."""
+    """An interrupted copy round is packed again, and must result in the same batches."""
     batches = [fetched(build(RECORDS[partition::2]), partition=partition) for partition in (0, 1)]
     routes = {"a": Route("a", "b", 2, 3)}
     assert pack(batches, routes, RecordFilter()).batches == pack(batches[::-1], routes, RecordFilter()).batches
 
 
 @pytest.mark.parametrize("count", [0, 3, 10, 14, 20, 25])
-def test_the_first_records_are_left_out_also_inside_a_batch(count: int) -> None:
+def test_without_first_skips_records_even_inside_a_batch(count: int) -> None:
     batches = pack([fetched(build(RECORDS))] * 2, SAME, RecordFilter()).batches["b", 0]
     rest = [record for batch in without_first(batches, count) for record in own_records(batch)]
     assert contents(rest) == contents((RECORDS * 2)[count:])
 
 
-def test_the_form_in_which_the_target_stores_records_does_not_matter_but_their_content_does() -> None:
+def test_compare_ignores_batching_and_compression_but_not_record_content() -> None:
     data = build(RECORDS)
     sent = pack([fetched(data)], SAME, RecordFilter()).batches["b", 0]
 
@@ -112,7 +112,7 @@ def test_the_form_in_which_the_target_stores_records_does_not_matter_but_their_c
         (Bounds(), True, (40, 200)),
     ],
 )
-def test_an_interrupted_copy_gets_no_gap_and_a_repeated_one_no_duplicate(
+def test_resumed_copy_has_no_gap_and_repeated_copy_has_no_duplicates(
     bounds: Bounds, is_complete: bool, expected: tuple[int, int]
 ) -> None:
     chosen = [OffsetRange("a", 0, 70, 200), OffsetRange("a", 1, 0, 5)]
@@ -122,7 +122,7 @@ def test_an_interrupted_copy_gets_no_gap_and_a_repeated_one_no_duplicate(
     assert ranges == [OffsetRange("a", 0, *expected), chosen[1]]
 
 
-def test_whatever_the_source_has_removed_no_record_is_lost_and_duplicates_stay_within_the_limit() -> None:
+def test_resume_after_source_deletions_loses_nothing_and_bounds_duplicates() -> None:
     planned = 5
     for arrived in range(planned + 1):
         for mask in range(1 << planned):
@@ -132,19 +132,19 @@ def test_whatever_the_source_has_removed_no_record_is_lost_and_duplicates_stay_w
             assert sum(index < arrived for index in available[skipped:]) <= limit
 
 
-def test_an_internal_topic_is_no_target() -> None:
-    """--create would give it the wrong number of partitions."""
+def test_copy_to_an_internal_topic_is_rejected() -> None:
+    """--create would give the internal topic the wrong number of partitions."""
     with pytest.raises(Setup, match="Only brokers write to __consumer_offsets"):
         plan.target_names(["consumer_offsets"], None, "__")
 
 
-def test_topics_of_two_clusters_with_one_id_are_distinguished_by_their_own_ids() -> None:
+def test_copy_onto_itself_is_detected_by_topic_id() -> None:
     plan.refuse_loops({"a": Topic("a", "1", ())}, {"a": Topic("a", "2", ())})
     with pytest.raises(Setup, match="Topic a would be copied onto itself"):
         plan.refuse_loops({"a": Topic("a", "1", ())}, {"a": Topic("a", "1", ())})
 
 
-def test_a_new_topic_fits_its_cluster_and_keeps_what_the_source_keeps() -> None:
+def test_target_topic_fits_the_broker_count_and_keeps_source_retention() -> None:
     own = {"min.insync.replicas": "2", "segment.ms": "5", "message.timestamp.type": "LogAppendTime"}
     settings = [Setting(name, value, "DYNAMIC_TOPIC_CONFIG") for name, value in own.items()]
     settings.append(Setting("retention.ms", "-1", "STATIC_BROKER_CONFIG"))
@@ -162,13 +162,13 @@ def test_a_new_topic_accepts_the_timestamps_that_the_source_accepts(source_ms: s
     assert (overrides.get(plan.AFTER_MAX), overrides[plan.BEFORE_MAX]) == (expected, plan.NO_LIMIT)
 
 
-def test_a_partition_that_ended_before_the_first_offset_continues_there() -> None:
+def test_repeated_copy_starts_at_from_offset_if_the_last_ended_before_it() -> None:
     chosen, earlier = [OffsetRange("a", 0, 70, 200)], {TopicPartition("a", 0): OffsetRange("a", 0, 40, 40)}
     assert plan.remaining_ranges(chosen, Bounds(from_offset=70), earlier, is_complete=True) == chosen
 
 
 @pytest.mark.parametrize("seed", seeds(8, thorough=20))
-def test_refused_records_are_traced_to_their_offsets_and_a_later_run_leaves_out_the_same(seed: int) -> None:
+def test_rejected_records_map_to_source_offsets_and_are_skipped_on_rerun(seed: int) -> None:
     rng = random.Random(seed)
     batches = [
         fetched(
@@ -179,24 +179,24 @@ def test_refused_records_are_traced_to_their_offsets_and_a_later_run_leaves_out_
     routes = {"a": Route("a", "b", 2, rng.randint(1, 3), rng.choice([None, 150]))}
     first, later = (pack(batches, routes, RecordFilter()) for _ in range(2))
 
-    def values(result, key) -> list[bytes]:
-        return [record.value for batch in result.batches[key] for record in own_records(batch)]
+    def values(result, tp) -> list[bytes]:
+        return [record.value for batch in result.batches[tp] for record in own_records(batch)]
 
     refused: list[LeftRecords] = []
     for _ in range(4):
-        key = rng.choice([key for key in first.batches if values(first, key)])
-        expected = values(first, key)
+        tp = rng.choice([tp for tp in first.batches if values(first, tp)])
+        expected = values(first, tp)
         index = rng.randrange(len(expected))
-        (left,) = first.origins_of(key, {index: "refused"})
+        (left,) = first.origins_of(tp, {index: "refused"})
         first.leave_out([left])
         assert expected.pop(index) == b"%d %d" % (left.offsets.partition, left.offsets.start)
-        assert values(first, key) == expected
+        assert values(first, tp) == expected
         refused.append(left)
-    later.leave_out(plan.joined(refused))
+    later.leave_out(plan.merge_adjacent(refused))
     assert later.batches == first.batches
 
 
-def test_a_batch_that_cannot_be_decoded_is_named_and_the_others_are_packed() -> None:
+def test_undecodable_batch_is_reported_and_the_others_are_packed() -> None:
     data = build(RECORDS, codec=GZIP)
     damaged = data[:HEADER_SIZE] + bytes(len(data) - HEADER_SIZE)
     later = build([record._replace(offset=record.offset + 10) for record in RECORDS], base_offset=10)
@@ -218,7 +218,7 @@ GUID, OTHER_GUID = (f"{digit * 8}-0000-0000-0000-000000000000" for digit in "12"
         (framing.header_value(GUID), None, framing.prefix(70000)),
     ],
 )
-def test_only_the_name_of_the_schema_changes(
+def test_with_schema_changes_only_the_schema_id_of_a_record(
     part: str, header_before: bytes | None, guid: str | None, header_after: bytes | None
 ) -> None:
     def record(schema_id: int, content: bytes | None) -> Record:
@@ -231,7 +231,7 @@ def test_only_the_name_of_the_schema_changes(
     assert copy == record(70000, header_after)
 
 
-def test_the_journal_of_an_earlier_release_is_read_and_new_fields_are_kept() -> None:
+def test_copy_journal_reads_the_old_format_and_round_trips_new_fields() -> None:
     released = {
         "remaining": [["a", 0, 5, 9]],
         "totals": [5, 50, 0, [5, 0, 7, 7]],

@@ -1,4 +1,4 @@
-"""The decisions of kcli dead-letters. Letters of the real frameworks: tests/conformance/dead_letters.py."""
+"""The decisions of kcli dead-letters. tests/conformance/dead_letters.py uses records of the real frameworks."""
 
 import random
 import struct
@@ -7,7 +7,7 @@ import pytest
 
 from kcli.commands.dead_letters import plan, render
 from kcli.commands.dead_letters.key_history import KeyHistory, is_superseded_in_topic
-from kcli.commands.dead_letters.plan import Letter, LetterFilter, OffsetSet
+from kcli.commands.dead_letters.plan import DeadLetter, DeadLetterFilter, OffsetSet
 from kcli.errors import Usage
 from kcli.records.plan.dead_letter_headers import Cause, HeaderReader
 from kcli_protocol.records.batch import GZIP, NONE, Record
@@ -34,11 +34,11 @@ def spring(topic: bytes, partition: int, offset: int) -> tuple:
     )
 
 
-def letter(offset: int, timestamp: int, headers: tuple) -> Letter:
-    return Letter(0, Record(offset, timestamp, b"k", b"v", headers), HeaderReader().cause(headers))
+def dead_letter(offset: int, timestamp: int, headers: tuple) -> DeadLetter:
+    return DeadLetter(0, Record(offset, timestamp, b"k", b"v", headers), HeaderReader().cause(headers))
 
 
-def test_connect_writes_numbers_as_text() -> None:
+def test_connect_error_headers_have_numbers_as_decimal_strings() -> None:
     assert HeaderReader().cause(CONNECT)[1:] == (
         "orders",
         2,
@@ -50,12 +50,12 @@ def test_connect_writes_numbers_as_text() -> None:
     )
 
 
-def test_spring_writes_binary_numbers_and_names_the_origin_first_and_the_exception_last() -> None:
+def test_spring_headers_yield_the_first_origin_and_the_last_exception() -> None:
     cause = HeaderReader().cause(spring(b"orders", 0x31, 1 << 40) + spring(b"orders-retry", 0, 3))
     assert cause[1:5] == ("orders", 0x31, 1 << 40, "Cause of orders-retry")
 
 
-def test_spring_cloud_stream_writes_binary_numbers_and_other_headers_of_that_prefix_stay() -> None:
+def test_spring_cloud_stream_headers_are_parsed_and_unrelated_ones_kept() -> None:
     headers = (
         ("x-original-url", b"/orders"),
         ("x-original-topic", b"orders"),
@@ -71,7 +71,7 @@ def test_spring_cloud_stream_writes_binary_numbers_and_other_headers_of_that_pre
     assert HeaderReader().replay_headers(headers) == (("x-original-url", b"/orders"), ("kcli.replay.attempts", b"1"))
 
 
-def test_of_two_frameworks_the_later_one_counts() -> None:
+def test_later_error_headers_win_if_two_frameworks_wrote_some() -> None:
     assert HeaderReader().cause(CONNECT + spring(b"refunds", 0, 0)).origin == "refunds"
 
 
@@ -88,17 +88,23 @@ def test_a_replayed_record_loses_the_error_headers_and_counts_its_attempts() -> 
     assert reader.replay_headers(headers) == (("trace", b"1"), ("kcli.replay.attempts", b"3"))
 
 
-def test_reasons_are_found_in_any_case_in_exception_message_and_stage() -> None:
+def test_reason_filter_ignores_case_in_exception_message_and_stage() -> None:
     cause = HeaderReader().cause(CONNECT)
-    assert all(LetterFilter([reason]).selects(cause) for reason in ("timeout", "LATE", "task_put"))
-    assert not LetterFilter(["timeout"], ["order"]).selects(cause)
-    assert not LetterFilter(["timeout"]).selects(Cause())
+    assert all(DeadLetterFilter([reason]).selects(cause) for reason in ("timeout", "LATE", "task_put"))
+    assert not DeadLetterFilter(["timeout"], ["order"]).selects(cause)
+    assert not DeadLetterFilter(["timeout"]).selects(Cause())
 
 
-def test_groups_show_their_newest_letter_on_one_line_for_each_fact() -> None:
-    letters = [(letter(0, 9000, CONNECT), True), (letter(1, 2000, CONNECT), False), (letter(2, -1, ()), False)]
+def test_summary_shows_the_newest_dead_letter_of_each_group_as_example() -> None:
+    dead_letters = [
+        (dead_letter(0, 9000, CONNECT), True),
+        (dead_letter(1, 2000, CONNECT), False),
+        (dead_letter(2, -1, ()), False),
+    ]
     examples = [render.Example("k", "\x1b[2J"), render.Example(None, "v" * 201)]
-    assert render.summary_text("dlt", plan.group_letters(letters), examples, is_filtered=False).splitlines() == [
+    assert render.summary_text(
+        "dlt", plan.group_dead_letters(dead_letters), examples, is_filtered=False
+    ).splitlines() == [
         "dlt has 3 dead letters.",
         "",
         "2 from orders: x.TimeoutException",
@@ -118,7 +124,7 @@ def test_groups_show_their_newest_letter_on_one_line_for_each_fact() -> None:
     ]
 
 
-def test_an_original_is_used_only_if_it_can_be_the_record_of_the_letter() -> None:
+def test_original_record_is_replayed_only_if_it_matches_the_dead_letter() -> None:
     empty, full = Record(0, 5000, None, None), Record(0, 5000, b"k", b"v")
     original = Record(7, 4000, b"k", b"v", (("trace", b"1"),))
     assert plan.record_to_replay(empty, original) == plan.record_to_replay(full, original) == original
@@ -140,14 +146,14 @@ def test_an_offset_set_behaves_like_a_set(seed: int) -> None:
     assert offsets.bounds == [0, 40]
 
 
-def test_a_letter_is_named_by_its_partition_and_offset() -> None:
+def test_dead_letter_position_is_parsed_as_partition_and_offset() -> None:
     assert plan.parse_positions(["0/96", " 2:7 "]) == {(0, 96), (2, 7)}
     with pytest.raises(Usage, match="--letter 96 is not a partition and offset"):
         plan.parse_positions(["96"])
 
 
-def test_a_topic_without_the_headers_of_letters_is_not_said_to_have_some() -> None:
-    groups = plan.group_letters([(letter(0, 0, ()), False)])
+def test_summary_warns_if_records_have_no_dead_letter_headers() -> None:
+    groups = plan.group_dead_letters([(dead_letter(0, 0, ()), False)])
     text = render.summary_text("orders", groups, [render.Example("k", "v")], is_filtered=False)
     assert text.startswith("orders has 1 record without the headers of dead letters. Is it a dead letter topic?\n")
 
@@ -157,24 +163,28 @@ def test_a_record_is_compressed_only_if_it_is_too_large_otherwise() -> None:
     assert [plan.fitting_codec(Record(0, 0, None, value), 1000) for value in values] == [NONE, GZIP, None]
 
 
-def test_portions_are_limited_by_their_bytes() -> None:
+def test_replay_portions_are_limited_by_size_in_bytes() -> None:
     assert [*plan.portions([1, 2, 30, 30, 9, 1, 1], int, 10)] == [[1, 2, 30], [30], [9, 1], [1]]
 
 
 @pytest.mark.parametrize("seed", seeds(8, thorough=40))
-def test_a_replay_never_changes_what_a_compacted_topic_says_about_a_key(seed: int) -> None:
-    """Whatever compaction has removed so far, and whether or not the letter names the offset of its record."""
+def test_replay_never_changes_the_latest_value_of_a_compacted_key(seed: int) -> None:
+    """This holds whatever compaction has removed, and whether or not the dead letter has the original offset."""
     rng = random.Random(seed)
     log = [Record(offset, 0, b"%d" % rng.randrange(5), rng.choice([b"a", b"b", None])) for offset in range(15)]
     latest = {record.key: record for record in log}
     cleaned_up_to = rng.randrange(len(log) + 1)
-    kept = [row for row in log if row.offset >= cleaned_up_to or (latest[row.key] == row and row.value is not None)]
+    retained = [
+        entry
+        for entry in log
+        if entry.offset >= cleaned_up_to or (latest[entry.key] == entry and entry.value is not None)
+    ]
     history = KeyHistory(latest.keys(), range(len(log)))
-    history.add(kept)
+    history.add(retained)
     history.end = len(log)
     for record in filter(lambda record: record.value is not None, log):
         for offset in (record.offset, None):
-            is_superseded = history.supersedes(Letter(0, record, Cause(offset=offset)), record)
+            is_superseded = history.supersedes(DeadLetter(0, record, Cause(offset=offset)), record)
             assert is_superseded == (latest[record.key].value != record.value)
 
 
@@ -183,10 +193,10 @@ def test_a_replay_never_changes_what_a_compacted_topic_says_about_a_key(seed: in
     [(200, b"new", True), (200, None, True), (200, b"old", False), (50, b"older", False)],
 )
 def test_a_key_that_has_moved_to_another_partition_is_compared_by_time(timestamp_ms, value, is_superseded) -> None:
-    """The topic got more partitions, after the record failed or before."""
+    """The topic got more partitions, either before or after the record failed."""
     record = Record(0, 100, b"k", b"old")
     histories = [KeyHistory({b"k"}, [0]), KeyHistory({b"k"}, []), KeyHistory({b"k"}, [])]
     histories[0].add([record])
     histories[2].add([Record(0, timestamp_ms, b"k", value)])
-    letter = Letter(0, record._replace(timestamp=300), Cause(partition=0, offset=0))
-    assert is_superseded_in_topic(histories, letter, letter.record) == is_superseded
+    failed = DeadLetter(0, record._replace(timestamp=300), Cause(partition=0, offset=0))
+    assert is_superseded_in_topic(histories, failed, failed.record) == is_superseded

@@ -1,4 +1,4 @@
-"""kcli docker-wrapper in real folders. tests/containers has the tests with containers."""
+"""kcli docker-wrapper in real directories. tests/containers has the tests with containers."""
 
 from pathlib import Path
 
@@ -21,7 +21,7 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path
 
 
-def test_setup_writes_the_settings_and_formats_new_directories(home: Path) -> None:
+def test_setup_writes_server_properties_and_formats_new_directories(home: Path) -> None:
     assert run(SETUP.split(), None, home)[1:] == ("", 0)
     assert (home / "final" / "server.properties").read_text() == NODE + LISTENERS
     assert "cluster.id=orders\n" in (home / "data" / "meta.properties").read_text()
@@ -50,7 +50,9 @@ def test_a_directory_of_another_cluster_is_an_error_with_kafkas_message(
     assert (err, code) == ("Invalid cluster.id in: data/meta.properties. Expected bills, but read orders\n", 1)
 
 
-def test_missing_settings_come_with_advice_about_variables(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_required_config_comes_with_advice_about_kafka_variables(
+    home: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("KAFKA_NUM_PARTITIONS", "3")
     _, err, code = run(SETUP.split(), None, home)
     missing = 'Missing required configuration "process.roles" which has no default value.'
@@ -58,10 +60,10 @@ def test_missing_settings_come_with_advice_about_variables(home: Path, monkeypat
     assert code == 1
 
 
-def test_a_container_without_a_node_is_not_healthy(home: Path) -> None:
+def test_health_check_fails_in_a_container_without_a_running_node(home: Path) -> None:
     assert run(["docker-wrapper", "health"], None, home) == ("", "No node is running here.\n", 1)
 
 
-def test_a_schema_registry_is_added_to_the_default_settings() -> None:
-    given = {"KAFKA_SCHEMA_REGISTRY_LISTENER": "0.0.0.0:8081"}
-    assert server_properties(given, "", "node.id=1") == "node.id=1\nschema.registry.listener=0.0.0.0:8081"
+def test_schema_registry_variable_is_added_to_the_default_configs() -> None:
+    variables = {"KAFKA_SCHEMA_REGISTRY_LISTENER": "0.0.0.0:8081"}
+    assert server_properties(variables, "", "node.id=1") == "node.id=1\nschema.registry.listener=0.0.0.0:8081"

@@ -21,25 +21,25 @@ def world(tmp_path: Path) -> World:
 
 
 @pytest.mark.parametrize("line", ["", "--list", "leaders", "disks --skip disks"])
-def test_data_keep_to_their_schema(line: str, world: World, tmp_path: Path) -> None:
+def test_doctor_json_output_matches_its_schema(line: str, world: World, tmp_path: Path) -> None:
     out, _, _ = run(["doctor", *line.split(), "--output", "json"], world, tmp_path)
     jsonschema.Draft202012Validator(SCHEMA).validate(json.loads(out))
 
 
-def test_no_more_is_asked_than_the_checks_need(world: World, tmp_path: Path) -> None:
+def test_doctor_sends_only_the_requests_that_the_selected_check_needs(world: World, tmp_path: Path) -> None:
     run(["doctor", "leaders"], world, tmp_path)
     assert {*world.asked} == {
         "describe_cluster", "api_versions", "describe_topics", "describe_configs", "list_partition_reassignments"
     }  # fmt: skip
 
 
-def test_the_page_names_every_check_once() -> None:
+def test_doctor_checks_reference_lists_every_check_once() -> None:
     table = (ROOT / "docs/reference/doctor-checks.md").read_text().partition("| check |")[2].partition("\n\n")[0]
     assert [line.split("`")[1] for line in table.splitlines()[2:]] == [*CHECKS]
 
 
-def test_the_lines_name_the_context_if_it_was_typed_and_always_in_json(tmp_path: Path) -> None:
-    """A line from JSON may run in a shell with another current context."""
+def test_suggested_commands_include_the_context_if_given_and_always_in_json(tmp_path: Path) -> None:
+    """A command from the JSON output may be run in a shell with a different current context."""
     script = Script(tmp_path)
     script("broker 1\ntopic orders -:1:1")
     run(["context", "set", "my prod", "--bootstrap-server", "a:1"], None, tmp_path)

@@ -1,6 +1,6 @@
-"""Descriptions made from the server.properties of existing clusters.
+"""Cluster descriptions (cluster.yaml) that are imported from the server.properties of existing clusters.
 
-import    lines `== [HOST=]PATH`, each followed by the settings of a node; prints the description, then the notes
+import    lines `== [HOST=]PATH`, each followed by the configs of a node; prints the description, then the notes
 """
 
 from pathlib import Path
@@ -37,13 +37,13 @@ def run(command: str) -> str:
     return import_files(*files)
 
 
-def test_descriptions(rewrite: bool) -> None:
+def test_imported_cluster_descriptions_match_the_expected_output(rewrite: bool) -> None:
     datadriven.run(Path(__file__).parent / "import.txt", run, rewrite=rewrite)
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "latin-1"])
 @pytest.mark.parametrize("ends", ["\n", "\r\n", "\r"])
-def test_encodings_and_line_ends(encoding: str, ends: str) -> None:
+def test_properties_are_imported_in_any_encoding_and_line_ending(encoding: str, ends: str) -> None:
     lines = [
         "# für h1",
         "broker.id = 7",

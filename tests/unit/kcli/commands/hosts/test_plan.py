@@ -1,11 +1,12 @@
-"""Plans for hosts as texts: a description, the state of the hosts, their problems, and what would change.
+"""Data-driven tests of `kcli hosts` plans: a cluster description, the hosts' state, their problems, and what would
+change.
 
     describe          the description; prints its nodes, or what is wrong with it
     files HOST        prints the files that a host gets
     join NAME..., leave NAME   prints the hosts of the new description
     look              lines `HOST WORD...`; prints the problems, or what `up` would change
 
-Hosts without a line are as `up` leaves them. Words: NAME=VALUE (a setting that the node runs with), systemd, and those
+Hosts without a line are as `up` leaves them. Words: NAME=VALUE (a config that the node runs with), systemd, and those
 in WORDS.
 """
 
@@ -44,7 +45,7 @@ PROGRAM, MADE_FOR, PYTHON = "1.0-abc", "cpython-311-linux-x86_64-glibc-2.36", "/
 
 
 def state_after_up(cluster: HostsCluster, host: Host, **changes: Any) -> HostState:
-    """The state of a host whose node matches the description, with some changes."""
+    """Return the state of a host as `kcli hosts up` leaves it, with `changes` applied."""
     files = host_files.files(
         cluster, host, PROGRAM, python=PYTHON, keeper="# the keeper\n", systemd=changes.get("systemd", False)
     )
@@ -73,7 +74,7 @@ def state_after_up(cluster: HostsCluster, host: Host, **changes: Any) -> HostSta
         directories=directories,
         former_home=cluster.directory,
         former_directories={},
-        names={other.address: ["10.0.0.9"] for other in cluster.hosts if other is not host},
+        names={peer.address: ["10.0.0.9"] for peer in cluster.hosts if peer is not host},
         servers={
             member.properties: NodeProcess(7, 60_000, host_files.start_digest(cluster, member, PROGRAM))
             for member in host.members
@@ -89,15 +90,15 @@ def _meta_of(cluster: HostsCluster, member: HostNode) -> dict[str, str]:
     return {"cluster.id": cluster.id, "node.id": str(member.node.id), "directory.id": f"id-{member.node.id}"}
 
 
-def _first(state: HostState, **change: Any) -> HostState:
-    """With changes of the first directory."""
+def _with_first_directory(state: HostState, **change: Any) -> HostState:
+    """Return the host state with changes to its first data directory."""
     (path, directory), *rest = state.directories.items()
     return state._replace(directories={path: directory._replace(**change), **dict(rest)})
 
 
 def _meta(state: HostState, name: str, value: str) -> HostState:
     (directory, *_) = state.directories.values()
-    return _first(state, meta={**directory.meta, name: value})
+    return _with_first_directory(state, meta={**directory.meta, name: value})
 
 
 def _empty(directory: DataDirectory) -> DataDirectory:
@@ -111,11 +112,11 @@ def _new(state: HostState) -> HostState:
 
 def _unformatted(state: HostState) -> HostState:
     files = {path: text for path, text in state.files.items() if not path.endswith(f"/{FORMATTED}")}
-    return _first(state._replace(servers={}, files=files), holds="missing", meta=None)
+    return _with_first_directory(state._replace(servers={}, files=files), holds="missing", meta=None)
 
 
-def _second(state: HostState) -> HostState:
-    """Without the second node."""
+def _without_second_node(state: HostState) -> HostState:
+    """Return the host state as it is before its second node is set up."""
     *_, (path, directory) = state.directories.items()
     first, second = state.servers
     files = {name: text for name, text in state.files.items() if name != second}
@@ -127,15 +128,17 @@ def _second(state: HostState) -> HostState:
     return state._replace(files=files, directories=directories, servers={first: state.servers[first]})
 
 
-def _left(state: HostState, path: str) -> HostState:
-    """With a directory that the description no longer names."""
+def _with_removed_directory(state: HostState, path: str) -> HostState:
+    """Return the host state with a data directory that the description no longer lists."""
     (directory, *_) = state.directories.values()
     return state._replace(former_directories={path: directory})
 
 
-def _gone(state: HostState, path: str) -> HostState:
-    """With a directory that the description no longer names, and whose disk is not mounted."""
-    state = _left(state, path)
+def _with_unmounted_directory(state: HostState, path: str) -> HostState:
+    """Return the host state with a data directory that the description no longer lists, and whose disk is not
+    mounted.
+    """
+    state = _with_removed_directory(state, path)
     formatted_file = next(name for name in state.files if name.endswith(f"/{FORMATTED}"))
     former = {path: _empty(directory) for path, directory in state.former_directories.items()}
     return state._replace(
@@ -143,8 +146,8 @@ def _gone(state: HostState, path: str) -> HostState:
     )
 
 
-def _runs(state: HostState, program: str) -> HostState:
-    """With another program."""
+def _with_program(state: HostState, program: str) -> HostState:
+    """Return the host state with a different version of the program installed."""
     files = {path: (text or "").replace(PROGRAM, program) for path, text in state.files.items()}
     return state._replace(files=files, programs=[program])
 
@@ -153,24 +156,24 @@ WORDS = {
     "new": lambda state, _: _new(state),
     "stopped": lambda state, _: state._replace(servers={}),
     "unformatted": lambda state, _: _unformatted(state),
-    "unmounted": lambda state, _: _first(state, holds="nothing", meta=None),
-    "holds": lambda state, kind: _first(state, holds=kind, meta=None),
+    "unmounted": lambda state, _: _with_first_directory(state, holds="nothing", meta=None),
+    "holds": lambda state, kind: _with_first_directory(state, holds=kind, meta=None),
     "cluster": lambda state, cluster: _meta(state, "cluster.id", cluster),
     "node": lambda state, node: _meta(state, "node.id", node),
-    "free": lambda state, megabytes: _first(state, free_bytes=int(megabytes) << 20),
+    "free": lambda state, megabytes: _with_first_directory(state, free_bytes=int(megabytes) << 20),
     "clock": lambda state, ms: state._replace(ahead_ms=int(ms)),
     "unknown": lambda state, name: state._replace(names={**state.names, name: []}),
     "unit": lambda state, text: state._replace(files={**state.files, host_files.UNIT_PATH: text}),
-    "second": lambda state, _: _second(state),
+    "second": lambda state, _: _without_second_node(state),
     "stranger": lambda state, _: state._replace(
         servers={**state.servers, "/var/lib/kafka/server-9.properties": SERVER}
     ),
-    "gone": lambda state, path: _gone(state, path),
-    "left": lambda state, path: _left(state, path),
-    "no-log": lambda state, _: _first(state, metadata=False),
+    "gone": lambda state, path: _with_unmounted_directory(state, path),
+    "left": lambda state, path: _with_removed_directory(state, path),
+    "no-log": lambda state, _: _with_first_directory(state, metadata=False),
     "unpacked": lambda state, megabytes: state._replace(programs=[], free_bytes=int(megabytes) << 20),
-    "runs": lambda state, program: _runs(state, program),
-    "holding": lambda state, partitions: _first(state, partitions=int(partitions)),
+    "runs": lambda state, program: _with_program(state, program),
+    "holding": lambda state, partitions: _with_first_directory(state, partitions=int(partitions)),
     "alone": lambda state, _: state._replace(has_keeper=False),
     "read-only": lambda state, _: state._replace(writable=False),
     "mac": lambda state, _: state._replace(platform="cpython-313-macosx-14.0-arm64-musl-1.2"),
@@ -178,7 +181,7 @@ WORDS = {
 
 
 def state_with(cluster: HostsCluster, host: Host, words: list[str]) -> HostState:
-    """The state of a host that these words describe."""
+    """Return the host state that the words of a `look` line describe."""
     old = dict(word.split("=", 1) for word in words if "=" in word)
     first = host.members[0]
     before = host._replace(members=(first._replace(settings={**first.settings, **old}), *host.members[1:]))
@@ -242,8 +245,8 @@ class Script:
         return self._hosts(membership.add_hosts(self.document, names, {}, controller="controller" in rest))
 
     def _leave(self, rest: str, name: str) -> str:
-        wanted, successor = membership.remove_host(self.document, name)
-        return f"{self._hosts(wanted)}\nin its place: {successor}"
+        document, successor = membership.remove_host(self.document, name)
+        return f"{self._hosts(document)}\nin its place: {successor}"
 
     @staticmethod
     def _hosts(document: dict[str, Any]) -> str:
@@ -262,7 +265,7 @@ class Script:
 
 
 @pytest.mark.parametrize("path", TEXTS, ids=lambda path: path.stem)
-def test_plans(path: Path, rewrite: bool) -> None:
+def test_host_plans_match_the_expected_output(path: Path, rewrite: bool) -> None:
     datadriven.run(path, Script(), rewrite=rewrite)
 
 

@@ -1,4 +1,4 @@
-"""Descriptions with random mistakes are either accepted or refused with a Failure."""
+"""Cluster descriptions with random mistakes are either accepted or rejected with a Failure."""
 
 import contextlib
 import random
@@ -63,7 +63,7 @@ PIECES = [
 
 
 def parts(value: Any) -> list[tuple[Any, Any]]:
-    """Every value in a document, as its container and its key or index."""
+    """List every value in a document as (container, key or index)."""
     if not isinstance(value, dict | list):
         return []
     keys = list(value) if isinstance(value, dict) else list(range(len(value)))
@@ -71,7 +71,7 @@ def parts(value: Any) -> list[tuple[Any, Any]]:
 
 
 def use(document: Any) -> None:
-    """What commands do with a description before they connect to a host."""
+    """Process a cluster description as the commands do before they connect to a host."""
     documents.check(document, "hosts", "it")
     cluster = parse_description(document)
     for host in cluster.hosts:
@@ -81,7 +81,7 @@ def use(document: Any) -> None:
 
 
 @pytest.mark.parametrize("seed", seeds(4, thorough=10))
-def test_random_values(seed: int) -> None:
+def test_random_values_in_a_cluster_description_raise_only_failure(seed: int) -> None:
     rng = random.Random(seed)
     for _ in range(20):
         document = yaml.safe_load(TEXT)
@@ -93,7 +93,7 @@ def test_random_values(seed: int) -> None:
 
 
 @pytest.mark.parametrize("seed", seeds(4, thorough=10))
-def test_random_texts(seed: int, tmp_path: Path) -> None:
+def test_random_text_edits_of_a_cluster_description_raise_only_failure(seed: int, tmp_path: Path) -> None:
     rng, path = random.Random(seed), tmp_path / "cluster.yaml"
     for _ in range(10):
         text = TEXT

@@ -18,7 +18,7 @@ HERE = "cpython-311-linux-x86_64-glibc-2.36"
         ("pypy311-linux-x86_64-glibc-2.36", False),
     ],
 )
-def test_which_hosts_can_use_the_packages_of_this_machine(host: str, runs: bool) -> None:
+def test_local_packages_are_reused_only_on_hosts_with_a_compatible_platform(host: str, runs: bool) -> None:
     assert host_packages.can_use(host, HERE) == runs
 
 

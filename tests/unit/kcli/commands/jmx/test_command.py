@@ -1,4 +1,4 @@
-"""kcli jmx prints for our node what Apache Kafka's JmxTool prints for its own."""
+"""kcli jmx prints the same output for a kcli node as Apache Kafka's JmxTool does for a Kafka node."""
 
 import re
 from collections.abc import Callable, Iterator
@@ -11,11 +11,11 @@ from tests.support.waiting import free_port
 
 LEADERS = "kafka.server:type=ReplicaManager,name=LeaderCount"
 STATE = "kafka.server:type=KafkaServer,name=BrokerState"
-Ask = Callable[..., tuple[str, str, int]]
+RunJmx = Callable[..., tuple[str, str, int]]
 
 
 @pytest.fixture(scope="module")
-def ask(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Ask]:
+def ask(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunJmx]:
     """Run `kcli jmx` with a node; return its output with T for the time, its errors, and its exit code."""
     with Broker(tmp_path_factory.mktemp("node"), {"metrics.listener": f"localhost:{free_port()}"}) as node:
 
@@ -26,7 +26,7 @@ def ask(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Ask]:
         yield run
 
 
-def test_one_time_prints_a_header_and_a_row(ask: Ask) -> None:
+def test_one_time_prints_a_header_and_a_row(ask: RunJmx) -> None:
     out = f'"time","{STATE}:Value","{LEADERS}:Value"\nT,3,0\n'
     assert ask("--object-name", LEADERS, "--object-name", STATE, "--one-time", "true") == (out, "", 0)
 
@@ -40,30 +40,30 @@ def test_one_time_prints_a_header_and_a_row(ask: Ask) -> None:
         ("xml", f'"time","{LEADERS}:Value"\nT,0\n'),
     ],
 )
-def test_every_output_format_matches_kafkas(ask: Ask, report_format: str, expected: str) -> None:
+def test_every_output_format_matches_kafkas(ask: RunJmx, report_format: str, expected: str) -> None:
     options = ("--object-name", LEADERS, "--reporting-interval", "-1", "--report-format", report_format)
     assert ask(*options) == (expected, "", 0)
 
 
-def test_a_pattern_matches_several_objects(ask: Ask) -> None:
+def test_a_pattern_matches_several_objects(ask: RunJmx) -> None:
     out, _, _ = ask("--object-name", "kafka.server:type=ReplicaManager,name=*IsrPartitionCount", "--one-time")
     names = [f"kafka.server:type=ReplicaManager,name={which}MinIsrPartitionCount:Value" for which in ("At", "Under")]
     assert out.splitlines()[0] == ",".join(f'"{name}"' for name in ("time", *names))
 
 
-def test_missing_objects_are_reported(ask: Ask) -> None:
+def test_missing_objects_are_reported(ask: RunJmx) -> None:
     message = "No matched attributes for the queried objects [kafka.server:type=Nothing].\n"
     assert ask("--object-name", "kafka.server:type=Nothing", "--one-time") == ("", message, 1)
     assert ask("--object-name", LEADERS, "--attributes", "Nothing", "--one-time") == ("", "", 0)
 
 
-def test_an_invalid_object_name_is_an_error(ask: Ask) -> None:
+def test_an_invalid_object_name_is_an_error(ask: RunJmx) -> None:
     _, err, code = ask("--object-name", "not a name", "--one-time")
     assert (err.splitlines()[0], code) == ("Key properties cannot be empty", 1)
 
 
-def test_an_address_without_http_gets_advice_about_java(tmp_path: Path) -> None:
-    with Broker(tmp_path) as other:
-        done = kcli("jmx", "--jmx-url", f"service:jmx:rmi:///jndi/rmi://{other.bootstrap}/jmxrmi", "--one-time")
+def test_jmx_url_without_http_explains_that_only_java_can_read_it(tmp_path: Path) -> None:
+    with Broker(tmp_path) as broker:
+        done = kcli("jmx", "--jmx-url", f"service:jmx:rmi:///jndi/rmi://{broker.bootstrap}/jmxrmi", "--one-time")
     assert done.returncode == 1
     assert b"only Java programs can read" in done.stderr

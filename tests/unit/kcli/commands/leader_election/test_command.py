@@ -52,7 +52,7 @@ def test_leaders_are_elected_in_batches(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(("typed", "leader", "code"), [("y\n", 2, 0), ("n\n", None, 1)])
-def test_an_unclean_election_asks_on_a_terminal(
+def test_unclean_election_prompts_for_confirmation_on_a_terminal(
     typed: str, leader: int | None, code: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     script = Script(tmp_path)

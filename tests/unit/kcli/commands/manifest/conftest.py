@@ -1,4 +1,4 @@
-"""A cluster in memory with a folder for files, on which manifests are applied."""
+"""A cluster in memory with a directory for files, on which manifests are applied."""
 
 import json
 from pathlib import Path
@@ -24,7 +24,7 @@ class Place:
         path.write_bytes(text if isinstance(text, bytes) else text.encode())
 
     def manifest(self, *words):
-        """Standard output, standard error and the exit code."""
+        """Run `kcli manifest`, and return standard output, standard error and the exit code."""
         return run(["manifest", *words], self.world, self.home)
 
     def data(self, *words):

@@ -1,4 +1,4 @@
-"""apply and undo while others change the cluster, while it refuses, and when kcli is killed."""
+"""`manifest apply` and `undo` with concurrent changes, rejected requests, and kills of kcli."""
 
 import copy
 import re
@@ -53,7 +53,7 @@ def _prepare(place, monkeypatch):
 
 
 def before_each_request(world, action):
-    """Let something else happen in the cluster; `action` gets the name of the request."""
+    """Call `action` with the admin method's name before each request, to simulate concurrent changes."""
 
     def called(method):
         World._called(world, method)
@@ -63,7 +63,7 @@ def before_each_request(world, action):
 
 
 def freeze(place, other):
-    """Give another place the cluster and the journal as a kill would leave them now."""
+    """Copy the cluster and the journal of `place` to `other`, as a kill of kcli would leave them now."""
     vars(other.world).update(copy.deepcopy({name: v for name, v in vars(place.world).items() if name != "_called"}))
     shutil.copytree(place.home, other.home, dirs_exist_ok=True)
 
@@ -73,7 +73,7 @@ def has_throttles(place):
 
 
 def when_creating_acls(place, lines):
-    """After topics and their settings, and before anything is deleted."""
+    """Run script lines when ACLs are created: after topics and their configs, and before anything is deleted."""
     before_each_request(place.world, lambda method: method == "create_acls" and place.script(lines))
 
 
@@ -86,7 +86,7 @@ def after_the_plan(place, lines):
     before_each_request(place.world, action)
 
 
-def test_changes_are_made_in_a_safe_order_and_are_one_entry(place):
+def test_apply_makes_changes_in_a_safe_order_as_one_journal_entry(place):
     result = place.data(*APPLY)
     assert [change["step"] for change in result["made"]] == [
         "create-topics",
@@ -122,7 +122,7 @@ def test_diff_and_a_dry_run_change_nothing(place):
         ("log old 0 0 1", "topic old was empty but may now contain records"),
     ],
 )
-def test_a_run_stops_where_somebody_else_has_changed_the_same_thing(place, lines, message):
+def test_apply_stops_when_another_client_changed_the_same_resource(place, lines, message):
     after_the_plan(place, lines)
     _, error, code = place.manifest(*APPLY)
     assert code == 1
@@ -131,20 +131,20 @@ def test_a_run_stops_where_somebody_else_has_changed_the_same_thing(place, lines
     assert place.manifest(*APPLY)[2] == 0
 
 
-def test_a_value_that_appears_after_the_plan_is_sent_and_undo_leaves_other_configs(place):
+def test_undo_reverts_a_concurrently_set_planned_value_but_no_other_config(place):
     after_the_plan(place, "set orders segment.ms=2000 flush.ms=7")
     assert "topic-settings" in [change["step"] for change in place.data(*APPLY)["made"]]
     assert place.manifest(*UNDO)[2] == 0
     assert place.world.settings["orders"] == {"segment.ms": "1000", "flush.ms": "7"}
 
 
-def test_an_acknowledged_change_that_the_last_read_does_not_show_ends_with_a_warning(place):
+def test_apply_warns_if_an_acknowledged_change_is_not_visible_yet(place):
     when_creating_acls(place, "set orders segment.ms=1000")
     _, error, code = place.manifest(*APPLY)
     assert (code, "does not report it yet for topic orders" in error) == (0, True)
 
 
-def test_nothing_is_revoked_after_a_grant_was_refused(place):
+def test_no_acl_is_revoked_after_create_acls_was_rejected(place):
     acls = {*place.world.acls}
     place.script("refuse 31 create_acls")
     assert place.data(*APPLY)["outcome"] == "stopped"
@@ -235,7 +235,7 @@ def test_passwords_are_set_only_if_missing_or_on_request_and_never_shown(place, 
 
 
 @pytest.mark.parametrize(("answers", "is_applied"), [("n\n", False), ("y\n\n", False), ("y\ny\n", True)])
-def test_deleting_records_takes_a_second_yes(place, monkeypatch, answers, is_applied):
+def test_deleting_topics_with_records_needs_a_second_confirmation(place, monkeypatch, answers, is_applied):
     place.script("log old 0 100 5330")
     monkeypatch.setattr(sys, "stdin", TerminalText(answers))
     _, error, _ = place.manifest("apply", "kafka.yaml", "--prune", "--interval", "1")
@@ -243,7 +243,7 @@ def test_deleting_records_takes_a_second_yes(place, monkeypatch, answers, is_app
     assert ("This deletes 1 topic and 5230 records:\n  topic old: " in error) == answers.startswith("y")
 
 
-def test_deleting_only_empty_topics_takes_one_yes(place, monkeypatch):
+def test_deleting_only_empty_topics_needs_one_confirmation(place, monkeypatch):
     monkeypatch.setattr(sys, "stdin", TerminalText("y\n"))
     _, error, code = place.manifest("apply", "kafka.yaml", "--prune", "--interval", "1")
     assert (code, "old" in place.world.topics) == (0, False)
@@ -271,7 +271,7 @@ def test_two_runs_do_not_change_one_cluster_at_once(tmp_path, monkeypatch):
         ("{'*': [read orders], ann: [group g]}", "{ann: [group g]}", ["ann, can no longer read topic orders"]),
     ],
 )
-def test_those_who_would_lose_access_are_named(before, after, expected):
+def test_plan_warns_about_consumer_groups_that_would_lose_access(before, after, expected):
     state = read(f"acls: {before}").resources
     plan = make_plan(read(f"manages: {{users: ['*']}}\nacls: {after}"), state, prune=True)
     member = Use("READ", "GROUP", "g", "group g", frozenset({"10.0.0.7"}))

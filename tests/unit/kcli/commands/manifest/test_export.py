@@ -1,4 +1,6 @@
-"""An export says exactly what the cluster has, whatever the names are; --update keeps what people have written."""
+"""An export describes the cluster exactly, whatever the names are; --update preserves what users have written by
+hand.
+"""
 
 import yaml
 from hypothesis import HealthCheck, given, settings
@@ -99,7 +101,7 @@ def test_an_export_applied_again_changes_nothing(world):
     assert [problem for problem in manifest.problems if problem.severity > Severity.WARNING] == []
     plan = diff.make_plan(manifest, state, prune=True)
     assert (plan.changes, plan.unowned) == ((), ())
-    # Equal sentences would also be the result if two different ACLs got the same one.
+    # Comparing the ACL strings is not enough: two different ACLs might be exported as the same string.
     assert {*acl_sentences.all_acls(manifest.resources)} == world.acls
     assert {parse_entity(name) for section, name in manifest.resources if section == "quotas"} == {*world.quotas}
     assert yaml.safe_load(text) == document  # editors read the same
@@ -172,7 +174,7 @@ def test_update_changes_only_what_differs(place, monkeypatch):
     assert not place.data("export", "--update", "kafka.yaml")["changed"]
 
 
-def test_update_keeps_a_variable_whose_value_differs_and_says_so(place, monkeypatch):
+def test_export_update_keeps_and_reports_a_variable_whose_value_differs(place, monkeypatch):
     monkeypatch.setenv("N", "5")
     place.script("topic a 1:1:1")
     place.write('topics:\n  a: {partitions: "${N}"}\n')
@@ -191,14 +193,14 @@ def test_update_fills_the_empty_sections_of_an_export_and_keeps_manages_last(pla
     assert (place.home / "kafka.yaml").read_text() == place.manifest("export")[0]
 
 
-def test_an_export_names_the_topics_that_only_a_regular_expression_would_match(place):
+def test_export_lists_topics_that_the_pattern_would_match_only_as_a_regex(place):
     place.script("topic orders 1:1:1\ntopic orders.eu 1:1:1")
     assert place.manifest("export", "--topic", "orders.*")[1] == (
         "Not exported: orders. Patterns are not regexes: * is the only wildcard.\n"
     )
 
 
-def test_the_order_of_cleanup_policies_is_no_difference(place):
+def test_diff_ignores_the_order_of_cleanup_policies(place):
     place.script("topic a 1:1:1\nset a cleanup.policy=delete,compact")
     place.write("topics: {a: {cleanup.policy: 'compact,delete'}}")
     assert place.data("diff", "kafka.yaml")["equal"]

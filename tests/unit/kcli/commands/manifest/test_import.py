@@ -155,7 +155,7 @@ def test_a_file_of_another_tool_becomes_a_manifest_that_can_be_applied(place, mo
     assert place.data("apply", "kafka.yaml", "--yes")["outcome"] == "done"
 
 
-def test_files_of_the_wrong_tool_give_no_empty_manifest(place):
+def test_import_with_the_wrong_tool_fails_instead_of_an_empty_manifest(place):
     place.write(JULIE)
     text, error, code = place.manifest("import", "strimzi", "kafka.yaml")
     assert (text, error.splitlines()[-1], code) == ("", "Check that you specified the right tool.", 1)

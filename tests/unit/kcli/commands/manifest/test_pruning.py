@@ -1,4 +1,4 @@
-"""A prune deletes nothing that the user cannot have meant."""
+"""`manifest apply --prune` deletes nothing that the user cannot have intended to delete."""
 
 import pytest
 
@@ -6,7 +6,7 @@ from kcli.errors import Setup
 from kcli.manifests import files, kinds, yaml_nodes
 from kcli.manifests.cluster_state import read_state
 from kcli.manifests.plan import diff, pruning
-from kcli.manifests.plan.pruning import Login
+from kcli.manifests.plan.pruning import Authentication
 from tests.support.manifest_texts import read
 
 CLUSTER = """topic _schemas 1:1:1
@@ -33,7 +33,7 @@ acls:
   bob: [read stock]
 """
 PRUNE = ("apply", "kafka.yaml", "--prune", "--yes")
-NOBODY = Login(None)
+ANONYMOUS = Authentication(None)
 
 
 @pytest.fixture
@@ -43,7 +43,7 @@ def place(place):
 
 
 def pruned(place, *names):
-    """What a prune with these files would remove."""
+    """List the resources that a prune with these manifest files would delete."""
     try:
         manifest = files.load([str(place.home / name) for name in names])
     except Setup:
@@ -51,14 +51,14 @@ def pruned(place, *names):
     if not manifest.scope:
         return []
     plan = diff.make_plan(manifest, read_state(place.world, manifest.resources, manifest.scope), prune=True)
-    plan = pruning.with_safeguards(plan, manifest, NOBODY, NOBODY)
+    plan = pruning.with_safeguards(plan, manifest, ANONYMOUS, ANONYMOUS)
     return [] if plan.refusals else [kinds.title(change.resource) for change in plan.changes]
 
 
 @pytest.mark.parametrize("output", ["text", "json", "yaml"])
 @pytest.mark.parametrize("patterns", [(), ("orders.*", "stock", "x" * 100, "!*.old")])
 @pytest.mark.slow
-def test_an_export_that_is_cut_at_any_byte_prunes_nothing(place, output, patterns):
+def test_export_truncated_at_any_byte_prunes_nothing(place, output, patterns):
     text = place.manifest("export", "--output", output, *(f"--topic={pattern}" for pattern in patterns))[0]
     place.script("topic orders.extra 1:1:1")
     for length in range(len(text.rstrip())):
@@ -68,14 +68,14 @@ def test_an_export_that_is_cut_at_any_byte_prunes_nothing(place, output, pattern
     assert pruned(place, "kafka.yaml") == ["topic orders.extra"]
 
 
-def test_an_export_that_ends_inside_of_a_value_is_not_even_applied(place):
+def test_export_truncated_inside_a_value_is_not_applied(place):
     place.write(f"# {pruning.EXPORT_COMMENT}\ntopics:\n  orders.new:\n    retention.ms: 123")
     assert (
         "kafka.yaml is an export that is truncated in the middle of a line" in place.manifest("apply", "kafka.yaml")[1]
     )
 
 
-def test_a_cut_export_prunes_nothing_when_another_file_has_manages(place):
+def test_truncated_export_prunes_nothing_even_if_another_file_has_manages(place):
     text = place.manifest("export", "--topic", "orders*")[0]
     place.write("topics: {stock: {}}\nmanages: {topics: ['*']}\n", "kafka/base.yaml")
     for length in range(len(text)):
@@ -93,7 +93,7 @@ def test_an_export_that_has_lost_its_beginning_or_a_section_prunes_nothing(place
         assert pruned(place, "kafka.yaml") == [], remaining
 
 
-def test_an_export_with_manages_first_still_prunes_and_says_how_to_make_that_safer(place):
+def test_old_export_with_manages_first_prunes_but_warns_about_truncation(place):
     place.write(RELEASED_EXPORT)
     assert place.data("diff", "kafka.yaml")["equal"]
     place.script("topic tmp 1:1:1")
@@ -101,13 +101,13 @@ def test_an_export_with_manages_first_still_prunes_and_says_how_to_make_that_saf
     assert ([change["name"] for change in data["made"]], data["notes"]) == (["tmp"], [pruning.MAY_BE_CUT])
 
 
-def test_an_export_with_manages_first_prunes_nothing_if_it_is_cut_before_its_last_section_begins(place):
+def test_old_export_truncated_before_its_last_section_prunes_nothing(place):
     for length in range(RELEASED_EXPORT.index("  ann")):
         place.write(RELEASED_EXPORT[:length])
         assert pruned(place, "kafka.yaml") == [], RELEASED_EXPORT[:length]
 
 
-def test_only_braces_say_that_a_section_is_meant_to_be_empty(place):
+def test_pruning_a_whole_section_requires_an_explicit_empty_mapping(place):
     place.write("manages: {topics: [stock], users: [ann]}")
     assert place.data(*PRUNE)["refusals"] == [
         "The files have no topics, so they may be incomplete: --prune would delete topic stock. "
@@ -121,7 +121,7 @@ def test_only_braces_say_that_a_section_is_meant_to_be_empty(place):
     assert [change["name"] for change in place.data(*PRUNE)["made"]] == ["User:ann", "stock"]
 
 
-def test_the_topic_of_the_schema_registry_is_neither_exported_nor_pruned_nor_harmed(place):
+def test_schemas_topic_is_never_exported_pruned_or_altered_unsafely(place):
     place.write(place.manifest("export")[0])
     assert "_schemas" not in (place.home / "kafka.yaml").read_text()
     assert place.data(*PRUNE)["equal"]
@@ -131,7 +131,7 @@ def test_the_topic_of_the_schema_registry_is_neither_exported_nor_pruned_nor_har
         assert refusal.startswith("_schemas is an internal topic")
 
 
-def test_an_undo_keeps_the_schemas_also_with_prune(place):
+def test_undo_keeps_the_schemas_topic_even_with_prune(place):
     del place.world.topics["_schemas"]
     place.write("topics: {_schemas: {partitions: 1, cleanup.policy: compact}}")
     place.manifest("apply", "kafka.yaml", "--yes")
@@ -140,7 +140,7 @@ def test_an_undo_keeps_the_schemas_also_with_prune(place):
     assert "_schemas" in place.world.topics
 
 
-CI = Login("User:ci", "SCRAM-SHA-512")
+CI = Authentication("User:ci", "SCRAM-SHA-512")
 PASSWORD = "{scram-sha-512: x}"
 
 
@@ -155,14 +155,14 @@ PASSWORD = "{scram-sha-512: x}"
         (CI, "acls: {'*': [alter cluster]}", "acls: {}", "acl *: your principal may depend on"),
         (CI, "acls: {'*': [alter cluster, read a]}", "acls: {ci: [alter cluster]}", None),
         (CI, "acls: {kafka: [cluster-action cluster]}", "acls: {}", "acl kafka: brokers may need"),
-        (NOBODY, "acls: {'CN=ci': [alter cluster]}", "acls: {}", "acl CN=ci: your principal may depend on"),
-        (NOBODY, "acls: {ann: [read a]}", "acls: {}", None),
+        (ANONYMOUS, "acls: {'CN=ci': [alter cluster]}", "acls: {}", "acl CN=ci: your principal may depend on"),
+        (ANONYMOUS, "acls: {ann: [read a]}", "acls: {}", None),
     ],
 )
-def test_a_prune_keeps_its_own_login_and_that_of_the_brokers(login, before, after, expected):
+def test_prune_keeps_the_credentials_of_the_current_user_and_the_brokers(login, before, after, expected):
     manifest = read(f"{after}\nmanages: {{users: ['*']}}")
     plan = diff.make_plan(manifest, read(before).resources, prune=True)
-    refusals = pruning.with_safeguards(plan, manifest, login, Login("User:node", "SCRAM-SHA-512")).refusals
+    refusals = pruning.with_safeguards(plan, manifest, login, Authentication("User:node", "SCRAM-SHA-512")).refusals
     assert [refusal[: len(expected or "")] for refusal in refusals] == ([expected] if expected else [])
 
 

@@ -37,7 +37,7 @@ def topic(fields):
         ("replication.factor: 3, num.partitions: '2'", {"replicas": "3", "partitions": "2"}),
     ],
 )
-def test_a_value_has_one_exact_form(written, exact):
+def test_topic_config_values_with_units_are_converted_to_canonical_form(written, exact):
     assert topic(f"{{{written}}}") == exact
 
 
@@ -56,7 +56,7 @@ def test_a_value_has_one_exact_form(written, exact):
         ('group "a*"', ("GROUP", "a*", "LITERAL", "*", "READ", "ALLOW")),
     ],
 )
-def test_a_sentence_is_an_acl(sentence, parts):
+def test_acl_shorthand_string_is_parsed_into_an_acl(sentence, parts):
     ((pattern, entry),) = acl_sentences.parse("User:ann", sentence)
     assert (*pattern, *entry[1:]) == parts
 
@@ -100,7 +100,7 @@ def test_a_sentence_is_an_acl(sentence, parts):
         ("require: {name: team.*}\ntopics: {team.a: {}, b: {}}", "topics.b.name: the value is b"),
     ],
 )
-def test_a_mistake_is_named_with_its_file_line_and_path(text, message):
+def test_manifest_mistake_is_reported_with_its_file_line_and_path(text, message):
     (line,) = render.problems(read(text, EMPTY="").problems)
     assert line.startswith("1.yaml, line ")
     assert message in line
@@ -110,7 +110,7 @@ def test_a_mistake_is_named_with_its_file_line_and_path(text, message):
     "user",
     ["{scram-sha-512: sesame}", "{sesame}", "sesame", "{scram-sha-512: [sesame]}", "{scram-sha-512: {sesame: 1}}"],
 )
-def test_no_message_has_a_password(user):
+def test_manifest_error_messages_never_contain_a_password(user):
     lines = render.problems(read(f"users: {{ann: {user}}}").problems)
     assert lines
     assert "sesame" not in "".join(lines).lower()
@@ -134,7 +134,7 @@ def test_no_message_has_a_password(user):
     ],
     ids=range(12),
 )
-def test_a_file_that_is_not_usable_yaml_is_refused(text, message):
+def test_invalid_yaml_file_is_rejected(text, message):
     with pytest.raises(Setup, match=message):
         read(text)
 
@@ -155,14 +155,14 @@ def test_later_files_override_earlier_ones():
     ]
 
 
-def test_the_lists_of_one_folder_add_up(place):
+def test_lists_of_manifest_files_in_one_directory_are_merged(place):
     place.write("manages: {topics: [a], users: [ann]}\ntopics: {a: }\nacls: {ann: [read a]}", "teams/a.yaml")
     place.write("manages: {topics: [b]}\ntopics: {b: }\nacls: {ann: [read b]}", "teams/b.yml")
     place.write("not a manifest", "teams/README.md")
     assert place.manifest("check", "teams") == ("Valid: 2 topics, 2 ACLs.\n", "", 0)
 
 
-def test_anchors_share_settings():
+def test_yaml_anchors_share_configs_between_topics():
     manifest = read(
         "x-state: &state {cleanup.policy: compact, partitions: 1}\ntopics: {a: {<<: *state, partitions: 2}}"
     )
@@ -170,18 +170,18 @@ def test_anchors_share_settings():
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-be", "utf-32"])
-def test_files_of_windows_are_read(place, encoding):
+def test_manifest_with_windows_encodings_and_line_endings_is_read(place, encoding):
     place.write("topics:\r\n  a: {replicas: 1}  \r\nacls:\r\n  jürgen:\r\n    - read a\r\n".encode(encoding))
     assert place.manifest("check", "kafka.yaml") == ("Valid: 1 topic, 1 ACL.\n", "", 0)
 
 
-def test_an_empty_file_is_refused(place):
+def test_empty_manifest_file_is_rejected(place):
     place.write("# nothing\n")
     _, error, code = place.manifest("apply", "kafka.yaml", "--yes")
     assert (error.splitlines()[0], code) == ("kafka.yaml is empty", 1)
 
 
-def test_check_reports_its_problems_as_data(place):
+def test_manifest_check_reports_problems_in_json(place):
     place.write("topics:\n  a: {replicas: x}")
     (problem,) = place.data("check", "kafka.yaml")["problems"]
     assert (problem["file"], problem["line"], problem["path"]) == ("kafka.yaml", 2, "topics.a.replicas")
@@ -191,12 +191,12 @@ def test_check_reports_its_problems_as_data(place):
     ("name", "is_managed"),
     [("orders.a", True), ("orders_a", False), ("orders", False), ("orders.a-changelog", False), ("__a", False)],
 )
-def test_patterns_are_no_regular_expressions(name, is_managed):
+def test_manages_patterns_are_wildcards_not_regular_expressions(name, is_managed):
     scope = {"topics": ("orders.*", "!*-changelog", "_*")}
     assert kinds.is_managed(scope, Resource("topics", name)) is is_managed
 
 
-def test_the_schema_accepts_the_example_of_the_manual_and_refuses_a_wrong_section():
+def test_schema_accepts_the_manuals_example_and_rejects_an_unknown_section():
     example = re.search(r"```yaml\n(.*?)```", (SCHEMAS.parent / "docs/guides/manifest.md").read_text(), re.DOTALL)[1]
     SCHEMA.validate(yaml.safe_load(example))
     assert read(example).problems == ()

@@ -1,4 +1,4 @@
-"""kcli metadata-quorum: the places of its options, refused command lines, and its JSON output."""
+"""kcli metadata-quorum: the positions of its options, rejected command lines, and its JSON output."""
 
 import json
 from collections.abc import Sequence
@@ -97,7 +97,7 @@ def test_connection_options_work_before_and_after_the_sub_command(line: str, boo
     assert seen == [bootstrap]
 
 
-def test_client_settings_of_both_positions_are_merged(home: Path) -> None:
+def test_client_configs_before_and_after_the_subcommand_are_merged(home: Path) -> None:
     seen: list[Connection] = []
 
     def opened(connection: Connection) -> Controllers:
@@ -123,7 +123,7 @@ def test_client_settings_of_both_positions_are_merged(home: Path) -> None:
         ("describe --status --nothing", "unrecognized arguments: '--nothing'"),
     ],
 )
-def test_errors_are_one_line(line: str, words: str, home: Path) -> None:
+def test_invalid_metadata_quorum_arguments_are_reported_in_one_line(line: str, words: str, home: Path) -> None:
     out, err, code = run(home, *line.split())
     assert (out, code) == ("", 1)
     assert err.splitlines()[0].startswith(words)
@@ -186,7 +186,7 @@ def test_an_error_of_the_quorum_comes_with_advice(home: Path) -> None:
     ]
 
 
-def test_a_controllers_files_are_read(home: Path) -> None:
+def test_add_controller_reads_endpoints_and_directory_id_from_its_files(home: Path) -> None:
     formatted(home)
     out, err, code = run(home, "-c", "node.properties", "add-controller", "--dry-run", "--output", "json")
     assert (err, code) == ("", 0)

@@ -1,4 +1,4 @@
-"""The output of metadata-quorum, with the words of MetadataQuorumCommand in Apache Kafka 4.3.1."""
+"""The output of metadata-quorum, with the wording of MetadataQuorumCommand in Apache Kafka 4.3.1."""
 
 import pytest
 
@@ -39,7 +39,7 @@ def test_times_are_shown_as_ages() -> None:
 
 
 @pytest.mark.parametrize("at", [0, 1001, -2])
-def test_an_impossible_time_means_a_wrong_clock(at: int) -> None:
+def test_impossible_fetch_timestamp_is_reported_as_clock_drift(at: int) -> None:
     with pytest.raises(Failure, match=f"possible drift(.|\n)*1000, last fetch timestamp is {at}"):
         plan.age_ms(at, 1000, "last fetch")
 
@@ -74,7 +74,9 @@ def test_a_controller_is_parsed_from_its_properties() -> None:
         ({"controller.listener.names": "X"}, "Cannot find information about controller listener name: X"),
     ],
 )
-def test_properties_of_other_nodes_are_errors(change: dict[str, str | None], words: str) -> None:
+def test_add_controller_rejects_properties_that_are_not_a_controllers(
+    change: dict[str, str | None], words: str
+) -> None:
     arguments = {name: value for name, value in (NEW | change).items() if value is not None}
     with pytest.raises(Failure) as refused:
         plan.added(arguments)

@@ -1,4 +1,4 @@
-"""The quorum in Kafka's words and columns."""
+"""The quorum's status and replication tables, with Kafka's wording and columns."""
 
 from kcli.client.model import ZERO_ID, Quorum, QuorumNode, QuorumReplica
 from kcli.commands.metadata_quorum import render

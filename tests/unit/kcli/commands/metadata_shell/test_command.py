@@ -1,4 +1,4 @@
-"""kcli metadata-shell with whole directories, damaged files and a user at a terminal. Its golden record has the
+"""kcli metadata-shell with whole directories, corrupt files and a user at a terminal. The golden tests cover its
 output.
 """
 
@@ -35,7 +35,7 @@ def shell(line: str, folder: Path) -> tuple[str, str, int]:
 
 @pytest.fixture
 def log(tmp_path: Path) -> Path:
-    """The folder of a metadata log that continues after a snapshot, and ends within a transaction."""
+    """The directory of a metadata log that continues after a snapshot, and ends within a transaction."""
     folder = tmp_path / "data" / "__cluster_metadata-0"
     metadata_files.write_log(folder)
     return folder
@@ -53,7 +53,7 @@ def test_an_incomplete_last_batch_is_ignored(log: Path, tmp_path: Path) -> None:
     assert shell("-d data cat /image/provenance", tmp_path) == (LAST, "", 0)
 
 
-def test_an_older_snapshot_replaces_a_damaged_one(log: Path, tmp_path: Path) -> None:
+def test_older_snapshot_is_used_if_the_newest_is_corrupt(log: Path, tmp_path: Path) -> None:
     damaged = log / "00000000000000000102-0000000004.checkpoint"
     damaged.write_bytes(metadata_files.snapshot()[:-1])
     out, err, code = shell("-d data cat /image/provenance", tmp_path)
@@ -67,10 +67,10 @@ def test_the_default_directory_is_the_local_clusters(log: Path, tmp_path: Path) 
     (node / "server.properties").write_text(
         f"log.dirs={tmp_path}/data\nprocess.roles=broker,controller\nnode.id=0\nlisteners=PLAINTEXT://localhost:9092\n"
     )
-    whose = f"This is the metadata log of the local cluster, in {tmp_path}/data/__cluster_metadata-0.\n"
-    assert shell("cat /image/provenance", tmp_path) == (LAST, whose, 0)
+    notice = f"This is the metadata log of the local cluster, in {tmp_path}/data/__cluster_metadata-0.\n"
+    assert shell("cat /image/provenance", tmp_path) == (LAST, notice, 0)
     run(["context", "set", "prod", "--bootstrap-server", "prod:1"], None, tmp_path)
-    elsewhere = f"{whose}Other commands currently use the cluster at prod:1.\n"
+    elsewhere = f"{notice}Other commands currently use the cluster at prod:1.\n"
     assert shell("cat /image/provenance", tmp_path) == (LAST, elsewhere, 0)
 
 
@@ -94,7 +94,7 @@ def test_json_matches_its_schema(line: str, log: Path, tmp_path: Path) -> None:
 
 
 def damaged(data: bytes, chance: Random) -> bytes:
-    """A file as left by a bad disk, a full disk or an incomplete copy."""
+    """Return `data` corrupted as by a bad disk, a full disk or an incomplete copy."""
     out, at = bytearray(data), chance.randrange(len(data))
     match chance.randrange(5):
         case 0:
@@ -113,7 +113,7 @@ def damaged(data: bytes, chance: Random) -> bytes:
 @pytest.mark.parametrize(
     "whole", [metadata_files.snapshot(), metadata_files.first_segment()], ids=["snapshot", "segment"]
 )
-def test_damage_is_reported_with_file_and_position(whole: bytes, tmp_path: Path) -> None:
+def test_metadata_file_corruption_is_reported_with_file_and_position(whole: bytes, tmp_path: Path) -> None:
     path = tmp_path / "damaged"
     for seed in range(300):
         path.write_bytes(damaged(whole, Random(seed)))
@@ -123,16 +123,16 @@ def test_damage_is_reported_with_file_and_position(whole: bytes, tmp_path: Path)
 
 
 def test_inconsistent_records_are_ignored(tmp_path: Path) -> None:
-    """Their checksum is right, so their writer was faulty or newer."""
+    """The records have a valid checksum, so their writer was faulty or newer."""
     path = tmp_path / "strange"
     for seed in range(300):
-        chance, rows = Random(seed), []
+        chance, records = Random(seed), []
         for record in metadata_files.RECORDS:
             value = bytearray(encode(record, metadata_files.LATEST))
             if chance.random() < 0.2:
                 value[chance.randrange(len(value))] = chance.randrange(256)
-            rows.append(Record(0, chance.choice([metadata_files.BEGAN_MS, -1, 1 << 62]), None, bytes(value)))
-        path.write_bytes(build.build(rows, base_offset=0, leader_epoch=1))
+            records.append(Record(0, chance.choice([metadata_files.BEGAN_MS, -1, 1 << 62]), None, bytes(value)))
+        path.write_bytes(build.build(records, base_offset=0, leader_epoch=1))
         assert all(f"{path}: position 0: " in trouble for trouble in troubles(path)), seed
 
 
@@ -174,7 +174,7 @@ def rich(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Session:
         ("ls no", []),
     ],
 )
-def test_a_line_is_completed(rich: Session, typed: str, found: list[str]) -> None:
+def test_tab_completion_offers_commands_and_paths(rich: Session, typed: str, found: list[str]) -> None:
     assert rich.completions(typed)[1] == found
 
 

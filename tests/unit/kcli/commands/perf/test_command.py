@@ -31,12 +31,12 @@ def results(kcli: Kcli, tmp_path: Path) -> tuple[str, str]:
 
 
 def local(kcli: Kcli, *words: str) -> tuple[str, str, int]:
-    """A command that connects to no broker."""
+    """Run a kcli perf command that connects to no broker."""
     done = kcli._calls.kcli(["perf", *words], b"", kcli._work, seconds=20)
     return done.stdout.decode(), done.stderr.decode(), done.returncode
 
 
-def test_compare(kcli: Kcli, results: tuple[str, str]) -> None:
+def test_perf_compare_prints_a_table_and_valid_json(kcli: Kcli, results: tuple[str, str]) -> None:
     out, err, code = local(kcli, "compare", *results)
     assert [line.split("  ")[0] for line in out.splitlines()[1:3]] == ["records/s", "MB/s"]
     assert (err, code) == ("", 0)
@@ -44,15 +44,17 @@ def test_compare(kcli: Kcli, results: tuple[str, str]) -> None:
     jsonschema.Draft202012Validator(SCHEMA).validate(json.loads(out))
 
 
-def test_plot(kcli: Kcli, results: tuple[str, str]) -> None:
+def test_perf_plot_prints_throughput_and_latency_charts(kcli: Kcli, results: tuple[str, str]) -> None:
     out, err, code = local(kcli, "plot", results[0])
     assert "MB/s over" in out
     assert "\nLatency, ms\n" in out
     assert (err, code) == ("", 0)
 
 
-def test_a_missing_plot_library_is_named(kcli: Kcli, results: tuple[str, str], tmp_path: Path) -> None:
-    """The plot, if matplotlib is installed: only the header of the PNG is checked."""
+def test_png_plot_is_written_or_missing_matplotlib_is_reported(
+    kcli: Kcli, results: tuple[str, str], tmp_path: Path
+) -> None:
+    """If matplotlib is installed, only the PNG header is checked."""
     picture = tmp_path / "run.png"
     out, err, code = local(kcli, "plot", results[0], "--png", str(picture))
     if find_spec("matplotlib"):
@@ -97,9 +99,9 @@ def test_a_sweep_runs_every_combination(kcli: Kcli) -> None:
     out, err, code = kcli(f"perf sweep --topic t {options} --output json")
     document = json.loads(out)
     jsonschema.Draft202012Validator(SCHEMA).validate(document)
-    assert [(row["compression"], row["acks"], row["batch_size"], row["records"]) for row in document["runs"]] == [
-        (codec, acks, size, 50) for codec in ("none", "zstd") for acks in ("1", "all") for size in (1000, 5000)
-    ]
+    assert [
+        (entry["compression"], entry["acks"], entry["batch_size"], entry["records"]) for entry in document["runs"]
+    ] == [(codec, acks, size, 50) for codec in ("none", "zstd") for acks in ("1", "all") for size in (1000, 5000)]
     assert (len(err.splitlines()), code) == (8, 0)
     assert len(kcli.cluster.values()) == 400
 
@@ -112,7 +114,7 @@ def test_a_sweep_runs_every_combination(kcli: Kcli) -> None:
         "e2e-latency --producer-acks 1 --record-size 10",
     ],
 )
-def test_unknown_settings_are_reported(kcli: Kcli, line: str) -> None:
+def test_unknown_client_configs_cause_a_warning(kcli: Kcli, line: str) -> None:
     _, err, code = kcli(f"{line} --topic t --num-records 3 --command-property linger.ms=0 --command-property foo=1")
     assert (err, code) == ("Ignoring unknown client config 'foo'\n", 0)
 
@@ -128,7 +130,7 @@ def test_a_mixed_run_reads_the_records_it_writes(kcli: Kcli) -> None:
 
 
 @pytest.mark.parametrize("line", ["mixed --throughput 2000", "sweep --acks 1 --batch-sizes 1000"])
-def test_without_a_topic_one_is_created(kcli: Kcli, line: str) -> None:
+def test_perf_test_topic_is_created_if_no_topic_is_given(kcli: Kcli, line: str) -> None:
     _, err, code = kcli(f"perf {line} --num-records 5")
     delete = f"kcli topics delete perf-test --bootstrap-server {kcli.cluster.bootstrap}"
     notice = f"Creating topic perf-test. Delete it with: {delete}"
@@ -153,7 +155,7 @@ def test_a_terminal_shows_the_progress(kcli: Kcli, line: str) -> None:
     shown = os.read(ours, 1 << 16)
     os.close(ours)
     assert re.match(rb"\r\x1b\[K\[[#.]{30}\] +\d+%  [\d.]+ MB/sec\r", shown)
-    assert shown.endswith(b"\r\x1b[K")  # nothing of it stays
+    assert shown.endswith(b"\r\x1b[K")  # the progress line is erased at the end
     assert (b"MB/sec\x1b" in out, process.returncode) == (False, 0)
 
 

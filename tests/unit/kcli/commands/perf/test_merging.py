@@ -18,7 +18,7 @@ NOON_MS = 1_767_268_800_000
 
 
 def result(start_ms: int, seconds: int, rate: int, latency_us: int = 1000) -> dict[str, Any]:
-    """A run that began so long after noon, and wrote records of 10 bytes."""
+    """Return the result of a run that began `start_ms` after noon, and wrote 10-byte records."""
     latencies = Latencies([(latency_us, rate * seconds)])
     latency_ms = latency_us / 1000
     windows = [StatsWindow(1000 * n, 1000, rate, 10 * rate, rate * latency_ms, latency_ms) for n in range(seconds)]
@@ -42,12 +42,12 @@ def result(start_ms: int, seconds: int, rate: int, latency_us: int = 1000) -> di
 
 
 def merged(*results: dict[str, Any]) -> dict[str, Any]:
-    joined = merge_runs([(f"host{number}.json", row) for number, row in enumerate(results, 1)])
+    joined = merge_runs([(f"host{number}.json", document) for number, document in enumerate(results, 1)])
     validate(joined, json.loads((SCHEMAS / "producer-perf-test.schema.json").read_text()))
     return joined
 
 
-def test_percentiles_are_those_of_all_records() -> None:
+def test_merged_percentiles_are_computed_over_all_records() -> None:
     """The average of the two runs' 99th percentiles would be 5 ms."""
     joined = merged(result(0, 10, 995, 1000), result(1, 10, 5, 9000))
     expected = {"avg": 1.04, "max": 9.0, "p50": 1.0, "p95": 1.0, "p99": 1.0, "p999": 9.0}
@@ -55,9 +55,9 @@ def test_percentiles_are_those_of_all_records() -> None:
     assert joined["run"] == {"record_size": 10, "throughput": 1000}
 
 
-def test_rates_are_added_at_the_times_at_which_they_occurred() -> None:
+def test_merged_series_adds_rates_on_a_common_time_axis() -> None:
     joined = merged(result(0, 3, 100), result(1500, 3, 1000, 2000), result(2000, 3, 0))
-    assert [(row["start_ms"], row["records"], row["max_ms"]) for row in joined["series"]] == [
+    assert [(interval["start_ms"], interval["records"], interval["max_ms"]) for interval in joined["series"]] == [
         (0, 100, 1),
         (1000, 600, 2),
         (2000, 1100, 2),
@@ -73,7 +73,7 @@ def test_rates_are_added_at_the_times_at_which_they_occurred() -> None:
 @pytest.mark.parametrize("start_ms", [1, 333, 2999, 3000, 50_001])
 def test_no_record_is_lost_between_intervals(start_ms: int) -> None:
     series = merged(result(0, 3, 7), result(start_ms, 2, 11))["series"]
-    assert (sum(row["records"] for row in series), sum(row["bytes"] for row in series)) == (43, 430)
+    assert (sum(interval["records"] for interval in series), sum(interval["bytes"] for interval in series)) == (43, 430)
 
 
 def test_the_rates_of_runs_that_did_not_overlap_are_not_added() -> None:
@@ -82,7 +82,7 @@ def test_the_rates_of_runs_that_did_not_overlap_are_not_added() -> None:
     assert joined["merged"]["cautions"][0].startswith("The runs did not overlap")
 
 
-def test_a_result_of_an_earlier_release_is_placed_by_the_time_of_its_end() -> None:
+def test_result_without_started_ms_is_placed_by_its_end_time() -> None:
     old = {name: value for name, value in result(0, 10, 5).items() if name not in ("started_ms", "corrected_histogram")}
     joined = merged(old, result(0, 10, 100))
     assert (joined["records"], joined["elapsed_ms"], joined["corrected_latency_ms"]) == (1050, 10_500, None)
@@ -99,7 +99,7 @@ def test_merged_results_can_be_merged() -> None:
     assert (len(in_stages["merged"]["runs"]), in_stages["merged"]["overlap"]["elapsed_ms"]) == (3, 2800)
 
 
-def test_a_run_that_a_merged_result_holds_is_not_counted_again() -> None:
+def test_merge_rejects_a_run_that_a_merged_result_already_contains() -> None:
     runs = result(0, 3, 100), result(100, 3, 50)
     with pytest.raises(Setup, match="hold the same run"):
         merged(merged(*runs), runs[1])
@@ -114,7 +114,7 @@ def test_options_and_configs_that_differ_are_listed() -> None:
     ]
 
 
-def test_a_run_with_failed_records_is_named() -> None:
+def test_merge_adds_a_caution_for_a_run_with_failed_records() -> None:
     assert merged(result(0, 3, 100), result(1, 3, 50) | {"failed": 7})["merged"]["cautions"] == [
         "Some records of host2.json were not accepted; the latencies leave them out."
     ]
@@ -129,7 +129,7 @@ def test_a_run_with_failed_records_is_named() -> None:
         ({"records": 2, "histogram": {"unit": "us", "hdr": "?"}}, "The histogram of host2.json cannot be read"),
     ],
 )
-def test_results_that_do_not_belong_together_are_refused(changes: dict[str, Any], message: str) -> None:
+def test_merge_rejects_duplicate_or_incompatible_results(changes: dict[str, Any], message: str) -> None:
     with pytest.raises(Setup, match=message):
         merged(result(0, 1, 1), result(0, 1, 1) | changes)
 
@@ -153,7 +153,9 @@ def test_merged_runs_can_be_compared_and_plotted(kcli: Kcli, tool: str, tmp_path
     [("records", 10**400), ("elapsed_ms", 1e308), ("started_ms", 10**30)],
     ids=lambda value: str(value)[:10],
 )
-def test_a_number_that_no_run_has_is_named(command: str, field: str, number: float, tmp_path: Path) -> None:
+def test_implausibly_large_number_in_a_result_file_is_reported(
+    command: str, field: str, number: float, tmp_path: Path
+) -> None:
     (tmp_path / "a.json").write_text(json.dumps(result(0, 2, 10)))
     (tmp_path / "b.json").write_text(json.dumps(result(500, 2, 10) | {field: number}))
     _, err, code = run(["perf", command, "b.json", "a.json"], None, tmp_path)

@@ -8,8 +8,8 @@ LATENCY = {"avg": 2.0, "p50": 1.0, "p95": 3.0, "p99": 4.0, "p999": 5.0, "max": 6
 
 
 def run(rate: float = 100.0, *, rates: tuple[float, ...] = (), crc: float = 10.0, **fields: Any) -> dict[str, Any]:
-    """`rates`: of the intervals, records/s."""
-    series = [{"records": each, "elapsed_ms": 1000.0} for each in rates or (rate,) * 5]
+    """Return the result of a run; `rates` are the records/s of its intervals."""
+    series = [{"records": records, "elapsed_ms": 1000.0} for records in rates or (rate,) * 5]
     return {
         "run": {"topics": ["t"]},
         "client": {"acks": "1"},
@@ -22,7 +22,7 @@ def run(rate: float = 100.0, *, rates: tuple[float, ...] = (), crc: float = 10.0
     } | fields
 
 
-def test_a_steady_run_that_is_twice_as_fast() -> None:
+def test_steady_run_that_is_twice_as_fast_is_reported_as_faster() -> None:
     comparison = compare_runs(run(100.0), run(200.0))
     assert comparison.rows[:3] == (
         ComparedMeasure("records/s", 100.0, 200.0, 2.0, 0.0, "faster"),

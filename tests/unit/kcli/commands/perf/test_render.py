@@ -3,7 +3,7 @@
 from kcli.commands.perf import render
 
 
-def test_a_comparison() -> None:
+def test_comparison_shows_measures_differences_and_cautions() -> None:
     rows = [("records/s", 40182.4, 131029.0, 3.2608, 0.566, "faster"), ("latency max, ms", None, 0.125, None, None, "")]
     assert render.comparison(rows, [("acks", "1", "all")], ["Mind the load."], ("a", "b")) == (
         "                      a        b    ratio     noise    second is\n"
@@ -18,7 +18,7 @@ def test_a_comparison() -> None:
     )
 
 
-def test_a_plot_is_highest_at_the_maximum() -> None:
+def test_plot_scales_its_height_to_the_maximum_value() -> None:
     lines = render.plot([0.0, 5.0, 10.0], "title", "MB/s").splitlines()
     assert lines[0] == "title"
     assert lines[1] == "     10.00 |  █"
@@ -27,13 +27,13 @@ def test_a_plot_is_highest_at_the_maximum() -> None:
     assert lines[13] == "      MB/s +---"
 
 
-def test_plots_of_many_or_no_values_fit() -> None:
+def test_plot_fits_its_width_with_many_or_no_values() -> None:
     assert max(map(len, render.plot([float(n % 7) for n in range(1000)], "", "x").splitlines())) == 12 + render.WIDTH
     assert render.plot([], "nothing", "x").splitlines()[-1] == "         x +"
     assert render.plot([0.0], "zero", "x").splitlines()[-1] == "         x +-"
 
 
-def test_bars() -> None:
+def test_bar_lengths_are_proportional_to_their_values() -> None:
     assert (
         render.bars({"p50": 1.0, "max": 2.0}, "Latency") == f"Latency\n  p50  {'█' * 30} 1.00\n  max  {'█' * 60} 2.00\n"
     )

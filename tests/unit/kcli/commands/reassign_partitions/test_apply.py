@@ -1,4 +1,4 @@
-"""kcli reassign drain, set-rf, balance, place, apply, rollback: their data, signals and files."""
+"""kcli reassign drain, set-rf, balance, place, apply, rollback: their JSON output, signals and files."""
 
 import json
 import signal
@@ -45,20 +45,20 @@ def run_json(line: str, world: World, home: Path) -> tuple[Any, int]:
     return data, code
 
 
-def test_a_dry_run_changes_nothing(world: World, tmp_path: Path) -> None:
+def test_drain_without_execute_writes_a_plan_and_changes_nothing(world: World, tmp_path: Path) -> None:
     data, code = run_json("drain 3 --throttle 1kB --plan-file plan.json", world, tmp_path)
     assert (code, data["action"], data["planFile"], data["applied"]) == (0, "drain", "plan.json", None)
     preview = data["preview"]
     assert (preview["partitions"], preview["bytes"], preview["seconds"]) == (3, 3000, 2)
-    assert [row["after"]["replicas"] for row in preview["brokers"]] == [3, 3, 0, 2]
+    assert [broker["after"]["replicas"] for broker in preview["brokers"]] == [3, 3, 0, 2]
     plan = json.loads((tmp_path / "plan.json").read_text())
     assert (plan["cluster_id"], plan["partitions"]) == ("world", data["plan"]["partitions"])
-    assert [row["replicas"] for row in plan["former"]["partitions"]] == [[3, 2], [2, 3], [3, 1]]
+    assert [partition["replicas"] for partition in plan["former"]["partitions"]] == [[3, 2], [2, 3], [3, 1]]
     assert not {"alter_partition_reassignments", "incremental_alter_configs"} & {*world.asked}
 
 
 @pytest.mark.parametrize("line", ["drain 3", "set-rf --topic orders 1", "balance"])
-def test_a_plan_made_after_its_execution_is_empty(line: str, world: World, tmp_path: Path) -> None:
+def test_planning_again_after_applying_a_plan_gives_an_empty_plan(line: str, world: World, tmp_path: Path) -> None:
     data, code = run_json(f"{line} --yes --interval 1", world, tmp_path)
     assert (code, data["applied"]["outcome"], data["applied"]["left"]) == (0, "done", [])
     again, _ = run_json(line, world, tmp_path)
@@ -66,7 +66,7 @@ def test_a_plan_made_after_its_execution_is_empty(line: str, world: World, tmp_p
 
 
 @pytest.mark.parametrize(("answer", "moved"), [("y\n", True), ("n\n", False), ("\n", False)])
-def test_the_user_is_asked_on_a_terminal(
+def test_drain_execute_prompts_on_a_terminal(
     answer: str, moved: bool, world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("sys.stdin", TerminalText(answer))
@@ -83,12 +83,12 @@ def test_place_moves_partitions_according_to_rules(world: World, tmp_path: Path)
     assert [partition.leader for partition in world.topics["orders"].partitions] == [4] * 3
 
 
-def test_the_examples_of_rules_are_valid() -> None:
+def test_examples_in_the_placement_rules_schema_are_valid() -> None:
     for example in RULES["examples"]:
         jsonschema.Draft202012Validator(RULES).validate(example)
 
 
-def test_apply_reports_its_result_as_data(world: World, tmp_path: Path) -> None:
+def test_apply_and_rollback_report_their_result_as_json(world: World, tmp_path: Path) -> None:
     run_json("drain 3 --plan-file plan.json", world, tmp_path)
     data, code = run_json("apply plan.json --throttle 9 --batch-size 1 --interval 1 --watch", world, tmp_path)
     assert (code, data["outcome"], data["done"], data["bytes"], data["throttle"]) == (0, "done", ORDERS, 3000, 9)
@@ -115,7 +115,7 @@ def test_a_snapshot_leads_to_the_same_plan_as_its_cluster(world: World, tmp_path
 
 
 @pytest.mark.parametrize(("name", "code"), [("SIGINT", 130), ("SIGTERM", 143), ("SIGHUP", 129)])
-def test_a_run_can_be_resumed_after_a_signal(name: str, code: int, script: Script, tmp_path: Path) -> None:
+def test_apply_can_be_resumed_after_a_signal(name: str, code: int, script: Script, tmp_path: Path) -> None:
     run_json("drain 3 --plan-file plan.json", script.world, tmp_path)
     script(f"steps never\nat 4 signal {name}")
     data, ended = run_json("apply plan.json --throttle 9 --batch-size 2 --interval 1", script.world, tmp_path)
@@ -131,9 +131,7 @@ def test_a_run_can_be_resumed_after_a_signal(name: str, code: int, script: Scrip
 
 
 @pytest.mark.parametrize("damaged", ["20991231-235959", "of the plan"])
-def test_a_plan_can_be_resumed_in_spite_of_a_damaged_journal_entry(
-    damaged: str, script: Script, tmp_path: Path
-) -> None:
+def test_apply_can_be_resumed_despite_a_corrupt_journal_entry(damaged: str, script: Script, tmp_path: Path) -> None:
     run_json("drain 3 --plan-file plan.json", script.world, tmp_path)
     script("steps never\nat 4 signal SIGINT")
     data, _ = run_json("apply plan.json --batch-size 2 --interval 1", script.world, tmp_path)
@@ -144,7 +142,7 @@ def test_a_plan_can_be_resumed_in_spite_of_a_damaged_journal_entry(
     assert (ended, data["outcome"]) == (0, "done")
 
 
-def test_a_run_without_a_throttle_touches_none(script: Script, tmp_path: Path) -> None:
+def test_apply_without_throttle_leaves_existing_throttles_unchanged(script: Script, tmp_path: Path) -> None:
     run_json("drain 3 --plan-file plan.json", script.world, tmp_path)
     script(f"set 1 {THROTTLES}=5\nset orders follower.replication.throttled.replicas=0:4")
     _, err, _ = run(["reassign", "apply", "plan.json", "--interval", "1"], script.world, tmp_path)
@@ -154,18 +152,18 @@ def test_a_run_without_a_throttle_touches_none(script: Script, tmp_path: Path) -
 
 
 def test_partitions_move_in_the_order_of_the_plan(world: World, tmp_path: Path) -> None:
-    rows = [{"topic": "orders", "partition": index, "replicas": [1, 4]} for index in (2, 0, 1)]
-    (tmp_path / "plan.json").write_text(json.dumps({"partitions": rows}))
+    partitions = [{"topic": "orders", "partition": index, "replicas": [1, 4]} for index in (2, 0, 1)]
+    (tmp_path / "plan.json").write_text(json.dumps({"partitions": partitions}))
     _, err, _ = run(["reassign", "apply", "plan.json", "--interval", "1"], world, tmp_path)
     assert "Moving orders-2, orders-0, orders-1.\n" in err
     recorded = run_json("history", world, tmp_path)[0]["entries"][0]["plan"]["partitions"]
-    assert [row["partition"] for row in recorded] == [2, 0, 1]
+    assert [partition["partition"] for partition in recorded] == [2, 0, 1]
 
 
-def settings_at(looks: int, world: World, name: str) -> dict[str, str]:
-    """The settings of a broker or topic, filled in at one of the next looks at the reassignments."""
+def settings_at(polls: int, world: World, name: str) -> dict[str, str]:
+    """Return a dict that receives the configs of a broker or topic after `polls` more polls of the reassignments."""
     settings = dict[str, str]()
-    world.later(looks, lambda: settings.update(world.settings[name]))
+    world.later(polls, lambda: settings.update(world.settings[name]))
     return settings
 
 
@@ -185,7 +183,7 @@ def test_an_automatic_throttle_is_set_and_cleared(world: World, tmp_path: Path) 
 
 
 @pytest.mark.parametrize("option", ["", "--throttle=9", "--throttle=auto"])
-def test_a_run_adopts_the_rate_of_the_throttle_command(option: str, world: World, tmp_path: Path) -> None:
+def test_running_apply_adopts_the_rate_of_the_throttle_command(option: str, world: World, tmp_path: Path) -> None:
     run_json("drain 3 --plan-file plan.json", world, tmp_path)
     world.later(3, lambda: run_json("throttle 5000", world, tmp_path))
     of_broker, of_topic = settings_at(10, world, "4"), settings_at(10, world, "orders")
@@ -212,7 +210,9 @@ def test_throttle_changes_the_rate_of_the_moves_in_progress(script: Script, tmp_
         ("auto", "'auto' is not a rate\nAn automatic throttle must be set when the plan is applied"),
     ],
 )
-def test_throttle_refuses_what_it_cannot_do(rate: str, message: str, world: World, tmp_path: Path) -> None:
+def test_throttle_command_rejects_impossible_requests_without_changes(
+    rate: str, message: str, world: World, tmp_path: Path
+) -> None:
     _, err, code = run(["reassign", "throttle", rate], world, tmp_path)
     assert (code, err.startswith(message), any(world.settings.values())) == (1, True, False)
 
@@ -228,14 +228,14 @@ def test_abort_on_stops_a_run_if_other_partitions_become_under_replicated(script
     assert not any(THROTTLES in settings for settings in script.world.settings.values())
 
 
-def test_a_run_continues_after_a_broker_was_silent_for_some_time(script: Script, tmp_path: Path) -> None:
+def test_apply_continues_after_the_cluster_was_briefly_unreachable(script: Script, tmp_path: Path) -> None:
     run_json("drain 3 --plan-file plan.json", script.world, tmp_path)
     script.world.silent = 3
     data, code = run_json("apply plan.json --interval 1", script.world, tmp_path)
     assert (code, data["outcome"]) == (0, "done")
 
 
-def test_a_rollback_of_a_plan_that_is_half_done(script: Script, tmp_path: Path) -> None:
+def test_rollback_of_a_half_done_plan_restores_the_original_replicas(script: Script, tmp_path: Path) -> None:
     run_json("drain 3 --plan-file plan.json", script.world, tmp_path)
     script("at 6 steps never\nat 6 signal SIGINT")
     data, _ = run_json("apply plan.json --batch-size 1 --interval 1", script.world, tmp_path)
@@ -245,7 +245,7 @@ def test_a_rollback_of_a_plan_that_is_half_done(script: Script, tmp_path: Path) 
     assert (code, back["done"], script.world.moves) == (0, ORDERS, {})
     assert [partition.replicas for partition in script.world.topics["orders"].partitions] == [(3, 2), (2, 3), (3, 1)]
     former = run_json("history", script.world, tmp_path)[0]["entries"][-1]["former"]["partitions"]
-    assert [row["replicas"] for row in former] == [[1, 2], [2, 3], [3, 1]]
+    assert [partition["replicas"] for partition in former] == [[1, 2], [2, 3], [3, 1]]
 
 
 DRAINED, ORIGINAL = [(1, 2), (2, 4), (4, 1)], [(3, 2), (2, 3), (3, 1)]
@@ -263,7 +263,7 @@ def test_a_repeated_rollback_resumes_and_is_never_undone(script: Script, tmp_pat
     back, code = run_json("rollback --batch-size 1 --interval 1", script.world, tmp_path)
     assert (code, back["outcome"], len(back["done"])) == (130, "interrupted", 1)
     entries = run_json("history", script.world, tmp_path)[0]["entries"]
-    assert [(row["action"], row["undoes"], row["outcome"]) for row in entries] == [
+    assert [(entry["action"], entry["undoes"], entry["outcome"]) for entry in entries] == [
         ("apply", None, "done"),
         ("rollback", first["journal"], "interrupted"),
     ]
@@ -272,13 +272,13 @@ def test_a_repeated_rollback_resumes_and_is_never_undone(script: Script, tmp_pat
         back, code = run_json("rollback --interval 1", script.world, tmp_path)
         assert (code, back["action"], back["outcome"], back["journal"] is not None) == (0, "rollback", "done", moved)
         assert replicas(script.world) == ORIGINAL
-    assert [row["outcome"] for row in run_json("history", script.world, tmp_path)[0]["entries"]] == ["done", "done"]
+    assert [entry["outcome"] for entry in run_json("history", script.world, tmp_path)[0]["entries"]] == ["done", "done"]
     run_json(f"apply {first['journal']} --interval 1", script.world, tmp_path)
     assert replicas(script.world) == DRAINED
 
 
 @pytest.mark.parametrize(("typed", "code", "after"), [("y\n", 0, ORIGINAL), ("n\n", 1, DRAINED)])
-def test_a_rollback_shows_the_moves_and_asks(
+def test_rollback_shows_the_moves_and_prompts(
     typed: str, code: int, after: list[Any], world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     run_json("drain 3 --yes --interval 1", world, tmp_path)
@@ -300,7 +300,7 @@ def test_history_shows_the_action_and_outcome_of_each_entry(world: World, tmp_pa
     assert run(["reassign", "history"], world, tmp_path)[0].endswith("  execute, cancelled\n")
 
 
-def test_a_reassignment_that_was_refused_is_not_in_the_journal(script: Script, tmp_path: Path) -> None:
+def test_rejected_reassignment_is_not_recorded_in_the_journal(script: Script, tmp_path: Path) -> None:
     run_json("drain 3 --plan-file plan.json", script.world, tmp_path)
     script("refuse 31 alter_partition_reassignments")
     _, err, code = run(["reassign", "apply", "plan.json", "--throttle", "9", "--interval", "1"], script.world, tmp_path)
@@ -311,15 +311,15 @@ def test_a_reassignment_that_was_refused_is_not_in_the_journal(script: Script, t
 
 def test_apply_also_moves_replicas_between_log_directories(script: Script, tmp_path: Path) -> None:
     script("dirs 4 /a/4 /b/4")
-    rows = [{"topic": "audit", "partition": 0, "replicas": [1, 4], "log_dirs": ["any", "/b/4"]}]
-    (tmp_path / "plan.json").write_text(json.dumps({"partitions": rows}))
+    partitions = [{"topic": "audit", "partition": 0, "replicas": [1, 4], "log_dirs": ["any", "/b/4"]}]
+    (tmp_path / "plan.json").write_text(json.dumps({"partitions": partitions}))
     script.world.settle_dirs = True
     data, code = run_json("apply plan.json --interval 1", script.world, tmp_path)
     assert (code, data["done"]) == (0, AUDIT)
     assert script.world.places["audit", 0, 4] == "/b/4"
 
 
-def test_a_signal_is_raised_only_once_and_between_requests() -> None:
+def test_stop_signal_is_raised_only_once_and_between_requests() -> None:
     with StopRequests() as stop_requests:
         signal.raise_signal(signal.SIGTERM)
         with pytest.raises(Stopped) as stopped:

@@ -1,4 +1,4 @@
-"""The placement of --generate equals Kafka's for the same random numbers; and rules for all plans."""
+"""--generate places replicas like Kafka for the same random numbers; and the rules that all plans follow."""
 
 import random
 from collections import Counter
@@ -17,7 +17,7 @@ MASK = (1 << 48) - 1
 
 
 def java_random(seed: int) -> Callable[[int], int]:
-    """java.util.Random.nextInt(bound), whose draws the vectors below were made with."""
+    """Return an implementation of java.util.Random.nextInt(bound), with which the test vectors below were made."""
     state = (seed ^ 0x5DEECE66D) & MASK
 
     def draw() -> int:
@@ -41,7 +41,7 @@ def brokers(text: str) -> list[Broker]:
     return [Broker(int(number), "host", 9092, rack or None) for number, _, rack in pairs]
 
 
-# seed, replication factor, brokers as id:rack, and what StripedReplicaPlacer of Kafka 4.3.1 makes of them.
+# Seed, replication factor, brokers as id:rack, and the result of StripedReplicaPlacer in Kafka 4.3.1.
 @pytest.mark.parametrize(
     ("seed", "factor", "cluster", "placed"),
     [
@@ -52,9 +52,11 @@ def brokers(text: str) -> list[Broker]:
         (9, 1, "4:", "4 4 4"),
     ],
 )
-def test_placement_equals_kafkas(seed: int, factor: int, cluster: str, placed: str) -> None:
-    rows = assignment.place(brokers(cluster), len(placed.split()), factor, java_random(seed))
-    assert " ".join("".join(map(str, row)) for row in rows) == placed
+def test_replica_placement_equals_kafkas_striped_replica_placer(
+    seed: int, factor: int, cluster: str, placed: str
+) -> None:
+    placements = assignment.place(brokers(cluster), len(placed.split()), factor, java_random(seed))
+    assert " ".join("".join(map(str, replica_list)) for replica_list in placements) == placed
 
 
 @given(
@@ -70,35 +72,42 @@ def test_every_partition_has_its_replication_factor_and_is_spread_over_racks(
         Broker(10 * rack + at, "host", 9092, f"rack{rack}") for rack, size in enumerate(racks) for at in range(size)
     ]
     factor = data.draw(st.integers(1, len(cluster)))
-    rows = assignment.place(cluster, partitions, factor, random.Random(seed).randrange)
-    assert [len(row) for row in rows] == [factor] * partitions
-    for row in rows:
-        assert len({*row}) == factor
-        assert len({broker // 10 for broker in row}) == min(factor, len(racks)), "a rack has two while one has none"
+    placements = assignment.place(cluster, partitions, factor, random.Random(seed).randrange)
+    assert [len(replica_list) for replica_list in placements] == [factor] * partitions
+    for replica_list in placements:
+        assert len({*replica_list}) == factor
+        assert len({broker // 10 for broker in replica_list}) == min(factor, len(racks)), (
+            "a rack has two while one has none"
+        )
 
 
 @given(seed=st.integers(0, 2**32), size=st.integers(1, 8), rounds=st.integers(1, 4), data=st.data())
-def test_complete_rounds_are_balanced(seed: int, size: int, rounds: int, data: st.DataObject) -> None:
+def test_placement_is_even_if_partitions_are_a_multiple_of_brokers(
+    seed: int, size: int, rounds: int, data: st.DataObject
+) -> None:
     factor = data.draw(st.integers(1, size))
     one_rack = data.draw(st.booleans())
-    cluster = [Broker(each, "host", 9092, None if one_rack else f"rack{each}") for each in range(size)]
-    rows = assignment.place(cluster, rounds * size, factor, random.Random(seed).randrange)
-    leaders, replicas = Counter(row[0] for row in rows), Counter(broker for row in rows for broker in row)
+    cluster = [Broker(broker_id, "host", 9092, None if one_rack else f"rack{broker_id}") for broker_id in range(size)]
+    placements = assignment.place(cluster, rounds * size, factor, random.Random(seed).randrange)
+    leaders, replicas = (
+        Counter(replica_list[0] for replica_list in placements),
+        Counter(broker for replica_list in placements for broker in replica_list),
+    )
     assert {*leaders.values()} == {rounds}
     assert {*replicas.values()} == {rounds * factor}
 
 
 @given(seed=st.integers(0, 2**32), size=st.integers(1, 8), partitions=st.integers(1, 8))
 def test_the_numbers_of_leaders_differ_by_one_at_most(seed: int, size: int, partitions: int) -> None:
-    cluster = [Broker(each, "host", 9092) for each in range(size)]
-    rows = assignment.place(cluster, min(partitions, size), 1, random.Random(seed).randrange)
-    counted = Counter(row[0] for row in rows)
+    cluster = [Broker(broker_id, "host", 9092) for broker_id in range(size)]
+    placements = assignment.place(cluster, min(partitions, size), 1, random.Random(seed).randrange)
+    counted = Counter(replica_list[0] for replica_list in placements)
     assert max(counted.values()) - min(counted[broker.id] for broker in cluster) <= 1
 
 
 def test_the_same_seed_gives_the_same_plan() -> None:
-    rows = (Partition(0, 1, (1, 2), (1, 2)), Partition(1, 2, (2, 1), (2, 1)))
-    topics = [Topic("b", "", rows), Topic("a", "", rows[:1])]
+    partitions = (Partition(0, 1, (1, 2), (1, 2)), Partition(1, 2, (2, 1), (2, 1)))
+    topics = [Topic("b", "", partitions), Topic("a", "", partitions[:1])]
     first, second = (assignment.propose(topics, brokers("1:,2:,3:"), random.Random(5).randrange) for _ in range(2))
     assert first == second
     assert [(target.topic, target.partition, target.log_dirs) for target in first] == [
@@ -109,14 +118,14 @@ def test_the_same_seed_gives_the_same_plan() -> None:
     assert all(isinstance(target, TargetReplicas) for target in first)
 
 
-def test_too_few_brokers_are_refused() -> None:
+def test_placement_with_too_few_brokers_is_rejected() -> None:
     with pytest.raises(Failure, match="All brokers are currently fenced"):
         assignment.place([], 1, 1, random.Random(0).randrange)
     with pytest.raises(Failure, match="factor of 2 cannot be reached because only 1 broker"):
         assignment.place(brokers("1:"), 1, 2, random.Random(0).randrange)
 
 
-def test_either_all_or_no_brokers_have_racks() -> None:
+def test_rack_aware_placement_requires_racks_on_all_brokers_or_none() -> None:
     mixed = brokers("1:a,2:")
     with pytest.raises(Failure, match="Not all brokers have rack information"):
         assignment.usable_brokers(mixed, None, rack_aware=True)
@@ -129,7 +138,7 @@ def test_either_all_or_no_brokers_have_racks() -> None:
     [("a,b", 'For input string: "a"'), ("0,,1", 'For input string: ""'), ("", 'For input string: ""'),
      ("0, 1", 'For input string: " 1"'), ("0,0,1,1", "Broker list contains duplicate entries: [0, 1]")],
 )  # fmt: skip
-def test_invalid_broker_lists(text: str, message: str) -> None:
+def test_invalid_broker_list_is_rejected_with_kafkas_message(text: str, message: str) -> None:
     with pytest.raises(Failure) as refused:
         assignment.parse_broker_list(text)
     assert refused.value.message == message

@@ -1,4 +1,4 @@
-"""kcli reassign-partitions: its data, its requests and its exit codes."""
+"""kcli reassign-partitions: its JSON output, its requests and its exit codes."""
 
 import io
 import json
@@ -41,9 +41,9 @@ def run_json(line: str, world: World, home: Path) -> tuple[Any, int]:
     return data, code
 
 
-def test_the_data_of_all_actions_is_valid(world: World, script: Script, tmp_path: Path) -> None:
+def test_json_output_of_all_reassign_actions_matches_the_schema(world: World, script: Script, tmp_path: Path) -> None:
     proposed, _ = run_json("--generate --seed 3", world, tmp_path)
-    assert {row["topic"] for row in proposed["proposed"]["partitions"]} == {"orders"}
+    assert {item["topic"] for item in proposed["proposed"]["partitions"]} == {"orders"}
     started, code = run_json(
         f"--execute {PLAN_OPTION} --throttle 5MB --replica-alter-log-dirs-throttle 7", world, tmp_path
     )
@@ -60,7 +60,7 @@ def test_the_data_of_all_actions_is_valid(world: World, script: Script, tmp_path
     seen, _ = run_json(f"--verify {PLAN_OPTION}", world, tmp_path)
     assert (seen["state"], seen["progress"]) == ("done", None)
     assert seen["clearedThrottles"] == {"brokers": [1, 2, 3], "topics": ["orders"]}
-    assert [row["id"] for row in run_json("history", world, tmp_path)[0]["entries"]] == [started["journal"]]
+    assert [item["id"] for item in run_json("history", world, tmp_path)[0]["entries"]] == [started["journal"]]
     run_json(f"--execute {PLAN_OPTION} --additional", world, tmp_path)
     script("move orders 0 +2 -3")
     cancelled, _ = run_json(f"--cancel {PLAN_OPTION} --preserve-throttles", world, tmp_path)
@@ -68,11 +68,11 @@ def test_the_data_of_all_actions_is_valid(world: World, script: Script, tmp_path
     assert run_json("unthrottle", world, tmp_path)[0] == {"action": "unthrottle", "brokers": [], "topics": []}
 
 
-def test_refusals_are_part_of_the_data(world: World, tmp_path: Path) -> None:
+def test_rejected_partitions_are_listed_in_the_json_output(world: World, tmp_path: Path) -> None:
     (tmp_path / "plan.json").write_text('{"partitions": [{"topic": "orders", "partition": 0, "replicas": [1]}]}')
     data, code = run_json(f"--execute {PLAN_OPTION} --disallow-replication-factor-change", world, tmp_path)
     assert (code, data["started"], data["journal"]) == (1, [], None)
-    assert [row["error"] for row in data["failed"]] == ["INVALID_REPLICATION_FACTOR"]
+    assert [failure["error"] for failure in data["failed"]] == ["INVALID_REPLICATION_FACTOR"]
 
 
 @pytest.mark.parametrize(
@@ -89,7 +89,9 @@ def test_refusals_are_part_of_the_data(world: World, tmp_path: Path) -> None:
         ("--generate --broker-list 1,2", ["describe_topics", "describe_cluster", *["describe_log_dirs"] * 3]),
     ],
 )  # fmt: skip
-def test_no_request_is_superfluous(line: str, requests: list[str], world: World, tmp_path: Path) -> None:
+def test_each_reassign_action_sends_only_the_requests_it_needs(
+    line: str, requests: list[str], world: World, tmp_path: Path
+) -> None:
     run(["reassign", *line.split()], world, tmp_path)
     assert world.asked == requests
 
@@ -98,7 +100,9 @@ def test_no_request_is_superfluous(line: str, requests: list[str], world: World,
     ("lines", "state", "code"),
     [("", "in progress", 2), ("finish orders 0", "done", 0), ("move orders 0 +3\nfinish orders 0", "failed", 1)],
 )
-def test_the_exit_codes_of_a_strict_verify(lines: str, state: str, code: int, script: Script, tmp_path: Path) -> None:
+def test_strict_verify_exit_code_reflects_the_reassignment_state(
+    lines: str, state: str, code: int, script: Script, tmp_path: Path
+) -> None:
     (tmp_path / "plan.json").write_text('{"partitions": [{"topic": "orders", "partition": 0, "replicas": [1, 3]}]}')
     run(["reassign", "--execute", *PLAN_OPTION.split()], script.world, tmp_path)
     script(lines)
@@ -121,14 +125,14 @@ def test_verify_waits_only_until_the_timeout(script: Script, tmp_path: Path) -> 
     assert ("Reassignment of partition orders-0 is still in progress." in out, code) == (True, 2)
 
 
-def test_execute_works_without_a_journal(world: World, tmp_path: Path) -> None:
+def test_execute_works_even_if_the_journal_cannot_be_written(world: World, tmp_path: Path) -> None:
     (tmp_path / "kcli-kafka").write_text("a file where the folder should be")
     out, err, code = run(["reassign", "--execute", *PLAN_OPTION.split()], world, tmp_path)
     assert ("Successfully started" in out, code) == (True, 0)
     assert err.startswith("The journal in ")
 
 
-def test_history_names_a_damaged_entry(world: World, tmp_path: Path) -> None:
+def test_history_reports_the_path_of_a_corrupt_journal_entry(world: World, tmp_path: Path) -> None:
     run(["reassign", "--execute", *PLAN_OPTION.split()], world, tmp_path)
     (entry,) = (tmp_path / "kcli-kafka/journal/reassign-partitions").iterdir()
     entry.write_text("{")
@@ -136,14 +140,14 @@ def test_history_names_a_damaged_entry(world: World, tmp_path: Path) -> None:
     assert (str(entry) in err, code) == (True, 1)
 
 
-def test_entries_of_the_same_second_have_different_ids(world: World, tmp_path: Path) -> None:
+def test_journal_entries_of_the_same_second_have_different_ids(world: World, tmp_path: Path) -> None:
     for number in range(12):
-        row = {"topic": "orders", "partition": 0, "replicas": [3, 1 + number % 2]}
-        (tmp_path / "next.json").write_text(json.dumps({"partitions": [row]}))
+        target = {"topic": "orders", "partition": 0, "replicas": [3, 1 + number % 2]}
+        (tmp_path / "next.json").write_text(json.dumps({"partitions": [target]}))
         run(["reassign", "--execute", "--reassignment-json-file", "next.json", "--additional"], world, tmp_path)
     entries = run_json("history", world, tmp_path)[0]["entries"]
-    assert len({row["id"] for row in entries}) == 12
-    assert [row["began"] for row in entries] == sorted(row["began"] for row in entries)
+    assert len({entry["id"] for entry in entries}) == 12
+    assert [entry["began"] for entry in entries] == sorted(entry["began"] for entry in entries)
     newest = entries[-1]["former"]["partitions"][0]["replicas"]
     assert sorted(newest) == [1, 2], "a replica that a move is only adding was not there before"
 
@@ -170,17 +174,17 @@ def test_verify_does_not_warn_of_the_throttles_that_it_has_cleared(script, tmp_p
     )
     run_json(f"--execute {PLAN_OPTION} --throttle 1000", world, tmp_path)
     script("finish")
-    # The controller accepts the change, and the brokers have not learnt of it yet.
+    # The controller accepts the change, but the brokers have not received it yet.
     monkeypatch.setattr(world, "incremental_alter_configs", dict.fromkeys)
     assert run(["reassign", "--verify", *PLAN_OPTION.split()], world, tmp_path)[1:] == ("", 0)
 
 
-def test_a_plan_that_is_partly_refused_says_what_has_started(world, tmp_path) -> None:
-    rows = [
+def test_partly_rejected_plan_reports_which_partitions_have_started(world, tmp_path) -> None:
+    partitions = [
         {"topic": "orders", "partition": 0, "replicas": [1, 3]},
         {"topic": "orders", "partition": 1, "replicas": [1]},
     ]
-    (tmp_path / "plan.json").write_text(json.dumps({"partitions": rows}))
+    (tmp_path / "plan.json").write_text(json.dumps({"partitions": partitions}))
     line = f"reassign --execute {PLAN_OPTION} --disallow-replication-factor-change --throttle 1000"
     _, err, code = run(line.split(), world, tmp_path)
     assert err.startswith("The rest of the plan has started: orders-0. The throttles remain until --verify ")
@@ -188,11 +192,11 @@ def test_a_plan_that_is_partly_refused_says_what_has_started(world, tmp_path) ->
     assert code == 1
 
 
-def test_a_repeated_execute_continues_the_entry_with_the_replicas_from_before(world: World, tmp_path: Path) -> None:
+def test_repeated_execute_keeps_the_original_journal_entry(world: World, tmp_path: Path) -> None:
     run(["reassign", "--execute", *PLAN_OPTION.split()], world, tmp_path)
     first = run_json("history", world, tmp_path)[0]["entries"]
-    for key in [*world.moves]:
-        world.finish(key)
+    for partition in [*world.moves]:
+        world.finish(partition)
     assert run(["reassign", "--execute", *PLAN_OPTION.split()], world, tmp_path)[2] == 0
     assert run_json("history", world, tmp_path)[0]["entries"] == first
 

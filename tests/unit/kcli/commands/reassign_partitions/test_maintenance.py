@@ -1,4 +1,4 @@
-"""The journal knows the drained and the demoted brokers, until --end ends that by the broker's id."""
+"""The journal tracks drained and demoted brokers until `--end` is run for the broker."""
 
 import json
 
@@ -16,7 +16,7 @@ def script(tmp_path):
 
 @pytest.fixture
 def reassign(script, tmp_path):
-    """Runs a command with --output json, and returns its data. The command must succeed."""
+    """Return a function that runs a command with --output json, checks that it succeeds, and returns the JSON."""
 
     def run_command(line):
         output, errors, exit_code = run(["reassign", *line.split(), "--output", "json"], script.world, tmp_path)
@@ -94,6 +94,6 @@ def test_demote_end_fails_while_the_broker_is_down_and_can_be_repeated(script, r
 @pytest.mark.parametrize(
     ("option", "rate"), [("", 7_000_000), ("--throttle 9MB", 9_000_000), ("--throttle none", None)]
 )
-def test_a_run_has_the_throttle_of_its_context_unless_the_option_is_given(option, rate, script, reassign):
+def test_reassignment_uses_the_context_throttle_unless_overridden(option, rate, script, reassign):
     script("kcli context set prod --bootstrap-server host1:9092 --throttle 7MB")
     assert reassign(f"drain 3 --yes --interval 1 --context prod {option}")["applied"]["throttle"] == rate

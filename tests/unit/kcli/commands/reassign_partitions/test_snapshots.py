@@ -1,4 +1,4 @@
-"""Snapshots: what is written is read again, mistakes are named, and brokers can be added."""
+"""Cluster snapshots for the planner: round trips, error messages, and adding brokers."""
 
 import json
 from pathlib import Path
@@ -68,19 +68,19 @@ def test_a_snapshot_is_read_as_it_was_written():
     assert read(snapshots.snapshot_text(document)) == CLUSTER
 
 
-def test_without_free_bytes_a_disk_holds_only_its_replicas():
+def test_disk_without_free_bytes_is_assumed_to_hold_only_its_replicas():
     layout = read(snapshot(ROW)).layout
     assert (layout.disks, layout.rates) == ({1: Disk(1000, 700)}, {("t", 0): 2})
 
 
-def test_without_free_bytes_a_directory_holds_its_replicas_and_a_share_of_those_whose_place_is_unknown():
+def test_replicas_with_an_unknown_log_dir_are_spread_over_all_log_dirs():
     broker = {"id": 1, "directories": [{"path": "/a", "capacityBytes": 1000}, {"path": "/b", "capacityBytes": 2000}]}
     layout = read(snapshot(ROW | {"directories": ["/a"]}, ROW | {"partition": 1}, brokers=[broker])).layout
     assert [directory.usable_bytes for directory in layout.log_dirs[1]] == [600, 1800]
     assert layout.disks == {1: Disk(3000, 2400)}
 
 
-def test_a_directory_that_is_a_url_is_no_disk():
+def test_log_dir_that_is_a_url_does_not_count_as_a_disk():
     broker = {"id": 1, "directories": [{"path": "/a", "capacityBytes": 1000}, {"path": "remote://bucket"}]}
     layout = read(snapshot(ROW, brokers=[broker])).layout
     assert ([directory.path for directory in layout.log_dirs[1]], layout.disks) == (["/a"], {1: Disk(1000, 700)})
@@ -115,7 +115,7 @@ def test_a_directory_that_is_a_url_is_no_disk():
         (snapshot(brokers=[{"id": 1, "alive": False}]), "brokers: none of them is alive"),
     ],
 )
-def test_a_mistake_is_named_with_its_place(text, complaint):
+def test_invalid_snapshot_is_reported_with_the_location_of_the_error(text, complaint):
     with pytest.raises(Setup) as refusal:
         read(text)
     assert refusal.value.message == f"s.json is invalid\n{complaint}"
@@ -132,7 +132,7 @@ def test_added_brokers_fill_the_smallest_racks_and_have_the_median_capacity():
     ]
 
 
-def test_a_capacity_that_was_raised_alone_causes_a_warning() -> None:
+def test_broker_capacity_above_the_total_of_its_log_dirs_causes_a_warning() -> None:
     broker = {"id": 2, "capacityBytes": 100, "freeBytes": 40, "directories": [{"path": "/a", "capacityBytes": 100}]}
     assert [*snapshots.capacity_warnings({"brokers": [broker]})] == []
     (warning,) = snapshots.capacity_warnings({"brokers": [broker | {"capacityBytes": 400}]})

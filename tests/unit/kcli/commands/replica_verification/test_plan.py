@@ -14,8 +14,8 @@ def test_replicas_are_compared_up_to_the_shortest() -> None:
     assert plan.compare(ONE, [whole, ReplicaBatches(2, 10, ())]) == BatchComparison(None, ())
 
 
-def test_unacknowledged_records_can_differ() -> None:
-    """A follower that leads next may replace it."""
+def test_records_above_the_high_watermark_may_differ_between_replicas() -> None:
+    """A follower that becomes the next leader may replace these records."""
     assert plan.compare(
         ONE, [ReplicaBatches(1, 6, (A, B, C)), ReplicaBatches(2, 5, (A, B._replace(checksum=0)))]
     ) == BatchComparison(5, ())
@@ -33,7 +33,7 @@ def test_a_different_checksum_is_reported_and_skipped() -> None:
     )
 
 
-def test_nothing_is_compared_after_different_offsets() -> None:
+def test_replica_comparison_stops_at_an_offset_mismatch() -> None:
     result = plan.compare(ONE, [ReplicaBatches(1, 10, (A, B)), ReplicaBatches(2, 10, (A, C))])
     assert result == BatchComparison(5, (BatchDifference(ONE, (1, 2), (B, C)),))
     assert render.difference(result.differences[0]) == (

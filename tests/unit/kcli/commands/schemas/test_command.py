@@ -1,4 +1,4 @@
-"""kcli schemas, with the registry of a local cluster, which it finds by itself."""
+"""kcli schemas, with the schema registry of a local cluster, which the command discovers automatically."""
 
 import io
 import json
@@ -51,7 +51,7 @@ def schemas(local_cluster, tmp_path, monkeypatch, capsys):
     return run
 
 
-def test_register_show_and_list(schemas):
+def test_registered_schemas_can_be_shown_and_listed(schemas):
     first = schemas("register orders-value v1.avsc --output json")[0]
     schema_id = first["id"]
     assert first == {"subject": "orders-value", "version": 1, "id": schema_id, "type": "AVRO", "new": True}
@@ -65,9 +65,9 @@ def test_register_show_and_list(schemas):
     guid = schemas("show orders-value --version 1 --output json")[0]["guid"]
     assert schemas(f"show --id {guid}")[0] == text
     assert {"subject": "orders-value", "version": 1} in schemas(f"show --id {schema_id} --output json")[0]["subjects"]
-    (row,) = schemas("list 'ord*' --output json")[0]["subjects"]
+    (subject,) = schemas("list 'ord*' --output json")[0]["subjects"]
     table = [line.split() for line in schemas("list orders")[0].splitlines()]
-    assert table == [[*render.HEADINGS], ["orders-value", "AVRO", "2", str(row["id"]), "BACKWARD"]]
+    assert table == [[*render.HEADINGS], ["orders-value", "AVRO", "2", str(subject["id"]), "BACKWARD"]]
     assert schemas("list orders --names") == ("orders-value\n", "", 0)
     assert schemas("show orders") == ("", "There is no subject orders at URL\nDid you mean orders-value?\n", 1)
     missing = "orders-value: Version 5 not found.\nIncluding deleted versions, it has versions 1-2.\n"
@@ -87,7 +87,7 @@ def test_a_dry_run_changes_nothing(schemas):
     assert schemas("compatibility dry") == ("BACKWARD\n", "", 0)
 
 
-def test_diff(schemas):
+def test_schemas_diff_compares_versions_and_files(schemas):
     schemas("register diff v1.avsc")
     assert schemas("diff diff")[1].startswith("diff has no version before 1\n")
     assert schemas("diff diff v1.avsc") == ("No difference between diff version 1 and v1.avsc.\n", "", 0)
@@ -98,7 +98,7 @@ def test_diff(schemas):
     assert (data["from"], data["to"], data["equal"]) == (2, 1, False)
 
 
-def test_check_and_compatibility(schemas):
+def test_schemas_check_follows_the_subjects_compatibility_level(schemas):
     assert schemas("check check v1.avsc") == ("check has no versions, so v1.avsc would be its first.\n", "", 0)
     schemas("register check v1.avsc")
     assert schemas("check check v2.avsc") == ("v2.avsc is compatible with check (BACKWARD).\n", "", 0)
@@ -115,7 +115,7 @@ def test_check_and_compatibility(schemas):
     assert data == {"subject": "check", "compatibility": "BACKWARD", "former": "FORWARD"}
 
 
-def test_check_warns_of_a_time_in_another_unit_and_refuses_an_invalid_default(schemas):
+def test_check_warns_of_a_changed_time_unit_and_rejects_an_invalid_default(schemas):
     for unit in ("millis", "micros"):
         field = {"name": "at", "type": {"type": "long", "logicalType": f"timestamp-{unit}"}}
         Path(f"{unit}.avsc").write_text(json.dumps(FILES["v1.avsc"] | {"fields": [field]}))
@@ -129,7 +129,7 @@ def test_check_warns_of_a_time_in_another_unit_and_refuses_an_invalid_default(sc
     assert ("Invalid default for field note: null is not of the type string" in out, code) == (True, 1)
 
 
-def test_references_pass_on_and_prevent_a_deletion(schemas):
+def test_references_are_inherited_by_new_versions_and_block_deletion(schemas):
     schemas("register part v1.avsc")
     assert 'Undefined name: "Order"' in schemas("register cart cart.avsc")[1]
     assert schemas("register cart cart.avsc --reference shop.Order=part")[2] == 0
@@ -139,7 +139,7 @@ def test_references_pass_on_and_prevent_a_deletion(schemas):
     assert schemas("delete part --yes") == ("", refusal, 1)
 
 
-def test_delete(schemas):
+def test_schemas_delete_needs_confirmation_and_can_be_soft_or_permanent(schemas):
     schemas("register old v1.avsc")
     schemas("register old v2.avsc")
     _, err, code = schemas("delete old")
@@ -173,7 +173,7 @@ def test_a_file_from_windows_is_the_same_schema(schemas, encoding):
         ("list --schema-registry ''", "--schema-registry is empty"),
     ],
 )
-def test_mistakes(schemas, line, message):
+def test_invalid_schemas_command_lines_are_reported(schemas, line, message):
     _, err, code = schemas(line)
     assert (err[: len(message)], code) == (message, 1)
 
@@ -189,7 +189,7 @@ def test_mistakes(schemas, line, message):
         ('{"type": "string"}', None, AVRO),
     ],
 )
-def test_the_format_of_a_file(text, subject_type, expected):
+def test_schema_type_is_guessed_from_file_content_and_subject(text, subject_type, expected):
     assert plan.guess_type("schema.json", text, subject_type) == expected
 
 

@@ -1,4 +1,4 @@
-"""The types that keys and values get from their schemas, and from what a statement does with them."""
+"""The SQL types that keys and values get from their schemas, and from how a statement uses them."""
 
 import datetime
 import decimal
@@ -76,7 +76,7 @@ def topic(duck):
     return Topic(duck)
 
 
-def test_the_types_of_avro_need_no_records(topic):
+def test_avro_column_types_are_derived_from_the_schema_without_records(topic):
     node = record("Node", label="string", next=["null", "Node"])
     topic.write(
         record(
@@ -113,7 +113,7 @@ PROTO = """syntax = "proto3";
     message Refund { string reason = 1; }"""
 
 
-def test_the_types_of_protobuf(topic):
+def test_protobuf_field_types_are_mapped_to_sql_types(topic):
     first = {"created": "2026-01-01T00:00:00.500Z", "wait": "10s", "cents": "100", "total": "9.5", "ratios": ["NaN"]}
     second = {"created": "2026-01-01T00:00:00Z", "wait": "9s", "cents": "9", "total": "10.125", "id": str(2**64 - 1)}
     topic.write(PROTO, first, second, schema_type=PROTOBUF)
@@ -134,7 +134,7 @@ def test_the_types_of_protobuf(topic):
     assert topic.warnings == []
 
 
-def test_the_types_of_a_json_schema_and_fields_that_it_does_not_name(topic):
+def test_json_schema_gives_column_types_and_undeclared_fields_are_inferred(topic):
     topic.schemas.add("price", {"type": "number"}, JSON)
     schema = {
         "$id": "https://example.com/order.json",
@@ -153,7 +153,7 @@ def test_the_types_of_a_json_schema_and_fields_that_it_does_not_name(topic):
     }
 
 
-def test_nan_is_a_double(topic):
+def test_nan_in_an_avro_double_field_stays_a_double(topic):
     topic.write(record(ratio="double"), *({"ratio": ratio} for ratio in (9.5, 10.5, "NaN")))
     ((smallest, largest, of_numbers),) = topic.query(
         "SELECT min(value.ratio), max(value.ratio), max(value.ratio) FILTER (isfinite(value.ratio)) FROM t"
@@ -171,7 +171,9 @@ def test_nan_is_a_double(topic):
         ("long", 100, "string", "9", "JSON", 100),
     ],
 )
-def test_versions_may_disagree_on_a_type(topic, old_type, old_value, new_type, new_value, sql_type, largest):
+def test_field_with_different_types_across_versions_gets_a_common_type(
+    topic, old_type, old_value, new_type, new_value, sql_type, largest
+):
     topic.write(record(amount=old_type, old="long"), {"amount": old_value, "old": 1})
     topic.write(record(amount=new_type), {"amount": new_value})
     topic.write(record(amount=new_type, new=MILLIS))
@@ -205,20 +207,20 @@ def test_a_decimal_is_rounded_only_if_its_values_have_too_many_digits(topic):
         ("unnest(value.tags)", "red"),
     ],
 )
-def test_times_also_work_as_texts_and_maps_as_objects(topic, expression, expected):
+def test_timestamps_also_work_as_strings_and_maps_as_objects(topic, expression, expected):
     schema = record(created=MILLIS, tags={"type": "map", "values": "string"})
     topic.write(schema, {"created": "2026-01-31T12:30:00Z", "tags": {"color": "red"}})
     assert topic.query(f"SELECT {expression} FROM t") == [(expected,)]
 
 
-def test_values_that_do_not_fit_their_type_are_counted(topic):
+def test_values_that_do_not_fit_their_type_become_null_with_a_warning(topic):
     topic.write(record(end=MILLIS), {"end": 0}, {"end": 2**63 - 1})
     assert topic.query("SELECT epoch_ms(value.end) FROM t") == [(0,), (None,)]
     assert topic.warnings == ["value.end of t is NULL for 1 value that is not a valid time."]
     assert topic.query("SELECT value.end::VARCHAR FROM t")[1] == (str(2**63 - 1),)
 
 
-def test_nanoseconds_are_kept(topic):
+def test_avro_nanosecond_timestamps_keep_their_precision(topic):
     topic.write(record(time={"type": "long", "logicalType": "timestamp-nanos"}), {"time": 1}, {"time": 2})
     assert topic.query("SELECT count(DISTINCT value.time) FROM t") == [(2,)]
 
@@ -235,7 +237,7 @@ def test_a_value_without_fields_has_the_type_of_its_schema(topic):
     assert topic.query("SELECT value FROM t WHERE value LIKE '1%'") == [("10",)]
 
 
-def test_without_the_registry_the_records_give_the_types(topic):
+def test_column_types_are_inferred_from_records_if_the_registry_is_down(topic):
     topic.write_json({"id": 1}).schemas.failure = RegistryUnreachable("It is down")
     assert topic.query("SELECT value.id FROM t") == [(1,)]
     assert topic.warnings == ["Cannot derive column types from a schema of t-value: It is down."]
@@ -264,14 +266,14 @@ def test_values_that_are_numbers_are_compared_as_numbers(topic):
     assert (topic.query("SELECT max(value) FROM t"), topic.query("SELECT value FROM t")) == ([(10,)], [("9",), ("10",)])
 
 
-def test_numbers_inside_json_are_not_compared_as_texts(topic):
+def test_comparing_numbers_in_a_mixed_type_field_requires_a_cast(topic):
     topic.write_json({"extra": {"n": 9}}, {"extra": {"n": 10}}, {"extra": "none"})
     with pytest.raises(Failure, match=r"value\.extra of t has mixed types"):
         topic.query("SELECT max(value.extra.n) FROM t")
     assert topic.query("SELECT max(value.extra.n::DOUBLE) FROM t") == [(10,)]
 
 
-def test_a_few_numbers_among_texts_are_not_compared_as_texts(topic):
+def test_aggregate_over_a_mostly_string_field_with_numbers_is_rejected(topic):
     topic.write_json(*({"code": code} for code in ("a", "b", "c", 9)))
     assert len(topic.query("SELECT DISTINCT value.code FROM t ORDER BY 1")) == 4
     with pytest.raises(Failure, match=r"value\.code of t has mixed types"):
@@ -279,7 +281,7 @@ def test_a_few_numbers_among_texts_are_not_compared_as_texts(topic):
 
 
 def random_number(rng):
-    """An Avro type, and a function that returns a value of it: as JSON, and as Python has it."""
+    """Return a random numeric Avro type, and a function that generates a (JSON, Python) pair for a value of it."""
     precision = rng.randint(1, 36)
     scale = rng.randint(0, precision)
 
@@ -301,7 +303,7 @@ def random_number(rng):
 
 
 @pytest.mark.parametrize("seed", seeds(8, thorough=40))
-def test_sql_has_the_numbers_that_were_written_in_their_order(topic, seed):
+def test_nested_avro_numbers_keep_their_exact_values_and_sort_order(topic, seed):
     rng = random.Random(seed)
     avro_type, new_number = random_number(rng)
     values, numbers = zip(*(new_number() for _ in range(8)), strict=True)

@@ -22,7 +22,7 @@ def kcli(node, *args):
 
 
 def write(node, topic, records, partitions=1):
-    """records: the arguments of `produce`; each ten are a batch"""
+    """Create a topic and produce `records` (keyword arguments of `produce`) in batches of ten."""
     settings = ("--partitions", str(partitions), "--config", "retention.ms=-1")
     assert kcli(node, "topics", "--create", "--topic", topic, *settings) == 0
     producer = Producer({"bootstrap.servers": node.bootstrap, "batch.num.messages": 10, "enable.idempotence": True})
@@ -88,7 +88,7 @@ def test_one_record_is_found_without_reading_others(sql):
     assert err.endswith(" from 1 partition of orders.created.\n")
 
 
-def test_exact_bytes_and_repeated_headers_are_there_when_they_are_named(sql):
+def test_key_bytes_and_header_list_columns_expose_raw_data_on_request(sql):
     query = "SELECT hex(header_list[3].value), len(header_list), octet_length(key_bytes) FROM orders.created LIMIT 1"
     assert sql(query, "--output", "csv")[0].splitlines()[1] == "FF,3,10"
 
@@ -118,7 +118,7 @@ def test_numbers_in_records_with_a_schema_are_numbers(sql, node, calls, tmp_path
     assert out == '{"id":9007199254740993,"total":12.75}\n'
 
 
-def test_records_without_a_schema_are_named_and_large_products_are_doubles(sql, node, calls, tmp_path):
+def test_schemaless_records_are_reported_and_huge_decimals_become_doubles(sql, node, calls, tmp_path):
     (tmp_path / "total.avsc").write_text(SCHEMAS["avsc"])
     assert kcli(node, "schemas", "register", "mixed-value", "total.avsc") == 0
     producer = ["console-producer", "--topic", "mixed", "--bootstrap-server", node.bootstrap]
@@ -134,7 +134,7 @@ def test_records_without_a_schema_are_named_and_large_products_are_doubles(sql, 
     ]
 
 
-def test_a_header_may_name_the_schema_and_all_entries_of_a_map_decide_its_type(sql, node, tmp_path, capsys):
+def test_schema_id_in_a_header_is_used_and_mixed_map_values_are_json(sql, node, tmp_path, capsys):
     (tmp_path / "counts.avsc").write_text('{"type": "map", "values": ["long", "string"]}')
     assert kcli(node, "schemas", "register", "counts-value", "counts.avsc", "--output", "json") == 0
     schema_id = json.loads(capsys.readouterr().out)["id"]
@@ -144,7 +144,7 @@ def test_a_header_may_name_the_schema_and_all_entries_of_a_map_decide_its_type(s
     assert sql("SELECT value.a, typeof(value.a) AS type FROM counts", "--output", "csv")[0] == "a,type\n1,JSON\n"
 
 
-def test_only_a_time_range_is_read(sql):
+def test_timestamp_condition_limits_which_records_are_read(sql):
     query = (
         "SELECT count(*) n FROM orders.created WHERE timestamp >= '2026-01-01 10:00' AND timestamp < '2026-01-01 11:00'"
     )
@@ -155,7 +155,7 @@ def test_only_a_time_range_is_read(sql):
     assert "Reading 2400 records" in sql(query, "--read-to-end")[1]
 
 
-def test_old_records_after_a_time_range_are_noticed(sql):
+def test_out_of_order_timestamps_after_a_time_range_are_still_read(sql):
     out, err, _ = sql("SELECT count(*) n FROM replayed WHERE timestamp < '2026-01-01 01:00'", "--output", "json")
     assert out == '{"n":120}\n'
     assert "Reading stops" not in err
@@ -174,13 +174,13 @@ def test_a_range_without_records_has_an_empty_result(sql):
     assert sql("SELECT value.status FROM orders.created WHERE offset > 9999", "--output", "csv")[::2] == ("status\n", 0)
 
 
-def test_texts_stay_texts_in_tables_and_spreadsheets(sql):
+def test_strings_are_escaped_in_table_and_csv_output(sql):
     assert sql("SELECT value FROM texts")[0] == 'value\n=1+1\n-5\na,"b"\\n\\x1b[2J\n\nNULL\n'
     assert sql("SELECT value FROM texts", "--output", "csv")[0] == 'value\n\'=1+1\n-5\n"a,""b""\n\x1b[2J"\n""\n\n'
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
-def test_a_script_writes_a_file_and_keeps_its_own_tables(sql, monkeypatch, encoding):
+def test_sql_script_from_stdin_can_write_files_and_create_tables(sql, monkeypatch, encoding):
     script = """-- Größen\r
         COPY (SELECT value.* FROM orders.created) TO 'orders.parquet';\r
         CREATE TABLE paid AS FROM 'orders.parquet' WHERE status = 'paid';\r
@@ -192,7 +192,7 @@ def test_a_script_writes_a_file_and_keeps_its_own_tables(sql, monkeypatch, encod
     assert err.endswith("Copied 3000 rows.\n")
 
 
-def test_the_cluster_is_in_tables(sql, node):
+def test_cluster_metadata_can_be_queried_in_the_kcli_tables(sql, node):
     reset = ("--reset-offsets", "--group", "billing", "--topic", "texts", "--to-offset", "2", "--execute")
     assert kcli(node, "consumer-groups", *reset) == 0
     query = """
@@ -222,13 +222,13 @@ def test_mistakes_are_reported_before_anything_is_read(sql, args, message):
     assert (out, err[: len(message)], code) == ("", message, 1)
 
 
-def test_a_statement_that_needs_too_much_is_refused(sql):
+def test_statement_that_would_read_more_than_max_size_is_rejected(sql):
     out, err, code = sql("SELECT count(*) FROM orders.created", "--max-size", "1kB")
     assert (out, code) == ("", 1)
     assert err.endswith("but the limit is 1.0 kB.\nAdd a condition on timestamp, partition or offset.\n")
 
 
-def test_without_its_libraries_it_says_how_to_install_them(sql, monkeypatch):
+def test_sql_without_duckdb_explains_how_to_install_its_libraries(sql, monkeypatch):
     monkeypatch.setitem(sys.modules, "duckdb", None)
     _, err, code = sql("SELECT 1")
     assert code == 1
@@ -249,18 +249,18 @@ def test_a_signal_ends_a_running_query_and_leaves_no_files(node, tmp_path):
     assert not list(tmp_path.iterdir())
 
 
-def test_an_error_in_the_middle_of_a_result_is_a_message(sql):
+def test_error_in_the_middle_of_a_result_is_reported_as_a_message(sql):
     _, err, code = sql("SELECT if(range < 200000, '1', 'x')::INTEGER FROM range(300000)", "--output", "json")
     assert (err.splitlines()[0], code) == ("Conversion Error: Could not convert string 'x' to INT32", 1)
 
 
 @pytest.fixture(scope="module")
 def amounts(node):
-    rows = ({"a": 9, "d": {"x": 9, "t": "b"}}, {"a": 100.5, "d": {"x": 100.5, "t": "a"}}, {"a": "20", "d": {"x": 20}})
-    write(node, "amounts", ({"value": json.dumps(row)} for row in rows))
+    values = ({"a": 9, "d": {"x": 9, "t": "b"}}, {"a": 100.5, "d": {"x": 100.5, "t": "a"}}, {"a": "20", "d": {"x": 20}})
+    write(node, "amounts", ({"value": json.dumps(value)} for value in values))
 
 
-KEPT = "CREATE TABLE z AS SELECT value.a AS a, value.d AS d, value AS v FROM amounts;"
+CREATE_TABLE = "CREATE TABLE z AS SELECT value.a AS a, value.d AS d, value AS v FROM amounts;"
 
 
 @pytest.mark.usefixtures("amounts")
@@ -270,14 +270,14 @@ KEPT = "CREATE TABLE z AS SELECT value.a AS a, value.d AS d, value AS v FROM amo
         "SELECT max(value.d->'x') FROM amounts",
         "SELECT value.d->>'x' AS x FROM amounts ORDER BY x",
         "WITH w AS (SELECT value->'$.d.x' AS x FROM amounts) SELECT min(DISTINCT x) FROM w",
-        f"{KEPT} SELECT max(a) FROM z",
-        f"{KEPT} SELECT max(d->'x') FROM z",
-        f"{KEPT} SELECT a FROM z ORDER BY 1",
-        f"{KEPT} SELECT rank() OVER (ORDER BY y.v.a) FROM z AS y",
-        f"{KEPT} SELECT count(*) FROM z AS l JOIN z AS r ON l.a < r.a",
+        f"{CREATE_TABLE} SELECT max(a) FROM z",
+        f"{CREATE_TABLE} SELECT max(d->'x') FROM z",
+        f"{CREATE_TABLE} SELECT a FROM z ORDER BY 1",
+        f"{CREATE_TABLE} SELECT rank() OVER (ORDER BY y.v.a) FROM z AS y",
+        f"{CREATE_TABLE} SELECT count(*) FROM z AS l JOIN z AS r ON l.a < r.a",
     ],
 )
-def test_json_numbers_are_never_sorted_as_texts(sql, statements):
+def test_json_numbers_are_never_sorted_as_strings(sql, statements):
     _, err, code = sql(statements)
     assert (code, "comes from JSON, so SQL would compare its numbers as strings." in err) == (1, True)
 
@@ -289,8 +289,8 @@ def test_json_numbers_are_never_sorted_as_texts(sql, statements):
         ("SELECT max(TRY_CAST(value.d->'x' AS DOUBLE)) FROM amounts", "100.5"),
         ("SELECT max((value.d->>'x')::VARCHAR) FROM amounts", "9.0"),
         ("SELECT max(value.d->>'t') FROM amounts", "b"),
-        (f"{KEPT} SELECT count(*) FROM z WHERE a > 10", "2"),
-        (f"{KEPT} SELECT max(d.x) FROM z", "100.5"),
+        (f"{CREATE_TABLE} SELECT count(*) FROM z WHERE a > 10", "2"),
+        (f"{CREATE_TABLE} SELECT max(d.x) FROM z", "100.5"),
     ],
 )
 def test_json_that_is_cast_or_has_no_numbers_can_be_sorted(sql, statements, result):
@@ -298,7 +298,7 @@ def test_json_that_is_cast_or_has_no_numbers_can_be_sorted(sql, statements, resu
     assert (out.split()[-1], code) == (result, 0)
 
 
-def test_the_start_imports_neither_numpy_nor_the_clients_of_aiokafka(node):
+def test_sql_imports_neither_numpy_nor_the_aiokafka_clients(node):
     query = "SELECT value.status, count(*) FROM orders.created WHERE offset > 5 GROUP BY 1 ORDER BY 1"
     command = [sys.executable, "-X", "importtime", "-m", "kcli", "sql", query, "--bootstrap-server", node.bootstrap]
     result = subprocess.run(command, capture_output=True, text=True, check=True)

@@ -1,4 +1,4 @@
-"""What a statement has to read."""
+"""Which partitions, offsets and columns an SQL statement has to read."""
 
 import random
 from functools import partial
@@ -96,7 +96,7 @@ def test_no_record_that_a_condition_selects_is_left_out(needs, duck):
         ("syntax of a later DuckDB with orders WHERE offset = 1", {"orders": None}),
     ],
 )
-def test_each_use_of_a_topic_adds_its_records(needs, statement, offsets):
+def test_offsets_to_read_cover_every_reference_to_a_topic_in_the_statement(needs, statement, offsets):
     expected = {topic: Interval(*interval or ()) for topic, interval in offsets.items()}
     assert {topic: window_in(condition, 0).offset for topic, condition in needs(statement).topics.items()} == expected
 
@@ -132,7 +132,7 @@ def test_only_the_columns_and_fields_that_are_used_are_read(needs, statement, co
         ("FROM orders LIMIT 3 PERCENT", None),
     ],
 )
-def test_reading_may_stop_early_only_where_any_records_will_do(needs, statement, row_limit):
+def test_limit_stops_reading_early_only_if_any_matching_records_suffice(needs, statement, row_limit):
     assert needs(statement).row_limit == row_limit
 
 

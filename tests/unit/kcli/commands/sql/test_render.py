@@ -24,7 +24,7 @@ def test_long_cells_are_wrapped_on_a_terminal():
     ]
 
 
-def test_cells_are_below_each_other_if_the_columns_do_not_fit():
+def test_rows_are_printed_vertically_if_the_columns_do_not_fit():
     with on_terminal(30):
         page = render.table_page(COLUMNS, ROWS, with_heading=True)
     assert page.splitlines() == [
@@ -46,10 +46,10 @@ def test_no_cell_of_a_spreadsheet_becomes_a_formula(text, cell):
     assert render.csv_page([Column("note", False)], [(text,)], with_heading=False) == f"{cell}\n"
 
 
-def test_numbers_that_json_does_not_have_are_texts():
+def test_nan_and_infinity_are_strings_in_json_output():
     line = r'{"a":NaN,"b":[-Infinity],"c":"\" NaN"}'
     assert json.loads(render.json_page([(line,)])) == {"a": "NaN", "b": ["-Infinity"], "c": '" NaN'}
 
 
-def test_json_for_a_terminal_has_escapes_for_what_would_control_it():
+def test_json_for_a_terminal_escapes_control_characters():
     assert printable_json('{"a":"ä\u009b\u202e\U000e0001"}\n') == '{"a":"ä\\u009b\\u202e\\udb40\\udc01"}\n'

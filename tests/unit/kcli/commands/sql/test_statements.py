@@ -27,7 +27,7 @@ def test_offset_and_topics_need_no_quotes(typed, quoted):
     assert quote_names(typed, TOPICS) == quoted
 
 
-def test_a_text_is_split_at_semicolons_outside_constants_and_comments():
+def test_sql_script_is_split_at_semicolons_outside_literals_and_comments():
     text = "-- first; really\r\nSELECT ';' ;;\r\n/* ; */ SELECT 'ü'\r\n"
     assert split(text) == ["SELECT ';'", "SELECT 'ü'"]
     assert split(" -- nothing\n") == []

@@ -1,4 +1,4 @@
-"""The types that keys and values get from their contents."""
+"""The SQL types that keys and values get from their contents."""
 
 import duckdb
 import pytest
@@ -46,12 +46,12 @@ def query(duck, values, expression, fields=None):
         ([None], "value.a.b", [None]),
     ],
 )
-def test_values_are_nested_text_or_bytes(duck, values, expression, expected):
+def test_value_type_is_inferred_as_struct_string_or_bytes(duck, values, expression, expected):
     assert query(duck, values, expression) == (expected, [])
 
 
 @pytest.mark.parametrize("field", ["status", "STATUS"])
-def test_a_field_is_found_in_any_case_where_only_it_is_used(duck, field):
+def test_projected_json_field_is_matched_case_insensitively(duck, field):
     assert query(duck, [b'{"status": "paid", "id": 1}'], f"value.{field}", {field}) == (["paid"], [])
 
 
@@ -67,12 +67,12 @@ def test_a_field_is_found_in_any_case_where_only_it_is_used(duck, field):
         ([b'{"0": 1}', b"[2]"], ["0"], [(1,), (None,)]),
     ],
 )
-def test_fields_keep_their_values_where_only_they_are_used(duck, values, fields, expected):
+def test_projected_json_fields_keep_their_values(duck, values, fields, expected):
     expression = f"row({', '.join(f'value.{quote(name)}' for name in fields)})"
     assert query(duck, values, expression, fields) == (expected, [])
 
 
-def test_a_mistyped_field_is_compared_with_all_names(duck):
+def test_error_for_a_mistyped_field_suggests_the_similar_field_name(duck):
     with pytest.raises(duckdb.BinderException, match='"status"'):
         query(duck, [b'{"id": 1, "status": "paid"}'], "value.id, value.statu", {"id", "statu"})
 
@@ -83,24 +83,24 @@ def test_invalid_json_does_not_abort_a_transaction(duck):
     duck.execute("COMMIT")
 
 
-def test_a_field_with_numbers_and_texts_is_json(duck):
+def test_field_with_numbers_and_strings_gets_the_json_type(duck):
     warning = "value.a of t has numbers and other values, so its type is JSON."
     assert query(duck, [b'{"a": 1}', b'{"a": "x"}'], "value.a") == (["1", '"x"'], [warning])
 
 
 @pytest.mark.parametrize("nested", [b"[" * 2000 + b"]" * 2000, b'{"a":' * 2000 + b"1" + b"}" * 2000])
-def test_a_deeply_nested_field_leaves_the_others_their_types(duck, nested):
+def test_deeply_nested_field_does_not_affect_the_types_of_other_fields(duck, nested):
     assert query(duck, [b'{"id": 1, "deep": %b}' % nested, b'{"id": 2}'], "value.id + 1") == ([2, 3], [])
 
 
 @pytest.mark.parametrize("fields", [None, {"a"}])
-def test_records_that_are_not_json_among_others_are_counted(duck, fields):
+def test_non_json_records_in_a_json_topic_are_null_with_a_warning(duck, fields):
     warning = "value is NULL for 2 records of t without a JSON object or array. The column value_bytes has the bytes."
     values = [b'{"a": 1}', b'{"a": ', b'{"a": 3}', b"\xff"]
     assert query(duck, values, "value.a", fields) == ([1, None, 3, None], [warning])
 
 
-def test_a_timestamp_that_is_none_or_impossible_is_null(duck):
+def test_missing_or_out_of_range_timestamp_is_null(duck):
     table = TopicTable(duck, "t", {"timestamp": None})
     table.append(to_arrow({"timestamp": [-1, None, 1500, 1_800_000_000_000_000_000]}))
     table.publish(Typing(FieldUsage()), {})

@@ -42,7 +42,7 @@ def test_json_matches_its_schema(line: str, tmp_path: Path) -> None:
 
 
 def test_internal_topics_are_kept_if_offsets_could_not_be_deleted(tmp_path: Path) -> None:
-    """An application would start in the middle, without its state."""
+    """Otherwise the application would resume at its old offsets, without its state."""
     script = Script(tmp_path)
     script(WORLD + "\nrefuse 30 alter_group_offsets")
     line = "--reset-offsets --group count --all-input-topics --to-earliest --execute --delete-all-internal-topics"

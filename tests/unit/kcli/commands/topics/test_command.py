@@ -1,4 +1,4 @@
-"""kcli topics: its JSON output follows the schema, it sends few requests, and it asks before changes."""
+"""kcli topics: its JSON output follows the schema, it sends few requests, and it prompts before changes."""
 
 import io
 import json
@@ -51,7 +51,7 @@ def test_json_matches_its_schema(line: str, output: str, world: World, tmp_path:
     jsonschema.Draft202012Validator(SCHEMA).validate(data)
 
 
-def test_all_describe_options_give_the_same_settings_as_json(world: World, tmp_path: Path) -> None:
+def test_describe_json_has_configs_adding_replicas_and_missing_leaders(world: World, tmp_path: Path) -> None:
     out, _, _ = run(["topics", "--describe", "--topic", "orders", "--output", "json"], world, tmp_path)
     (topic,) = json.loads(out)["topics"]
     assert (topic["configs"], topic["replicationFactor"]) == ({"a": "b"}, 2)
@@ -69,7 +69,7 @@ def test_an_empty_list_prints_an_empty_line(tmp_path: Path) -> None:
     assert run(["topics", "--list"], World(), tmp_path) == ("\n", "", 0)
 
 
-def test_a_failure_prints_no_notices(world: World, tmp_path: Path) -> None:
+def test_failed_topic_creation_prints_no_metric_name_warning(world: World, tmp_path: Path) -> None:
     out, _, _ = run(["topics", "--create", "--topic", "a.b", "--config", "x"], world, tmp_path)
     assert "WARNING" not in out
 
@@ -113,7 +113,7 @@ def test_no_unneeded_requests_are_sent(line: str, asked: list[str], world: World
 @pytest.mark.parametrize(
     ("typed", "left", "code"), [("y\n", ["orders"], 0), ("n\n", ["orders", "test-a", "test-b"], 1)]
 )
-def test_deleting_by_expression_asks_on_a_terminal(
+def test_deleting_topics_by_regex_prompts_on_a_terminal(
     typed: str, left: list[str], code: int, world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("sys.stdin", TerminalText(typed))
@@ -123,14 +123,16 @@ def test_deleting_by_expression_asks_on_a_terminal(
 
 
 @pytest.mark.parametrize("line", ["--topic test.* --yes", "--topic orders", "--topic none.* --if-exists"])
-def test_no_question_is_asked_if_nothing_would_be_deleted(
+def test_delete_does_not_prompt_with_yes_a_plain_name_or_no_match(
     line: str, world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("sys.stdin", TerminalText(""))
     assert run(["topics", "--delete", *line.split()], world, tmp_path) == ("", "", 0)
 
 
-def test_scripts_are_not_asked(world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_delete_does_not_prompt_without_a_terminal(
+    world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("sys.stdin", io.StringIO(""))
     assert run(["topics", "--delete", "--topic", "test.*"], world, tmp_path) == ("", "", 0)
     assert sorted(world.topics) == ["orders"]
@@ -138,7 +140,7 @@ def test_scripts_are_not_asked(world: World, tmp_path: Path, monkeypatch: pytest
 
 @pytest.mark.parametrize(("typed", "code"), [("y\n", 0), ("n\n", 1)])
 @pytest.mark.parametrize("line", ["--delete", "--alter --partitions 9"])
-def test_changing_an_internal_topic_asks_on_a_terminal(
+def test_changing_an_internal_topic_prompts_on_a_terminal(
     typed: str, code: int, line: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     script = Script(tmp_path)
@@ -151,7 +153,7 @@ def test_changing_an_internal_topic_asks_on_a_terminal(
     assert "consumer groups lose their committed offsets" in err
 
 
-def test_a_question_about_many_topics_is_shortened() -> None:
+def test_prompt_for_many_topics_shortens_the_list_of_names() -> None:
     names = [f"t{at}" for at in range(5000)]
     lines = [*listed_names(names), question("Delete", names)]
     assert (len(lines), lines[-2:]) == (52, ["  and 4950 more", "Delete these 5000 topics?"])

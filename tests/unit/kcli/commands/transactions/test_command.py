@@ -47,9 +47,14 @@ def test_json_matches_its_schema(line: str, world: World, tmp_path: Path) -> Non
 
 
 def test_transactions_unknown_to_their_coordinator_are_hanging(world: World, tmp_path: Path) -> None:
-    """The coordinator knows 8; 9 has a transaction, but not in this partition; 10 is unknown; 11 has none."""
+    """The coordinator knows producer 8; 9 has a transaction, but not on this partition; 10 is unknown; 11 has none
+    open.
+    """
     transactions = run_command("find-hanging --topic bank", world, tmp_path)["transactions"]
-    assert [(row["partition"], row["producerId"], row["startOffset"]) for row in transactions] == [
+    assert [
+        (transaction["partition"], transaction["producerId"], transaction["startOffset"])
+        for transaction in transactions
+    ] == [
         (0, 9, 20),
         (1, 10, 3),
     ]
@@ -57,13 +62,13 @@ def test_transactions_unknown_to_their_coordinator_are_hanging(world: World, tmp
     assert world.asked == ["describe_topics", "describe_producers", "list_transactions", *["describe_transactions"] * 2]
 
 
-def test_brokers_are_asked_only_about_their_partitions(world: World, tmp_path: Path) -> None:
+def test_find_hanging_with_broker_id_checks_only_that_brokers_partitions(world: World, tmp_path: Path) -> None:
     assert run_command("find-hanging --broker-id 2", world, tmp_path)["transactions"] == []
     assert run_command("find-hanging --broker-id 1", world, tmp_path)["transactions"] != []
 
 
-def test_the_abort_marker_belongs_to_the_open_transaction(world: World, tmp_path: Path) -> None:
-    """A coordinator's epoch that is not known counts as 0."""
+def test_abort_writes_a_marker_with_the_open_transactions_producer(world: World, tmp_path: Path) -> None:
+    """An unknown coordinator epoch is sent as 0."""
     run_command("abort --topic bank --partition 0 --start-offset 12", world, tmp_path)
     run_command("abort --topic bank --partition 1 --start-offset 3", world, tmp_path)
     assert world.markers == [(("bank", 0), 8, 0, 0), (("bank", 1), 10, 0, 4)]

@@ -1,4 +1,4 @@
-"""Checks that golden texts cannot describe: connection problems, clocks, and comparisons of two snapshots."""
+"""Doctor checks that golden tests cannot cover: connection problems, clocks, and comparisons of two snapshots."""
 
 from collections.abc import Mapping
 
@@ -37,14 +37,14 @@ HERE = {"localhost:29092": None}
 
 
 def findings(check: str, **parts) -> list[str]:
-    """What a check finds in a snapshot: severity and message of each finding, then its advice."""
+    """Run one check on a snapshot. Return the severity and message of each finding, followed by each one's advice."""
     findings = doctor.run_checks(Snapshot(NOW, **parts), [check])
     texts = [(f"{finding.severity}: {finding.message}", finding) for finding in findings]
     texts += [(finding.advice or "", finding) for finding in findings]
     return [render.format_message(text, finding.facts) for text, finding in texts]
 
 
-def test_a_single_broker_should_advertise_the_address_that_works() -> None:
+def test_unresolvable_advertised_host_suggests_the_working_address() -> None:
     away = {1: ConnectionProblem(NO_NAME, "unknown host")}
     assert findings("names", addresses=HERE, cluster=ONE, contact_problems=away) == [
         "critical: Broker 1 advertises kafka:9092, but that hostname does not resolve on this machine.",
@@ -62,7 +62,7 @@ def test_a_broker_must_not_advertise_localhost_to_other_machines() -> None:
     ]
 
 
-def test_one_of_several_addresses_may_be_wrong() -> None:
+def test_one_bad_bootstrap_address_among_several_is_a_warning() -> None:
     addresses = {
         "a:9092": None,
         "b:9092": ConnectionProblem(NO_NAME, "unknown host"),
@@ -74,19 +74,19 @@ def test_one_of_several_addresses_may_be_wrong() -> None:
     assert findings("listeners", addresses=addresses, cluster=TWO)[0].startswith("warning: Bootstrap server c:9092")
 
 
-def test_addresses_of_two_clusters_are_reported() -> None:
+def test_bootstrap_addresses_of_different_clusters_are_reported() -> None:
     addresses = {"a:9092": None, "b:9092": None}
     assert findings("listeners", addresses=addresses, clusters={"a:9092": "x", "b:9092": "x"}) == []
     clusters = {"a:9092": "x", "b:9092": "y"}
     assert findings("listeners", addresses=addresses, clusters=clusters)[0].endswith("a:9092 of x, b:9092 of y")
 
 
-def test_if_no_broker_answers_every_check_reports_why() -> None:
+def test_every_check_reports_the_cause_if_no_broker_responds() -> None:
     trouble = ConnectionProblem(NO_ANSWER, "No broker answers at a:9092", "Start it.")
     assert findings("disks", addresses={"a:9092": trouble}) == ["critical: No broker answers at a:9092.", "Start it."]
 
 
-def test_a_failed_login_is_reported_with_its_reason() -> None:
+def test_authentication_failure_is_reported_with_its_reason() -> None:
     trouble = ConnectionProblem(NO_LOGIN, "Authentication at a:9092 failed: invalid {credentials}", "Change ${it}.")
     assert findings("login", addresses={"a:9092": trouble}) == [
         "critical: Authentication fails: Authentication at a:9092 failed: invalid {credentials}.",
@@ -97,7 +97,7 @@ def test_a_failed_login_is_reported_with_its_reason() -> None:
 @pytest.mark.parametrize(("days", "severity"), [(30, None), (10, WARNING), (0.5, CRITICAL), (-1, CRITICAL)])
 def test_certificates_that_expire_soon_are_reported(days: float, severity: str | None) -> None:
     findings = doctor.run_checks(Snapshot(NOW, certificates={1: NOW + round(days * DAY)}), ["login"])
-    assert [one.severity for one in findings] == [severity] * bool(severity)
+    assert [finding.severity for finding in findings] == [severity] * bool(severity)
 
 
 @pytest.mark.parametrize(
@@ -109,13 +109,13 @@ def test_certificates_that_expire_soon_are_reported(days: float, severity: str |
     ],
 )
 def test_the_clock_of_the_controller_is_compared_with_the_local_clock(ms: int, sentence: str | None) -> None:
-    """It was read between two local readings; a time between these is not a difference."""
+    """The controller's time was read between two local readings, so any time between them counts as no skew."""
     assert findings("clocks", controller_clock=ClockReading(1, ms, NOW, NOW + 5_000))[:1] == [sentence] * bool(sentence)
 
 
 def test_a_quorum_that_survives_no_further_failure_is_reported() -> None:
     clock = ClockReading(1, NOW, NOW, NOW)
-    voters = tuple(QuorumReplica(each, "", 0, NOW, NOW - (60_000 if each == 3 else 0)) for each in (1, 2, 3))
+    voters = tuple(QuorumReplica(node, "", 0, NOW, NOW - (60_000 if node == 3 else 0)) for node in (1, 2, 3))
     (sentence, _) = findings("quorum", controller_clock=clock, quorum=Quorum(1, 1, 0, voters, (), ()))
     assert (
         sentence == "warning: Down or lagging: controller 3, in a quorum of 3. If another controller fails, "
@@ -124,7 +124,7 @@ def test_a_quorum_that_survives_no_further_failure_is_reported() -> None:
     assert findings("quorum", controller_clock=clock, quorum=Quorum(1, 1, 0, voters[:1], (), ())) == []
 
 
-def test_a_dead_node_of_a_local_cluster_is_one_finding_with_the_command_that_starts_it() -> None:
+def test_dead_local_cluster_node_gives_one_finding_with_its_start_command() -> None:
     voters = tuple(QuorumReplica(node, "", 0, NOW, NOW - (60_000 if node == 3 else 0)) for node in (1, 2, 3))
     topic = Topic("orders", "id", (Partition(0, 1, (1, 2, 3), (1, 2)),))
     snapshot = Snapshot(
@@ -173,20 +173,20 @@ def test_two_measurements_forecast_when_a_disk_is_full() -> None:
     before = measure_disk_space(at(0, disk(510, 100)))
     assert doctor.run_checks(at(HOUR_MS, disk(510, 100), rooms=before), ["disks"]) == ()
     assert doctor.run_checks(at(60_000, disk(400, 210), rooms=before), ["disks"]) == ()  # a minute is too short
-    (found,) = doctor.run_checks(at(HOUR_MS, disk(500, 101), rooms=before), ["disks"])
-    assert (found.severity, found.facts["left"], found.facts["logs_grown"]) == (WARNING, 50 * HOUR_MS, 1)
-    (found,) = doctor.run_checks(
+    (finding,) = doctor.run_checks(at(HOUR_MS, disk(500, 101), rooms=before), ["disks"])
+    assert (finding.severity, finding.facts["left"], finding.facts["logs_grown"]) == (WARNING, 50 * HOUR_MS, 1)
+    (finding,) = doctor.run_checks(
         at(HOUR_MS, disk(140, 800), rooms=measure_disk_space(at(0, disk(150, 790)))), ["disks"]
     )
-    assert (found.severity, found.commands) == (CRITICAL, (("log-dirs",),))
+    assert (finding.severity, finding.commands) == (CRITICAL, (("log-dirs",),))
 
 
 def test_a_disk_that_brokers_share_is_reported_once() -> None:
     brokers = Cluster("c", 1, (Broker(1, "a", 1), Broker(2, "a", 2), Broker(3, "b", 3)))
     findings = doctor.run_checks(
-        Snapshot(NOW, cluster=brokers, directories={one: (disk(40),) for one in (1, 2, 3)}), ["disks"]
+        Snapshot(NOW, cluster=brokers, directories={broker_id: (disk(40),) for broker_id in (1, 2, 3)}), ["disks"]
     )
-    assert [one.facts["brokers"] for one in findings] == [[1, 2], [3]]
+    assert [finding.facts["brokers"] for finding in findings] == [[1, 2], [3]]
 
 
 def test_two_snapshots_show_whether_a_group_makes_progress() -> None:
@@ -238,8 +238,8 @@ def test_unread_records_past_their_retention_are_reported() -> None:
         {TopicPartition("t", 0): 5},
         (UnreadPartition("t", 0, 5, 0, 9, is_old=True, since_ms=NOW - 2 * DAY),),
     )
-    kept = {"t": {"cleanup.policy": "delete", "retention.ms": str(DAY)}}
-    assert findings("retention", groups=(late,), topic_settings=kept)[0] == (
+    topic_configs = {"t": {"cleanup.policy": "delete", "retention.ms": str(DAY)}}
+    assert findings("retention", groups=(late,), topic_settings=topic_configs)[0] == (
         "critical: Records in 't' that group 'g' has not consumed are past their retention and may be deleted at any "
         "time."
     )
@@ -258,7 +258,7 @@ def test_partitions_of_a_slow_broker_are_not_offline() -> None:
     )
 
 
-def test_a_timestamp_is_compared_with_the_local_time_of_its_response() -> None:
+def test_broker_timestamp_is_compared_with_the_time_of_the_response() -> None:
     later = NOW + 20_000
     assert findings("clocks", broker_clocks=(ClockReading(1, later - 100, NOW, later),)) == []
     assert findings("clocks", broker_clocks=(ClockReading(1, later + 60_000, NOW, later),))[0].startswith(

@@ -54,13 +54,13 @@ EFFECTIVE = {
 
 
 def topic(name: str, partitions: int) -> TopicDescription:
-    rows = [tuple(BROKERS[(index + at) % 3] for at in range(3)) for index in range(partitions)]
-    found = tuple(Partition(index, row[0], row, row) for index, row in enumerate(rows))
-    return TopicDescription(Topic(name, "", found, name.startswith("__")), (), 2, {})
+    assignments = [tuple(BROKERS[(index + at) % 3] for at in range(3)) for index in range(partitions)]
+    described = tuple(Partition(index, replicas[0], replicas, replicas) for index, replicas in enumerate(assignments))
+    return TopicDescription(Topic(name, "", described, name.startswith("__")), (), 2, {})
 
 
 def group(group: str, state: str, committed: int) -> GroupProgress:
-    """A group that is 500 records behind, which were written within the last second."""
+    """Return a group with a lag of 500 records, all written within the last second."""
     return GroupProgress(
         group,
         state,
@@ -71,25 +71,27 @@ def group(group: str, state: str, committed: int) -> GroupProgress:
 
 
 def snapshot(seen_ms: int, earlier: EarlierSnapshots = EarlierSnapshots()) -> Snapshot:  # noqa: B008  it never changes
-    """The cluster `seen_ms` after its start: each second brings 1000 records, and 1 MB on each broker."""
+    """Return the cluster `seen_ms` after its start; each second adds 1000 records, and 1 MB on each broker."""
     records, size = seen_ms, 1000 * seen_ms
     now_ms = NOW + seen_ms
-    controllers = tuple(QuorumReplica(one, "", records - one, now_ms - 300, now_ms - 400) for one in BROKERS)
+    controllers = tuple(QuorumReplica(node, "", records - node, now_ms - 300, now_ms - 400) for node in BROKERS)
     directory = LogDirectory("/data", 0, (StoredReplica("orders", 0, size, 0, False),), 1000 * GB, 700 * GB - size)
     return Snapshot(
         now_ms,
         seen_ms,
         addresses={"kafka1:9092": None},
         clusters={"kafka1:9092": "c"},
-        cluster=Cluster("c", 1, tuple(Broker(one, f"kafka{one}", 9092, f"rack{one}") for one in BROKERS)),
+        cluster=Cluster("c", 1, tuple(Broker(node, f"kafka{node}", 9092, f"rack{node}") for node in BROKERS)),
         versions=dict.fromkeys(BROKERS, SPOKEN),
         certificates=dict.fromkeys(BROKERS, now_ms + 90 * 24 * HOUR_MS),
         quorum=Quorum(1, 7, records - 5, controllers, (), ()),
         controller_clock=ClockReading(1, now_ms + 1_500, now_ms, now_ms + 20),
-        broker_clocks=tuple(ClockReading(one, now_ms + 900, now_ms - 3_000, now_ms) for one in BROKERS),
+        broker_clocks=tuple(ClockReading(node, now_ms + 900, now_ms - 3_000, now_ms) for node in BROKERS),
         topics=(topic("orders", 12), topic("just-made", 3), topic("__consumer_offsets", 50)),
         topic_settings={"orders": EFFECTIVE, "just-made": EFFECTIVE},
-        broker_settings={one: {name: Setting(name, value, "") for name, value in SETTINGS.items()} for one in BROKERS},
+        broker_settings={
+            node: {name: Setting(name, value, "") for name, value in SETTINGS.items()} for node in BROKERS
+        },
         directories=dict.fromkeys(BROKERS, (directory,)),
         groups=(
             group("app", "Stable", records),

@@ -18,18 +18,27 @@ WEEK = {"cleanup.policy": "delete", "retention.ms": "604800000", "retention.byte
 def cluster(
     partitions: Sequence[tuple[tuple[int, ...], int, int]], racks: str = "---", settings: Mapping[str, str] = WEEK
 ) -> Snapshot:
-    """One topic, with the replicas, size and write rate of each partition. Each broker has a disk of 1 TB."""
+    """Return a snapshot with one topic, given each partition's replicas, size and write rate.
+
+    Each broker has a 1 TB disk.
+    """
     brokers = [Broker(number, "host", 9092, rack.strip("-") or None) for number, rack in enumerate(racks, 1)]
-    rows = tuple(Partition(index, row[0], row, row) for index, (row, _, _) in enumerate(partitions))
+    described = tuple(
+        Partition(index, replicas[0], replicas, replicas) for index, (replicas, _, _) in enumerate(partitions)
+    )
 
     def directory(broker: int) -> LogDirectory:
-        stored = [StoredReplica("orders", row.id, partitions[row.id][1], 0, False) for row in rows if broker in row.isr]
+        stored = [
+            StoredReplica("orders", partition.id, partitions[partition.id][1], 0, False)
+            for partition in described
+            if broker in partition.isr
+        ]
         return LogDirectory("/data", 0, tuple(stored), TB, TB - sum(replica.size for replica in stored))
 
     return Snapshot(
         0,
         cluster=Cluster("c", 1, tuple(brokers)),
-        topics=(TopicDescription(Topic("orders", "", rows), (), 1, {}),),
+        topics=(TopicDescription(Topic("orders", "", described), (), 1, {}),),
         topic_settings={"orders": settings},
         directories={broker.id: (directory(broker.id),) for broker in brokers},
         rates={TopicPartition("orders", index): rate for index, (_, _, rate) in enumerate(partitions)},
@@ -50,7 +59,7 @@ def test_equal_counts_do_not_hide_uneven_disks_or_traffic() -> None:
     assert messages(heavy_on_broker_1(0, MB), "skew") == ["Broker 1 receives 3.0 MB/s; its fair share is 1.0 MB/s."]
 
 
-def test_a_broker_that_leads_all_busy_partitions_is_named() -> None:
+def test_skew_check_reports_a_broker_that_leads_all_busy_partitions() -> None:
     snapshot = cluster([((1, 2, 3), 0, MB), ((2, 3, 1), 0, 0), ((3, 1, 2), 0, 0)] * 3)
     assert messages(snapshot, "skew") == [
         "Broker 1 leads partitions that receive 3.0 MB/s; its fair share is 1.0 MB/s."
@@ -77,11 +86,13 @@ def test_skew_is_not_reported_if_it_is_small_or_no_plan_helps() -> None:
         ({"retention.ms": "-1"}, []),
     ],
 )
-def test_a_partition_grows_to_its_retention(settings: dict[str, str], expected: list[str]) -> None:
+def test_capacity_check_projects_partition_size_at_full_retention(
+    settings: dict[str, str], expected: list[str]
+) -> None:
     assert messages(cluster([((2,), 100 * GB, 2 * MB)], settings=WEEK | settings), "capacity") == expected
 
 
-def test_a_burst_of_writes_counts_only_if_the_check_is_named() -> None:
+def test_capacity_uses_a_short_traffic_sample_only_if_explicitly_requested() -> None:
     snapshot = cluster([((2,), 60 * MB, 2 * MB)])
     assert messages(snapshot, "capacity") == []
     assert messages(snapshot, "capacity", is_named=True) == [
@@ -90,7 +101,7 @@ def test_a_burst_of_writes_counts_only_if_the_check_is_named() -> None:
     ]
 
 
-def test_the_others_have_to_hold_the_replicas_of_a_lost_broker_or_rack() -> None:
+def test_capacity_check_covers_reassignment_after_a_broker_or_rack_failure() -> None:
     pairs = [((1, 2), 400 * GB, 0), ((2, 3), 400 * GB, 0), ((3, 1), 400 * GB, 0)]
     assert messages(cluster(pairs), "capacity") == [
         "If broker 1 fails and its replicas are reassigned, broker 2 needs 1.2 TB at full retention but has 1.0 TB."
@@ -101,11 +112,11 @@ def test_the_others_have_to_hold_the_replicas_of_a_lost_broker_or_rack() -> None
     ]
 
 
-def test_brokers_that_have_every_partition_take_over_nothing() -> None:
+def test_no_failover_capacity_finding_if_brokers_hold_every_partition() -> None:
     assert messages(cluster([((1, 2, 3), 900 * GB, 0)]), "capacity") == []
 
 
-def test_the_page_has_a_bar_for_each_load_and_none_for_what_is_unknown() -> None:
+def test_balance_rows_have_a_bar_per_load_and_none_for_unknown_values() -> None:
     snapshot = cluster([((1, 2), 2 * GB, MB), ((1,), 2 * GB, 3 * MB)], racks="--")
     assert balance_rows(snapshot)[1] == {
         "id": 2,

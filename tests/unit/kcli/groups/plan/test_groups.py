@@ -12,12 +12,12 @@ from kcli.groups.plan import groups
     ("text", "expected"),
     [("stable", {"Stable"}), (" STABLE , empty ", {"Stable", "Empty"}), ("dead,", {"Dead"})],
 )
-def test_the_case_of_states_does_not_matter(text: str, expected: set[str]) -> None:
+def test_group_states_are_parsed_case_insensitively(text: str, expected: set[str]) -> None:
     assert groups.parse_states(text) == expected
 
 
 @pytest.mark.parametrize("text", ["bogus", " ", "stable,,empty", "stable bogus"])
-def test_an_unknown_state_is_refused(text: str) -> None:
+def test_unknown_group_state_is_rejected(text: str) -> None:
     with pytest.raises(Usage, match="Invalid state list"):
         groups.parse_states(text)
 
@@ -27,11 +27,11 @@ def test_an_empty_list_of_states_filters_nothing() -> None:
     assert groups.parse_states(",") == set(groups.STATES)
 
 
-def test_scopes_are_topics_or_some_of_their_partitions() -> None:
+def test_topic_argument_selects_all_or_the_listed_partitions() -> None:
     assert groups.parse_scopes(["t", "u:2,0,2"]) == (("t", None), ("u", (2, 0)))
-    rows = tuple(Partition(index, 1, (1,), (1,)) for index in range(2))
+    partitions = tuple(Partition(index, 1, (1,), (1,)) for index in range(2))
     scopes = groups.parse_scopes(["t", "u:5", "t:1"])
-    assert groups.partitions_in(scopes, [Topic("t", "", rows)]) == (("t", 0), ("t", 1), ("u", 5))
+    assert groups.partitions_in(scopes, [Topic("t", "", partitions)]) == (("t", 0), ("t", 1), ("u", 5))
 
 
 @pytest.mark.parametrize(
@@ -43,7 +43,7 @@ def test_scopes_are_topics_or_some_of_their_partitions() -> None:
         ("t:1:2", "Invalid topic arg 't:1:2', expected topic name and partitions"),
     ],
 )
-def test_partitions_of_a_scope_are_numbers(text: str, complaint: str) -> None:
+def test_invalid_partition_in_topic_argument_is_rejected(text: str, complaint: str) -> None:
     with pytest.raises(Usage) as refused:
         groups.parse_scopes([text])
     assert refused.value.message == complaint
@@ -55,11 +55,11 @@ def test_members_are_sorted_by_partitions_and_unassigned_partitions_come_last() 
     idle = GroupMember("c", None, "c", "h", ())
     group = Group("g", "Classic", "Stable", "range", (few, idle, many), Broker(1, "h", 1))
     committed = {TopicPartition("t", 1): CommittedOffset(4), TopicPartition("u", 0): CommittedOffset(9)}
-    rows = groups.partition_progress(group, committed, {TopicPartition("t", 0): 5, TopicPartition("t", 1): 6})
-    assert rows == (
+    progress = groups.partition_progress(group, committed, {TopicPartition("t", 0): 5, TopicPartition("t", 1): 6})
+    assert progress == (
         PartitionProgress("t", 0, None, 5, many),
         PartitionProgress("t", 1, CommittedOffset(4), 6, many),
         PartitionProgress("t", 2, None, None, few),
         PartitionProgress("u", 0, CommittedOffset(9), None, None),
     )
-    assert [row.lag for row in rows] == [None, 2, None, None]
+    assert [partition.lag for partition in progress] == [None, 2, None, None]

@@ -25,7 +25,7 @@ def snapshot(now_ms: int, ends: tuple[int, int], **offsets: tuple[int, int]) -> 
 
 
 def log(end: int, first_ms: int = T0) -> KnownLog:
-    """A log with one record per second."""
+    """Return a log with one record per second."""
     return KnownLog(0, end, [LogPiece(0, [LogBatch(at, at + 1, 1, first_ms + 1000 * at) for at in range(end)])])
 
 
@@ -33,12 +33,12 @@ def test_the_delay_is_the_age_of_the_oldest_unread_record() -> None:
     """The delay grows even if nothing more is written."""
     logs = {ONE: log(10), TWO: log(10, T0 + 5000)}
     (group_lag,) = lag.group_lags({"g": group("g")}, None, snapshot(0, (10, 10), g=(4, 10)), logs, T0 + 60_000)
-    rows = (PartitionLag("t", 0, 4, 10, 6, 56_000, T0 + 4000), PartitionLag("t", 1, 10, 10, 0, 0))
-    assert group_lag == GroupLag("g", "Empty", 0, rows)
+    partitions = (PartitionLag("t", 0, 4, 10, 6, 56_000, T0 + 4000), PartitionLag("t", 1, 10, 10, 0, 0))
+    assert group_lag == GroupLag("g", "Empty", 0, partitions)
     assert (group_lag.lag, group_lag.is_complete, group_lag.lag_ms, group_lag.since_ms) == (6, True, 56_000, T0 + 4000)
 
 
-def test_a_clock_that_is_ahead_gives_no_negative_delay() -> None:
+def test_future_record_timestamps_give_no_negative_delay() -> None:
     """The delay is then at least the time between the next record and the newest one."""
     at, logs = snapshot(0, (10, 10), g=(4, 10)), {ONE: log(10)}
     assert lag.future_timestamps(logs, at, T0 + 1000) == [ONE]
@@ -58,7 +58,7 @@ def test_rates_are_computed_from_two_measurements() -> None:
     assert (group_lag.rate_in, group_lag.rate_out, group_lag.is_stuck) == (15.0, 15.0, False)
 
 
-def test_a_short_time_without_commits_does_not_mean_that_a_group_is_losing() -> None:
+def test_short_gap_between_commits_does_not_mark_a_group_as_stuck() -> None:
     before, soon, later = (snapshot(ms, (20, 20), g=(5, 5)) for ms in (0, 1000, 10_000))
     logs = {ONE: log(20), TWO: log(20)}
     for groups, after, rates in (
@@ -71,14 +71,14 @@ def test_a_short_time_without_commits_does_not_mean_that_a_group_is_losing() -> 
 
 
 @pytest.mark.parametrize(("offset", "losing"), [(50, False), (49, True)])
-def test_records_read_since_the_last_commit_do_not_mean_that_a_group_is_losing(offset: int, losing: bool) -> None:
+def test_uncommitted_progress_does_not_count_as_falling_behind(offset: int, losing: bool) -> None:
     """100 records were written in 10 s, half of them in the 5 s for which a consumer may delay its commits."""
     before, after = snapshot(0, (0, 0), g=(0, 0)), snapshot(10_000, (100, 0), g=(offset, 0))
     (group_lag,) = lag.group_lags({"g": group("g", ONE)}, before, after, {ONE: log(100)}, 0)
     assert (group_lag.rate_in, group_lag.rate_out, group_lag.is_losing) == (10.0, offset / 10, losing)
 
 
-def test_a_first_commit_gives_no_rate() -> None:
+def test_consumption_rate_is_unknown_after_only_one_commit() -> None:
     before, after = (
         OffsetSnapshot(0, {"g": {}}, {ONE: 0}),
         OffsetSnapshot(20_000, {"g": {ONE: CommittedOffset(5)}}, {ONE: 20}),
@@ -88,10 +88,10 @@ def test_a_first_commit_gives_no_rate() -> None:
 
 
 def test_a_group_that_is_faster_than_its_producers_catches_up() -> None:
-    rows = (PartitionLag("t", 0, 0, 100, 100, None),)
-    assert GroupLag("g", "Stable", 1, rows, 5.0, 25.0).catch_up_s == 5.0
-    assert GroupLag("g", "Stable", 1, rows, 5.0, 5.0).catch_up_s is None
-    assert GroupLag("g", "Stable", 1, rows, None, None).catch_up_s is None
+    partitions = (PartitionLag("t", 0, 0, 100, 100, None),)
+    assert GroupLag("g", "Stable", 1, partitions, 5.0, 25.0).catch_up_s == 5.0
+    assert GroupLag("g", "Stable", 1, partitions, 5.0, 5.0).catch_up_s is None
+    assert GroupLag("g", "Stable", 1, partitions, None, None).catch_up_s is None
     assert GroupLag("g", "Stable", 1, (PartitionLag("t", 0, 100, 100, 0, 0),), 5.0, 0.0).catch_up_s == 0.0
 
 
@@ -107,12 +107,12 @@ def test_groups_are_sorted_by_their_delay() -> None:
     assert [group_lag.group for group_lag in lag.worst_first(groups)] == ["e", "b", "c", "d", "a"]
 
 
-def test_a_partition_without_an_end_makes_the_total_lag_incomplete() -> None:
+def test_missing_end_offset_makes_the_total_lag_incomplete() -> None:
     before, after = snapshot(0, (10, 10), g=(1, 1)), snapshot(1000, (10, 10), g=(1, 3))
     without_end = after._replace(ends={TWO: 10})
     (group_lag,) = lag.group_lags({"g": group("g")}, before, without_end, {TWO: log(10)}, T0 + 3000)
-    rows = (PartitionLag("t", 0, 1, None, None, None), PartitionLag("t", 1, 3, 10, 7, 0, T0 + 3000))
-    assert group_lag == GroupLag("g", "Empty", 0, rows, 0.0, 2.0)
+    partitions = (PartitionLag("t", 0, 1, None, None, None), PartitionLag("t", 1, 3, 10, 7, 0, T0 + 3000))
+    assert group_lag == GroupLag("g", "Empty", 0, partitions, 0.0, 2.0)
     assert (group_lag.lag, group_lag.is_complete, group_lag.catch_up_s) == (7, False, None)
     assert lag.unread_offsets(without_end) == {TWO: [3]}
 
@@ -121,17 +121,21 @@ def test_a_committed_offset_beyond_the_end_of_the_log_is_reported() -> None:
     after = snapshot(0, (10, 10), g=(11, 10))
     assert list(lag.offsets_beyond_end(after)) == [ONE]
     (group_lag,) = lag.group_lags({"g": group("g")}, None, after, {}, 0)
-    assert [row.lag for row in group_lag.partitions or ()] == [None, 0]
+    assert [partition.lag for partition in group_lag.partitions or ()] == [None, 0]
 
 
-def test_the_lag_of_an_assigned_partition_without_a_committed_offset_is_unknown_unless_it_is_empty() -> None:
+def test_lag_without_committed_offset_is_unknown_unless_partition_is_empty() -> None:
     groups = {"g": group("g", ONE, TWO, TopicPartition("t", 2))}
     after = OffsetSnapshot(0, {"g": {}}, {ONE: 10, TWO: 0, TopicPartition("t", 2): 7})
     assert lag.uncommitted_partitions(groups, after) == {ONE, ("t", 2)}
     (group_lag,) = lag.group_lags(
         groups, None, after, {ONE: KnownLog(0, 10), TopicPartition("t", 2): KnownLog(7, 7)}, 0
     )
-    assert [(row.committed, row.lag) for row in group_lag.partitions or ()] == [(None, None), (None, 0), (None, 0)]
+    assert [(partition.committed, partition.lag) for partition in group_lag.partitions or ()] == [
+        (None, None),
+        (None, 0),
+        (None, 0),
+    ]
     assert lag.unknown_lags([group_lag], None, None) == {}
     assert lag.unknown_lags([group_lag], 5, None) == {"no committed offset yet": ["g at t-0"]}
 
@@ -151,7 +155,7 @@ def test_groups_with_the_same_offset_need_one_request() -> None:
         (0, 0.0, ["g is 7 record(s) behind, more than 0", "g is 2.5 s behind, more than 0 s"]),
     ],
 )
-def test_a_value_equal_to_a_limit_does_not_exceed_it(
+def test_lag_equal_to_a_limit_does_not_exceed_it(
     records: int | None, seconds: float | None, messages: list[str]
 ) -> None:
     group_lag = GroupLag("g", "Empty", 0, (PartitionLag("t", 0, 3, 10, 7, 2500),))
@@ -159,8 +163,8 @@ def test_a_value_equal_to_a_limit_does_not_exceed_it(
 
 
 def test_an_incomplete_lag_can_exceed_a_limit() -> None:
-    rows = (PartitionLag("t", 0, 3, 10, 7, None), PartitionLag("t", 1, 3, None, None, None))
-    group_lag = GroupLag("g", "Empty", 0, rows)
+    partitions = (PartitionLag("t", 0, 3, 10, 7, None), PartitionLag("t", 1, 3, None, None, None))
+    group_lag = GroupLag("g", "Empty", 0, partitions)
     assert lag.exceeded_limits([group_lag], 6, None) == ("g is at least 7 record(s) behind, more than 6",)
     assert lag.unknown_lags([group_lag], 6, None) == {}
     assert lag.unknown_lags([group_lag], None, 9) == {"the age of its oldest unread record is unknown": ["g at t-0"]}

@@ -46,7 +46,7 @@ def test_a_plan_that_was_exported_can_be_imported(plans: dict[str, offset_files.
         ('"t,0,1', "f, line 1: "),
     ],
 )
-def test_an_error_in_a_file_is_reported_with_its_line(text: str, message: str) -> None:
+def test_error_in_an_offsets_csv_is_reported_with_its_line(text: str, message: str) -> None:
     with pytest.raises(Failure, match=message):
         offset_files.parse_csv(text, "f", ["g"])
 
@@ -54,7 +54,7 @@ def test_an_error_in_a_file_is_reported_with_its_line(text: str, message: str) -
 @seed(1)
 @settings(max_examples=tries(60, thorough=300), deadline=None, database=None)
 @given(st.binary(max_size=60) | st.text(",;\t\r\n\"'0123456789at-\ufeff \0", max_size=60).map(str.encode))
-def test_any_bytes_are_parsed_or_refused_with_a_message(data: bytes) -> None:
+def test_arbitrary_csv_bytes_are_parsed_or_rejected_cleanly(data: bytes) -> None:
     with suppress(Failure):
         plans = offset_files.parse_csv(offset_files.decode_text(data, "f"), "f", ["a"])
         assert all(0 <= offset < 1 << 63 for plan in plans.values() for offset in plan.values())
@@ -84,12 +84,12 @@ def test_common_formats_and_encodings_are_accepted(text: str) -> None:
 
 
 @pytest.mark.parametrize("text", ["", "\n", "\ufeff", ",,\n", " "])
-def test_an_empty_file_is_refused(text: str) -> None:
+def test_empty_offsets_file_is_rejected(text: str) -> None:
     with pytest.raises(Failure, match="f is empty"):
         offset_files.parse_csv(offset_files.decode_text(text.encode(), "f"), "f", ["g"])
 
 
-def test_an_unsupported_encoding_is_refused_with_the_line() -> None:
+def test_unsupported_encoding_is_rejected_with_the_line_number() -> None:
     with pytest.raises(Failure, match="f, line 2: it is not UTF-8 text"):
         offset_files.decode_text("g,t,0,1\nBüro,t,0,1".encode("latin-1"), "f")
 

@@ -27,18 +27,18 @@ def test_deleted_records_are_not_counted() -> None:
     assert count_unread(KnownLog(22, 22), 3) == UnreadRecords(0)
 
 
-def test_offsets_are_counted_after_the_fetched_records() -> None:
+def test_unread_count_beyond_fetched_batches_is_estimated_from_offsets() -> None:
     assert count_unread(KnownLog(0, 1000, [LogPiece(0, BATCHES)]), 4) == UnreadRecords(9 + 978, False, 1004)
     assert count_unread(KnownLog(0, 1000), 4) == UnreadRecords(996, False)
 
 
-def test_a_group_between_two_fetched_parts_uses_the_part_with_its_offset() -> None:
+def test_unread_count_uses_the_fetched_piece_with_the_committed_offset() -> None:
     pieces = [LogPiece(0, BATCHES[:1]), LogPiece(500, [LogBatch(500, 510, 10, 7000)])]
     assert count_unread(KnownLog(0, 510, pieces), 500) == UnreadRecords(10, True, 7000)
     assert count_unread(KnownLog(0, 510, pieces), 300) == UnreadRecords(210, False)
 
 
-def test_records_written_later_are_not_counted() -> None:
+def test_records_beyond_the_known_end_offset_are_not_counted() -> None:
     assert count_unread(KnownLog(0, 8, [LogPiece(0, BATCHES)]), 4) == UnreadRecords(4, True, 1004)
 
 

@@ -1,4 +1,4 @@
-"""When a wait for a group is over."""
+"""The conditions that end a wait for a group: the group is stable, or has consumed all records."""
 
 import pytest
 
@@ -76,6 +76,6 @@ def test_only_records_that_were_not_aborted_have_to_be_consumed(entries, entries
     assert obstacle_in_log(entries, entries_after_end) == obstacle
 
 
-def test_a_share_group_is_at_its_first_record_that_is_not_finished():
+def test_share_group_position_is_its_first_unfinished_offset():
     finished = [(7, 7), (0, 2), (3, 4)]
     assert [first_unfinished(offset, finished) for offset in (0, 4, 5, 7)] == [5, 5, 5, 8]

@@ -10,21 +10,21 @@ from kcli.logs.internal_records import coordinator_records
 from kcli.logs.internal_records.coordinator_records import CoordinatorRecord
 
 SCHEMAS = {"group": "GROUPS", "transaction": "TRANSACTIONS", "share": "SHARE_STATE"}
-# What Kafka's own classes wrote and its converters printed: key, value, and the JSON of both.
+# Key and value as Kafka's own classes wrote them, and the JSON that Kafka's converters printed for both.
 RECORDS = Path(__file__).with_name("kafka") / "coordinator_records.txt"
 
 
-def rows() -> list[tuple[str, list[str]]]:
-    found, schema = [], ""
+def load_cases() -> list[tuple[str, list[str]]]:
+    cases, schema = [], ""
     for line in RECORDS.read_text().splitlines():
         if line.startswith("#"):
             schema = SCHEMAS[line.split()[1]]
         else:
-            found.append((schema, line.split()))
-    return found
+            cases.append((schema, line.split()))
+    return cases
 
 
-@pytest.mark.parametrize(("schema", "row"), rows(), ids=lambda each: each[0] if isinstance(each, list) else "")
+@pytest.mark.parametrize(("schema", "row"), load_cases(), ids=lambda param: param[0] if isinstance(param, list) else "")
 def test_a_record_is_printed_as_kafka_prints_it(schema: str, row: list[str]) -> None:
     key, value, key_json, value_json = row
     record = coordinator_records.read_coordinator_record(schema, bytes.fromhex(key), bytes.fromhex(value))
@@ -45,7 +45,7 @@ def test_an_unknown_or_corrupt_record_is_not_decoded() -> None:
             coordinator_records.read_coordinator_record("GROUPS", *broken)
 
 
-def test_a_transaction_that_has_no_partitions_yet() -> None:
+def test_transaction_record_without_partitions_decodes_them_as_none() -> None:
     value = bytes.fromhex("0000" + "00" * 15 + "ffffffff" + "00" * 16)
     record = coordinator_records.read_coordinator_record("TRANSACTIONS", b"\0\0\0\1t", value)
     assert record is not None

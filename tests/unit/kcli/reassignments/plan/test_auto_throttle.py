@@ -1,4 +1,4 @@
-"""The controller of --throttle auto, and what it measures."""
+"""The feedback control of --throttle auto, and what it measures."""
 
 import pytest
 
@@ -17,7 +17,7 @@ TOPICS = [Topic("t", "id", (Partition(0, 1, (1, 2, 3, 4), (1, 2, 3)),))]
 
 
 def rates(steps, *, writes, capacity):
-    """The rates on a cluster whose followers lag if the throttle exceeds its capacity."""
+    """Return the successive throttle rates on a cluster whose followers lag if the throttle exceeds `capacity`."""
     throttle, history = AutoThrottle.above(writes), []
     for _ in range(steps):
         history.append(throttle.rate)
@@ -29,7 +29,7 @@ def sizes(seconds, *megabytes):
     return ReplicaSizes(1000 * seconds, {("t", 0, broker): size * MB for broker, size in enumerate(megabytes, 1)})
 
 
-def test_the_rate_rises_quickly_then_falls_rests_and_rises_slowly():
+def test_auto_throttle_rises_fast_backs_off_holds_then_rises_slowly():
     assert [rate // MB for rate in rates(10, writes=5 * MB, capacity=50 * MB)] == [
         20,
         30,
@@ -45,18 +45,18 @@ def test_the_rate_rises_quickly_then_falls_rests_and_rises_slowly():
 
 
 @pytest.mark.parametrize("capacity", [20 * MB, 125 * MB, 1250 * MB])
-def test_the_rate_settles_below_what_the_cluster_can_take(capacity):
+def test_auto_throttle_settles_below_the_cluster_capacity(capacity):
     settled = rates(200, writes=2 * MB, capacity=capacity)[50:]
     assert 0.65 * capacity < sum(settled) / len(settled) < capacity
     assert max(settled) <= 1.1 * capacity
 
 
-def test_the_rate_stays_above_the_write_rate():
+def test_auto_throttle_stays_above_the_produce_rate():
     assert min(rates(20, writes=40 * MB, capacity=40 * MB)) == 49 * MB
     assert AutoThrottle(10 * MB).after(Traffic(writes=100 * MB, copied=0)).rate == 121 * MB
 
 
-def test_a_rate_that_the_copies_do_not_use_does_not_rise():
+def test_auto_throttle_does_not_rise_while_copies_do_not_use_it():
     assert AutoThrottle(100 * MB).after(Traffic(writes=MB, copied=20 * MB)).rate == 100 * MB
 
 
@@ -69,6 +69,6 @@ def test_retention_and_silent_brokers_are_not_taken_for_lag():
     assert lagging_brokers(TOPICS, sizes(0, 100, 100, 100), sizes(5, 50, 100, 100)) == []
 
 
-def test_the_busiest_link_may_be_that_of_the_leader():
+def test_busiest_copy_rate_sums_the_outgoing_copies_of_a_leader():
     copies = [Copy(TopicPartition("t", 0), 1, frozenset({2, 3}))]
     assert busiest_copy_rate(copies, sizes(0, 100, 10), sizes(5, 100, 60, 25)) == 15 * MB

@@ -1,4 +1,4 @@
-"""The planner of `reassign balance`, `drain`, `set-rf` and `place`, judged by measures that are not its own."""
+"""The planner of `reassign balance`, `drain`, `set-rf` and `place`, checked with independent measures."""
 
 from collections import Counter
 from random import Random
@@ -35,12 +35,10 @@ KINDS = {
 
 
 def cluster(racks, partitions, sizes=(), **more) -> ReplicaLayout:
-    """Brokers from 0, one for each letter of `racks` (a dot: no rack), and the partitions of the topic t."""
+    """Return a layout of topic t on brokers numbered from 0, one for each letter of `racks` (a dot: no rack)."""
     brokers = {number: Broker(number, "host", 9092, rack.strip(".") or None) for number, rack in enumerate(racks)}
-    keys = [TopicPartition("t", partition) for partition in range(len(partitions))]
-    return ReplicaLayout(
-        brokers, dict(zip(keys, partitions, strict=True)), dict(zip(keys, sizes, strict=False)), **more
-    )
+    tps = [TopicPartition("t", partition) for partition in range(len(partitions))]
+    return ReplicaLayout(brokers, dict(zip(tps, partitions, strict=True)), dict(zip(tps, sizes, strict=False)), **more)
 
 
 def replica_counts(layout: ReplicaLayout) -> Counter:
@@ -64,10 +62,10 @@ def test_new_brokers_get_little_more_than_their_share():
     assert 0.29 < copied_share(before, balance(before)) < 0.36
 
 
-def test_names_and_the_order_of_partitions_change_nothing():
+def test_balance_plan_does_not_depend_on_topic_names_or_partition_order():
     before = uneven_cluster(2, empty_brokers=3)
-    # Empty partitions differ by nothing but their names, so all get a size of their own.
-    before = before._replace(sizes={key: size + number for number, (key, size) in enumerate(before.sizes.items())})
+    # Empty partitions differ only by name, so every partition gets a distinct size.
+    before = before._replace(sizes={tp: size + number for number, (tp, size) in enumerate(before.sizes.items())})
 
     def renamed(by_key):
         return {(topic[::-1], partition): value for (topic, partition), value in reversed(by_key.items())}
@@ -76,31 +74,31 @@ def test_names_and_the_order_of_partitions_change_nothing():
     assert balance(other) == renamed(balance(before))
 
 
-def test_equal_counts_do_not_hide_a_full_disk():
+def test_balance_evens_out_disk_usage_even_if_replica_counts_are_equal():
     before = cluster("...", [(0,)] * 3 + [(1,)] * 3 + [(2,)] * 3, [GB] * 3 + [0] * 6)
     after = before.after(balance(before))
     assert (stored_bytes(after), replica_counts(after)) == ({0: GB, 1: GB, 2: GB}, {0: 3, 1: 3, 2: 3})
 
 
-def test_a_few_kilobytes_are_no_reason_to_move():
+def test_balance_moves_nothing_for_a_skew_of_a_few_kilobytes():
     assert balance(cluster("..", [(0,), (0,), (1,), (1,)], [9000, 9000, 10, 10])) == {}
 
 
-def test_without_sizes_and_rates_the_counts_become_even():
+def test_balance_evens_out_replica_counts_without_sizes_and_rates():
     before = cluster("....", [(0, 1), (1, 0)] * 6)
     after = before.after(balance(before))
     assert replica_counts(after) == dict.fromkeys(range(4), 6)
     assert Counter(replicas[0] for replicas in after.partitions.values()) == dict.fromkeys(range(4), 3)
 
 
-def test_the_only_broker_of_a_rack_has_to_hold_everything():
+def test_only_broker_of_a_rack_is_not_overloaded_by_holding_all_partitions():
     assert fair_shares({3: 60.0}, [1, 1, 1, 1, 1], [0, 0, 1, 1, 2]) == pytest.approx([30, 30, 30, 30, 60])
     assert measure_skew(cluster("aabbc", [(0, 2, 4), (1, 3, 4), (2, 1, 4), (3, 0, 4), (4, 0, 2)])).overloads == ()
 
 
 @pytest.mark.parametrize(("share", "partitions"), [(0, 100), (0.02, 400), (0.1, 100), (0.2, 100)])
 @pytest.mark.slow
-def test_a_plan_keeps_its_limit_of_bytes_and_uses_it(share, partitions):
+def test_balance_uses_most_of_max_bytes_without_exceeding_it(share, partitions):
     before = uneven_cluster(3, partitions, empty_brokers=3)
     moves = balance(before, max_bytes=round(share * sum(stored_bytes(before).values())))
     assert 0.9 * share <= copied_share(before, moves) <= share + 1e-9
@@ -114,24 +112,24 @@ def test_a_plan_with_a_limit_of_bytes_copies_no_partition_of_unknown_size():
     before = cluster._replace(sizes=dict([*cluster.sizes.items()][::2]))
 
     def copied_partitions(moves):
-        return {key for key, replicas in moves.items() if {*replicas} - {*before.partitions[key]}}
+        return {partition for partition, replicas in moves.items() if {*replicas} - {*before.partitions[partition]}}
 
     assert copied_partitions(balance(before)) - before.sizes.keys()
     assert set() < copied_partitions(balance(before, max_bytes=1000 * GB)) <= before.sizes.keys()
 
 
-def test_the_first_half_of_a_plan_does_most_of_the_good():
+def test_first_half_of_a_balance_plan_removes_most_of_the_disk_skew():
     before = uneven_cluster(4, brokers=12, partitions=700)
     moves = balance(before)
     first_half = {}
-    for key, replicas in moves.items():
+    for partition, replicas in moves.items():
         if copied_bytes(before, first_half) < copied_bytes(before, moves) / 2:
-            first_half[key] = replicas
+            first_half[partition] = replicas
     start, middle, end = (balance_of(before.after(part)).disk for part in ({}, first_half, moves))
     assert start - middle > (start - end) / 2
 
 
-def test_only_the_named_topics_move():
+def test_balance_moves_only_the_specified_topics():
     before = uneven_cluster(5, 150, empty_brokers=3)
     topics = {topic for topic, partition in before.partitions if partition == 10}
     assert {topic for topic, _ in balance(before, topics=topics)} == topics
@@ -139,20 +137,20 @@ def test_only_the_named_topics_move():
 
 def test_balancing_only_leaders_copies_nothing():
     before = uneven_cluster(6)
-    before = before.after({key: tuple(sorted(replicas)) for key, replicas in before.partitions.items()})
+    before = before.after({partition: tuple(sorted(replicas)) for partition, replicas in before.partitions.items()})
     moves = balance(before, leaders_only=True)
-    assert all(sorted(moves[key]) == sorted(before.partitions[key]) for key in moves)
+    assert all(sorted(moves[partition]) == sorted(before.partitions[partition]) for partition in moves)
     assert balance_of(before.after(moves)).leader_traffic <= GOAL.leader_traffic < balance_of(before).leader_traffic
 
 
-def test_the_partitions_of_a_failed_broker_get_different_leaders():
+def test_balance_spreads_the_failover_leaders_of_each_broker():
     before = cluster("....", [(leader, (leader + 1) % 4, (leader + 2) % 4) for leader in range(4)] * 10)
     after = before.after(balance(before))
     assert copied_bytes(before._replace(sizes=dict.fromkeys(before.partitions, 1)), after.partitions) == 0
     assert set(Counter(replicas[:2] for replicas in after.partitions.values()).values()) == {5}
 
 
-def test_a_partition_that_is_larger_than_a_share_is_named():
+def test_partition_larger_than_a_fair_share_is_reported_as_an_overload():
     before = cluster("...", [(0,), (0,), (1,), (2,)], [9 * GB, GB, GB, GB])
     after = before.after(balance(before))
     assert measure_skew(after).overloads == (Overload("disk", 0, 4 * GB, pytest.approx(2.25), 1.05, ("t", 0), 9 * GB),)
@@ -169,14 +167,18 @@ def test_no_plan_fills_a_disk():
 
 def test_a_drained_broker_is_replaced_by_the_emptiest():
     before = cluster("....", [(0, 1), (1, 2), (2, 0)] * 4, [GB] * 12)
-    leaving = {key: Placement(frozenset({0, 1, 3}), 2) for key, replicas in before.partitions.items() if 2 in replicas}
+    leaving = {
+        partition: Placement(frozenset({0, 1, 3}), 2)
+        for partition, replicas in before.partitions.items()
+        if 2 in replicas
+    }
     after = before.after(place(before, leaving))
     assert replica_counts(after) == {0: 8, 1: 8, 3: 8}
     assert Counter(replicas[0] for replicas in after.partitions.values()) == {0: 4, 1: 4, 3: 4}
 
 
 def odd_cluster(random: Random) -> ReplicaLayout:
-    """A small cluster with anything that real ones have: odd racks, dead and cordoned brokers, missing sizes."""
+    """Return a small random cluster with irregular racks, dead and cordoned brokers, and missing sizes."""
     ids = random.sample(range(100), random.randint(1, 7))
     alive = [broker for broker in ids if random.random() < 0.85] or ids
     racks = random.choice([[None], ["a", "b"], ["a", "b", "c"], ["a", "a", "b", None]])
@@ -189,8 +191,8 @@ def odd_cluster(random: Random) -> ReplicaLayout:
     return ReplicaLayout(
         {broker: Broker(broker, "host", 9092, random.choice(racks)) for broker in alive},
         partitions,
-        {key: round(10 ** random.uniform(0, 10)) for key in partitions if random.random() < 0.8},
-        rates={key: round(10 ** random.uniform(0, 7)) for key in partitions if random.random() < 0.6},
+        {partition: round(10 ** random.uniform(0, 10)) for partition in partitions if random.random() < 0.8},
+        rates={partition: round(10 ** random.uniform(0, 7)) for partition in partitions if random.random() < 0.6},
         disks={broker: Disk(random.choice((1, 2)) * 1000 * GB, 900 * GB) for broker in alive if random.random() < 0.9},
         cordoned=frozenset(broker for broker in alive if random.random() < 0.15),
     )
@@ -201,17 +203,19 @@ def rack_count(layout: ReplicaLayout, replicas) -> int:
 
 
 @pytest.mark.parametrize("seed", seeds(12, thorough=60))
-def test_a_balance_of_any_cluster_keeps_the_hard_rules(seed):
+def test_balance_of_a_random_cluster_keeps_the_hard_constraints(seed):
     before = odd_cluster(Random(seed))
     moves = balance(before)
-    for key, replicas in moves.items():
-        former = before.partitions[key]
+    for partition, replicas in moves.items():
+        former = before.partitions[partition]
         assert len({*replicas}) == len(replicas) == len(former)
         assert {*replicas} - {*former} <= before.brokers.keys() - before.cordoned
         assert rack_count(before, replicas) >= rack_count(before, former)
         assert find_obstacle(controller_of(before), former, replicas) is None
     after = carried_out(before, moves)
-    assert not any(after.open_brokers.issuperset(after.partitions[key]) for key in measure_skew(after).in_uneven_racks)
+    assert not any(
+        after.open_brokers.issuperset(after.partitions[partition]) for partition in measure_skew(after).in_uneven_racks
+    )
     assert balance(after) == {}
 
 
@@ -223,18 +227,18 @@ def test_a_placement_is_met_with_the_fewest_copies(seed):
     placement = Placement(frozenset(allowed), random.randint(1, len(allowed)))
     rule = TopicRule(placement.brokers, tuple(allowed[: random.randint(0, 1)]))
     before = before.with_policy(rules={topic: rule for topic, _ in before.partitions if topic != "t0"})
-    placements = {key: placement for key in before.partitions if key[0] != "t0"}
+    placements = {partition: placement for partition in before.partitions if partition[0] != "t0"}
     moves = place(before, placements)
     assert moves.keys() <= placements.keys()
-    for key in placements:
-        former, replicas = before.partitions[key], moves.get(key, before.partitions[key])
+    for partition in placements:
+        former, replicas = before.partitions[partition], moves.get(partition, before.partitions[partition])
         assert len({*replicas} & placement.brokers) == len(replicas) == placement.factor
         assert len({*replicas} & {*former}) == min(placement.factor, len({*former} & placement.brokers))
         assert replicas[0] == next((b for b in (*rule.leaders, former[0]) if b in replicas), replicas[0])
     assert place(carried_out(before, moves), placements) == {}
 
 
-def test_small_disks_keep_enough_of_each_topic_to_lead_their_part():
+def test_balance_meets_all_goals_with_mixed_disk_sizes():
     before = uneven_cluster(2, partitions=600, brokers=6, large_disks=3)
     assert balance_of(carried_out(before, balance(before))).misses(MIXED_DISKS_GOAL) == {}
 
@@ -246,4 +250,4 @@ def test_new_brokers_get_large_replicas_before_small_ones_fill_them():
     sizes, rates = before.sizes | dict.fromkeys(huge, huge_size), before.rates | dict.fromkeys(huge, 0)
     before = before._replace(partitions=before.partitions | huge, sizes=sizes, rates=rates, disks={})
     after = before.after(balance(before))
-    assert {broker for key in huge for broker in after.partitions[key]} == {*range(9)}
+    assert {broker for tp in huge for broker in after.partitions[tp]} == {*range(9)}

@@ -1,4 +1,4 @@
-"""Planners copy only for what is known: unhealthy brokers, lagging replicas and sampled rates."""
+"""Planners copy data only on reliable information: unhealthy brokers, lagging replicas and sampled rates."""
 
 import pytest
 
@@ -20,7 +20,7 @@ OFFLINE = LogDirectory("/failed", ErrorCode.KAFKA_STORAGE_ERROR, ())
 
 
 def cluster(replica_lists, *, racks="....", lagging=None, change_directories=None):
-    """Brokers from 0 with a disk of 100 GB, one for each letter of `racks` (a dot: none), and partitions of 10 GB.
+    """Return a layout with one 100 GB broker per letter of `racks` (a dot: no rack), and partitions of 10 GB.
 
     lagging             for a partition and a broker, the bytes of that replica; None if the broker has not created it
     change_directories  for a broker, a function from its log directory to the directories that it reports
@@ -58,8 +58,8 @@ OVERLOADED_BROKER_3 = [(0, 3), *[(3, 0)] * 4, *[(3, 1)] * 4]
 
 
 def partitions_on(layout, broker):
-    """Each partition of the broker, and whether the broker is its preferred leader."""
-    return {key: replicas[0] == broker for key, replicas in layout.partitions.items() if broker in replicas}
+    """Return, for each partition on the broker, whether the broker is its preferred leader."""
+    return {partition: replicas[0] == broker for partition, replicas in layout.partitions.items() if broker in replicas}
 
 
 @pytest.mark.parametrize("problem", PROBLEMS)
@@ -145,9 +145,11 @@ def test_without_disk_sizes_only_an_explicit_limit_is_reported_as_unchecked(is_l
     assert warnings == ["--max-disk cannot be checked, because the disk space of broker 2 is unknown"] * is_limit_given
 
 
-def test_a_sampled_burst_causes_no_copies():
+def test_sampled_write_rate_burst_causes_no_copies():
     layout = cluster([(index % 4,) for index in range(12)])
-    burst = layout._replace(rates={key: 10**7 * (key.partition % 4 == 0) for key in layout.partitions})
+    burst = layout._replace(
+        rates={partition: 10**7 * (partition.partition % 4 == 0) for partition in layout.partitions}
+    )
     assert copied_bytes(burst, balance(burst)) > 0
     assert balance(burst._replace(sampled=frozenset(burst.rates))) == {}
 

@@ -28,11 +28,11 @@ def outcome(release, replicas, target):
         pytest.param((0, 1, 5), (1, 0, 5), "ends rejected rejected rejected rejected", id="an unregistered one stays"),
     ],
 )
-def test_each_release_has_its_own_rules(replicas, target, outcomes):
+def test_reassignment_outcome_depends_on_the_controller_release(replicas, target, outcomes):
     assert [outcome(release, replicas, target) for release in RELEASES] == outcomes.split()
 
 
-def test_a_rejection_is_reported_before_a_wait():
+def test_rejecting_obstacle_is_reported_before_one_that_only_delays():
     controller = Controller(Release.KRAFT_4_4, alive={0, 4}, cordoned={4})
     assert str(find_obstacle(controller, (0, 4), (3, 4))) == "broker 4 is cordoned"
 
@@ -49,5 +49,5 @@ def test_a_rejection_is_reported_before_a_wait():
         (21, 33, Release.KRAFT_4_4),
     ],
 )
-def test_the_release_is_that_of_the_software_whatever_level_is_finalized(finalized, highest, release):
+def test_release_is_derived_from_the_supported_not_the_finalized_level(finalized, highest, release):
     assert release_of(finalized_level=finalized, highest_level=highest) is release

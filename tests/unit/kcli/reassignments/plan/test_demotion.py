@@ -1,4 +1,4 @@
-"""Taking leadership away from brokers, and how long that lasts."""
+"""Demoting brokers, which moves leadership away from them, and ending a demotion."""
 
 import pytest
 
@@ -16,7 +16,7 @@ def notes(layout, demoted):
     return [*remaining_leaderships(layout, layout.after(demote(layout, demoted)), demoted)]
 
 
-def test_the_new_leader_is_the_replica_whose_broker_leads_least():
+def test_demote_picks_the_replica_whose_broker_leads_fewest_partitions():
     assert demote(text("0:123 1:231"), {1}) == {T0: (3, 2, 1)}
 
 
@@ -25,7 +25,7 @@ def test_a_replica_that_is_out_of_sync_does_not_become_the_leader():
     assert demote(layout, {1}) == {T0: (3, 2, 1)}
 
 
-def test_a_broker_is_demoted_beside_a_dead_one_which_is_still_listed_as_in_sync():
+def test_demote_does_not_pick_a_dead_broker_that_is_still_in_the_isr():
     assert demote(text("0:132", brokers="1 2"), {1}) == {T0: (2, 3, 1)}
 
 
@@ -34,7 +34,7 @@ def test_a_broker_that_was_demoted_earlier_does_not_lead_again():
     assert demote(layout, {1}) == {T0: (3, 2, 1)}
 
 
-def test_it_does_if_no_other_replica_can_and_the_plan_says_so():
+def test_demoted_broker_leads_again_with_a_note_if_no_other_replica_can():
     layout = text("0:12").with_policy(demoted=frozenset({2}))
     assert notes(layout, {1}) == [
         "Broker 2 is demoted but becomes the leader again, because no other replica is in sync: t-0."
@@ -54,7 +54,7 @@ def test_a_placement_rule_chooses_the_new_leader():
         ({"cordoned": frozenset({3}), "release": Release.KRAFT_4_4}, "broker 3 is cordoned"),
     ],
 )
-def test_a_partition_that_cannot_be_reordered_is_named_and_the_others_are(state, reason):
+def test_demote_reports_a_partition_it_cannot_reorder_and_does_the_rest(state, reason):
     layout = text("0:123 1:12")._replace(**state)
     assert demote(layout, {1}) == {T1: (2, 1)}
     assert notes(layout, {1}) == [f"The leader cannot change, because {reason}: t-0."]
@@ -71,6 +71,6 @@ def test_ending_a_demotion_leaves_other_demoted_brokers_last():
     assert restore_orders(text("0:21").with_policy(demoted=frozenset({2})), {1: [entry]}) == {T0: (1, 2)}
 
 
-def test_a_demotion_of_another_machine_cannot_be_ended():
+def test_demotion_made_on_another_machine_cannot_be_ended():
     with pytest.raises(Failure, match="Broker 1 was not demoted from this machine"):
         restore_orders(text("0:21"), {1: []})

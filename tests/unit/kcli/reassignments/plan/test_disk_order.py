@@ -1,4 +1,4 @@
-"""The order in which moves fit their disks."""
+"""Ordering replica moves so that no disk overfills along the way."""
 
 from itertools import permutations
 from random import Random
@@ -18,7 +18,9 @@ def disk(used, *stored, path="/data", capacity=100):
 
 
 def order(used, moves, max_disk=0.95):
-    """Order moves of one replica, each a source, a destination and a size, among brokers with one disk of 100 bytes."""
+    """Order single-replica moves, each a (source, destination, size), among brokers that each have one 100-byte
+    disk.
+    """
     targets = [TargetReplicas("t", index, (move[1],)) for index, move in enumerate(moves)]
     replicas = {TopicPartition("t", index): (move[0],) for index, move in enumerate(moves)}
     sizes = {TopicPartition("t", index): move[2] for index, move in enumerate(moves)}
@@ -43,15 +45,15 @@ def test_moves_keep_their_order_if_there_is_room():
     assert partitions(order([50, 50, 50], [(0, 1, 9), (2, 0, 9), (1, 2, 9)]).targets) == [0, 1, 2]
 
 
-def test_a_move_that_makes_room_goes_first():
+def test_move_that_frees_disk_space_goes_first():
     assert partitions(order([92, 88, 48], [(1, 0, 22), (1, 2, 5), (0, 2, 26)]).targets) == [2, 1, 0]
 
 
-def test_room_that_a_swap_needs_is_not_given_to_another_move():
+def test_disk_space_needed_by_a_swap_is_not_given_to_another_move():
     assert partitions(order([85, 85, 10], [(2, 0, 10), (0, 1, 20), (1, 0, 10)]).targets) == [2, 1, 0]
 
 
-def test_a_plan_that_ends_well_is_rejected_if_no_move_can_begin():
+def test_plan_whose_result_fits_is_rejected_if_no_move_can_start():
     swap = order([90, 80], [(0, 1, 20), (1, 0, 20)])
     assert swap.blocked == {("t", 0): FullDisk((1, "/data"), 100, 100), ("t", 1): FullDisk((0, "/data"), 100, 110)}
     with pytest.raises(Failure, match="with t-1, /data on broker 0 would be 15 bytes above 95% of 100 bytes"):
@@ -59,11 +61,11 @@ def test_a_plan_that_ends_well_is_rejected_if_no_move_can_begin():
     assert partitions(order([90, 80], [(0, 1, 20), (1, 0, 20)], max_disk=1).targets) == [0, 1]
 
 
-def test_a_disk_above_the_limit_may_lose_replicas_and_get_empty_ones():
+def test_disk_above_the_limit_may_lose_replicas_and_receive_empty_ones():
     assert not order([99, 10], [(1, 0, 0), (0, 1, 2)]).blocked
 
 
-def test_only_moves_that_leave_room_for_earlier_ones_may_begin():
+def test_only_moves_that_leave_space_for_earlier_moves_may_start():
     used = [85, 85, 10, 10]
     uses = order(used, [(2, 0, 10), (0, 1, 20), (1, 0, 10), (2, 3, 1)]).uses
     spaces = disk_order.disk_spaces({broker: (disk(size),) for broker, size in enumerate(used)})
@@ -71,14 +73,14 @@ def test_only_moves_that_leave_room_for_earlier_ones_may_begin():
 
 
 @pytest.mark.parametrize(("size", "path"), [(20, "/b"), (5, ANY)])
-def test_a_directory_is_named_if_the_broker_could_choose_one_that_is_too_full(size, path):
+def test_target_log_dir_is_specified_if_the_broker_could_pick_a_full_one(size, path):
     log_dirs = {0: (disk(size, (0, size)),), 1: (disk(80, path="/a"), disk(0, path="/b"))}
     target = TargetReplicas("t", 0, (1,), (ANY,))
     result = order_by_disks([target], {target.key: (0,)}, {target.key: size}, log_dirs)
     assert result.targets == (target._replace(log_dirs=(path,)),)
 
 
-def test_the_room_of_two_directories_does_not_add_up():
+def test_free_space_of_two_log_directories_is_not_combined():
     log_dirs = {1: (disk(60, path="/a"), disk(50, path="/b"))}
     result = order_by_disks(
         [TargetReplicas("t", 0, (1,))], {TopicPartition("t", 0): (0,)}, {TopicPartition("t", 0): 50}, log_dirs
@@ -94,12 +96,12 @@ def test_a_move_between_the_directories_of_a_broker_needs_and_frees_room():
     assert (use.arrivals, use.departures) == ({(1, "/b"): 30}, {(1, "/a"): 30})
 
 
-def test_a_url_and_a_directory_of_unknown_size_are_no_disks():
+def test_remote_and_unknown_size_log_directories_are_not_counted_as_disks():
     log_dirs = {1: (disk(9), disk(100, path="remote://bucket")), 2: (LogDirectory("/data", 0, ()),), 3: None}
     assert [*disk_order.disk_spaces(log_dirs)] == [(1, "/data")]
 
 
-def test_an_order_is_found_whenever_a_search_of_all_orders_finds_one():
+def test_safe_move_order_is_found_whenever_brute_force_finds_one():
     rng = Random(1)
     for _ in range(300):
         used = [rng.randint(65, 94) for _ in range(3)]

@@ -22,7 +22,7 @@ ODD: st.SearchStrategy[Any] = st.sampled_from(
 
 
 def odd(fields: tuple[str, ...], usual: dict[str, Any]) -> st.SearchStrategy[Any]:
-    """`usual` with some fields removed or replaced by unusual values."""
+    """Return a strategy for `usual` with some fields removed or replaced by unusual values."""
     changed = st.dictionaries(st.sampled_from(fields), ODD, max_size=2)
     missing_fields = st.sets(st.sampled_from(fields), max_size=1)
     return st.builds(
@@ -36,15 +36,20 @@ ROW = odd(
 )
 ROWS = st.lists(st.one_of(ROW, ROW, ODD), max_size=2)
 DOCUMENT = ROWS.flatmap(
-    lambda rows: odd(
+    lambda partitions: odd(
         ("version", "partitions", "cluster_id", "former"),
-        {"version": 1, "partitions": rows, "cluster_id": "c", "former": {"version": 1, "partitions": rows[:1]}},
+        {
+            "version": 1,
+            "partitions": partitions,
+            "cluster_id": "c",
+            "former": {"version": 1, "partitions": partitions[:1]},
+        },
     )
 )
 
 
 @given(st.one_of(DOCUMENT, ODD))
-def test_the_quick_check_accepts_only_valid_documents(document: Any) -> None:
+def test_fast_plan_check_accepts_only_schema_valid_documents(document: Any) -> None:
     assert not documents.is_valid_plan(document) or VALIDATOR.is_valid(document)
 
 
@@ -54,12 +59,12 @@ TOPICS = jsonschema.Draft202012Validator(
 TOPIC_ROWS = st.lists(odd(("topic",), {"topic": "a"}) | ODD, max_size=2)
 
 
-@given(TOPIC_ROWS.flatmap(lambda rows: odd(("version", "topics"), {"version": 1, "topics": rows})) | ODD)
-def test_the_quick_check_of_topics_accepts_only_valid_documents(document: Any) -> None:
+@given(TOPIC_ROWS.flatmap(lambda topics: odd(("version", "topics"), {"version": 1, "topics": topics})) | ODD)
+def test_fast_topics_check_accepts_only_schema_valid_documents(document: Any) -> None:
     assert not documents.is_valid_topics_document(document) or TOPICS.is_valid(document)
 
 
-def test_the_quick_check_accepts_a_usual_topics_document() -> None:
+def test_fast_topics_check_accepts_a_typical_document() -> None:
     assert documents.is_valid_topics_document({"version": 1, "topics": [{"topic": "orders"}]})
 
 
@@ -72,17 +77,17 @@ def test_the_quick_check_accepts_a_usual_topics_document() -> None:
         ' "cluster_id": "c", "former": {"version": 1, "partitions": []}, "other": 5}',
     ],
 )
-def test_the_quick_check_accepts_usual_plans(text: str) -> None:
+def test_fast_plan_check_accepts_typical_plans(text: str) -> None:
     assert documents.is_valid_plan(json.loads(text))
 
 
 @pytest.mark.parametrize("partition", [-1, 1 << 31, True, 1.0, "0"])
-def test_the_quick_check_refuses_invalid_partitions(partition: object) -> None:
+def test_fast_plan_check_rejects_invalid_partition_numbers(partition: object) -> None:
     assert not documents.is_valid_plan({"partitions": [{"topic": "a", "partition": partition, "replicas": [1]}]})
 
 
 @pytest.mark.parametrize(("now", "changes"), [((1, 2), 0), ((2, 1), 0), ((3, 4), 0), ((1, 3), 1)])
-def test_replicas_have_changed_if_they_are_neither_the_former_nor_the_planned_ones(
+def test_partition_counts_as_changed_if_replicas_are_neither_old_nor_planned(
     now: tuple[int, ...], changes: int
 ) -> None:
     plan = ReassignmentPlan((TargetReplicas("a", 0, (3, 4)),), "c", {TopicPartition("a", 0): (1, 2)})

@@ -1,4 +1,4 @@
-"""Plans are worth their bytes: noise moves nothing, and small clusters copy little more than they must."""
+"""Balance plans copy little data: measurement noise moves nothing, and small clusters copy close to the minimum."""
 
 from itertools import product
 from random import Random
@@ -25,7 +25,7 @@ GB = 10**9
 
 
 def equal_partitions(brokers, partitions, size=10 * GB, rate=10**6):
-    replicas = {TopicPartition("t", index): row for index, row in enumerate(partitions)}
+    replicas = {TopicPartition("t", index): assigned for index, assigned in enumerate(partitions)}
     return ReplicaLayout(
         {broker: Broker(broker, "host", 9092) for broker in range(brokers)},
         replicas,
@@ -51,19 +51,19 @@ OUT_OF_REACH = {
 @pytest.mark.parametrize("seed", seeds(1, thorough=5))
 @pytest.mark.parametrize("kind", OUT_OF_REACH)
 @pytest.mark.slow
-def test_noise_copies_nothing_where_the_goals_are_out_of_reach(kind, seed):
+def test_noise_causes_almost_no_copying_if_balance_goals_are_unreachable(kind, seed):
     before = OUT_OF_REACH[kind](seed)
     after = carried_out(before, balance(before))
     noisy = with_noise(after, Random(seed))
     assert copied_share(noisy, balance(noisy)) <= 0.01
 
 
-def test_a_fuller_disk_for_less_traffic_is_worth_no_copies_if_noise_can_reverse_the_trade():
+def test_trading_disk_for_traffic_is_worthless_if_noise_can_reverse_it():
     giant = TopicPartition("giant", 0)
 
     def standing_with(partitions_beside_giant):
-        rows = [(1,)] * partitions_beside_giant + [(0,)] * (72 - partitions_beside_giant)
-        layout = equal_partitions(2, rows, size=5 * GB, rate=50_000)
+        assignments = [(1,)] * partitions_beside_giant + [(0,)] * (72 - partitions_beside_giant)
+        layout = equal_partitions(2, assignments, size=5 * GB, rate=50_000)
         layout = layout._replace(
             partitions={**layout.partitions, giant: (1,)},
             sizes={**layout.sizes, giant: 400 * GB},
@@ -76,7 +76,7 @@ def test_a_fuller_disk_for_less_traffic_is_worth_no_copies_if_noise_can_reverse_
     assert worth_in_bytes(standing_with(18), standing_with(24)) > 0
 
 
-def test_one_more_broker_is_filled_although_no_other_is_above_the_tolerance():
+def test_new_broker_is_filled_even_if_no_other_exceeds_the_tolerance():
     before = equal_partitions(26, [(index % 25,) for index in range(625)])
     assert stored_bytes(before.after(balance(before)))[25] >= 230 * GB
 
@@ -96,19 +96,19 @@ def test_a_wider_tolerance_copies_less():
 
 
 def fewest_bytes_for(layout, result):
-    """The bytes of the cheapest plan with peaks and counts like those of `result`, by trying all."""
+    """Return the bytes copied by the cheapest plan whose peaks and counts are as good as `result`'s, by brute force."""
 
     def measures(brokers):
         sizes, rates, counts = ([0] * len(layout.brokers) for _ in range(3))
-        for key, broker in zip(layout.partitions, brokers, strict=True):
-            sizes[broker] += layout.sizes[key]
-            rates[broker] += layout.rates[key]
+        for tp, broker in zip(layout.partitions, brokers, strict=True):
+            sizes[broker] += layout.sizes[tp]
+            rates[broker] += layout.rates[tp]
             counts[broker] += 1
         return max(sizes), max(rates), max(counts), -min(counts)
 
-    bounds = measures([row[0] for row in result.partitions.values()])
+    bounds = measures([replicas[0] for replicas in result.partitions.values()])
     return min(
-        copied_bytes(layout, {key: (broker,) for key, broker in zip(layout.partitions, brokers, strict=True)})
+        copied_bytes(layout, {tp: (broker,) for tp, broker in zip(layout.partitions, brokers, strict=True)})
         for brokers in product(layout.brokers, repeat=len(layout.partitions))
         if all(value <= bound for value, bound in zip(measures(brokers), bounds, strict=True))
     )
@@ -120,14 +120,14 @@ def test_a_small_cluster_copies_little_more_than_the_optimum(seed):
     random = Random(seed)
     layout = equal_partitions(3, [(random.choice((0, 0, 1, 1, 2)),) for _ in range(9)])
     layout = layout._replace(
-        sizes={key: random.randint(10, 99) * GB for key in layout.partitions},
-        rates={key: random.randint(10, 99) * 10**5 for key in layout.partitions},
+        sizes={tp: random.randint(10, 99) * GB for tp in layout.partitions},
+        rates={tp: random.randint(10, 99) * 10**5 for tp in layout.partitions},
     )
     moves = balance(layout)
     assert copied_bytes(layout, moves) <= 1.2 * fewest_bytes_for(layout, layout.after(moves))
 
 
-def test_a_small_repair_is_no_reason_to_copy_for_noise():
+def test_small_rule_repair_does_not_trigger_copying_for_noise():
     layout = equal_partitions(3, [(0, 1), (1, 0)] * 4)
     settled = layout.after(balance(layout))
     for seed in range(3):

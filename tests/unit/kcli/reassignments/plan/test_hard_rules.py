@@ -1,4 +1,6 @@
-"""What no plan may do: uneven racks, a full directory on its way, a broken placement rule, a demoted leader."""
+"""What no plan may cause: uneven racks, a directory that overfills mid-plan, a broken placement rule, or a demoted
+leader.
+"""
 
 from collections import Counter
 from itertools import combinations
@@ -24,10 +26,12 @@ T0 = TopicPartition("t", 0)
 
 
 def cluster(racks, partitions, sizes=()):
-    """Brokers from 0, one for each letter of `racks` (a dot: no rack), and the partitions of the topic t."""
+    """Return a layout of topic t on brokers numbered from 0, one for each character of `racks` (a dot means no
+    rack).
+    """
     brokers = {number: Broker(number, "host", 9092, rack.strip(".") or None) for number, rack in enumerate(racks)}
-    keys = [TopicPartition("t", index) for index in range(len(partitions))]
-    return ReplicaLayout(brokers, dict(zip(keys, partitions, strict=True)), dict(zip(keys, sizes, strict=False)))
+    tps = [TopicPartition("t", index) for index in range(len(partitions))]
+    return ReplicaLayout(brokers, dict(zip(tps, partitions, strict=True)), dict(zip(tps, sizes, strict=False)))
 
 
 def in_turn(count, factor, brokers):
@@ -39,9 +43,10 @@ def rack_counts(layout, replicas):
 
 
 def are_racks_even(layout, moves, brokers):
-    """Whether no choice of these brokers spreads one of the partitions better."""
+    """Return whether every partition is spread across racks as evenly as any choice of these brokers allows."""
     return all(
-        rack_counts(layout, replicas) == min(rack_counts(layout, row) for row in combinations(brokers, len(replicas)))
+        rack_counts(layout, replicas)
+        == min(rack_counts(layout, choice) for choice in combinations(brokers, len(replicas)))
         for replicas in layout.after(moves).partitions.values()
     )
 
@@ -57,7 +62,7 @@ STRETCH_PLANS = {
 
 
 @pytest.mark.parametrize("plan", STRETCH_PLANS)
-def test_four_replicas_in_two_racks_are_two_and_two(plan):
+def test_four_replicas_in_two_racks_are_split_evenly(plan):
     partitions, make_moves = STRETCH_PLANS[plan]
     layout = cluster("ababab", partitions)
     moves = make_moves(layout)
@@ -73,7 +78,7 @@ def test_a_balance_leaves_racks_of_any_sizes_as_even_as_they_can_be(seed):
     assert are_racks_even(layout, balance(layout), layout.brokers)
 
 
-def test_a_repair_of_racks_keeps_the_limit_of_bytes():
+def test_rack_repair_respects_max_bytes():
     layout = cluster("aabb", [(0, 1)] * 4, [GB] * 4)
     moves = balance(layout, max_bytes=2 * GB)
     assert copied_bytes(layout, moves) == 2 * GB
@@ -81,7 +86,7 @@ def test_a_repair_of_racks_keeps_the_limit_of_bytes():
 
 
 @pytest.mark.parametrize("state", ["dead", "cordoned", "excluded", "demoted"])
-def test_a_broker_that_is_left_out_does_not_become_the_second_replica(state):
+def test_ineligible_broker_does_not_become_first_or_second_replica(state):
     layout = cluster("....", [(0, 1, 2, 3)] * 12)._replace(release=Release.KRAFT_4_3)
     layout = {
         "dead": layout._replace(brokers={broker: layout.brokers[broker] for broker in (0, 1, 2)}),
@@ -108,7 +113,7 @@ def test_no_plan_takes_a_topic_to_a_broker_that_its_rule_does_not_allow(plan):
     assert {broker for replicas in PLANS[plan](layout).values() for broker in replicas} - {0, 1, 2} == {3}
 
 
-def test_a_rule_comes_before_even_racks():
+def test_placement_rule_takes_precedence_over_rack_balance():
     layout = with_rules(cluster("aabb", [(0,)]), [PlacementRule("t", racks=("a",))])
     after = layout.after(set_replication_factor(layout, "t", 2))
     assert (after.partitions[T0], balance(after)) == ((0, 1), {})
@@ -130,20 +135,20 @@ def test_a_demoted_broker_gets_no_partition_with_one_replica():
 @pytest.mark.parametrize("plan", PLANS)
 @pytest.mark.parametrize("release", Release)
 @pytest.mark.parametrize("state", ["dead", "cordoned"])
-def test_the_controller_ends_every_move_of_a_plan_beside_a_dead_or_cordoned_broker(plan, release, state):
+def test_controller_can_complete_every_move_despite_a_dead_or_cordoned_broker(plan, release, state):
     layout = cluster("......", in_turn(12, 2, 3))._replace(release=release)
     if state == "dead":
-        layout = layout._replace(brokers={broker: row for broker, row in layout.brokers.items() if broker != 2})
+        layout = layout._replace(brokers={broker: node for broker, node in layout.brokers.items() if broker != 2})
     else:
         layout = layout._replace(cordoned=frozenset({2}))
     moves = PLANS[plan](layout)
     assert moves
-    assert not any(find_obstacle(controller_of(layout), layout.partitions[key], moves[key]) for key in moves)
+    assert not any(find_obstacle(controller_of(layout), layout.partitions[tp], moves[tp]) for tp in moves)
 
 
-def test_a_cordoned_replica_is_replaced_only_if_its_partition_changes_and_the_release_demands_it():
+def test_cordoned_replica_is_replaced_only_in_changed_partitions_on_4_4():
     layout = text("0:123 1:234", "1 2 3 4 5")._replace(cordoned=frozenset({2}), release=Release.KRAFT_4_4)
-    assert {key: {*row} for key, row in drain(layout, [1]).items()} == {T0: {3, 4, 5}}
+    assert {tp: {*replicas} for tp, replicas in drain(layout, [1]).items()} == {T0: {3, 4, 5}}
     assert {*drain(layout._replace(release=Release.KRAFT_4_3), [1])[T0]} == {2, 3, 5}
     assert set_replication_factor(layout, "t", 3) == {}
 
@@ -156,7 +161,7 @@ def test_a_balance_repairs_placement_rules_and_keeps_their_leaders():
     assert apply_rules(after, rules) == {}
 
 
-def test_brokers_that_are_reserved_for_a_small_topic_are_no_skew():
+def test_brokers_reserved_for_a_small_topic_do_not_count_as_skew():
     layout = cluster("....", in_turn(4, 1, 2), [10 * GB] * 4)
     small = {TopicPartition("small", 0): (2,), TopicPartition("small", 1): (3,)}
     layout = layout._replace(partitions=layout.partitions | small, sizes=layout.sizes | dict.fromkeys(small, GB))
@@ -165,26 +170,26 @@ def test_brokers_that_are_reserved_for_a_small_topic_are_no_skew():
     assert measure_skew(with_rules(layout, rules)).overloads == ()
 
 
-def test_an_excluded_broker_keeps_what_it_has_and_gets_nothing():
+def test_excluded_broker_keeps_its_replicas_and_gets_no_new_ones():
     layout = cluster(".....", in_turn(12, 2, 3)).with_policy(excluded=frozenset({0, 4}))
     moves = balance(layout)
     assert any(3 in replicas for replicas in moves.values())
-    for key, replicas in moves.items():
-        before = layout.partitions[key]
+    for tp, replicas in moves.items():
+        before = layout.partitions[tp]
         assert (0 in replicas, replicas[0] == 0, 4 in replicas) == (0 in before, before[0] == 0, False)
 
 
 def with_directories(layout, capacities):
-    """Give each broker directories of these sizes. Each replica lies in the one with the most room."""
+    """Give each broker log directories of these sizes, and put each replica in the one with the most free space."""
     log_dirs = {}
     for broker, sizes in capacities.items():
         free = {f"/d{index}": size for index, size in enumerate(sizes)}
         stored = {path: [] for path in free}
-        for key in sorted(layout.partitions, key=layout.sizes.get, reverse=True):
-            if broker in layout.partitions[key]:
+        for tp in sorted(layout.partitions, key=layout.sizes.get, reverse=True):
+            if broker in layout.partitions[tp]:
                 path = max(free, key=free.get)
-                free[path] -= layout.sizes[key]
-                stored[path].append(StoredReplica(*key, layout.sizes[key], 0, False))
+                free[path] -= layout.sizes[tp]
+                stored[path].append(StoredReplica(*tp, layout.sizes[tp], 0, False))
         log_dirs[broker] = tuple(
             LogDirectory(path, 0, tuple(stored[path]), size, free[path]) for path, size in zip(free, sizes, strict=True)
         )
@@ -192,12 +197,14 @@ def with_directories(layout, capacities):
 
 
 def highest_fill(layout, moves):
-    """The fullest that a directory becomes by a new replica, if the moves are made one after the other."""
+    """Return the highest usage that a new replica causes in any directory, if the moves run one at a time."""
     order = order_moves(layout, moves)
     assert not order.blocked
-    directories = {(broker, row.path): row for broker, rows in layout.log_dirs.items() for row in rows}
-    used = {place: row.total_bytes - row.usable_bytes for place, row in directories.items()}
-    places = {(stored[:2], place[0]): place for place, row in directories.items() for stored in row.replicas}
+    directories = {
+        (broker, log_dir.path): log_dir for broker, log_dirs in layout.log_dirs.items() for log_dir in log_dirs
+    }
+    used = {place: log_dir.total_bytes - log_dir.usable_bytes for place, log_dir in directories.items()}
+    places = {(stored[:2], place[0]): place for place, log_dir in directories.items() for stored in log_dir.replicas}
     fills = [0.0]
     for target in order.targets:
         for broker, path in zip(target.replicas, target.log_dirs, strict=True):
@@ -210,7 +217,7 @@ def highest_fill(layout, moves):
     return max(fills)
 
 
-def test_a_partition_goes_to_no_broker_whose_directories_are_each_too_small_for_it():
+def test_partition_skips_a_broker_whose_directories_are_each_too_small():
     layout = with_directories(cluster("..", [(0,)] * 4, [15 * GB] * 4), {0: [80 * GB], 1: [10 * GB] * 8})
     assert balance(layout) == {}
     assert measure_skew(layout).overloads[0].without_room == (1,)
@@ -218,24 +225,24 @@ def test_a_partition_goes_to_no_broker_whose_directories_are_each_too_small_for_
         drain(layout, [0])
 
 
-def test_a_plan_names_the_directory_that_has_room():
+def test_plan_specifies_the_log_directory_that_has_space():
     layout = cluster("..", [(0,), (1,)], [20 * GB, 45 * GB])
     layout = with_directories(layout, {0: [60 * GB], 1: [60 * GB, 60 * GB]})
     assert [target.log_dirs for target in order_moves(layout, drain(layout, [0])).targets] == [("/d1",)]
 
 
-def test_the_broker_spreads_empty_replicas_over_its_directories():
+def test_empty_replicas_leave_the_log_directory_choice_to_the_broker():
     layout = with_directories(cluster("..", [(0,), (0,)], [0, 0]), {0: [GB], 1: [GB, 2 * GB]})
     assert {target.log_dirs for target in order_moves(layout, drain(layout, [0])).targets} == {("any",)}
 
 
-def test_a_successor_without_room_is_rejected_with_its_disk():
+def test_drain_to_a_successor_without_space_fails_and_names_the_disk():
     layout = with_directories(cluster("..", [(0,)], [20 * GB]), {0: [60 * GB], 1: [20 * GB]})
     with pytest.raises(Failure, match=r"no safe order: with t-0, /d0 on broker 1 would be 1.0 GB above 95%"):
         drain(layout, [0], successor=1)
 
 
-def test_the_limit_for_disks_is_that_of_the_policy():
+def test_balance_respects_the_policys_max_disk():
     layout = cluster("..", [(0,)] * 8, [10 * GB] * 8)._replace(
         disks={0: Disk(100 * GB, 20 * GB), 1: Disk(100 * GB, 100 * GB)}
     )
@@ -247,12 +254,14 @@ def test_the_limit_for_disks_is_that_of_the_policy():
 
 @pytest.mark.parametrize("seed", seeds(12, thorough=100))
 @pytest.mark.slow
-def test_a_balance_of_nearly_full_directories_keeps_the_limit_on_its_way(seed):
+def test_balance_of_nearly_full_directories_never_exceeds_max_disk_midway(seed):
     random = Random(seed)
     partitions = [tuple(random.sample(range(5), 2)) for _ in range(14)]
     layout = cluster(".....", partitions, [random.randint(5, 30) * GB for _ in partitions])
-    layout = layout._replace(rates={key: random.randint(1, 9) * 10**6 for key in layout.partitions})
-    stored = [sum(layout.sizes[key] for key, row in layout.partitions.items() if broker in row) for broker in range(5)]
+    layout = layout._replace(rates={tp: random.randint(1, 9) * 10**6 for tp in layout.partitions})
+    stored = [
+        sum(layout.sizes[tp] for tp, replicas in layout.partitions.items() if broker in replicas) for broker in range(5)
+    ]
     capacity = 2 * max(stored)
     layout = with_directories(layout, {broker: random.choice(([capacity], [capacity // 2] * 2)) for broker in range(5)})
     max_disk = 1.15 * sum(stored) / (5 * capacity)
@@ -264,7 +273,7 @@ def test_a_balance_searches_again_if_its_first_result_has_no_safe_order():
     brokers = "034 024 042 142 412 342 102 130 321 024 142 142 130 321 204 401"
     sizes_gb = [35, 15, 25, 30, 10, 10, 40, 40, 15, 25, 30, 15, 30, 20, 45, 45]
     rates_mb = [8, 4, 3, 6, 1, 1, 2, 3, 9, 6, 8, 2, 2, 3, 9, 6]
-    layout = cluster(".....", [tuple(map(int, row)) for row in brokers.split()], [size * GB for size in sizes_gb])
-    layout = layout._replace(rates={key: rate * 10**6 for key, rate in zip(layout.partitions, rates_mb, strict=True)})
+    layout = cluster(".....", [tuple(map(int, digits)) for digits in brokers.split()], [size * GB for size in sizes_gb])
+    layout = layout._replace(rates={tp: rate * 10**6 for tp, rate in zip(layout.partitions, rates_mb, strict=True)})
     layout = with_directories(layout, {broker: [300 * GB] for broker in range(5)}).with_policy(max_disk=0.91)
     assert 0 < highest_fill(layout, balance(layout)) <= 0.91

@@ -25,20 +25,20 @@ def test_a_batch_is_limited_by_partitions_and_bytes():
     assert batch(SMALL, Pace(9, 1)) == [0], "a large partition moves alone"
 
 
-def test_a_partition_begins_to_move_as_soon_as_there_is_room():
+def test_next_partition_starts_moving_as_soon_as_the_pace_allows():
     assert batch(SMALL[2:], Pace(1), moving=SMALL[1:2]) == []
     assert batch(SMALL[2:], Pace(2), moving=SMALL[1:2]) == [2]
     assert batch(SMALL[2:], Pace(2, 24), moving=SMALL[1:2]) == []
 
 
-def test_a_partition_whose_brokers_are_busy_is_passed_over():
+def test_partition_is_skipped_while_its_brokers_are_at_their_move_limit():
     pace = Pace(moves_per_broker=1)
     assert batch([copy(0, 1, 4, GB), copy(1, 2, 4, GB), copy(2, 3, 5, GB)], pace) == [0, 2]
     assert batch([copy(0, 3, 4, GB), copy(1, 2, 4, GB), copy(2, 3, 5, GB)], pace) == [0]
     assert batch([copy(0, 1, 4, GB), copy(2, 3, 5, GB)], pace, moving=[copy(1, 2, 4, GB)]) == [2]
 
 
-def test_small_partitions_do_not_count_against_the_moves_of_a_broker():
+def test_small_partitions_do_not_count_against_moves_per_broker():
     assert batch(SMALL, Pace(moves_per_broker=1)) == [0, 1, 2]
 
 

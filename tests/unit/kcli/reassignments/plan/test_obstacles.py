@@ -1,4 +1,4 @@
-"""What a preview says about the limits of its plan."""
+"""How a plan preview explains the goals that the plan cannot reach."""
 
 import pytest
 
@@ -20,7 +20,7 @@ def test_a_drain_names_the_partitions_that_its_successor_cannot_take():
     assert [*held_by_successor(layout, [2], 0)] == []
 
 
-def test_a_hot_partition_is_named_if_its_leader_has_no_room_for_its_part_of_other_topics():
+def test_hot_partition_is_reported_as_the_cause_of_unbalanced_leaders():
     brokers = {broker: Broker(broker, "", 0, None) for broker in range(3)}
     rates = {TopicPartition("hot", 0): 900_000} | {
         TopicPartition("orders", partition): 300_000 for partition in range(6)
@@ -34,7 +34,7 @@ def test_a_hot_partition_is_named_if_its_leader_has_no_room_for_its_part_of_othe
 
 
 def advice_for(topic, sizes):
-    """What the plan says about partitions of these sizes, which are dealt to three brokers."""
+    """Return the plan's advice for partitions of these sizes, assigned round-robin to three brokers."""
     brokers = {broker: Broker(broker, "", 0, None) for broker in range(3)}
     partitions = {TopicPartition(topic, index): (index % 3,) for index in range(len(sizes))}
     layout = ReplicaLayout(brokers, partitions, dict(zip(partitions, sizes, strict=True)))
@@ -45,13 +45,13 @@ def advice_for(topic, sizes):
     "topic",
     ["__consumer_offsets", "_schemas", "shop-counts-changelog", "shop-KSTREAM-1-repartition", "connect-offsets"],
 )
-def test_an_internal_topic_is_not_advised_to_grow(topic):
+def test_adding_partitions_is_not_advised_for_an_internal_topic(topic):
     advice = advice_for(topic, [9 * GB, GB, GB])
     assert f"The cause is {topic}-0" in advice
     assert "Add partitions" not in advice
 
 
-def test_a_partition_is_named_only_if_it_is_the_cause():
+def test_partition_is_blamed_only_if_it_causes_the_imbalance():
     assert advice_for("orders", [9 * GB, GB, GB]).endswith(
         "Add partitions to orders, or use keys that are distributed more evenly."
     )

@@ -12,7 +12,7 @@ def with_disk(broker, free):
     return LAYOUT._replace(disks={broker: Disk(1000, free)})
 
 
-def test_loads_bytes_and_time() -> None:
+def test_preview_reports_broker_loads_copied_bytes_and_duration() -> None:
     assert preview(with_disk(3, free=600), {TopicPartition("t", 0): (3, 2)}, throttle=30) == MovePreview(
         (
             BrokerChange(1, "a", BrokerLoad(1, 1, 100), BrokerLoad(0, 0, 0), 0, None),
@@ -27,14 +27,14 @@ def test_loads_bytes_and_time() -> None:
     )
 
 
-def test_the_time_includes_what_is_written_meanwhile() -> None:
+def test_estimated_duration_includes_concurrent_writes() -> None:
     effects = preview(
         LAYOUT._replace(rates={TopicPartition("t", 0): 10}), {TopicPartition("t", 0): (3, 2)}, throttle=30
     )
     assert (effects.seconds, effects.warnings) == (5, ())
 
 
-def test_a_throttle_below_the_write_rate_has_no_time_but_a_warning() -> None:
+def test_throttle_below_the_write_rate_gives_a_warning_and_no_duration() -> None:
     effects = preview(
         LAYOUT._replace(rates={TopicPartition("t", 0): 2_000_000}), {TopicPartition("t", 0): (3, 2)}, throttle=1_000_000
     )
@@ -47,17 +47,17 @@ def test_a_throttle_below_the_write_rate_has_no_time_but_a_warning() -> None:
     )
 
 
-def test_an_empty_plan() -> None:
+def test_preview_of_an_empty_plan_has_no_effects() -> None:
     effects = preview(LAYOUT, {}, throttle=1)
     assert (effects.partitions, effects.replicas, effects.size, effects.seconds, effects.warnings) == (0, 0, 0, 0, ())
 
 
-def test_the_free_space_includes_what_leaves() -> None:
+def test_predicted_free_space_includes_departing_replicas() -> None:
     effects = preview(with_disk(1, free=600), {TopicPartition("t", 0): (3, 2), TopicPartition("t", 1): (2, 1)})
     assert (effects.brokers[0].incoming, effects.brokers[0].free) == (50, 650)
 
 
-def test_a_new_factor_is_compared_with_the_minimum_of_replicas_in_sync() -> None:
+def test_preview_warns_if_replication_factor_drops_below_min_isr() -> None:
     assert preview(LAYOUT, {TopicPartition("t", 0): (1,)}, min_isr={"t": 2}).warnings == (
         "t would have 1 replica, and min.insync.replicas is 2: writes with acks=all are then acknowledged by only 1, "
         "or fail before Kafka 3.7",
@@ -65,7 +65,7 @@ def test_a_new_factor_is_compared_with_the_minimum_of_replicas_in_sync() -> None
     assert preview(LAYOUT, {TopicPartition("t", 1): (2, 1)}, min_isr={"t": 2}).warnings == ()
 
 
-def test_many_topics_share_a_warning() -> None:
+def test_min_isr_warning_for_many_topics_is_combined() -> None:
     layout = LAYOUT._replace(partitions={TopicPartition(topic, 0): (1, 2, 3) for topic in "abcdefg"})
     moves = dict.fromkeys(layout.partitions, (1, 2))
     assert preview(layout, moves, min_isr=dict.fromkeys("abcdefg", 2)).warnings == (

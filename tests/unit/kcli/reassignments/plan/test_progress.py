@@ -22,7 +22,7 @@ def copied_for(seconds, *, written, copied):
     return meter
 
 
-def test_the_time_left_includes_what_is_written_meanwhile():
+def test_remaining_time_includes_concurrent_writes():
     meter = copied_for(10, written=2 * MB, copied=6 * MB)
     assert meter.progress(6 * MB) == PlanProgress(0, 1, 60 * MB, 120 * MB, 6 * MB, 15)
     assert meter.copies == [COPY._replace(size=120 * MB, write_rate=2 * MB)]
@@ -38,16 +38,16 @@ def test_the_broker_with_the_most_left_to_copy_decides_the_time():
     assert meter.progress(None)[4:6] == (9 * MB, 90)
 
 
-def test_the_throttle_gives_the_time_until_the_speed_is_measured():
+def test_remaining_time_uses_the_throttle_until_speed_is_measured():
     assert copied_for(0, written=0, copied=0).progress(2 * MB).seconds == 50
 
 
-def test_a_replica_that_has_copied_the_first_size_is_not_complete():
+def test_copy_is_incomplete_if_the_partition_has_grown_since_it_began():
     meter = copied_for(100, written=2 * MB, copied=MB)
     assert meter.progress(MB) == PlanProgress(0, 1, 100 * MB, 300 * MB, MB, None, falling_behind=True)
 
 
-def test_falling_behind_is_known_sooner_if_the_throttle_explains_it():
+def test_falling_behind_is_detected_sooner_if_the_throttle_explains_it():
     def is_known(seconds, throttle):
         return bool(copied_for(seconds, written=2 * MB, copied=MB).falling_behind(throttle))
 
@@ -66,7 +66,7 @@ def test_retention_does_not_lower_the_write_rate():
     assert meter.copies[0].write_rate == 10
 
 
-def test_waiting_partitions_lack_everything_and_done_ones_nothing():
+def test_waiting_partitions_count_as_uncopied_and_finished_ones_as_copied():
     meter = ProgressMeter([COPY._replace(size=100), COPY._replace(key=B, size=50)])
     record(meter, 0, 120, 30)
     assert meter.progress(None) == PlanProgress(0, 2, 30, 170, None, None)
@@ -74,14 +74,14 @@ def test_waiting_partitions_lack_everything_and_done_ones_nothing():
     assert meter.progress(None) == PlanProgress(1, 2, 120, 170, 90, 1)
 
 
-def test_a_partition_whose_leader_is_silent_keeps_its_figures():
+def test_progress_keeps_the_last_sizes_if_the_leader_does_not_respond():
     meter = ProgressMeter([COPY._replace(size=100)])
     record(meter, 0, 120, 30)
     meter.record([COPY], [], ReplicaSizes(1000, {(*A, 2): 30}))
     assert meter.progress(None)[2:4] == (30, 120)
 
 
-def test_a_new_replica_on_a_broker_that_stops_answering_keeps_what_it_has_copied():
+def test_progress_keeps_copied_bytes_if_the_new_replica_stops_responding():
     meter = copied_for(10, written=0, copied=6 * MB)
     meter.record([COPY], [], ReplicaSizes(11_000, {(*A, 1): 100 * MB}))
     assert meter.progress(None) == PlanProgress(0, 1, 60 * MB, 100 * MB, None, None)
@@ -90,11 +90,11 @@ def test_a_new_replica_on_a_broker_that_stops_answering_keeps_what_it_has_copied
 
 
 def test_a_copy_to_another_log_directory_is_complete_when_it_has_replaced_its_replica():
-    key, replica = TopicPartition("orders", 0), ("orders", 0, 2)
-    copy = Copy(key, 1, frozenset(), size=1000, relocating=frozenset({2}))
+    partition, replica = TopicPartition("orders", 0), ("orders", 0, 2)
+    copy = Copy(partition, 1, frozenset(), size=1000, relocating=frozenset({2}))
     meter = ProgressMeter([copy])
     copied = []
     for second, futures in enumerate([{}, {replica: 400}, {}]):
-        meter.record([copy], (), ReplicaSizes(1000 * second, {(*key, 1): 1000, replica: 1000}, futures))
+        meter.record([copy], (), ReplicaSizes(1000 * second, {(*partition, 1): 1000, replica: 1000}, futures))
         copied.append(meter.progress(None).copied)
     assert copied == [0, 400, 1000]

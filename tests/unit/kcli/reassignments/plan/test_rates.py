@@ -16,7 +16,7 @@ def rate(window_start, later=GROWN, *, start=0, is_compacted=False, recent=True)
     return write_rate(LogHistory(SAMPLE, start, window_start, is_compacted), later, HOUR, has_recent_timestamp=recent)
 
 
-def test_the_rate_is_the_mean_over_the_window():
+def test_write_rate_is_the_mean_over_the_window():
     assert rate(LogPosition(6400, NOW - HOUR)) == Rate(1000, is_sampled=False)
 
 
@@ -38,23 +38,23 @@ def test_an_idle_partition_has_no_writes(is_compacted):
 
 
 @pytest.mark.parametrize("window_start", [NONE_IN_WINDOW, LogPosition(9000, NOW - HOUR)])
-def test_a_partition_that_is_written_with_old_timestamps_is_sampled(window_start):
+def test_write_rate_is_sampled_if_records_have_old_timestamps(window_start):
     assert rate(window_start, recent=False) == Rate(50_000, is_sampled=True)
 
 
-def test_a_partition_with_a_timestamp_in_the_future_is_sampled():
+def test_write_rate_is_sampled_if_a_timestamp_is_in_the_future():
     assert rate(LogPosition(3, NOW + HOUR)) == Rate(50_000, is_sampled=True)
 
 
-def test_a_compacted_partition_is_sampled():
+def test_write_rate_of_a_compacted_partition_is_sampled():
     assert rate(LogPosition(6400, NOW - HOUR), is_compacted=True) == Rate(50_000, is_sampled=True)
 
 
-def test_a_partition_whose_records_are_deleted_as_they_are_read_is_sampled():
+def test_write_rate_is_sampled_if_records_are_deleted_once_read():
     assert rate(LogPosition(9990, NOW - 200), start=9990) == Rate(50_000, is_sampled=True)
 
 
-def test_if_retention_deletes_a_segment_between_the_samples_the_offsets_tell_the_rate():
+def test_write_rate_uses_offsets_if_retention_deletes_a_segment_meanwhile():
     assert rate(NONE_IN_WINDOW, GROWN._replace(size=5_000_000), recent=False) == Rate(50_000, is_sampled=True)
 
 

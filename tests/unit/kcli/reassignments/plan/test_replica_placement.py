@@ -22,21 +22,23 @@ RACKS = ("a", "b", "c", None)
 def layouts(draw: st.DrawFn, brokers: int = 6, partitions: int = 8, racks: bool = True) -> ReplicaLayout:
     ids = range(1, draw(st.integers(2, brokers)) + 1)
     rack = st.sampled_from(RACKS if racks else (None,))
-    rows: dict[TopicPartition, Replicas] = {}
+    assignments: dict[TopicPartition, Replicas] = {}
     sizes = {}
     for index in range(draw(st.integers(1, partitions))):
-        key = TopicPartition(draw(st.sampled_from(["orders", "audit"])), index)
-        rows[key] = tuple(draw(st.lists(st.sampled_from(ids), min_size=1, max_size=min(4, len(ids)), unique=True)))
-        sizes[key] = draw(st.integers(0, 100))
-    return ReplicaLayout({number: Broker(number, f"h{number}", 9092, draw(rack)) for number in ids}, rows, sizes)
+        tp = TopicPartition(draw(st.sampled_from(["orders", "audit"])), index)
+        assignments[tp] = tuple(
+            draw(st.lists(st.sampled_from(ids), min_size=1, max_size=min(4, len(ids)), unique=True))
+        )
+        sizes[tp] = draw(st.integers(0, 100))
+    return ReplicaLayout({number: Broker(number, f"h{number}", 9092, draw(rack)) for number in ids}, assignments, sizes)
 
 
 def moves_text(moves: dict[TopicPartition, Replicas]) -> str:
-    return " ".join(f"{key[1]}:{''.join(map(str, moves[key]))}" for key in sorted(moves))
+    return " ".join(f"{tp[1]}:{''.join(map(str, moves[tp]))}" for tp in sorted(moves))
 
 
 def copies(layout: ReplicaLayout, moves: dict[TopicPartition, Replicas]) -> int:
-    return sum(len({*row} - {*layout.partitions[key]}) for key, row in moves.items())
+    return sum(len({*replicas} - {*layout.partitions[tp]}) for tp, replicas in moves.items())
 
 
 def racks_of(layout: ReplicaLayout, replicas: Replicas) -> int:
@@ -44,22 +46,22 @@ def racks_of(layout: ReplicaLayout, replicas: Replicas) -> int:
 
 
 def check_moves(layout: ReplicaLayout, moves: dict[TopicPartition, Replicas]) -> None:
-    for key, row in moves.items():
-        assert len({*row}) == len(row), "a duplicate broker"
-        assert {*row} <= layout.brokers.keys() | {*layout.partitions[key]}, "an unknown broker"
-        assert row != layout.partitions[key], "a move without a change"
+    for tp, replicas in moves.items():
+        assert len({*replicas}) == len(replicas), "a duplicate broker"
+        assert {*replicas} <= layout.brokers.keys() | {*layout.partitions[tp]}, "an unknown broker"
+        assert replicas != layout.partitions[tp], "a move without a change"
 
 
 @given(layouts(), st.data())
 def test_a_drained_broker_is_empty_and_nothing_else_moves(layout: ReplicaLayout, data: st.DataObject) -> None:
     leaving = data.draw(st.sampled_from(sorted(layout.brokers)))
-    assume(all(len(row) < len(layout.brokers) for row in layout.partitions.values() if leaving in row))
+    assume(all(len(replicas) < len(layout.brokers) for replicas in layout.partitions.values() if leaving in replicas))
     moves = drain(layout, [leaving])
     after = layout.after(moves)
     check_moves(layout, moves)
-    assert not any(leaving in row for row in after.partitions.values())
-    assert moves.keys() == {key for key, row in layout.partitions.items() if leaving in row}
-    assert all(len(row) == len(layout.partitions[key]) for key, row in moves.items())
+    assert not any(leaving in replicas for replicas in after.partitions.values())
+    assert moves.keys() == {tp for tp, replicas in layout.partitions.items() if leaving in replicas}
+    assert all(len(replicas) == len(layout.partitions[tp]) for tp, replicas in moves.items())
     assert copies(layout, moves) == len(moves), "one new replica for each removed one"
     assert drain(after, [leaving]) == {}
 
@@ -70,42 +72,44 @@ def test_a_new_replication_factor_copies_as_little_as_possible(layout: ReplicaLa
     moves = set_replication_factor(layout, ".*", factor)
     check_moves(layout, moves)
     after = layout.after(moves)
-    assert all(len(row) == factor for row in after.partitions.values())
-    assert copies(layout, moves) == sum(max(0, factor - len(row)) for row in layout.partitions.values())
+    assert all(len(replicas) == factor for replicas in after.partitions.values())
+    assert copies(layout, moves) == sum(max(0, factor - len(replicas)) for replicas in layout.partitions.values())
     assert all(
-        row[0] == layout.partitions[key][0]
-        for key, row in moves.items()
-        if len(row) >= 2 and len(row) > len(layout.partitions[key])
+        replicas[0] == layout.partitions[tp][0]
+        for tp, replicas in moves.items()
+        if len(replicas) >= 2 and len(replicas) > len(layout.partitions[tp])
     )
     assert set_replication_factor(after, ".*", factor) == {}
 
 
 @given(layouts())
-def test_a_new_replica_goes_to_a_rack_of_its_own_if_there_is_one(layout: ReplicaLayout) -> None:
+def test_new_replica_goes_to_an_unused_rack_if_there_is_one(layout: ReplicaLayout) -> None:
     factor = min(3, len(layout.brokers))
     moves = set_replication_factor(layout, ".*", factor)
     racks = len({layout.rack(broker) for broker in layout.brokers})
-    for key, row in moves.items():
-        before = layout.partitions[key]
+    for tp, replicas in moves.items():
+        before = layout.partitions[tp]
         if len(before) <= factor:
-            assert racks_of(layout, row) == min(racks, racks_of(layout, before) + factor - len(before))
+            assert racks_of(layout, replicas) == min(racks, racks_of(layout, before) + factor - len(before))
         else:
-            assert racks_of(layout, row) == min(racks_of(layout, before), factor)
+            assert racks_of(layout, replicas) == min(racks_of(layout, before), factor)
 
 
 def best_balance(layout: ReplicaLayout) -> int:
-    """The smallest number of copies for an even balance, found by trying all combinations."""
-    keys = sorted(layout.partitions)
+    """Return the smallest number of copies that gives an even balance, by brute force."""
+    tps = sorted(layout.partitions)
     low, more = divmod(sum(map(len, layout.partitions.values())), len(layout.brokers))
     even = sorted([low] * (len(layout.brokers) - more) + [low + 1] * more)
     fewest = None
-    for rows in product(*(combinations(layout.brokers, len(layout.partitions[key])) for key in keys)):
+    for assignments in product(*(combinations(layout.brokers, len(layout.partitions[tp])) for tp in tps)):
         counts = dict.fromkeys(layout.brokers, 0)
-        for row in rows:
-            for broker in row:
+        for replicas in assignments:
+            for broker in replicas:
                 counts[broker] += 1
         if sorted(counts.values()) == even:
-            needed = sum(len({*row} - {*layout.partitions[key]}) for key, row in zip(keys, rows, strict=True))
+            needed = sum(
+                len({*replicas} - {*layout.partitions[tp]}) for tp, replicas in zip(tps, assignments, strict=True)
+            )
             fewest = needed if fewest is None else min(fewest, needed)
     assert fewest is not None
     return fewest
@@ -119,7 +123,7 @@ def test_balance_needs_as_few_copies_as_any_plan(layout: ReplicaLayout) -> None:
     counts = BrokerLoads(layout.after(moves)).replicas.values()
     assert max(counts) - min(counts) <= 1
     assert copies(layout, moves) == best_balance(layout)
-    assert all(len(row) == len(layout.partitions[key]) for key, row in moves.items())
+    assert all(len(replicas) == len(layout.partitions[tp]) for tp, replicas in moves.items())
 
 
 @given(layouts())
@@ -127,21 +131,21 @@ def test_balance_needs_as_few_copies_as_any_plan(layout: ReplicaLayout) -> None:
 def test_balance_respects_racks_and_a_second_run_moves_nothing(layout: ReplicaLayout) -> None:
     moves = balance(layout)
     check_moves(layout, moves)
-    for key, row in moves.items():
-        assert racks_of(layout, row) >= racks_of(layout, layout.partitions[key])
-    before, after = (BrokerLoads(one).replicas.values() for one in (layout, layout.after(moves)))
+    for tp, replicas in moves.items():
+        assert racks_of(layout, replicas) >= racks_of(layout, layout.partitions[tp])
+    before, after = (BrokerLoads(candidate).replicas.values() for candidate in (layout, layout.after(moves)))
     assert max(after) - min(after) <= max(1, max(before) - min(before))
     assert balance(layout.after(moves)) == {}
 
 
 def best_leaders(layout: ReplicaLayout) -> list[int]:
-    """The most even numbers of leaders, largest first, found by trying all combinations."""
-    found = None
-    for row in product(*layout.partitions.values()):
-        counts = sorted((row.count(broker) for broker in layout.brokers), reverse=True)
-        found = counts if found is None else min(found, counts)
-    assert found is not None
-    return found
+    """Return the most even leader counts, largest first, by brute force."""
+    best = None
+    for replicas in product(*layout.partitions.values()):
+        counts = sorted((replicas.count(broker) for broker in layout.brokers), reverse=True)
+        best = counts if best is None else min(best, counts)
+    assert best is not None
+    return best
 
 
 @settings(max_examples=tries(20, thorough=60))
@@ -187,7 +191,7 @@ def test_a_cordoned_broker_gets_no_replica(layout: ReplicaLayout, factor: int, c
         plans.append(drain(layout, [1]))
     for moves in plans:
         check_moves(layout, moves)
-        assert all(cordoned in layout.partitions[key] for key, row in moves.items() if cordoned in row)
+        assert all(cordoned in layout.partitions[tp] for tp, replicas in moves.items() if cordoned in replicas)
 
 
 def test_replicas_that_are_out_of_sync_are_removed_first() -> None:
@@ -235,7 +239,7 @@ def test_partitions_are_placed_by_rules() -> None:
         ),
     ],
 )
-def test_impossible_plans_are_refused(plan: Callable[[ReplicaLayout], object], words: str) -> None:
+def test_impossible_plans_are_rejected(plan: Callable[[ReplicaLayout], object], words: str) -> None:
     with pytest.raises(Failure) as refused:
         plan(text("0:12 1:23"))
     assert refused.value.message.startswith(words)
@@ -254,7 +258,7 @@ def test_a_drain_that_is_impossible_without_a_dead_broker_advises_waiting_for_it
     assert failure.value.advice == "Wait for broker 1 to come back, or add a broker."
 
 
-def test_a_topic_name_matches_only_this_topic() -> None:
+def test_literal_topic_name_is_not_treated_as_a_regex() -> None:
     layout = text("", "1 2")._replace(partitions={TopicPartition("a.b", 0): (1, 2), TopicPartition("a-b", 0): (1, 2)})
     assert set_replication_factor(layout, "a.b", 1).keys() == {("a.b", 0)}
     assert apply_rules(layout, [PlacementRule("a.b", factor=1)]).keys() == {("a.b", 0)}

@@ -1,4 +1,4 @@
-"""Throttles of reassignments: rates, lists of throttled replicas, and leftover settings."""
+"""Throttles of reassignments: rates, lists of throttled replicas, and leftover configs."""
 
 import pytest
 
@@ -23,7 +23,7 @@ def test_a_rate_is_parsed(text: str, bytes_per_s: int) -> None:
 @pytest.mark.parametrize(
     "text", ["", "fast", "5M", "5Mi", "5mb", "1.5", "1.5B", "5iB", "5 MB / h", "1e6", "\u0665", str(1 << 63)]
 )
-def test_a_wrong_rate_is_refused(text: str) -> None:
+def test_invalid_throttle_rate_is_rejected(text: str) -> None:
     with pytest.raises(ValueError):  # noqa: PT011 - the caller adds the message
         parse_rate(text)
 
@@ -62,13 +62,13 @@ def test_throttled_replicas_of_topics_are_sorted_as_text() -> None:
     }
 
 
-def test_a_list_that_would_be_too_long_for_a_config_covers_all_replicas() -> None:
+def test_throttled_replica_list_too_long_for_a_config_becomes_a_wildcard() -> None:
     route = ReplicationRoute(frozenset({1001, 1002, 1003}), frozenset({1004}))
     lists = throttles.extended_lists({TopicPartition("t", index): route for index in range(1400)}, {})
     assert {key.config: value[:6] for key, value in lists.items()} == {LEADERS: "*", FOLLOWERS: "0:1004"}
 
 
-def test_only_explicit_settings_are_leftover_throttles() -> None:
+def test_only_explicitly_set_configs_count_as_leftover_throttles() -> None:
     rate = "leader.replication.throttled.rate"
     settings: dict[ConfigResource, tuple[Setting, ...] | Refused] = {
         ConfigResource("broker", "1"): (Setting(rate, "5", "DYNAMIC_BROKER_CONFIG"),),

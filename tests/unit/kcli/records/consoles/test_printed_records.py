@@ -1,4 +1,4 @@
-"""What the consumer says about records with schemas, and what the producer makes of the lines that it prints."""
+"""The console consumer's output for records with schemas, and how the console producer parses that output."""
 
 import pytest
 
@@ -69,11 +69,11 @@ def parser_for(subject, message_type=None, part="value"):
     ],
     ids=["message", "explicit default", "Latin-1", "encoded null", "tombstone", "capitals", "blanks"],
 )
-def test_an_unchanged_line_has_the_same_bytes(subject, value):
+def test_unchanged_printed_line_is_encoded_to_the_original_bytes(subject, value):
     assert parser_for(subject).parse(printed(value), 1).value == value
 
 
-def test_a_changed_line_stays_its_message_also_in_another_package():
+def test_edited_line_keeps_its_protobuf_message_type_in_another_package():
     line = printed(CLOSED).replace(b'"id":"a"', b'"id":"b"')
     assert parser_for("moved").parse(line, 1).value == framing.prefix(IDS["moved"], [1]) + b"\x0a\x01b"
 
@@ -82,12 +82,12 @@ def test_a_changed_line_stays_its_message_also_in_another_package():
     ("subject", "message_type", "problem"),
     [("opened", None, "the schema has Opened"), ("events", "Opened", "the options specify the message type Opened")],
 )
-def test_a_line_does_not_become_another_message(subject, message_type, problem):
+def test_line_is_not_encoded_as_a_different_protobuf_message_type(subject, message_type, problem):
     with pytest.raises(Failure, match=rf"Line 1: value: it is a shop\.Closed, but {problem}"):
         parser_for(subject, message_type).parse(printed(CLOSED), 1)
 
 
-def test_a_message_that_the_schema_lacks_can_be_given_a_type():
+def test_explicit_message_type_is_used_if_the_schema_lacks_the_printed_type():
     assert (
         parser_for("opened", "Opened").parse(printed(CLOSED), 1).value
         == framing.prefix(IDS["opened"], [0]) + b"\x0a\x01a"
@@ -100,26 +100,26 @@ def test_fields_that_the_schema_lacks_are_left_out_with_a_warning():
     assert (record.value, record.warnings) == (CLOSED, (warning,))
 
 
-def test_a_changed_line_is_refused_until_its_invalid_text_is_corrected():
+def test_edited_line_is_rejected_until_its_invalid_utf_8_is_corrected():
     line = printed(LATIN_NOTE).replace(b'"id":7', b'"id":8')
     with pytest.raises(Failure, match="one of its strings was not valid UTF-8"):
         parser_for("note").parse(line, 1)
     assert parser_for("note").parse(line.replace("\ufffd".encode(), b"e"), 1).value.endswith(b"\x10\x08cafe")
 
 
-def test_null_for_a_schema_without_it_is_a_tombstone():
+def test_null_for_a_non_nullable_schema_is_a_tombstone():
     line = printed(CLOSED).replace(b'{"id":"a"}', b"null")
     assert parser_for("events").parse(line, 1).value is None
 
 
-def test_the_first_tombstone_gets_a_warning_if_its_key_has_earlier_versions():
+def test_first_tombstone_warns_if_the_key_schema_has_earlier_versions():
     lines = [b'{"key": "a", "value": "b"}', *[b'{"key": "a", "value": null}'] * 2]
     latest, first = parser_for("key", part="key"), parser_for("key@1", part="key")
     assert [len(latest.parse(line, 1).warnings) for line in lines] == [0, 1, 0]
     assert first.parse(lines[1], 1).warnings == ()
 
 
-def test_values_without_a_schema_are_named_if_their_topic_has_others():
+def test_schemaless_values_are_reported_only_in_topics_that_use_schemas():
     formatter = new_formatter()
     formatter.decoded(records_of(b"plain"), "logs", 0)
     formatter.decoded(records_of(None, b"{}"), "events", 4)
@@ -129,7 +129,7 @@ def test_values_without_a_schema_are_named_if_their_topic_has_others():
     assert formatter.problems() == [f"4 of 5 values have no schema: {places}."]
 
 
-def test_the_frame_of_another_registry_is_named():
+def test_aws_glue_wire_format_is_recognized_and_reported():
     formatter = new_formatter()
     formatter.decoded(records_of(b"\3\0" + b"u" * 16 + b"\x06ann"))
     assert formatter.problems() == [

@@ -68,7 +68,9 @@ def record(key: str | None, value: str | None, *headers: tuple[str, str | None])
         (KEY | {"parse.key": "yes"}, "k\tv", [record(None, "k\tv")]),
     ],
 )
-def test_lines(properties: dict[str, str], text: str, records: list[ParsedRecord]) -> None:
+def test_lines_are_parsed_like_kafkas_line_message_reader(
+    properties: dict[str, str], text: str, records: list[ParsedRecord]
+) -> None:
     assert parsed(text, properties) == records
 
 
@@ -89,7 +91,9 @@ def test_lines(properties: dict[str, str], text: str, records: list[ParsedRecord
         (HEADERS, b"\xff:1\tv", "The header key '\\xff' on line number 1 is not UTF-8 text"),
     ],
 )
-def test_lines_that_cannot_be_read(properties: dict[str, str], text: str | bytes, words: str) -> None:
+def test_malformed_lines_fail_with_kafkas_error_message(
+    properties: dict[str, str], text: str | bytes, words: str
+) -> None:
     with pytest.raises(Failure) as failure:
         parsed(text, properties)
     assert failure.value.message == words
@@ -105,7 +109,7 @@ def test_lines_that_cannot_be_read(properties: dict[str, str], text: str | bytes
         ("key-val\tk\tv", record("k", "v", ("key-val", None))),
     ],
 )
-def test_errors_may_be_ignored(text: str, expected: ParsedRecord) -> None:
+def test_ignore_error_accepts_lines_with_missing_separators(text: str, expected: ParsedRecord) -> None:
     assert parsed(text, BOTH | {"ignore.error": "true"}) == [expected]
 
 
@@ -139,13 +143,13 @@ def test_a_value_without_a_key_may_be_null() -> None:
         ({"line.ending": "cr"}, "Invalid value cr for line.ending: expected lf or crlf"),
     ],
 )
-def test_contradictory_properties_are_refused(properties: dict[str, str], words: str) -> None:
+def test_contradictory_reader_properties_are_rejected(properties: dict[str, str], words: str) -> None:
     with pytest.raises(Setup) as setup:
         RecordParser(properties)
     assert setup.value.message == words
 
 
-def test_bytes_stay_bytes() -> None:
+def test_arbitrary_bytes_in_keys_and_values_are_preserved() -> None:
     every = bytes(byte for byte in range(256) if byte not in b"\t\n")
     assert parsed(every + b"\t" + every, KEY) == [ParsedRecord(every, every, ())]
 
@@ -174,12 +178,12 @@ def test_mistyped_properties_are_found() -> None:
         ("@2026-01-31T12:00", StartOffset(when="2026-01-31T12:00")),
     ],
 )
-def test_offsets(text: str, expected: StartOffset) -> None:
+def test_offset_option_values_are_parsed(text: str, expected: StartOffset) -> None:
     assert parse_start_offset(text) == expected
 
 
 @pytest.mark.parametrize("text", ["abc", "", "1.5", "--1", "@", "9223372036854775808", "+1", "1 2", "²"])
-def test_wrong_offsets_are_refused(text: str) -> None:
+def test_invalid_offset_option_values_are_rejected(text: str) -> None:
     with pytest.raises(Setup) as setup:
         parse_start_offset(text)
     assert setup.value.message == (
@@ -195,7 +199,7 @@ def test_wrong_offsets_are_refused(text: str) -> None:
     properties=st.sampled_from([{}, KEY, KEY | {"key.separator": "a\t"}]),
     null=st.sampled_from([{}, {"null.marker": "-"}, {"null.marker": ""}]),
 )
-def test_lines_give_the_same_records_together_as_one_by_one(
+def test_parsing_lines_in_bulk_equals_parsing_them_one_by_one(
     lines: list[bytes], properties: dict[str, str], null: dict[str, str]
 ) -> None:
     parser = RecordParser(properties | null)

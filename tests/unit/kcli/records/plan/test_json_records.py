@@ -54,7 +54,7 @@ def test_lines_written_by_hand_need_only_a_value() -> None:
     assert parse("  ") is None
 
 
-def test_whole_numbers_may_be_written_as_other_programs_write_them() -> None:
+def test_partition_and_timestamp_may_be_json_floats_or_strings() -> None:
     expected = ParsedRecord(None, b"a", (), 3, 1769860800000)
     assert parse('{"value": "a", "partition": 3.0, "timestamp": "1769860800000"}') == expected
     assert parse('{"value": "a", "partition": "3", "timestamp": 1.7698608e12}') == expected
@@ -68,7 +68,7 @@ def test_the_first_timestamp_in_seconds_gets_a_warning() -> None:
     assert (first.timestamp_ms, second.warnings) == (1769860800, ())
 
 
-def test_the_partition_can_be_chosen_anew() -> None:
+def test_partition_field_is_ignored_unless_partitions_are_kept() -> None:
     assert JsonRecordParser(keeps_partitions=False).parse(b'{"value":"a","partition":3}', 1) == ParsedRecord(
         None, b"a", ()
     )
@@ -92,7 +92,7 @@ def test_the_partition_can_be_chosen_anew() -> None:
         ('{"value":"a","headers":[{"value":"h"}]}', "has a header without a key"),
     ],
 )
-def test_an_invalid_line_is_named_by_its_number(line: str, problem: str) -> None:
+def test_invalid_json_line_is_reported_with_its_line_number(line: str, problem: str) -> None:
     with pytest.raises(Failure) as refused:
         parse(line)
     assert refused.value.message.startswith(f"Line 7 {problem}")
@@ -107,7 +107,9 @@ def test_an_invalid_line_is_named_by_its_number(line: str, problem: str) -> None
         (b'{"value":12345678901234567890.10}', b"12345678901234567890.10", b"12345678901234567890.10"),
     ],
 )
-def test_a_value_is_its_bytes_unless_it_will_be_encoded(line: bytes, as_bytes: bytes, to_encode: bytes) -> None:
+def test_value_base64_is_used_unless_the_value_is_encoded_with_a_schema(
+    line: bytes, as_bytes: bytes, to_encode: bytes
+) -> None:
     assert JsonRecordParser().parse(line, 1).value == as_bytes
     assert JsonRecordParser(encoded=["value"]).parse(line, 1).value == to_encode
 
@@ -116,7 +118,7 @@ def test_a_value_is_its_bytes_unless_it_will_be_encoded(line: bytes, as_bytes: b
     ("line", "problem"),
     [('{"value_decoded":{}}', "only value_decoded, which needs --schema"), ('{"a":1,"b":2}', "neither a key nor")],
 )
-def test_a_line_without_bytes_is_refused(line: str, problem: str) -> None:
+def test_json_line_without_a_usable_key_or_value_is_rejected(line: str, problem: str) -> None:
     with pytest.raises(Failure, match=problem):
         parse(line)
 
@@ -144,8 +146,10 @@ def random_line(rng: random.Random) -> bytes:
 
 @pytest.mark.parametrize("keeps_partitions", [True, False])
 @pytest.mark.parametrize("has_fixed_parts", [True, False])
-def test_lines_give_the_same_records_together_as_one_by_one(keeps_partitions: bool, has_fixed_parts: bool) -> None:
-    """Lines that are empty or invalid, or get a warning, are left to `parse`, and no others."""
+def test_parsing_json_lines_in_bulk_equals_parsing_them_one_by_one(
+    keeps_partitions: bool, has_fixed_parts: bool
+) -> None:
+    """Bulk parsing falls back to `parse` exactly if a line is empty, is invalid or gets a warning."""
     rng = random.Random(1)
     for _ in range(300):
         lines = [random_line(rng) for _ in range(rng.randint(1, 3))]

@@ -45,7 +45,7 @@ def test_lines_end_as_java_reads_them(seed: int, size: int) -> None:
         (None, "\ufeffgrün\n".encode("utf-16-be"), ["grün".encode()]),
     ],
 )
-def test_byte_order_marks_and_chosen_line_ends(
+def test_splitter_handles_byte_order_marks_and_configured_line_endings(
     ending: str | None, text: bytes, expected: list[bytes], size: int
 ) -> None:
     assert split(text, ending, size) == expected
@@ -67,11 +67,11 @@ def test_unusual_encodings_and_line_ends_are_reported(text: bytes, words: str) -
     assert bool(splitter.notice) == bool(words)
 
 
-def test_input_that_only_begins_as_text_is_reported() -> None:
+def test_invalid_utf_16_after_a_byte_order_mark_is_reported() -> None:
     with pytest.raises(Failure, match="byte order mark for UTF-16, but is not"):
         split(b"\xff\xfe\x00\xd8\x00\x00\n")
 
 
-def test_an_unknown_line_end_is_refused() -> None:
+def test_unknown_line_ending_is_rejected() -> None:
     with pytest.raises(Setup, match="Invalid value cr for line"):
         LineSplitter("cr")

@@ -32,13 +32,13 @@ def test_records_are_selected_by_key(chosen: RecordFilter, keys: list[bytes | No
     assert selected_keys(chosen) == keys
 
 
-def test_every_text_has_to_be_in_the_record() -> None:
+def test_record_must_contain_every_grep_string() -> None:
     assert selected_values(record_filter(texts=["a", "b"]), "ab", "a", "b", "x.b.a") == ["ab", "x.b.a"]
     assert selected_values(record_filter(texts=["key"]), "a") == ["a"]
     assert selected_values(record_filter(texts=["."]), "a.b", "ab") == ["a.b"]
 
 
-def test_upper_and_lower_case_are_equal_on_request_also_outside_ascii() -> None:
+def test_ignore_case_also_applies_to_non_ascii_letters() -> None:
     values = "Grüße", "GRÜSSE", "grüße", "x"
     assert selected_values(record_filter(texts=["GRÜ"], ignore_case=True), *values) == ["Grüße", "GRÜSSE", "grüße"]
     assert selected_values(record_filter(texts=["GRÜ"]), *values) == ["GRÜSSE"]
@@ -58,7 +58,7 @@ def test_a_batch_is_searched_before_its_records_are_decoded() -> None:
     assert [batch[at : at + 3] for at in record_filter(texts=["two", "one"]).positions(batch) or ()] == [b"two"] * 2
 
 
-def test_wrong_expressions_and_headers_are_refused() -> None:
+def test_invalid_key_regex_and_header_filters_are_rejected() -> None:
     with pytest.raises(Setup, match=re.escape("--key-regex: '[' is not a regular expression")):
         record_filter(None, "[")
     with pytest.raises(Setup, match="--header web: expected a name and a value"):
@@ -66,12 +66,12 @@ def test_wrong_expressions_and_headers_are_refused() -> None:
 
 
 @pytest.mark.parametrize("text", ['"id": 7, "by": "a b"', '"id":7,"by":"a b"', '{ "id" : 7,'])
-def test_a_piece_of_json_is_found_with_and_without_blanks(text: str) -> None:
+def test_grep_for_a_json_fragment_ignores_whitespace(text: str) -> None:
     values = ['{"id":7,"by":"a b"}', '{\n  "id": 7,\n  "by": "a b"\n}']
     assert selected_values(record_filter(texts=[text]), *values, '{"id":8,"by":"a b"}') == values
     assert selected_values(record_filter(texts=[text.upper()], ignore_case=True), *values) == values
 
 
-def test_blanks_in_other_texts_count() -> None:
+def test_whitespace_matters_outside_json_syntax() -> None:
     assert selected_values(record_filter(texts=["a: b"]), "a:b", "a: b") == ["a: b"]
     assert selected_values(record_filter(texts=['"by": "a, b"']), '{"by":"a,b"}') == []

@@ -1,4 +1,4 @@
-"""Requests to a registry: the login, other instances, and responses that are not those of a registry."""
+"""Requests to a schema registry: authentication, failover to other instances, and responses from other servers."""
 
 import base64
 import json
@@ -20,8 +20,8 @@ STRING = (200, {"schema": '"string"'})
 
 
 @contextmanager
-def answering(*responses):
-    """A server that gives these responses in turn: status, body, and further headers. Yields its URL and requests."""
+def serving(*responses):
+    """Run an HTTP server that returns these (status, body, *headers) in turn. Yields its URL and its requests."""
     requests, remaining = [], list(responses)
 
     class Handler(BaseHTTPRequestHandler):
@@ -68,9 +68,9 @@ def basic(user_info):
         ({"bearer.auth.credentials.source": "STATIC_TOKEN", "bearer.auth.token": "t"}, "Bearer t"),
     ],
 )
-def test_the_login_is_that_of_confluents_settings(settings, authorization):
-    login = RegistryLogin({URL: "https://registry/"} | settings)
-    assert (login.urls, login.headers().get("Authorization")) == (("https://registry",), authorization)
+def test_authorization_header_is_built_from_confluent_client_configs(settings, authorization):
+    credentials = RegistryLogin({URL: "https://registry/"} | settings)
+    assert (credentials.urls, credentials.headers().get("Authorization")) == (("https://registry",), authorization)
 
 
 @pytest.mark.parametrize(
@@ -86,20 +86,20 @@ def test_the_login_is_that_of_confluents_settings(settings, authorization):
         ({"schema.registry.proxy.host": "proxy"}, "schema.registry.proxy.host needs a port"),
     ],
 )
-def test_invalid_settings_are_refused(settings, message):
+def test_invalid_registry_client_configs_are_rejected(settings, message):
     with pytest.raises(Setup) as error:
         RegistryLogin({URL: "http://registry"} | settings)
     assert error.value.message == message
 
 
-def test_a_redirect_does_not_get_the_login():
-    with answering(STRING) as (other, redirected), answering((307, b"", ("Location", f"{other}/x"))) as (url, requests):
+def test_credentials_are_not_forwarded_on_a_redirect():
+    with serving(STRING) as (other, redirected), serving((307, b"", ("Location", f"{other}/x"))) as (url, requests):
         assert RegistryClient({URL: url, "basic.auth.user.info": "a:b"}).schema_by_id(1) == Schema("AVRO", '"string"')
     assert (requests, redirected) == ([("/schemas/ids/1", basic("a:b"))], [("/x", None)])
 
 
-def test_the_next_instance_is_asked_if_one_is_down():
-    with socket.socket() as silent, answering((404, {"error_code": 40401, "message": "No subject"})) as (url, requests):
+def test_next_registry_instance_is_tried_if_one_is_down():
+    with socket.socket() as silent, serving((404, {"error_code": 40401, "message": "No subject"})) as (url, requests):
         silent.bind(("127.0.0.1", 0))
         client = RegistryClient({URL: f"http://127.0.0.1:{silent.getsockname()[1]}, {url}"})
         with pytest.raises(RegistryRefused, match="No subject") as error:
@@ -109,14 +109,14 @@ def test_the_next_instance_is_asked_if_one_is_down():
 
 
 @pytest.mark.parametrize("status", [408, 429, 500, 502, 503, 504])
-def test_the_next_instance_is_asked_if_one_fails(status):
-    with answering((status, b"")) as (failing, _), answering(STRING, STRING) as (url, _):
+def test_next_registry_instance_is_tried_after_a_retriable_http_status(status):
+    with serving((status, b"")) as (failing, _), serving(STRING, STRING) as (url, _):
         client = RegistryClient({URL: f"{failing},{url}"})
         assert [client.schema_by_id(1).text, client.schema_by_id(2).text] == ['"string"'] * 2
 
 
-def test_requests_go_through_the_proxy_of_the_settings():
-    with answering() as (url, direct), answering(STRING) as (proxy, requests):
+def test_registry_requests_go_through_the_configured_proxy():
+    with serving() as (url, direct), serving(STRING) as (proxy, requests):
         settings = {"schema.registry.proxy.host": "127.0.0.1", "schema.registry.proxy.port": proxy.rpartition(":")[2]}
         assert RegistryClient({URL: url} | settings).schema_by_id(1).text == '"string"'
     assert (requests, direct) == ([(f"{url}/schemas/ids/1", None)], [])
@@ -128,7 +128,7 @@ def test_an_id_and_its_references_are_looked_up_in_the_context_of_the_subject(na
     place = {"subject": ":.eu:pay-value", "version": 1}
     address = {"subject": ":.eu:address", "version": 1, "id": 1, "schema": '"string"'}
     responses = [(200, payment | place)] if names_subject else [(200, payment), (200, [place])]
-    with answering(*responses, (200, address)) as (url, requests):
+    with serving(*responses, (200, address)) as (url, requests):
         client = RegistryClient({URL: url})
         assert referenced_schemas(client, client.schema_by_id(2, "pay-value"))["Address"].context == ".eu"
     assert requests[0][0] == "/schemas/ids/2?subject=pay-value"
@@ -142,15 +142,15 @@ def test_a_schema_keeps_its_data_contract():
 
 
 @pytest.mark.parametrize("response", [(200, b"<html>"), (200, {"other": 1}), (404, b"Not found")])
-def test_another_server_is_recognised(response):
+def test_server_that_is_not_a_schema_registry_is_recognized(response):
     with (
-        answering(response) as (url, _),
+        serving(response) as (url, _),
         pytest.raises(RegistryUnreachable, match="not respond like a schema registry"),
     ):
         RegistryClient({URL: url}).schema_by_id(1)
 
 
-def test_a_silent_registry_has_a_deadline():
+def test_request_to_a_silent_registry_times_out():
     with socket.create_server(("127.0.0.1", 0)) as silent:
         client = RegistryClient({URL: f"http://127.0.0.1:{silent.getsockname()[1]}", "http.read.timeout.ms": "20"})
         with pytest.raises(RegistryUnreachable, match=r"no complete response within 0\.02 s"):

@@ -1,4 +1,4 @@
-"""A folder in place of a schema registry."""
+"""A directory in place of a schema registry."""
 
 from pathlib import Path
 
@@ -17,7 +17,7 @@ def connection(url: str) -> Connection:
     return Connection((("localhost", 1),), {"schema.registry.url": url})
 
 
-def test_a_file_url_leads_to_what_was_saved(tmp_path: Path) -> None:
+def test_saved_schemas_can_be_read_through_a_file_url(tmp_path: Path) -> None:
     folder = SchemaFolder(str(tmp_path / "my schemas"))
     folder.add(LATEST)
     folder.add(FIRST)
@@ -34,7 +34,7 @@ def test_a_file_url_leads_to_what_was_saved(tmp_path: Path) -> None:
     assert refusal.value.status == 404
 
 
-def test_the_subject_decides_in_which_context_an_id_counts(tmp_path: Path) -> None:
+def test_schema_id_is_resolved_in_the_context_of_the_subject(tmp_path: Path) -> None:
     payment = SchemaVersion(":.eu:pay-value", 1, 7, Schema(AVRO, '"long"', context=".eu"))
     folder = SchemaFolder(str(tmp_path))
     folder.add(FIRST)
@@ -46,7 +46,7 @@ def test_the_subject_decides_in_which_context_an_id_counts(tmp_path: Path) -> No
     assert [source.schema_by_id(7, subject) for subject in ("orders-value", "other", "")] == [FIRST.schema] * 3
 
 
-def test_a_folder_without_schemas_is_refused_and_none_can_be_changed(tmp_path: Path) -> None:
+def test_schema_directory_must_contain_schemas_and_is_read_only(tmp_path: Path) -> None:
     with pytest.raises(Setup, match=r"is not a directory that contains schemas\.json"):
         discovery.schema_source(connection(tmp_path.as_uri()))
     with pytest.raises(Setup, match="is a directory, which can only be used to decode and encode records"):

@@ -45,11 +45,11 @@ def shown(properties: dict[str, str], *records: Record, append_time: bool = Fals
         ),
     ],
 )
-def test_fields_in_kafkas_order(properties: dict[str, str], expected: str) -> None:
+def test_record_fields_are_printed_in_kafkas_order(properties: dict[str, str], expected: str) -> None:
     assert shown(properties, PLAIN) == expected
 
 
-def test_missing_fields_of_a_record() -> None:
+def test_missing_record_fields_are_printed_as_placeholders() -> None:
     printed = shown({"print.timestamp": "true", "print.headers": "true", "print.key": "true"}, BARE)
     assert printed == "NO_TIMESTAMP\tNO_HEADERS\tnull\tnull\n"
     assert shown({"print.key": "true", "null.literal": "(nil)"}, BARE) == "(nil)\t(nil)\n"
@@ -57,7 +57,7 @@ def test_missing_fields_of_a_record() -> None:
     assert shown({"print.headers": "true", "print.value": "false", "null.literal": "-"}, nothing) == "h:-\n"
 
 
-def test_a_timestamp_set_by_the_broker_is_marked() -> None:
+def test_broker_timestamp_is_labeled_log_append_time() -> None:
     assert shown({"print.timestamp": "true"}, PLAIN, append_time=True) == "LogAppendTime:456\tvalue\n"
 
 
@@ -83,7 +83,9 @@ def test_values_are_printed_as_they_are() -> None:
     ],
 )
 @pytest.mark.parametrize("package", ["", console.SERDES])
-def test_deserializers(package: str, name: str, raw: bytes, expected: str) -> None:
+def test_kafka_deserializers_apply_to_keys_values_and_headers(
+    package: str, name: str, raw: bytes, expected: str
+) -> None:
     record = Record(0, 0, raw, raw, (("h", raw),))
     properties = {f"{field}.deserializer": f"{package}{name}Deserializer" for field in ("key", "value", "headers")}
     printed = shown(properties | {"print.key": "true", "print.headers": "true"}, record)
@@ -99,7 +101,7 @@ def test_deserializers(package: str, name: str, raw: bytes, expected: str) -> No
         ("Void", "Data should be null for a VoidDeserializer."),
     ],
 )
-def test_bytes_of_the_wrong_length_are_refused(name: str, words: str) -> None:
+def test_deserializer_rejects_data_of_the_wrong_length(name: str, words: str) -> None:
     with pytest.raises(Failure) as failure:
         shown({"value.deserializer": f"{name}Deserializer"}, PLAIN)
     assert failure.value.message == words
@@ -166,18 +168,18 @@ def test_json_output_has_one_object_per_line_and_matches_the_schema(
 @pytest.mark.parametrize(
     "name", ["DefaultMessageFormatter", console.DEFAULT, console.LOGGING, "kafka.tools.DefaultMessageFormatter"]
 )
-def test_formatters_by_name(name: str) -> None:
+def test_text_formatter_is_selected_by_kafkas_class_names(name: str) -> None:
     assert isinstance(formatter(name, {}, print, coordinator_records.read_coordinator_record), Text)
 
 
-def test_a_formatter_may_print_nothing() -> None:
+def test_no_op_message_formatter_prints_nothing() -> None:
     nothing = formatter("NoOpMessageFormatter", {}, print, coordinator_records.read_coordinator_record)
     assert isinstance(nothing, Nothing)
     assert nothing.records("t", 0, False, [PLAIN]) == b""
 
 
-def test_an_unknown_formatter_is_refused() -> None:
-    """Without quotes, a shell leaves so much of GroupMetadataManager$OffsetsMessageFormatter."""
+def test_unknown_formatter_is_rejected() -> None:
+    """This is what a shell leaves of an unquoted GroupMetadataManager$OffsetsMessageFormatter."""
     with pytest.raises(Usage) as usage:
         formatter(
             "kafka.coordinator.group.GroupMetadataManager", {}, print, coordinator_records.read_coordinator_record
@@ -188,7 +190,7 @@ def test_an_unknown_formatter_is_refused() -> None:
 COMMIT = Record(0, 0, b"\0\1\0\1g\0\1t\0\0\0\3", b"\0\3" + struct.pack(">qih", 5, -1, 0) + bytes(8), ())
 GROUP = Record(1, 0, b"\0\2\0\1g", None, ())
 FUTURE = Record(2, 0, b"\0\x63", b"", ())
-TOLD = (
+COMMIT_JSON = (
     '{"key":{"type":1,"data":{"group":"g","topic":"t","partition":3}},'
     '"value":{"version":3,"data":{"offset":5,"leaderEpoch":-1,"metadata":"","commitTimestamp":0}}}\n'
 )
@@ -197,8 +199,8 @@ TOLD = (
 @pytest.mark.parametrize(
     ("name", "expected"),
     [
-        ("OffsetsMessageFormatter", TOLD),
-        ("kafka.coordinator.group.GroupMetadataManager$OffsetsMessageFormatter", TOLD),
+        ("OffsetsMessageFormatter", COMMIT_JSON),
+        ("kafka.coordinator.group.GroupMetadataManager$OffsetsMessageFormatter", COMMIT_JSON),
         (console.GROUP_METADATA, '{"key":{"type":2,"data":{"group":"g"}},"value":null}\n'),
     ],
 )
@@ -207,7 +209,7 @@ def test_records_of_coordinators_are_printed_as_by_kafka(name: str, expected: st
     assert printer.records("__consumer_offsets", 0, False, [COMMIT, GROUP, BARE, FUTURE]).decode() == expected
 
 
-def test_other_records_are_refused_by_the_formatters_of_coordinators() -> None:
+def test_coordinator_formatter_rejects_a_malformed_record() -> None:
     with pytest.raises(Failure):
         formatter(console.TRANSACTION_LOG, {}, print, coordinator_records.read_coordinator_record).records(
             "t", 0, False, [BARE._replace(key=b"\0\0\0\5t")]
@@ -222,15 +224,15 @@ def test_other_records_are_refused_by_the_formatters_of_coordinators() -> None:
         ("ByteArrayDeserializer", None),
     ],
 )
-def test_bytes_that_are_not_utf_8(name: str, expected: str | None) -> None:
-    """Java replaces such bytes in texts; bytes that are not read as text are printed unchanged."""
+def test_invalid_utf_8_is_replaced_only_by_string_deserializers(name: str, expected: str | None) -> None:
+    """Java replaces invalid bytes in strings; bytes that are not read as a string are printed unchanged."""
     raw = b"\xff\\" + "ü".encode()
     text = Text({"value.deserializer": name})
     records = text.records("t", 0, False, [BARE._replace(value=raw)])
     assert records == (raw if expected is None else expected.encode()) + b"\n"
 
 
-def test_a_header_whose_name_is_not_utf_8() -> None:
+def test_non_utf_8_header_name_is_replaced_in_text_and_base64_in_json() -> None:
     record = BARE._replace(headers=(("h\udcff", b"v"),))
     assert shown({"print.headers": "true"}, record) == "h\ufffd:v\tnull\n"
     document = json.loads(Json().records("t", 3, False, [record]))

@@ -40,7 +40,7 @@ def test_escapes_are_those_of_kcat(template: str, text: bytes) -> None:
     assert printed(template, ORDER) == text
 
 
-def test_null_is_empty_and_has_the_size_minus_one() -> None:
+def test_null_key_and_value_print_as_empty_with_size_minus_one() -> None:
     assert printed(r"[%k|%s|%h|%K|%S|%T]", EMPTY) == b"[|||-1|-1|-1]"
     assert printed(r"%o\n", ORDER, EMPTY) == b"17\n18\n"
 
@@ -49,7 +49,7 @@ def test_null_is_empty_and_has_the_size_minus_one() -> None:
     ("template", "problem"),
     [("%q", "there is no placeholder %q"), ("50%", "there is no placeholder %"), (r"\300", r"\300 is not a byte")],
 )
-def test_unknown_placeholders_are_refused_with_a_list(template: str, problem: str) -> None:
+def test_invalid_format_placeholder_is_rejected_with_advice(template: str, problem: str) -> None:
     with pytest.raises(Setup) as refused:
         Template(template)
     assert refused.value.message == f"--format: {problem}"

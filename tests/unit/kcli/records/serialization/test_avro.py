@@ -1,4 +1,7 @@
-"""Avro as JSON. The bytes are those that fastavro writes with the schema as it is, logical types included."""
+"""Conversion between Avro and JSON.
+
+The expected bytes are what fastavro writes for the schema, including logical types.
+"""
 
 import io
 import json
@@ -78,7 +81,7 @@ VALUES = [
 
 
 @pytest.mark.parametrize(("schema", "datum", "value"), VALUES)
-def test_values_in_both_directions(schema, datum, value):
+def test_avro_values_are_decoded_to_json_and_encoded_back(schema, datum, value):
     data = written(schema, datum)
     assert codec_of(schema).decode(data) == value
     assert codec_of(schema).encode(value) == data
@@ -103,12 +106,12 @@ def test_confluents_notation_is_avros_json_encoding():
         (ORDER, b'{"id": 1, "items": []}', {"id": 1, "items": [], "gift": None}),
     ],
 )
-def test_other_spellings_are_accepted(schema, typed, value):
+def test_alternative_json_spellings_of_avro_values_are_accepted(schema, typed, value):
     codec = codec_of(schema)
     assert codec.decode(codec.encode(exact_json.loads(typed))) == value
 
 
-def test_defaults_are_in_avros_notation():
+def test_field_defaults_are_read_in_avro_json_notation():
     fields = [{"name": "price", "type": MONEY, "default": "\x64"}, {"name": "n", "type": ["int", "null"], "default": 7}]
     codec = codec_of({"type": "record", "name": "R", "fields": fields})
     assert codec.decode(codec.encode({})) == {"price": "1.00", "n": 7}
@@ -129,7 +132,7 @@ def test_defaults_are_in_avros_notation():
         ({"itmes": []}, "value.itmes: shop.Order has no such field. Did you mean items?"),
     ],
 )
-def test_an_invalid_value_is_named_by_its_path(changes, message):
+def test_invalid_avro_value_error_includes_its_path(changes, message):
     with pytest.raises(InvalidValue) as error:
         codec_of(ORDER).encode({"id": 1, "items": []} | changes)
     assert error.value.describe("value") == message
@@ -145,13 +148,13 @@ def test_an_invalid_value_is_named_by_its_path(changes, message):
     ],
     ids=["short", "long", "branch", "deep"],
 )
-def test_other_bytes_are_refused(schema, data, reason):
+def test_bytes_that_do_not_match_the_avro_schema_are_undecodable(schema, data, reason):
     with pytest.raises(Undecodable, match=reason):
         codec_of(schema).decode(data)
 
 
 @pytest.mark.parametrize("text", ["{", '"Unknown"', '{"type": "record", "name": "R"}', "7"])
-def test_an_invalid_schema_is_refused(text):
+def test_invalid_avro_schema_is_rejected(text):
     with pytest.raises(InvalidSchema):
         AvroCodec(text, (), Notation.READABLE, is_framed=False)
 
@@ -176,19 +179,19 @@ LONGS = {"type": "map", "values": "long"}
         (["int", "long", LONGS], ("map", {"long": 5}), {"map": {"long": 5}}),
     ],
 )
-def test_a_branch_is_named_only_if_its_value_alone_means_something_else(schema, datum, value):
+def test_union_value_is_tagged_with_its_branch_only_if_ambiguous(schema, datum, value):
     data = written(schema, datum)
     assert (codec_of(schema).decode(data), codec_of(schema).encode(value)) == (value, data)
 
 
-def test_a_value_that_fits_several_records_is_refused():
+def test_value_matching_several_union_records_is_rejected():
     with pytest.raises(InvalidValue) as error:
         codec_of(record("Event", what=EVENTS)).encode({"what": {"account": "a"}})
     message = 'value.what: it matches shop.Opened and shop.Closed. Specify the branch: {"shop.Opened": ...}'
     assert error.value.describe("value") == message
 
 
-def test_for_queries_an_ambiguous_record_keeps_its_fields_in_place():
+def test_numeric_notation_marks_ambiguous_union_records_with_type_field():
     data = written(EVENTS, ("shop.Closed", {"account": "a"}))
     assert codec_of(EVENTS, Notation.NUMERIC).decode(data) == {"account": "a", "@type": "shop.Closed"}
 
@@ -210,7 +213,7 @@ def test_deep_unions_of_similar_records_do_not_take_exponential_time():
     assert codec.decode(codec.encode({"next": value, "last": 1})) == {"next": value, "last": 1}
 
 
-def test_an_odd_field_does_not_hide_the_others():
+def test_invalid_avro_field_does_not_prevent_decoding_other_fields():
     codec, remarks = codec_of(record("R", id="long", text="string", sum=logical("bytes", "big-decimal"))), []
     value = codec.decode(b"\x0e\x08caf\xe9\x02\x7e", remarks.append)
     assert (value, remarks) == ({"id": 7, "text": "caf\ufffd", "sum": {"@bytes": "fg=="}}, [INVALID_TEXT])

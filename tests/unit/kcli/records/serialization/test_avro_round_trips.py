@@ -1,6 +1,6 @@
-"""Printed and written back, an Avro value has the same bytes: for random schemas, and values at the edges of types.
+"""An Avro value printed as JSON and encoded again has the same bytes, for random schemas and boundary values.
 
-Apache's own library writes the bytes, from a datum whose branches the test has chosen.
+The Apache Avro library writes the bytes, with union branches chosen by the test.
 """
 
 import io
@@ -19,7 +19,7 @@ from kcli.text import exact_json
 from tests.support.edge_values import DOUBLES, FLOATS, integers
 from tests.support.thorough import tries
 
-# Few names and texts, so that branches are often alike, and fields are named like branches.
+# Use few names and strings, so that branches often look alike and fields are named like branches.
 NAMES = ("a", "long", "map", "N1")
 ID = str(uuid.UUID(int=0xABC << 100))
 TEXTS = ("", "A", "NaN", "QQ==", "12.50", "2026-01-31", "2026-01-31T12:00:00.000Z", "ü\0\U0001f600", ID)

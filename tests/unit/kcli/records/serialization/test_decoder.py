@@ -56,12 +56,12 @@ def schemas():
         ("raw", None, b"\0\0\0\0\6\xff", b'"/w=="'),
     ],
 )
-def test_the_prefix_names_the_schema(schemas, name, message, data, text):
+def test_schema_id_prefix_selects_the_schema(schemas, name, message, data, text):
     assert RecordDecoder(lambda: schemas).value(data).text == text
     assert schema_encoder(schemas, name, message).encode_text(text) == data
 
 
-def test_a_header_names_the_schema(schemas):
+def test_schema_id_header_selects_the_schema(schemas):
     decoder, user, proto = RecordDecoder(lambda: schemas), schemas.version("user"), schemas.version("proto")
     headers = [
         ("__key_schema_id", b"\1" + uuid.UUID(user.guid).bytes),
@@ -72,7 +72,7 @@ def test_a_header_names_the_schema(schemas):
     assert decoder.value(None, headers) is None
 
 
-def test_the_same_id_is_another_schema_in_the_context_of_another_topic(tmp_path):
+def test_schema_id_is_resolved_in_the_topics_registry_context(tmp_path):
     folder = SchemaFolder(str(tmp_path))
     folder.add(SchemaVersion("stock-value", 1, 1, Schema(AVRO, '"long"')))
     folder.add(SchemaVersion(":.eu:pay-value", 1, 1, Schema(AVRO, '"boolean"', context=".eu")))
@@ -87,7 +87,7 @@ def test_a_json_schema_is_checked_with_its_references(schemas):
     assert error.value.describe("value") == "value.prices[1]: -1 is less than the minimum of 0"
 
 
-def test_other_records_need_no_registry():
+def test_records_without_a_schema_id_do_not_contact_the_registry():
     decoder = RecordDecoder(lambda: pytest.fail("the registry was looked for"))
     assert [decoder.value(data) for data in (None, b"", b"text", b"\0\0", struct.pack(">q", 4711))] == [None] * 5
     assert decoder.problems() == []
@@ -110,7 +110,7 @@ def test_failures_are_counted_and_each_schema_is_requested_once(schemas):
     ]
 
 
-def test_keys_that_are_numbers_cause_few_requests_and_do_not_hinder_values(schemas):
+def test_numeric_keys_cause_bounded_registry_lookups_and_values_still_decode(schemas):
     decoder = RecordDecoder(lambda: schemas)
     for number in range(1_000, 2_000):
         decoder.key(struct.pack(">q", number << 24))
@@ -119,7 +119,7 @@ def test_keys_that_are_numbers_cause_few_requests_and_do_not_hinder_values(schem
     assert len(decoder.problems()) == 6
 
 
-def test_a_registry_that_is_down_is_reported_once_and_asked_again_later(schemas):
+def test_registry_outage_is_reported_once_and_retried_later(schemas):
     outages, now_s = [], [0.0]
     cache = schema_cache.SchemaCache(lambda: schemas, Notation.READABLE, outages.append, lambda: now_s[0])
     schemas.failure = RegistryUnreachable("It is down")
@@ -133,7 +133,7 @@ def test_a_registry_that_is_down_is_reported_once_and_asked_again_later(schemas)
 
 @settings(max_examples=tries(60, thorough=300), derandomize=True, deadline=None)
 @given(st.integers(1, 6), st.binary(max_size=12))
-def test_no_bytes_raise(schema_id, body):
+def test_decoder_never_raises_on_arbitrary_bytes(schema_id, body):
     decoder = RecordDecoder(all_kinds)
     assert (decoder.value(framing.prefix(schema_id) + body) is None) == bool(decoder.problems())
 
@@ -151,14 +151,14 @@ def test_no_bytes_raise(schema_id, body):
         ("msgpack", msgpack.packb({"a": [1, None]}), b'{"a":[1,null]}'),
     ],
 )
-def test_formats_without_a_schema(name, data, text):
+def test_schemaless_formats_are_decoded_and_encoded(name, data, text):
     decoder = RecordDecoder(lambda: None, value_format=Format(name))
     assert decoder.value(data).text == (text or data)
     assert format_encoder(Format(name)).encode_text(text or data) == data
     assert decoder.value(b"\xc1") is None
 
 
-def test_message_pack_has_types_that_json_lacks():
+def test_msgpack_types_without_a_json_equivalent_are_converted():
     data = msgpack.packb({1: b"\xff", "at": msgpack.Timestamp(1), "x": msgpack.ExtType(5, b"a")})
     value = {"1": "/w==", "at": "1970-01-01T00:00:01Z", "x": {"type": 5, "data": "YQ=="}}
     assert RecordDecoder(lambda: None, value_format=Format("msgpack")).value(data).value == value
@@ -197,11 +197,11 @@ def test_with_a_proto_file_the_indexes_of_a_record_choose_its_message(tmp_path):
     ],
     ids=["no frame", "single object", "Glue", "Glue with zlib", "Apicurio"],
 )
-def test_a_subject_reads_records_without_an_id_and_with_other_frames(schemas, data):
+def test_explicit_subject_decodes_unframed_and_differently_framed_records(schemas, data):
     assert RecordDecoder(lambda: schemas, value_format=Format(subject="user@1")).value(data).value == {"name": "ann"}
 
 
-def test_odd_fields_are_counted_for_the_values_that_are_shown(schemas):
+def test_invalid_utf8_is_counted_only_for_displayed_values(schemas):
     decoder = RecordDecoder(lambda: schemas)
     assert decoder.value(b"\0\0\0\0\1\x02\xe9", is_shown=False).value == {"name": "\ufffd"}
     assert decoder.value(b"\0\0\0\0\1\x02\xe9").value == {"name": "\ufffd"}
@@ -211,7 +211,7 @@ def test_odd_fields_are_counted_for_the_values_that_are_shown(schemas):
     ]
 
 
-def test_a_proto_file_needs_no_import_that_defines_only_options(tmp_path):
+def test_missing_proto_import_is_allowed_if_it_only_defines_options(tmp_path):
     header = 'syntax = "proto3"; import "buf/validate/validate.proto";'
     (tmp_path / "sum.proto").write_text(f"{header} message Sum {{ int32 n = 1 [(buf.validate.field).int32.gt = 0]; }}")
     (tmp_path / "tx.proto").write_text(f'{header} import "sum.proto"; message Tx {{ Sum sum = 1; }}')

@@ -1,4 +1,4 @@
-"""Values are checked as Java's clients check them, and are written with all their digits."""
+"""JSON Schema validation matches the Java clients, and numbers are written without losing digits."""
 
 import json
 import random
@@ -61,35 +61,35 @@ def test_a_schema_may_be_true_or_false():
     assert (is_written("true", "[1]"), is_written("false", "[1]")) == (True, False)
 
 
-def random_schema(chance, depth):
-    """The text of a schema."""
+def random_schema(rng, depth):
+    """Return a random JSON Schema as a string."""
     keywords = [
-        f'"{chance.choice(["minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum"])}":{chance.choice(NUMBERS)}',
-        f'"multipleOf":{chance.choice(["0.01", "0.1", "3", "0.25"])}',
-        f'"type":{json.dumps(chance.sample(["number", "string", "object", "array", "null"], 3))}',
+        f'"{rng.choice(["minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum"])}":{rng.choice(NUMBERS)}',
+        f'"multipleOf":{rng.choice(["0.01", "0.1", "3", "0.25"])}',
+        f'"type":{json.dumps(rng.sample(["number", "string", "object", "array", "null"], 3))}',
         '"pattern":"^a"',
     ]
     if depth:
-        first, second = random_schema(chance, depth - 1), random_schema(chance, depth - 1)
+        first, second = random_schema(rng, depth - 1), random_schema(rng, depth - 1)
         keywords += [f'"items":{first}', f'"oneOf":[{first},{second}]', f'"properties":{{"b":{first}}}']
         keywords += [f'"patternProperties":{{"^a":{first}}},"additionalProperties":{second}']
-    return "{" + ",".join(chance.sample(keywords, 2)) + "}"
+    return "{" + ",".join(rng.sample(keywords, 2)) + "}"
 
 
-def random_value(chance, depth):
-    """The text of a value."""
-    if depth == 0 or chance.random() < 0.4:
-        return chance.choice((*NUMBERS, '"ab"', '"ü"', "null", "true"))
-    first, second = random_value(chance, depth - 1), random_value(chance, depth - 1)
-    return chance.choice((f"[{first},{second}]", f'{{"ab":{first},"b":{second}}}', f'{{"c":{first}}}'))
+def random_value(rng, depth):
+    """Return a random JSON value as a string."""
+    if depth == 0 or rng.random() < 0.4:
+        return rng.choice((*NUMBERS, '"ab"', '"ü"', "null", "true"))
+    first, second = random_value(rng, depth - 1), random_value(rng, depth - 1)
+    return rng.choice((f"[{first},{second}]", f'{{"ab":{first},"b":{second}}}', f'{{"c":{first}}}'))
 
 
-def test_random_values_keep_their_digits_and_are_valid_as_for_the_library_with_decimals():
-    chance = random.Random(1)
+def test_random_values_keep_their_digits_and_validate_like_jsonschema():
+    rng = random.Random(1)
     with localcontext(prec=100):
         for _ in range(150):
-            schema = random_schema(chance, depth=2)
+            schema = random_schema(rng, depth=2)
             reference = jsonschema.Draft7Validator(json.loads(schema, parse_float=Decimal))
-            for text in (random_value(chance, depth=2) for _ in range(4)):
+            for text in (random_value(rng, depth=2) for _ in range(4)):
                 is_valid = reference.is_valid(json.loads(text, parse_float=Decimal))
                 assert is_written(schema, text) == is_valid, (schema, text)

@@ -1,4 +1,7 @@
-"""Protobuf as JSON. The bytes are those that the runtime writes for a message in Protobuf's text format."""
+"""Conversion between Protobuf and JSON.
+
+The expected bytes are what the Protobuf runtime writes for a text-format message.
+"""
 
 import pytest
 from google.protobuf import message_factory, text_format
@@ -94,7 +97,7 @@ def written(name, text):
 
 
 @pytest.mark.parametrize(("name", "text", "value"), VALUES)
-def test_values_in_both_directions(name, text, value):
+def test_protobuf_messages_are_decoded_to_json_and_encoded_back(name, text, value):
     data = written(name, text)
     assert list(codec_of(name).decode(data).items()) == list(value.items())
     assert codec_of(name).encode(value) == data
@@ -111,8 +114,8 @@ def test_confluents_notation_is_protobufs_json_mapping():
     assert codec_of("Order").encode({"orderId": 5}) == data
 
 
-def test_indexes_count_the_messages_of_the_text_and_else_those_of_the_descriptor():
-    """Java's serializer does not count the entry of the map before Item; confluent-kafka's does."""
+def test_message_indexes_follow_the_proto_source_then_the_descriptor():
+    """Java's serializer does not count the map entry type before Item; confluent-kafka's does."""
     schema = ProtobufSchema(compile_schema(SHOP), Notation.READABLE)
     assert schema.indexes_of("Item") == (0, 0)
     assert [schema.codec_at(indexes).name for indexes in ((0, 0), (0, 1))] == ["shop.Order.Item"] * 2
@@ -139,13 +142,13 @@ def test_indexes_count_the_messages_of_the_text_and_else_those_of_the_descriptor
         ("Known", {"at": "today"}, "value.at: Failed to parse timestamp"),
     ],
 )
-def test_an_invalid_value_is_named_by_its_path(name, value, message):
+def test_invalid_protobuf_value_error_includes_its_path(name, value, message):
     with pytest.raises(InvalidValue) as error:
         codec_of(name).encode(value)
     assert error.value.describe("value").startswith(message)
 
 
-def test_other_bytes_are_refused():
+def test_bytes_that_are_not_the_protobuf_message_are_undecodable():
     with pytest.raises(Undecodable, match=r"not a message of the type shop\.Order"):
         codec_of("Order").decode(b"\xff")
 
@@ -160,7 +163,7 @@ def test_other_bytes_are_refused():
         ('detail { type_url: "a/shop.Order" value: "\\377" }', {"detail": {"@type": "a/shop.Order", "@bytes": "/w=="}}),
     ],
 )
-def test_an_odd_field_does_not_hide_the_others(text, value):
+def test_invalid_well_known_type_does_not_prevent_decoding_other_fields(text, value):
     remarks = []
     assert codec_of("Known").decode(written("Known", f"{text} count {{}}"), remarks.append) == value | {"count": 0}
     assert remarks == [ODD_FIELD]
@@ -174,12 +177,12 @@ def test_an_odd_field_does_not_hide_the_others(text, value):
         'extra { fields { key: "a" value { list_value { values { number_value: -inf } values { bool_value: 1 } } } } }',
     ],
 )
-def test_a_number_in_a_value_stays_a_number_and_a_string_a_string(text):
+def test_protobuf_value_type_keeps_numbers_and_strings_distinct(text):
     data = written("Known", text)
     assert codec_of("Known").encode(codec_of("Known").decode(data)) == data
 
 
-def test_a_text_that_is_not_utf8_does_not_hide_the_other_fields():
+def test_invalid_utf8_string_does_not_prevent_decoding_other_fields():
     data, remarks = written("Order", 'order_id: 7 card: "cafe" items { key: "cafe" value { weights: 1 } }'), []
     value = codec_of("Order").decode(data.replace(b"cafe", b"caf\xe9"), remarks.append)
     items = {"caf\ufffd": {"count": 0, "weights": [1]}}
@@ -187,7 +190,7 @@ def test_a_text_that_is_not_utf8_does_not_hide_the_other_fields():
 
 
 @pytest.mark.parametrize(("data", "count"), [(b"\x08\x01\x78\x01", 1), (b"\x3a\x02\x78\x01", 1), (b"\x08\x00", 0)])
-def test_fields_that_the_schema_lacks_get_a_remark(data, count):
+def test_fields_missing_from_the_schema_are_reported(data, count):
     remarks = []
     codec_of("Order").decode(data, remarks.append)
     assert remarks == [UNKNOWN_FIELDS] * count

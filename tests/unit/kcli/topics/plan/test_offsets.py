@@ -42,7 +42,7 @@ def test_rules_can_exclude_internal_topics() -> None:
     assert chosen(":3", exclude_internal=True) == ["orders:3", "orders-eu:3"]
 
 
-def test_an_empty_topic_name_matches_no_topic_and_no_name_matches_all() -> None:
+def test_empty_topic_name_matches_nothing_but_omitted_topic_matches_all() -> None:
     """`--topic "$UNSET"` must not select all topics."""
     assert [offsets.partition_filter(topic, None, exclude_internal=False)("orders", 0) for topic in ("", None)] == [
         False,
@@ -51,7 +51,7 @@ def test_an_empty_topic_name_matches_no_topic_and_no_name_matches_all() -> None:
 
 
 @pytest.mark.parametrize("rule", ["orders:a", "orders:1:2", "orders:1-2-3", "orders:+1"])
-def test_a_wrong_rule_is_reported(rule: str) -> None:
+def test_invalid_topic_partitions_rule_is_reported(rule: str) -> None:
     with pytest.raises(Failure, match="Invalid rule specification"):
         offsets.rule_filter(f"orders,{rule}", exclude_internal=False)
 
@@ -65,24 +65,24 @@ def test_a_time_is_a_keyword_or_a_number(text: str, place: int) -> None:
 
 
 @pytest.mark.parametrize("text", ["", "Latest", "1.5", "noon", str(2**63), "1 "])
-def test_a_wrong_time_is_refused(text: str) -> None:
+def test_malformed_time_argument_is_rejected(text: str) -> None:
     with pytest.raises(Failure, match="Malformed time argument"):
         offsets.parse_time(text, 0)
 
 
 @pytest.mark.parametrize("text", ["a", "1,,2", "1,", "1.0"])
-def test_partitions_are_numbers(text: str) -> None:
+def test_non_numeric_partitions_option_is_rejected(text: str) -> None:
     with pytest.raises(Failure, match="--partitions expects a comma separated list"):
         offsets.partition_filter("t", text, exclude_internal=False)
 
 
 def test_partitions_are_sorted_as_text() -> None:
-    rows = [TopicPartition("t", 2), TopicPartition("t", 10), TopicPartition("t-1", 0), TopicPartition("a", 3)]
-    assert offsets.sort_as_text(rows) == [("a", 3), ("t-1", 0), ("t", 10), ("t", 2)]
+    partitions = [TopicPartition("t", 2), TopicPartition("t", 10), TopicPartition("t-1", 0), TopicPartition("a", 3)]
+    assert offsets.sort_as_text(partitions) == [("a", 3), ("t-1", 0), ("t", 10), ("t", 2)]
 
 
-def test_no_records_are_deleted_before_the_start() -> None:
-    """A broker never moves the start back; -1 means the end."""
+def test_record_deletion_never_moves_the_log_start_offset_back() -> None:
+    """A broker never moves the log start offset back; -1 means the log end."""
     offsets_by_partition = {TopicPartition("t", 0): 3, TopicPartition("t", 1): 9, TopicPartition("t", 2): -1}
     starts, ends = dict.fromkeys(offsets_by_partition, 5), dict.fromkeys(offsets_by_partition, 12)
     assert offsets.record_deletions(offsets_by_partition, starts, ends) == (

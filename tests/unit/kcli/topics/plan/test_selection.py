@@ -25,7 +25,7 @@ from kcli.topics.plan import selection as plan
     ],
 )
 def test_an_expression_matches_whole_names(expression: str | None, name: str, expected: bool) -> None:
-    """TopicFilterTest"""
+    """Source: Kafka's TopicFilterTest."""
     assert plan.topic_matcher(expression)(name) is expected
 
 
@@ -48,12 +48,12 @@ def test_an_expression_can_exclude_internal_topics(name: str) -> None:
         ("a*", None),
     ],
 )
-def test_a_literal_name_needs_no_listing(expression: str | None, expected: str | None) -> None:
+def test_literal_topic_name_is_recognized_without_listing_topics(expression: str | None, expected: str | None) -> None:
     assert plan.single_name(expression) == expected
 
 
 def test_an_assignment_lists_the_brokers_of_each_partition() -> None:
-    """TopicCommandTest.testParseAssignment"""
+    """Source: Kafka's TopicCommandTest.testParseAssignment."""
     assert plan.parse_assignment("5:4,3:2,1:0") == ((5, 4), (3, 2), (1, 0))
     assert plan.parse_assignment(" 1 : 2 ,3:4,") == ((1, 2), (3, 4))
     assert plan.parse_assignment(",") == ()
@@ -70,21 +70,21 @@ def test_an_assignment_lists_the_brokers_of_each_partition() -> None:
         ("2147483648", 'For input string: "2147483648"'),
     ],
 )
-def test_a_wrong_assignment_is_refused(text: str, complaint: str) -> None:
+def test_invalid_replica_assignment_is_rejected(text: str, complaint: str) -> None:
     with pytest.raises(Failure) as failure:
         plan.parse_assignment(text)
     assert failure.value.message == complaint
 
 
-def test_settings_are_split_as_java_splits_them() -> None:
+def test_config_options_are_split_as_in_the_java_tool() -> None:
     assert plan.parse_configs([" a = 1 ", "b=2", "a=3"]) == {"a": "3", "b": "2"}
     for text in ("a", "a=", "a=b=c", "="):
         with pytest.raises(Failure, match="requirement failed"):
             plan.parse_configs([text])
 
 
-def test_a_replica_that_is_being_added_does_not_count() -> None:
-    """TopicCommandTest.testIsNotUnderReplicatedWhenAdding"""
+def test_replica_being_added_does_not_make_a_partition_under_replicated() -> None:
+    """Source: Kafka's TopicCommandTest.testIsNotUnderReplicatedWhenAdding."""
     partition = Partition(0, 1, (1, 2), (1,))
     move = Reassignment("t", 0, (1, 2), (2,), ())
     topic = TopicDescription(Topic("t", "", (partition,)), (), 1, {0: move})
@@ -98,11 +98,11 @@ def test_a_finished_reassignment_does_not_change_the_replication_factor() -> Non
     assert topic.factor(partition) == 2
 
 
-def test_a_topic_without_partitions_has_no_factor() -> None:
+def test_topic_without_partitions_has_replication_factor_zero() -> None:
     assert TopicDescription(Topic("t", "", ()), (), 1, {}).replication_factor == 0
 
 
-def test_a_topic_id_is_checked_before_a_request_is_sent() -> None:
+def test_padded_base64_topic_id_is_normalized() -> None:
     assert plan.parse_topic_id("AAAAAAAAAAAAAAAAAAAAAA==") == "AAAAAAAAAAAAAAAAAAAAAA"
 
 

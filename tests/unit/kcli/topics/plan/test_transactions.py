@@ -25,8 +25,10 @@ def test_only_transactions_that_exceed_the_timeout_are_checked() -> None:
 
 
 def test_a_transaction_hangs_if_no_coordinator_will_end_it() -> None:
-    """Coordinators know producer 1 with this partition, and 2 with another one. 3 has ended meanwhile, and 4 is
-    unknown."""
+    """Coordinators know producer 1 with this partition, and producer 2 with another partition.
+
+    Producer 3's transaction has ended meanwhile, and producer 4 is unknown.
+    """
     candidates = [(ONE, producer(number)) for number in (1, 2, 3, 4)]
     listed = [TransactionListing(f"t{number}", 1, number, "Ongoing") for number in (1, 2, 3)]
     described = {
@@ -43,7 +45,7 @@ def test_a_transaction_can_be_identified_by_its_start_offset() -> None:
         transactions.find_open_transaction([producer(1)], ONE, 6)
 
 
-def test_the_partitions_of_a_broker_are_those_with_a_replica_there() -> None:
-    rows = (Partition(0, 1, (1, 2), (1,)), Partition(1, 2, (2, 3), (2,)))
-    assert transactions.partitions_on([Topic("t", "", rows)], 1) == (ONE,)
-    assert transactions.partitions_on([Topic("t", "", rows)], None) == (ONE, TWO)
+def test_partitions_on_selects_partitions_with_a_replica_on_the_broker() -> None:
+    partitions = (Partition(0, 1, (1, 2), (1,)), Partition(1, 2, (2, 3), (2,)))
+    assert transactions.partitions_on([Topic("t", "", partitions)], 1) == (ONE,)
+    assert transactions.partitions_on([Topic("t", "", partitions)], None) == (ONE, TWO)

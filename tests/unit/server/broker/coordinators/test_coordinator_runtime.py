@@ -1,5 +1,5 @@
-"""Coordinator shards with a simple core: decide, append, replay, answer after the commit; loading, timers and
-the end.
+"""Coordinator shards with a simple core: decide, append, replay, and respond after the commit; also loading, timers and
+closing.
 """
 
 import asyncio
@@ -20,7 +20,7 @@ from kcli_server.broker.coordinators.coordinator_runtime import (
 )
 from kcli_server.broker.coordinators.coordinator_shard import StagedDecision
 from kcli_server.metadata.image import Topic
-from kcli_server.model.coordination import Answer, Cancel, Decision, Entry, Now, Producer, Timer
+from kcli_server.model.coordination import Cancel, Decision, Entry, Now, Producer, Respond, Timer
 from kcli_server.model.log_settings import LogSettings
 from tests.sim.loop import simulate
 from tests.support.broker_partition import World, registered
@@ -30,7 +30,7 @@ TWO = NodeId(2)
 
 
 class Sum:
-    """A core that adds up the numbers in its log; those of a transaction count once it is committed."""
+    """A coordinator core that sums the numbers in its log; a transaction's numbers count once it is committed."""
 
     def __init__(self) -> None:
         self.total, self.offsets, self.pending, self.fired_at = 0, list[int](), dict[int, int](), list[Any]()
@@ -106,7 +106,7 @@ async def test_a_decision_is_appended_to_the_log_and_replayed() -> None:
     assert (shard.core.total, shard.core.offsets, shard.partition.leo) == (12, [0, 1], 2)
 
 
-async def test_an_answer_waits_until_it_is_committed_and_so_does_one_that_only_read() -> None:
+async def test_writes_reads_and_errors_all_wait_for_the_commit() -> None:
     life = Life(followers=True)
     shard = await life.lead()
     life.follower_has(0)
@@ -120,7 +120,7 @@ async def test_an_answer_waits_until_it_is_committed_and_so_does_one_that_only_r
     assert (await adding, await reading, await refusing) == (5, 5, ErrorCode.UNKNOWN_MEMBER_ID)
 
 
-async def test_decisions_of_one_read_are_written_together_and_answered_when_committed() -> None:
+async def test_staged_decisions_are_written_together_and_settle_on_commit() -> None:
     life = Life(followers=True)
     shard = await life.lead()
     life.follower_has(0)
@@ -132,7 +132,7 @@ async def test_decisions_of_one_read_are_written_together_and_answered_when_comm
     assert (shard.core.total, shard.partition.leo) == (12, 0), "replayed, and not yet written"
     life.writes.flush()
     assert shard.partition.leo == 2
-    waiting = [asyncio.ensure_future(_settled(each)) for each in staged]
+    waiting = [asyncio.ensure_future(_settled(decision)) for decision in staged]
     await asyncio.sleep(1)
     assert [task.done() for task in waiting] == [False] * 3
     life.follower_has(2)
@@ -150,10 +150,10 @@ async def test_a_staged_decision_that_cannot_be_written_is_rejected() -> None:
     assert shard.state is ShardState.CLOSED
 
 
-async def _settled(kept: StagedDecision[Sum, int]) -> int | ErrorCode:
+async def _settled(staged: StagedDecision[Sum, int]) -> int | ErrorCode:
     try:
-        answer = kept.settle()
-        return answer if isinstance(answer, int) else await answer
+        result = staged.settle()
+        return result if isinstance(result, int) else await result
     except Rejected as e:
         return e.code
 
@@ -171,7 +171,7 @@ def _refuse(core: Sum, now: Now) -> Decision[int]:
     raise Rejected(ErrorCode.UNKNOWN_MEMBER_ID)
 
 
-async def test_replicas_that_take_too_long_make_the_coordinator_unavailable() -> None:
+async def test_commit_timeout_gives_coordinator_not_available() -> None:
     life = Life(followers=True)
     shard = await life.lead()
     began = life.clock.now_ms()
@@ -180,20 +180,20 @@ async def test_replicas_that_take_too_long_make_the_coordinator_unavailable() ->
     life.shards.close()
 
 
-async def test_too_few_replicas_refuse_an_append_and_leave_the_core_as_it_was() -> None:
+async def test_append_below_min_isr_fails_and_leaves_state_unchanged() -> None:
     life = Life(followers=True, min_isr=2)
     shard = await life.lead()
     life.become(registered(isr=(1,), replicas=(1, 2), partition_epoch=1), 2)
     parked = asyncio.create_task(refused(shard.decide_or_park(_wait)))
     await asyncio.sleep(0)
-    answer = Answer(1, "yes")
+    answer = Respond(1, "yes")
     assert await refused(shard.decide(lambda core, _: core.add(5, answer))) is ErrorCode.COORDINATOR_NOT_AVAILABLE
     assert await parked is ErrorCode.COORDINATOR_NOT_AVAILABLE, "an answer that hung on it is that refusal"
     assert shard.core.total == 0
     life.shards.close()
 
 
-def test_a_record_that_is_too_large_is_an_error_of_the_server(caplog: pytest.LogCaptureFixture) -> None:
+def test_oversized_coordinator_record_gives_unknown_server_error(caplog: pytest.LogCaptureFixture) -> None:
     async def main() -> None:
         shard = await Life(settings=LogSettings(max_message_bytes=200)).lead()
         large = Decision((Entry(b"number", b"0" * 300),), 0)
@@ -203,13 +203,13 @@ def test_a_record_that_is_too_large_is_an_error_of_the_server(caplog: pytest.Log
     assert "exceeds the maximum configured value of 200" in caplog.text
 
 
-async def test_a_parked_request_is_answered_by_a_later_decision_at_its_commit() -> None:
+async def test_parked_request_gets_response_when_a_later_decision_commits() -> None:
     life = Life(followers=True)
     shard = await life.lead()
     life.follower_has(0)
     parked = asyncio.create_task(shard.decide_or_park(_wait))
     await asyncio.sleep(0)
-    adding = asyncio.create_task(shard.decide(lambda core, _: core.add(5, Answer(1, "yes"), "an effect of its own")))
+    adding = asyncio.create_task(shard.decide(lambda core, _: core.add(5, Respond(1, "yes"), "an effect of its own")))
     await asyncio.sleep(1)
     assert (parked.done(), life.effects) == (False, [])
     life.follower_has(1)
@@ -217,7 +217,7 @@ async def test_a_parked_request_is_answered_by_a_later_decision_at_its_commit() 
     assert await shard.decide_or_park(lambda core, _, token: Decision((), f"at once, {token}")) == "at once, 2"
 
 
-async def test_a_waiting_request_is_answered_when_another_broker_leads() -> None:
+async def test_waiting_requests_get_not_coordinator_on_leader_change() -> None:
     life = Life(followers=True)
     shard = await life.lead()
     adding = asyncio.create_task(refused(shard.decide(lambda core, _: core.add(5))))
@@ -231,7 +231,7 @@ async def test_a_waiting_request_is_answered_when_another_broker_leads() -> None
         life.shards.shard_for("x")
 
 
-async def test_a_new_leader_epoch_loads_what_the_log_holds() -> None:
+async def test_a_new_leader_epoch_reloads_coordinator_state_from_the_log() -> None:
     life = Life()
     shard = await life.lead()
     for number in range(20):
@@ -251,8 +251,8 @@ async def test_a_new_leader_epoch_loads_what_the_log_holds() -> None:
     assert next(iter(life.shards)) is again, "the same leader epoch is the same coordinator"
 
 
-async def test_requests_wait_while_it_loads() -> None:
-    """Otherwise the first clients of a new cluster would be refused; librdkafka's admin client does not retry."""
+async def test_requests_wait_while_the_coordinator_is_loading() -> None:
+    """Otherwise the first clients of a new cluster would be rejected; librdkafka's admin client does not retry."""
 
     life = Life()
     life.shards.role_changed(life.become())
@@ -262,7 +262,7 @@ async def test_requests_wait_while_it_loads() -> None:
     assert (shard.state, shard.core.total) == (ShardState.ACTIVE, 1)
 
 
-async def test_answers_after_a_failover_wait_for_what_the_old_leader_left_uncommitted() -> None:
+async def test_reads_after_failover_wait_for_uncommitted_records() -> None:
     life = Life(followers=True)
     shard = await life.lead()
     lost = asyncio.create_task(refused(shard.decide(lambda core, _: core.add(5))))
@@ -276,7 +276,7 @@ async def test_answers_after_a_failover_wait_for_what_the_old_leader_left_uncomm
     assert await reading == 5
 
 
-async def test_timers_fire_in_their_order_unless_put_off_or_cancelled() -> None:
+async def test_timers_fire_in_order_unless_rescheduled_or_canceled() -> None:
     life = Life()
     shard = await life.lead()
     now = life.clock.now_ms()
@@ -289,8 +289,8 @@ async def test_timers_fire_in_their_order_unless_put_off_or_cancelled() -> None:
     assert [at - now for _, at in shard.core.fired_at][1:] == [300, 350, 400]
 
 
-async def test_a_timer_that_only_records_make_needless_outlives_their_refusal() -> None:
-    """A member whose leaving could not be written to the log must not stay in the group for ever."""
+async def test_conditional_timer_cancel_is_skipped_if_the_append_fails() -> None:
+    """A member whose departure could not be written to the log must not stay in the group forever."""
 
     life = Life(followers=True, min_isr=2)
     shard = await life.lead()
@@ -304,7 +304,7 @@ async def test_a_timer_that_only_records_make_needless_outlives_their_refusal() 
     life.shards.close()
 
 
-async def test_a_timer_whose_records_are_refused_fires_again() -> None:
+async def test_a_timer_fires_again_if_its_records_cannot_be_appended() -> None:
     life = Life(followers=True, min_isr=2)
     shard = await life.lead()
     life.become(registered(isr=(1,), replicas=(1, 2), partition_epoch=1), 2)
@@ -317,7 +317,7 @@ async def test_a_timer_whose_records_are_refused_fires_again() -> None:
     life.shards.close()
 
 
-async def test_a_log_that_fails_ends_its_shard() -> None:
+async def test_a_log_write_failure_closes_the_coordinator_shard() -> None:
     life = Life()
     shard = await life.lead()
     parked = asyncio.create_task(refused(shard.decide_or_park(_wait)))
@@ -328,8 +328,8 @@ async def test_a_log_that_fails_ends_its_shard() -> None:
     assert shard.state is ShardState.CLOSED
 
 
-def test_a_topic_that_grows_takes_no_key_from_its_partition() -> None:
-    """The coordinator's state would be lost, as in Apache Kafka after a restart."""
+def test_adding_partitions_does_not_remap_coordinator_keys() -> None:
+    """If keys were remapped, the coordinator's state would be lost, as in Apache Kafka after a restart."""
     shards: CoordinatorRuntime[Sum] = CoordinatorRuntime(
         "a", lambda _: Sum(), FixedClock(), CoordinatorSettings(100, 5000), 50
     )
@@ -342,7 +342,7 @@ def test_a_topic_that_grows_takes_no_key_from_its_partition() -> None:
     assert [*places, shards.partition_for("a-group")] == [hashed % n for n in (50, 3, 3, 7, 50)]
 
 
-async def test_the_next_segment_begins_before_this_one_is_full_and_nobody_waits_for_the_disk() -> None:
+async def test_coordinator_log_rolls_early_so_appends_do_not_wait_for_sync() -> None:
     life = Life(settings=LogSettings(cleanup_policy=frozenset({"compact"}), segment_bytes=64 * 200))
     shard, log = await life.lead(), life.partition.log
     for _ in range(400):

@@ -20,21 +20,21 @@ class Controller:
         return 1000 * self.asked, self.size
 
 
-async def test_ids_run_through_a_block_and_then_through_the_next() -> None:
+async def test_producer_ids_use_up_one_block_and_then_the_next() -> None:
     controller = Controller()
     ids = ProducerIdManager(controller.allocate)
     assert [await ids.next() for _ in range(4)] == [1000, 1001, 1002, 2000]
     assert controller.asked == 2
 
 
-async def test_those_who_come_while_a_block_is_asked_for_share_it() -> None:
+async def test_concurrent_callers_share_one_producer_id_block_request() -> None:
     controller = Controller(5)
     ids = ProducerIdManager(controller.allocate)
     assert sorted(await asyncio.gather(*(ids.next() for _ in range(5)))) == [1000, 1001, 1002, 1003, 1004]
     assert controller.asked == 1
 
 
-async def test_a_controller_that_cannot_be_asked_is_asked_again() -> None:
+async def test_a_failed_producer_id_block_request_is_retried_on_next_call() -> None:
     controller = Controller()
     ids = ProducerIdManager(controller.allocate)
     controller.fails = True

@@ -8,8 +8,10 @@ from tests.sim.doors import SimClock
 
 
 class Process:
-    """A matcher that uses `in`, and needs `ms_a_name` per name. work: the expression and the number of names of each
-    piece."""
+    """A fake matcher process that uses `in`, and takes `ms_a_name` per name.
+
+    work  the expression and the number of names of each piece
+    """
 
     def __init__(self, ms_a_name: float = 0) -> None:
         self.ms_a_name, self.work = ms_a_name, list[tuple[str, int]]()
@@ -24,7 +26,7 @@ def regexes(process: Process, topics: dict[str, None]) -> RegexMatcher:
     return RegexMatcher(process, SimClock(), lambda: dict(topics))  # type: ignore[arg-type]
 
 
-async def test_only_new_topics_are_matched_again() -> None:
+async def test_regex_is_matched_only_against_new_topics_on_later_calls() -> None:
     """A thousand groups request a match after each new topic."""
 
     process, topics = Process(), {"a1": None, "a2": None, "b": None}
@@ -39,7 +41,7 @@ async def test_only_new_topics_are_matched_again() -> None:
     assert process.work == [("a", 3), ("a", 1), ("a", 1)]
 
 
-async def test_a_slow_expression_gives_way_to_others_after_each_short_piece() -> None:
+async def test_a_slow_regex_is_matched_in_small_pieces_and_a_fast_one_in_large() -> None:
     slow = Process(ms_a_name=100)
     assert len(await regexes(slow, {}).matching_names("x", ["x"] * 14)) == 14
     assert slow.work == [("x", 10)] + [("x", 1)] * 4
@@ -56,7 +58,7 @@ async def test_matching_stops_when_the_pattern_is_no_longer_needed() -> None:
     assert len(await matched.matching_topics("a")) == 50
 
 
-async def test_topics_that_come_and_go_leave_nothing() -> None:
+async def test_deleted_topics_do_not_accumulate_in_the_regex_matcher() -> None:
     process, topics = Process(), {"a": None}
     matched = regexes(process, topics)
     for number in range(100):

@@ -47,16 +47,18 @@ class World:
         self.net = MemoryNetwork(Random(0))
         self.leader = SimpleNamespace(active=False, leader_peer=RaftPeer(NodeId(1), "b", 1))
         controller = cast(ActiveController, self.leader)
-        self.channel = ControllerChannel(controller, {}, _nobody, self.net.host("a"), SimClock(), NodeId(0))
+        self.channel = ControllerChannel(
+            controller, {}, _no_local_controller, self.net.host("a"), SimClock(), NodeId(0)
+        )
 
     async def up(self) -> None:
         self.registry = ConnectionRegistry(ConnectionLimits())
         await listen(self.net.host("b"), ConnectionOptions(self.registry, self._service, lambda: None), "", 1)
 
     def _service(self, _: object) -> Service:
-        return self._answer
+        return self._respond
 
-    def _answer(self, frame: memoryview) -> Any:
+    def _respond(self, frame: memoryview) -> Any:
         header, at = decode_request_header(frame)
         wire.decode_request(header.api_key, header.version, frame, at)
         if header.api_key == ApiKey.ENVELOPE:
@@ -88,13 +90,13 @@ class World:
 
     async def create(self, timeout_ms: int) -> ErrorCode:
         request = CreateTopicsRequest([CreatableTopic("t", 1, 1)], timeout_ms)
-        answer = await self.channel.forward(
+        response = await self.channel.forward(
             RequestContext(CREATE_VERSION, "c", LOCAL, False, {}), ApiKey.CREATE_TOPICS, request
         )
-        return ErrorCode(answer.topics[0].error_code)
+        return ErrorCode(response.topics[0].error_code)
 
 
-async def _nobody(client: ClientConnection, frame: memoryview) -> bytes:
+async def _no_local_controller(client: ClientConnection, frame: memoryview) -> bytes:
     raise AssertionError("the controller is elsewhere")
 
 
@@ -106,7 +108,7 @@ def run(world: World, main: Callable[[], Coroutine[Any, Any, None]]) -> None:
     simulate(body())
 
 
-def test_heartbeats_go_on_while_a_long_request_is_served_and_it_is_sent_once() -> None:
+def test_heartbeats_continue_while_a_slow_request_is_forwarded_once() -> None:
     world = World(create_s=20)
 
     async def main() -> None:
@@ -121,7 +123,7 @@ def test_heartbeats_go_on_while_a_long_request_is_served_and_it_is_sent_once() -
     run(world, main)
 
 
-def test_a_controller_has_as_long_as_the_request_says() -> None:
+def test_forwarding_waits_as_long_as_the_requests_timeout_ms() -> None:
     world = World(create_s=100)
 
     async def main() -> None:
@@ -131,7 +133,7 @@ def test_a_controller_has_as_long_as_the_request_says() -> None:
     run(world, main)
 
 
-def test_a_request_does_not_wait_behind_another_one() -> None:
+def test_forwarded_requests_do_not_wait_for_each_other() -> None:
     world = World(create_s=20)
 
     async def main() -> None:
@@ -142,7 +144,7 @@ def test_a_request_does_not_wait_behind_another_one() -> None:
     run(world, main)
 
 
-def test_a_controller_that_was_found_may_take_longer_than_one_is_looked_for() -> None:
+def test_response_timeout_may_exceed_the_controller_lookup_timeout() -> None:
     world = World(create_s=0)
     world.beat_s = 4
 
@@ -155,9 +157,9 @@ def test_a_controller_that_was_found_may_take_longer_than_one_is_looked_for() ->
     run(world, main)
 
 
-def test_a_request_without_a_deadline_ends_when_the_node_stops() -> None:
-    """The error is not "no controller": clients would retry that, and a closed channel would answer at once
-    each time.
+def test_closing_the_channel_fails_requests_with_broker_not_available() -> None:
+    """The error is not "no controller": clients would retry that, and a closed channel would respond at once each
+    time.
     """
     world = World(create_s=20)
 
@@ -173,8 +175,8 @@ def test_a_request_without_a_deadline_ends_when_the_node_stops() -> None:
 
 
 @pytest.mark.parametrize("turns", range(5))
-def test_who_is_cancelled_while_the_controller_changes_does_not_try_on(turns: int) -> None:
-    """This holds for every turn of the loop: a node that continued its heartbeats never ended."""
+def test_request_canceled_during_a_controller_change_is_not_retried(turns: int) -> None:
+    """Cancellation works in every turn of the event loop. A node that kept sending heartbeats would never stop."""
     world = World(create_s=0)
     world.leader.leader_peer = None
 

@@ -1,4 +1,4 @@
-"""The response to a Produce of several partitions, one of which is lost while another still waits."""
+"""The response to a Produce for several partitions, one of which loses its leadership while another still waits."""
 
 import asyncio
 
@@ -14,28 +14,30 @@ MINE, THEIRS = registered(replicas=(1, 2), isr=(1, 2)), registered(2, 1, (1, 2),
 
 
 async def test_a_deposed_leader_does_not_acknowledge_what_its_successor_has_replaced() -> None:
-    """The log is committed beyond that offset again, with another record at it."""
+    """The high watermark passes the produced offset again, but a different record is now at that offset."""
 
-    lost, kept = worlds = World(), World()
-    rows = [PartitionProduceResponse(0), PartitionProduceResponse(1)]
+    lost, still_led = worlds = World(), World()
+    results = [PartitionProduceResponse(0), PartitionProduceResponse(1)]
     for world in worlds:
         world.become(MINE)
         world.append()
-    staged = [(row, world.partition, MINE.leader_epoch, 1) for row, world in zip(rows, worlds, strict=True)]
-    response = DelayedProduce(ProduceResponse([TopicProduceResponse("a", partition_responses=rows)]), staged, ALL, 5000)
-    answer = response.settle()
-    assert not isinstance(answer, ProduceResponse)
-    answered = asyncio.ensure_future(answer)
+    staged = [(result, world.partition, MINE.leader_epoch, 1) for result, world in zip(results, worlds, strict=True)]
+    response = DelayedProduce(
+        ProduceResponse([TopicProduceResponse("a", partition_responses=results)]), staged, ALL, 5000
+    )
+    pending = response.settle()
+    assert not isinstance(pending, ProduceResponse)
+    responded = asyncio.ensure_future(pending)
     await asyncio.sleep(0)
 
     p = lost.become(THEIRS)
     assert p.follower is not None
     p.handle_fetch_response(p.follower.position, PartitionData(diverging_epoch=EpochEndOffset(0, 0), records=b""))
     assert p.leo == 0
-    other = build([Record(0, 0, None, b"other")], leader_epoch=THEIRS.leader_epoch)
-    p.handle_fetch_response(p.follower.position, PartitionData(high_watermark=1, records=other))
+    replacement = build([Record(0, 0, None, b"other")], leader_epoch=THEIRS.leader_epoch)
+    p.handle_fetch_response(p.follower.position, PartitionData(high_watermark=1, records=replacement))
     assert p.hw == 1
 
-    kept.partition.follower_fetched(TWO, 1)
-    await answered
-    assert [row.error_code for row in rows] == [ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.NONE]
+    still_led.partition.follower_fetched(TWO, 1)
+    await responded
+    assert [result.error_code for result in results] == [ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.NONE]

@@ -7,7 +7,7 @@ from collections.abc import Callable
 import pytest
 
 from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchTopic, ForgottenTopic, ReplicaState
-from kcli_server.broker.partitions.idle_partitions import rest_follower
+from kcli_server.broker.partitions.idle_partitions import mark_idle_for_follower
 from kcli_server.broker.partitions.purgatory import DelayedFetch
 from kcli_server.replication.fetch_sessions import (
     FetchPlan,
@@ -22,7 +22,7 @@ AT_START = FetchPartition(0, 4, 0)
 
 
 class Resting:
-    """TWO follows the partition, has all records, and is idle."""
+    """A fixture in which broker TWO follows the partition, has all records, and is idle."""
 
     def __init__(self) -> None:
         self.world = World()
@@ -31,7 +31,7 @@ class Resting:
         self.session = self._session(self.fetch(0, AT_START, epoch=0))
         assert self.fetch(0).partitions == self.awake()
         (tracked,) = self.awake()
-        assert rest_follower(self.partition, self.session, tracked, TWO)
+        assert mark_idle_for_follower(self.partition, self.session, tracked, TWO)
 
     def _session(self, plan: FetchPlan) -> FetchSession:
         assert plan.session is not None
@@ -58,12 +58,12 @@ class Resting:
         return self.sessions.plan(request, by_id=True, is_follower=True, now_ms=now_ms, draw=lambda stop: 6)
 
 
-async def test_an_idle_partition_is_left_out_of_the_fetch_and_the_session_waits() -> None:
+async def test_an_idle_partition_is_left_out_of_the_fetch_and_the_fetch_waits() -> None:
     plan = Resting().fetch(10)
     assert (plan.partitions, plan.is_empty) == ((), False)
 
 
-async def test_who_waits_for_the_session_hears_of_an_append_where_it_rested() -> None:
+async def test_append_to_an_idle_partition_wakes_the_waiting_fetch() -> None:
     f = Resting()
     plan = f.fetch(10)
     poll = DelayedFetch([], 1, 500, follows=True, session=f.session.polls)
@@ -86,7 +86,7 @@ async def test_who_waits_for_the_session_hears_of_an_append_where_it_rested() ->
     ],
     ids=["named", "registered anew", "log start", "another ISR", "another leader", "records deleted", "closed"],
 )
-async def test_it_is_looked_at_again_after(happens: Callable[[Resting], object]) -> None:
+async def test_an_idle_partition_becomes_active_again_after_each_event(happens: Callable[[Resting], object]) -> None:
     f = Resting()
     happens(f)
     assert len(f.awake()) == 1
@@ -99,16 +99,16 @@ async def test_a_partition_that_a_follower_forgets_is_no_longer_idle() -> None:
     assert (f.awake(), f.partition.idle_readers) == ((), {})
 
 
-async def test_a_new_session_of_the_follower_takes_the_place_of_the_old_one() -> None:
+async def test_a_followers_new_fetch_session_replaces_its_old_session() -> None:
     f = Resting()
     old, f.session = f.session, FetchSession(7, by_id=True, is_follower=True, created_ms=0, used_ms=0)
     tracked = SessionPartition("", ID, AT_START)
     f.session.awake[tracked] = None
-    assert rest_follower(f.partition, f.session, tracked, TWO)
+    assert mark_idle_for_follower(f.partition, f.session, tracked, TWO)
     assert (len(old.awake), len(f.awake()), len(f.partition.idle_readers)) == (1, 0, 1)
 
 
-async def test_who_rests_keeps_up_as_long_as_its_session_fetches() -> None:
+async def test_idle_follower_counts_as_caught_up_while_its_session_fetches() -> None:
     f = Resting()
     f.fetch(20_000)
     f.world.append()
@@ -118,8 +118,8 @@ async def test_who_rests_keeps_up_as_long_as_its_session_fetches() -> None:
     assert leader.ticked(50_001) == (ProposeIsr(frozenset({US}), 0),)
 
 
-async def test_nobody_rests_below_what_is_not_committed() -> None:
+async def test_a_partition_with_uncommitted_records_cannot_become_idle() -> None:
     f = Resting()
     f.world.append()
     (tracked,) = f.awake()
-    assert not rest_follower(f.partition, f.session, tracked, TWO)
+    assert not mark_idle_for_follower(f.partition, f.session, tracked, TWO)

@@ -1,4 +1,4 @@
-"""One partition: its role, its appends in two steps, and waiting requests."""
+"""One partition: its leader or follower role, its two-step appends (stage, then write), and delayed requests."""
 
 import asyncio
 import errno
@@ -20,7 +20,7 @@ def code(act: Callable[[], object]) -> ErrorCode:
     return caught.value.code
 
 
-async def test_who_has_no_role_yet_does_not_lead() -> None:
+async def test_partition_without_a_role_rejects_appends_as_not_leader() -> None:
     world = World()
     assert code(world.stage) == ErrorCode.NOT_LEADER_OR_FOLLOWER
 
@@ -36,7 +36,7 @@ async def test_staged_batches_are_readable_and_committed_once_they_are_written()
     assert p.read(0, 1 << 20, p.hw, minimum_one=True).next_offset == 5
 
 
-async def test_a_partition_is_written_once_for_all_that_is_staged() -> None:
+async def test_all_staged_batches_of_a_partition_are_flushed_in_one_write() -> None:
     world = World()
     world.become()
     writes: list[str] = []
@@ -48,7 +48,7 @@ async def test_a_partition_is_written_once_for_all_that_is_staged() -> None:
     assert writes.count("write") == 1
 
 
-async def test_a_replica_that_follows_serves_nobody() -> None:
+async def test_follower_rejects_leader_operations_with_not_leader_or_follower() -> None:
     world = World()
     p = world.become(registered(leader=2, replicas=(1, 2), isr=(1, 2)))
     assert code(world.stage) == ErrorCode.NOT_LEADER_OR_FOLLOWER
@@ -56,7 +56,7 @@ async def test_a_replica_that_follows_serves_nobody() -> None:
     assert (p.leader_id, p.leader_epoch) == (TWO, 0)
 
 
-async def test_epochs_of_clients_are_compared_with_ours() -> None:
+async def test_stale_client_leader_epoch_is_fenced_and_a_newer_one_is_unknown() -> None:
     """KIP-320."""
 
     p = World().become(registered(epoch=4))
@@ -65,7 +65,7 @@ async def test_epochs_of_clients_are_compared_with_ours() -> None:
     assert p.require_leader(4) is p.require_leader() is p.leader
 
 
-async def test_a_leader_notes_where_its_epoch_begins() -> None:
+async def test_leader_records_the_start_offset_of_its_leader_epoch() -> None:
     """KIP-101."""
 
     world = World()
@@ -78,7 +78,7 @@ async def test_a_leader_notes_where_its_epoch_begins() -> None:
     assert p.log.epochs.end_offset_for(4, p.log.leo) == (4, 5), "before it has written anything"
 
 
-async def test_old_metadata_is_ignored() -> None:
+async def test_metadata_with_an_older_leader_or_partition_epoch_is_ignored() -> None:
     world = World()
     p = world.become(registered(epoch=4, partition_epoch=9))
     world.become(registered(leader=2, epoch=3, partition_epoch=10))
@@ -86,7 +86,7 @@ async def test_old_metadata_is_ignored() -> None:
     assert (p.leader_id, p.leader_epoch, p.partition_epoch) == (US, 4, 9)
 
 
-async def test_the_hw_begins_where_the_checkpoint_says_and_within_the_log() -> None:
+async def test_high_watermark_starts_at_the_checkpoint_capped_by_the_log_end() -> None:
     world = World()
     world.become()
     world.append(5)
@@ -97,7 +97,7 @@ async def test_the_hw_begins_where_the_checkpoint_says_and_within_the_log() -> N
         assert world.become(replicas).hw == hw
 
 
-async def test_alone_a_leader_has_committed_all_that_its_log_holds() -> None:
+async def test_sole_replica_raises_high_watermark_to_log_end_on_becoming_leader() -> None:
     world = World()
     world.become()
     world.append(5)
@@ -105,7 +105,7 @@ async def test_alone_a_leader_has_committed_all_that_its_log_holds() -> None:
     assert world.become().hw == 5
 
 
-async def test_the_hw_stays_when_the_leader_steps_down_and_up_again() -> None:
+async def test_high_watermark_survives_losing_and_regaining_leadership() -> None:
     world = World()
     p = world.become(registered(replicas=(1, 2), isr=(1, 2)))
     world.append(5)
@@ -118,7 +118,7 @@ async def test_the_hw_stays_when_the_leader_steps_down_and_up_again() -> None:
         assert p.hw == 3
 
 
-async def test_too_few_replicas_refuse_before_anything_is_staged() -> None:
+async def test_acks_all_below_min_isr_is_rejected_before_anything_is_staged() -> None:
     world = World()
     p = world.become(registered(replicas=(1, 2), isr=(1,)), min_isr=2)
     assert code(lambda: world.stage(all_replicas=True)) == ErrorCode.NOT_ENOUGH_REPLICAS
@@ -126,7 +126,7 @@ async def test_too_few_replicas_refuse_before_anything_is_staged() -> None:
     assert world.append() == 0, "acks 1 does not ask for replicas"
 
 
-async def test_acks_wait_for_followers() -> None:
+async def test_acks_all_waits_until_followers_have_fetched_the_records() -> None:
     world = World()
     p = world.become(registered(replicas=(1, 2), isr=(1, 2)))
     world.append(4)
@@ -139,7 +139,7 @@ async def test_acks_wait_for_followers() -> None:
     assert acks.done()
 
 
-async def test_losing_the_leadership_wakes_everybody() -> None:
+async def test_losing_leadership_wakes_delayed_produces_and_fetches() -> None:
     world = World()
     p = world.become(registered(replicas=(1, 2), isr=(1, 2)))
     world.append(4)
@@ -151,7 +151,7 @@ async def test_losing_the_leadership_wakes_everybody() -> None:
     assert world.clock.now_ms() == 0
 
 
-async def test_a_consumer_waits_for_what_is_committed_a_follower_for_what_is_written() -> None:
+async def test_consumer_fetch_waits_for_high_watermark_follower_fetch_for_log_end() -> None:
     world = World()
     p = world.become(registered(replicas=(1, 2), isr=(1, 2)))
     consumer = asyncio.ensure_future(DelayedFetch([p], 1, 9_000, follows=False).wait())
@@ -164,7 +164,7 @@ async def test_a_consumer_waits_for_what_is_committed_a_follower_for_what_is_wri
     assert world.clock.now_ms() == 0
 
 
-async def test_a_poll_counts_bytes() -> None:
+async def test_delayed_fetch_completes_once_min_bytes_are_appended() -> None:
     world = World()
     p = world.become()
     size = len(world.batch())
@@ -176,7 +176,7 @@ async def test_a_poll_counts_bytes() -> None:
     assert await poll
 
 
-async def test_a_failed_write_fails_the_log_and_wakes_everybody() -> None:
+async def test_failed_write_fails_the_log_and_wakes_delayed_fetches() -> None:
     world = World()
     p = world.become(registered(replicas=(1, 2), isr=(1, 2)))
     poll = asyncio.ensure_future(DelayedFetch([p], 1, 9_000, follows=False).wait())
@@ -212,7 +212,7 @@ async def test_a_coordinators_append_is_written_at_once_and_reports_a_failure() 
     assert code(act) == ErrorCode.KAFKA_STORAGE_ERROR
 
 
-async def test_proposals_go_to_the_controller_and_its_decision_comes_as_metadata() -> None:
+async def test_isr_changes_are_proposed_to_the_controller_and_applied_from_metadata() -> None:
     world = World()
     p = world.become(registered(replicas=(1, 2), isr=(1,)))
     world.append(2)
@@ -235,7 +235,7 @@ async def test_lowering_min_insync_replicas_takes_effect_without_an_election() -
     assert p.hw == 1
 
 
-async def test_records_are_deleted_up_to_the_hw_and_no_further() -> None:
+async def test_delete_records_is_limited_to_the_high_watermark() -> None:
     world = World()
     p = world.become(registered(replicas=(1, 2), isr=(1, 2)))
     for _ in range(5):
@@ -247,7 +247,7 @@ async def test_records_are_deleted_up_to_the_hw_and_no_further() -> None:
     assert code(lambda: p.read(2, 100, 3, minimum_one=True)) == ErrorCode.OFFSET_OUT_OF_RANGE
 
 
-async def test_records_of_a_compacted_topic_are_not_deleted() -> None:
+async def test_delete_records_on_a_compacted_topic_is_a_policy_violation() -> None:
     p = World(LogSettings(cleanup_policy=frozenset({"compact"}))).become()
     assert code(lambda: p.delete_records(-1)) == ErrorCode.POLICY_VIOLATION
 

@@ -1,4 +1,4 @@
-"""Waiting fetches and acknowledgements, and the events that complete them."""
+"""Delayed fetches and acks=all waits, and the events that complete them."""
 
 import asyncio
 
@@ -14,7 +14,7 @@ def now() -> float:
     return asyncio.get_running_loop().time()
 
 
-async def test_a_poll_ends_when_enough_has_come_anywhere() -> None:
+async def test_delayed_fetch_completes_when_min_bytes_arrive_across_partitions() -> None:
     a, b = Source(), Source()
     poll = DelayedFetch([a, b], 10, 500, follows=False)
     for source, size in ((a, 4), (b, 5), (a, 1)):
@@ -25,7 +25,7 @@ async def test_a_poll_ends_when_enough_has_come_anywhere() -> None:
     assert (a.polls, b.polls) == ({}, {})
 
 
-async def test_a_poll_ends_at_its_deadline() -> None:
+async def test_delayed_fetch_expires_at_its_deadline() -> None:
     source = Source()
     poll = DelayedFetch([source], 10, 500, follows=False)
     poll.data_added(9)
@@ -34,20 +34,20 @@ async def test_a_poll_ends_at_its_deadline() -> None:
     assert source.polls == {}
 
 
-async def test_data_that_arrives_before_the_wait_counts() -> None:
+async def test_delayed_fetch_counts_data_that_arrives_before_it_is_awaited() -> None:
     poll = DelayedFetch([Source()], 1, 500, follows=False)
     poll.data_added(1)
     await asyncio.sleep(1)
     assert await poll.wait()
 
 
-async def test_a_change_ends_a_poll() -> None:
+async def test_wake_completes_a_delayed_fetch_without_data() -> None:
     poll = DelayedFetch([Source()], 10, 500, follows=True)
     poll.wake()
     assert await poll.wait()
 
 
-async def test_a_cancelled_poll_leaves_nothing_behind() -> None:
+async def test_cancelled_delayed_fetch_is_removed_from_its_partitions() -> None:
     source = Source()
     task = asyncio.ensure_future(DelayedFetch([source], 10, 500, follows=False).wait())
     await asyncio.sleep(0)
@@ -56,7 +56,7 @@ async def test_a_cancelled_poll_leaves_nothing_behind() -> None:
     assert source.polls == {}
 
 
-async def test_a_poll_that_nobody_waits_for_is_gone_at_its_deadline() -> None:
+async def test_delayed_fetch_that_is_never_awaited_is_removed_at_its_deadline() -> None:
     """A connection may be lost between the request and the first step of its task."""
 
     source = Source()
@@ -65,8 +65,8 @@ async def test_a_poll_that_nobody_waits_for_is_gone_at_its_deadline() -> None:
     assert source.polls == {}
 
 
-def test_commits_wake_by_offset_whatever_order_they_came_in() -> None:
-    """The repeated batch of an idempotent producer waits for a lower offset than the requests before it."""
+def test_offset_waiters_wake_in_offset_order_not_arrival_order() -> None:
+    """An idempotent producer's retried batch waits for a lower offset than the requests before it."""
     woken: list[int] = []
     commits = OffsetWaiters()
     for offset in (10, 30, 20, 5):
@@ -80,7 +80,7 @@ def test_commits_wake_by_offset_whatever_order_they_came_in() -> None:
     assert len(commits) == 0
 
 
-async def test_acks_are_done_when_every_partition_has_answered() -> None:
+async def test_replication_wait_completes_when_every_partition_reaches_its_offset() -> None:
     a, b = OffsetWaiters(), OffsetWaiters()
     acks = ReplicationWait([(a, 10), (b, 20), (b, 21)], 500)
     a.advance(10)
@@ -93,7 +93,7 @@ async def test_acks_are_done_when_every_partition_has_answered() -> None:
     assert now() < 0.2
 
 
-async def test_acks_that_run_out_of_time_leave_nothing_behind() -> None:
+async def test_timed_out_replication_wait_removes_only_its_own_waiters() -> None:
     a, b = OffsetWaiters(), OffsetWaiters()
     acks, other = ReplicationWait([(a, 10), (b, 20)], 500), ReplicationWait([(b, 15)], 9_000)
     a.advance(10)
@@ -104,7 +104,7 @@ async def test_acks_that_run_out_of_time_leave_nothing_behind() -> None:
     await other.wait()
 
 
-async def test_acks_whose_client_is_gone_leave_nothing_behind() -> None:
+async def test_cancelled_replication_wait_removes_its_waiters() -> None:
     a, b = OffsetWaiters(), OffsetWaiters()
     task = asyncio.ensure_future(ReplicationWait([(a, 10), (b, 20)], 500).wait())
     a.advance(10)
@@ -112,11 +112,14 @@ async def test_acks_whose_client_is_gone_leave_nothing_behind() -> None:
     task.cancel()
     await asyncio.wait([task])
     assert (len(a), len(b)) == (0, 0)
-    await asyncio.sleep(1)  # past the time that it had
+    await asyncio.sleep(1)  # past the wait's timeout
 
 
-async def test_acks_that_come_while_their_client_goes_do_not_keep_others_waiting() -> None:
-    """The task is cancelled, and has not had its turn to leave yet. `make sim SEED=20128 WORLD=txn`."""
+async def test_offset_reached_during_cancellation_does_not_block_other_waiters() -> None:
+    """The offset is reached after the task is cancelled, but before it has cleaned up.
+
+    `make sim SEED=20128 WORLD=txn`.
+    """
 
     commits = OffsetWaiters()
     task = asyncio.ensure_future(ReplicationWait([(commits, 10)], 500).wait())
@@ -129,13 +132,13 @@ async def test_acks_that_come_while_their_client_goes_do_not_keep_others_waiting
     assert (now() < 0.1, task.cancelled(), len(commits)) == (True, True, 0)
 
 
-async def test_acks_without_time_are_done_at_once() -> None:
+async def test_replication_wait_with_a_negative_timeout_ends_immediately() -> None:
     commits = OffsetWaiters()
     await ReplicationWait([(commits, 1)], -5).wait()
     assert (now(), len(commits)) == (0, 0)
 
 
-async def test_a_partition_that_gives_up_reports_it() -> None:
+async def test_release_all_completes_a_replication_wait_immediately() -> None:
     commits = OffsetWaiters()
     acks = ReplicationWait([(commits, 1)], 500)
     commits.release_all()

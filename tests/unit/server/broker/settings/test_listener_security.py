@@ -1,4 +1,4 @@
-"""The log reports listeners that everybody may use."""
+"""The broker logs a warning for listeners that allow anonymous access."""
 
 from pathlib import Path
 from random import Random
@@ -44,7 +44,7 @@ listener.name.sasl_plaintext.plain.sasl.jaas.config=X required username="a" pass
         ("SASL_PLAINTEXT", ":9092", "", False),
     ],
 )
-def test_a_listener_without_a_log_in_is_reported(
+def test_listener_without_authentication_logs_a_warning(
     name: str, address: str, more: str, warns: bool, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
     ours = certificate_authority.create("ours")
@@ -59,8 +59,8 @@ def test_a_listener_without_a_log_in_is_reported(
     assert caplog.messages == [line] * warns
 
 
-def test_brokers_log_in_to_one_another_by_a_mechanism_that_they_take() -> None:
-    """As in Apache Kafka: without it, the nodes would start, and replicate nothing."""
+def test_inter_broker_sasl_mechanism_must_be_enabled_on_the_listener() -> None:
+    """As in Apache Kafka. Without this check, the nodes would start but replicate nothing."""
     text = PROPERTIES.format(*["SASL_PLAINTEXT", "localhost:9092"], *["SASL_PLAINTEXT"] * 2, "", "")
     text = text.replace("protocol=PLAIN", "protocol=SCRAM-SHA-256")
     with pytest.raises(SecurityError, match=r"must be included in sasl\.enabled\.mechanisms") as refused:

@@ -11,11 +11,11 @@ from kcli_server import dispatch
 from kcli_server.authorization import access_check
 from kcli_server.broker.settings.logger_levels import KAFKA, change
 
-OF_A_SUBJECT = {dispatch.requests.name, access_check.audit.name}  # and not of a module
+OF_A_SUBJECT = {dispatch.requests.name, access_check.audit.name}  # loggers named after a subject rather than a module
 
 
 @pytest.mark.parametrize(("theirs", "ours"), KAFKA.items())
-def test_each_name_of_kafkas_stands_for_loggers_that_are_used(theirs: str, ours: str) -> None:
+def test_each_kafka_logger_name_maps_to_loggers_that_exist(theirs: str, ours: str) -> None:
     if ours not in OF_A_SUBJECT:
         import_module(ours)
         used = [vars(module).values() for name, module in sys.modules.items() if name.startswith("kcli_server")]
@@ -23,7 +23,7 @@ def test_each_name_of_kafkas_stands_for_loggers_that_are_used(theirs: str, ours:
         assert any(f"{name}.".startswith(f"{ours}.") for name in loggers), theirs
 
 
-def test_who_was_refused_is_shown_by_kafkas_name_of_the_logger() -> None:
+def test_kafka_authorizer_logger_controls_the_access_audit_logger() -> None:
     change(
         0, AlterConfigsResource(8, "0", [AlterableConfig("kafka.authorizer.logger", 0, "DEBUG")]), validate_only=False
     )

@@ -37,7 +37,7 @@ def topic_id(name: str) -> UUID:
 
 @dataclass
 class Client:
-    """owned: the partitions it reads; assigned: those in its last assignment."""
+    """A simulated consumer. `owned` has the partitions that it reads, and `assigned` those in its last assignment."""
 
     name: str
     epoch: int = 0
@@ -110,7 +110,7 @@ class ConsumerGroupSimulation(ClassicGroupSimulation):
         return client
 
     def poll(self, client: Client, *, revoke: bool = True) -> None:
-        """Send one heartbeat. revoke: drop unassigned partitions at once; the next heartbeat reports it."""
+        """Send one heartbeat. With `revoke`, drop unassigned partitions at once; the next heartbeat reports that."""
         joining = client.epoch == 0
         request = {
             "instance_id": client.instance,
@@ -120,15 +120,15 @@ class ConsumerGroupSimulation(ClassicGroupSimulation):
             "server_assignor": client.assignor,
             "topic_partitions": []
             if joining
-            else [TopicPartitions(*row) for row in partitions_by_topic(client.owned).items()],
+            else [TopicPartitions(*entry) for entry in partitions_by_topic(client.owned).items()],
         }
         if joining:
             client.owned = client.assigned = frozenset()
         response = self.consumer_heartbeat(client.name, client.epoch, **request)
         client.epoch = response.member_epoch
         if response.assignment is not None:
-            rows = response.assignment.topic_partitions
-            client.assigned = frozenset((row.topic_id, index) for row in rows for index in row.partitions)
+            topics = response.assignment.topic_partitions
+            client.assigned = frozenset((topic.topic_id, index) for topic in topics for index in topic.partitions)
         if revoke:
             client.owned = client.assigned
         else:
@@ -141,7 +141,7 @@ class ConsumerGroupSimulation(ClassicGroupSimulation):
             self.advance_ms(1_000)
 
     def assignments(self) -> dict[str, list[str]]:
-        """The partitions that each client reads, such as `t0`."""
+        """Return the partitions that each client reads, as strings such as `t0`."""
         return {
             name: [f"{id_.bytes.lstrip(bytes(1)).decode()}{index}" for id_, index in sorted(client.owned)]
             for name, client in sorted(self.clients.items())
@@ -152,7 +152,7 @@ REMOVED = (ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.FENCED_MEMBER_EPOCH, ErrorCode
 
 
 def poll_or_reset(sim: ConsumerGroupSimulation, client: Client, *, revoke: bool = True) -> None:
-    """Send one heartbeat. A member that was removed drops its partitions and joins again with the next one."""
+    """Send one heartbeat. A member that was removed drops its partitions, and rejoins with its next heartbeat."""
     try:
         sim.poll(client, revoke=revoke)
     except Rejected as e:

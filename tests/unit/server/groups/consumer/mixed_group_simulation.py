@@ -15,9 +15,10 @@ MUST_REJOIN = (ErrorCode.REBALANCE_IN_PROGRESS, ErrorCode.ILLEGAL_GENERATION)
 
 @dataclass
 class ClassicClient:
-    """One member. owned: the partitions it reads. pending_request: the name of its waiting JoinGroup or SyncGroup.
+    """A simulated classic member. `owned` has its partitions, and `pending_request` names its waiting JoinGroup or
+    SyncGroup.
 
-    cooperative: it keeps its partitions while it joins and revokes only unassigned ones; others revoke all.
+    A `cooperative` member keeps its partitions while it joins, and revokes only unassigned ones; others revoke all.
     """
 
     name: str
@@ -31,7 +32,10 @@ class ClassicClient:
 
 
 class MixedGroupSimulation(ConsumerGroupSimulation):
-    """classics: the classic clients by name; `step` performs the next action of one of them."""
+    """Simulates a group with members of both protocols.
+
+    `classics` has the classic clients by name, and `step` performs a classic client's next action.
+    """
 
     def __init__(self, settings: GroupSettings | None = None, **topics: int) -> None:
         self.classics: dict[str, ClassicClient] = {}
@@ -95,13 +99,13 @@ class MixedGroupSimulation(ConsumerGroupSimulation):
             client.member_id, client.generation = response.member_id, response.generation_id
             self._sync(client, response)
         else:
-            rows = embedded.read_assignment(response.assignment).assigned_partitions
-            given = frozenset(
-                (self.topics[r.topic].topic_id, i) for r in rows if r.topic in self.topics for i in r.partitions
+            topics = embedded.read_assignment(response.assignment).assigned_partitions
+            assigned = frozenset(
+                (self.topics[r.topic].topic_id, i) for r in topics if r.topic in self.topics for i in r.partitions
             )
-            if client.cooperative and client.owned - given:
-                client.generation = -1  # it revokes those, and joins again to report it
-            client.owned = given
+            if client.cooperative and client.owned - assigned:
+                client.generation = -1  # it revokes the unassigned partitions, and rejoins to report that
+            client.owned = assigned
 
     def _sync(self, client: ClassicClient, joined: JoinGroupResponse) -> None:
         assignments = self._assign(joined) if joined.leader == client.member_id else {}
@@ -115,7 +119,7 @@ class MixedGroupSimulation(ConsumerGroupSimulation):
 
     def _assign(self, joined: JoinGroupResponse) -> dict[str, bytes]:
         """Assign round robin, but leave partitions that a cooperative member still owns out of this generation."""
-        subscriptions = {row.member_id: embedded.read_subscription(row.metadata) for row in joined.members}
+        subscriptions = {member.member_id: embedded.read_subscription(member.metadata) for member in joined.members}
         owners = {
             (o.topic, i): id_
             for id_, subscription in subscriptions.items()
@@ -129,13 +133,13 @@ class MixedGroupSimulation(ConsumerGroupSimulation):
                 reader = readers[index % len(readers)]
                 if owners.get((topic, index), reader) == reader:
                     assignment[reader].append(embedded.TopicPartition(topic, [index]))
-        return {id_: embedded.encode(embedded.Assignment(rows), 1) for id_, rows in assignment.items()}
+        return {id_: embedded.encode(embedded.Assignment(partitions), 1) for id_, partitions in assignment.items()}
 
     @property
     def group_type(self) -> str:
         return "none" if "g" not in self.shard.groups else self.shard.groups["g"].group_type
 
     def read_partitions(self) -> list[TopicIdPartition]:
-        """The partitions of all clients, with duplicates."""
+        """Return the partitions that all clients own, including duplicates."""
         owned = [client.owned for client in self.clients.values()] + [client.owned for client in self.classics.values()]
         return [partition for partitions in owned for partition in partitions]

@@ -1,4 +1,4 @@
-"""Server-side assignors: everything is given out once, to who subscribes to it; assign_uniformly is even and sticky."""
+"""Server-side assignors: each partition goes to exactly one subscriber, and assign_uniformly is even and sticky."""
 
 from random import Random
 from uuid import UUID
@@ -24,9 +24,9 @@ def member(
     return SubscribedMember(instance, frozenset(topics), before)
 
 
-def shown(given: Assignment) -> dict[str, list[str]]:
+def shown(assignment: Assignment) -> dict[str, list[str]]:
     names = {T: "t", U: "u"}
-    return {id_: [f"{names[topic]}{index}" for topic, index in sorted(places)] for id_, places in given.items()}
+    return {id_: [f"{names[topic]}{index}" for topic, index in sorted(places)] for id_, places in assignment.items()}
 
 
 def test_range_assignor_aligns_the_ranges_of_all_topics() -> None:
@@ -75,23 +75,23 @@ def test_each_partition_is_assigned_once_to_a_subscribed_member(name: str, seed:
         topics = common if alike else frozenset(id_ for id_ in sizes if rng.random() < 0.6)
         members[f"m{number}"] = SubscribedMember(None, topics, NOTHING)
     for _ in range(4):
-        given = ASSIGNORS[name](members, sizes)
-        assert given.keys() == members.keys()
-        places = [place for mine in given.values() for place in mine]
+        assignment = ASSIGNORS[name](members, sizes)
+        assert assignment.keys() == members.keys()
+        places = [place for mine in assignment.values() for place in mine]
         subscribed_partitions = {
             (id_, i) for member in members.values() for id_ in member.topics for i in range(sizes[id_])
         }
         assert len(places) == len(set(places))
         assert set(places) == subscribed_partitions
-        assert all(place[0] in members[id_].topics for id_, mine in given.items() for place in mine)
+        assert all(place[0] in members[id_].topics for id_, mine in assignment.items() for place in mine)
         if name == "uniform":
-            for giver, mine in given.items():
-                for new_owner, partitions_of_owner in given.items():
+            for giver, mine in assignment.items():
+                for new_owner, partitions_of_owner in assignment.items():
                     movable = any(place[0] in members[new_owner].topics for place in mine)
                     assert not movable or len(mine) - len(partitions_of_owner) <= 1, (seed, giver, new_owner)
-        members = {id_: SubscribedMember(None, each.topics, given[id_]) for id_, each in members.items()}
+        members = {id_: SubscribedMember(None, previous.topics, assignment[id_]) for id_, previous in members.items()}
         if name == "uniform":
-            assert ASSIGNORS[name](members, sizes) == given, "an assignment that is even stays"
+            assert ASSIGNORS[name](members, sizes) == assignment, "an assignment that is even stays"
         if rng.random() < 0.5 and len(members) > 1:
             members.pop(rng.choice(sorted(members)))
         grown = rng.choice(sorted(sizes))

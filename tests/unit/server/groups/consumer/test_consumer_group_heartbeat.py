@@ -23,7 +23,7 @@ def settings(max_size: int = 10, assignment_ms: int = 1_000) -> GroupSettings:
     return GroupSettings(consumer=ConsumerSettings(max_size, assignment_ms=assignment_ms))
 
 
-def test_the_first_member_gets_everything_in_the_first_epoch() -> None:
+def test_first_member_is_assigned_all_partitions_in_the_first_epoch() -> None:
     """The first epoch is 2: a group without members has epoch 1 (Apache Kafka 4.3.1)."""
     sim = ConsumerGroupSimulation(t=3)
     expected = ConsumerGroupHeartbeatResponse(0, 0, None, "a", 2, 100, assignment_of(0, 1, 2))
@@ -43,7 +43,7 @@ def test_the_heartbeat_interval_is_short_after_a_new_assignment() -> None:
 
 
 def test_the_coordinator_generates_a_missing_member_id() -> None:
-    """Version 0 of the request."""
+    """Applies to version 0 of ConsumerGroupHeartbeat."""
     assert ConsumerGroupSimulation(t=1).consumer_heartbeat("", 0, **JOIN).member_id == "made"
 
 
@@ -66,7 +66,7 @@ def test_a_partition_moves_only_after_its_owner_has_revoked_it() -> None:
     assert sim.group.state_name == "Stable"
 
 
-def test_a_member_with_more_partitions_to_revoke_advances_one_epoch() -> None:
+def test_member_with_more_partitions_to_revoke_advances_only_one_epoch() -> None:
     sim = ConsumerGroupSimulation(t=6)
     sim.consumer_heartbeat("a", 0, **JOIN)
     sim.advance_ms(1_000)
@@ -74,8 +74,8 @@ def test_a_member_with_more_partitions_to_revoke_advances_one_epoch() -> None:
     assert sim.consumer_heartbeat("a", 2).assignment == assignment_of(0, 1, 2)
     sim.advance_ms(1_000)
     sim.consumer_heartbeat("c", 0, **JOIN)
-    answer = sim.consumer_heartbeat("a", 2, topic_partitions=[TopicPartitions(T, [0, 1, 2])])
-    assert (answer.member_epoch, answer.assignment) == (3, assignment_of(0, 1))
+    response = sim.consumer_heartbeat("a", 2, topic_partitions=[TopicPartitions(T, [0, 1, 2])])
+    assert (response.member_epoch, response.assignment) == (3, assignment_of(0, 1))
     assert sim.consumer_heartbeat("a", 3, topic_partitions=[TopicPartitions(T, [0, 1])]).member_epoch == 4
 
 
@@ -134,10 +134,10 @@ def test_the_partitions_of_a_leaving_member_are_free_at_once() -> None:
         (0, JOIN, ErrorCode.NONE),
     ],
 )
-def test_a_wrong_epoch_is_fenced_unless_only_the_last_response_was_lost(
+def test_wrong_member_epoch_is_fenced_unless_the_last_response_was_lost(
     epoch: int, fields: dict[str, object], code: ErrorCode
 ) -> None:
-    """a is in epoch 3 and was in 2 before; it has partition 0."""
+    """Member a is in epoch 3 and was in epoch 2 before; it owns partition 0."""
     sim = ConsumerGroupSimulation(t=2)
     sim.add_client("a")
     sim.add_client("b")
@@ -146,7 +146,7 @@ def test_a_wrong_epoch_is_fenced_unless_only_the_last_response_was_lost(
     assert sim.heartbeat_error("a", epoch, **fields) is code
 
 
-def test_unknown_groups_and_members_are_rejected() -> None:
+def test_heartbeat_for_an_unknown_group_or_member_is_rejected() -> None:
     sim = ConsumerGroupSimulation(t=1)
     assert sim.heartbeat_error("a", 2) is ErrorCode.GROUP_ID_NOT_FOUND
     sim.add_client("a")
@@ -208,7 +208,7 @@ def test_a_static_member_that_returns_gets_its_partitions_back() -> None:
     assert sim.heartbeat_error("x", 3, instance_id="two") is ErrorCode.UNKNOWN_MEMBER_ID
 
 
-def test_the_instance_id_of_an_active_static_member_is_not_released() -> None:
+def test_joining_with_an_active_instance_id_gets_unreleased_instance_id() -> None:
     sim = ConsumerGroupSimulation(t=1)
     sim.add_client("a", instance="one")
     assert sim.heartbeat_error("b", 0, instance_id="one", **JOIN) is ErrorCode.UNRELEASED_INSTANCE_ID
@@ -269,7 +269,7 @@ def test_changes_of_unsubscribed_topics_do_not_change_the_epoch() -> None:
     assert sim.group.epoch == 2
 
 
-def test_a_regular_expression_follows_the_matching_topics() -> None:
+def test_regex_subscription_tracks_new_topics_and_regex_changes() -> None:
     sim = ConsumerGroupSimulation(ab=1, b=1)
     sim.add_client("a", topics=(), regex="a.*")
     sim.run_rounds(2)
@@ -310,7 +310,7 @@ def test_a_new_coordinator_continues_with_the_stored_state() -> None:
     assert (sim.assignments(), {name: client.epoch for name, client in sim.clients.items()}) == (shares, epochs)
 
 
-def test_a_new_epoch_begins_when_most_members_request_another_assignor() -> None:
+def test_group_epoch_is_bumped_when_most_members_request_another_assignor() -> None:
     """Users change the assignor by restarting their static members one after the other."""
     sim = ConsumerGroupSimulation(t=3)
     for name in "abc":
@@ -324,7 +324,7 @@ def test_a_new_epoch_begins_when_most_members_request_another_assignor() -> None
     assert epochs == [0, 1, 1]
 
 
-def test_a_new_coordinator_notices_topics_that_changed_meanwhile() -> None:
+def test_new_coordinator_assigns_partitions_added_during_the_failover() -> None:
     sim = ConsumerGroupSimulation(t=1)
     sim.add_client("a")
     sim.topics["t"].partitions[1] = None
@@ -333,7 +333,7 @@ def test_a_new_coordinator_notices_topics_that_changed_meanwhile() -> None:
     assert sim.assignments() == {"a": ["t0", "t1"]}
 
 
-def test_timeouts_start_again_after_a_failover() -> None:
+def test_session_timeouts_restart_after_a_coordinator_failover() -> None:
     sim = ConsumerGroupSimulation(t=2)
     sim.add_client("a")
     sim.advance_ms(44_000)
@@ -344,7 +344,7 @@ def test_timeouts_start_again_after_a_failover() -> None:
     assert sim.heartbeat_error("a", 2) is ErrorCode.UNKNOWN_MEMBER_ID
 
 
-def test_a_rejected_append_changes_nothing() -> None:
+def test_heartbeat_whose_log_append_fails_leaves_the_group_consistent() -> None:
     sim = ConsumerGroupSimulation(t=2)
     sim.add_client("a")
     sim.set_partition_count("t", 3)
@@ -377,7 +377,7 @@ def test_a_deleted_group_leaves_only_tombstones() -> None:
 
 
 def test_a_regular_expression_matches_only_topics_that_its_members_may_describe() -> None:
-    """As in Apache Kafka, also for topics created later. New permissions take effect within ten minutes."""
+    """As in Apache Kafka, this holds for topics created later, too. New permissions take effect within ten minutes."""
     sim = ConsumerGroupSimulation(a1=1, a2=1)
     sim.hidden_topics = {"a2", "a3"}
     sim.add_client("a", topics=(), regex="a.*")
@@ -396,7 +396,7 @@ def test_a_regular_expression_matches_only_topics_that_its_members_may_describe(
 
 
 def test_a_member_of_the_classic_protocol_does_not_refresh_regular_expressions() -> None:
-    """Its requests do not show which topics the other members may describe."""
+    """A classic member's requests do not show which topics the other members may describe."""
     sim = MixedGroupSimulation(a1=1, t=1)
     sim.hidden_topics = {"a2"}
     sim.add_client("a", topics=(), regex="a.*")

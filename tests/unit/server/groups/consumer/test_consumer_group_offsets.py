@@ -15,7 +15,7 @@ JOIN: dict[str, Any] = {"rebalance_timeout_ms": 60_000, "subscribed_topic_names"
 # offsets
 
 
-def test_members_commit_with_their_epoch_or_one_since_they_own_the_partition() -> None:
+def test_offset_commit_accepts_any_member_epoch_since_partition_assignment() -> None:
     """KIP-1251. Member a has owned partition 0 since epoch 2, and is in epoch 3."""
     sim = ConsumerGroupSimulation(t=2)
     sim.add_client("a")
@@ -56,23 +56,23 @@ def test_members_fetch_offsets_with_their_current_epoch(member_id: str | None, e
 # the two protocols
 
 
-def test_an_empty_group_changes_its_type_in_both_directions() -> None:
+def test_empty_group_converts_between_classic_and_consumer_protocols() -> None:
     sim = ConsumerGroupSimulation(GroupSettings(consumer=ConsumerSettings(upgrades=False, downgrades=False)), t=1)
     (member,) = sim.start_stable_group("c")
     with pytest.raises(
         Rejected, match=r"Cannot upgrade classic group g to .* because online upgrade is disabled\."
-    ) as no:
+    ) as raised:
         sim.consumer_heartbeat("a", 0, **JOIN)
-    assert no.value.code is ErrorCode.GROUP_ID_NOT_FOUND
+    assert raised.value.code is ErrorCode.GROUP_ID_NOT_FOUND
     sim.commit(3, member, 1)
     sim.leave((member, None))
     sim.add_client("a")
     assert (sim.group.state_name, sim.fetch_offset()) == ("Stable", 3)
     sim.restart()
     assert (sim.group.state_name, sim.fetch_offset()) == ("Stable", 3)
-    with pytest.raises(Rejected) as no:
+    with pytest.raises(Rejected) as raised:
         sim.join("d")
-    assert no.value.code is ErrorCode.INCONSISTENT_GROUP_PROTOCOL
+    assert raised.value.code is ErrorCode.INCONSISTENT_GROUP_PROTOCOL
     sim.consumer_heartbeat("a", -1)
     sim.start_stable_group("d")
     assert [(group.group_type, group.group_state) for group in sim.shard.list_groups((), ())] == [("classic", "Stable")]
@@ -84,8 +84,8 @@ def test_an_empty_group_changes_its_type_in_both_directions() -> None:
 def test_list_groups_shows_the_group_type() -> None:
     sim = ConsumerGroupSimulation(t=1)
     sim.add_client("a")
-    rows = sim.shard.list_groups((), ["consumer"])
-    assert [(row.group_id, row.protocol_type, row.group_state, row.group_type) for row in rows] == [
+    groups = sim.shard.list_groups((), ["consumer"])
+    assert [(group.group_id, group.protocol_type, group.group_state, group.group_type) for group in groups] == [
         ("g", "consumer", "Stable", "consumer")
     ]
     assert sim.shard.list_groups((), ["classic"]) == []

@@ -98,7 +98,7 @@ EVENTS = {
 
 
 @pytest.mark.parametrize("seed", seeds(15, thorough=150))
-def test_two_members_never_own_the_same_partition(seed: int) -> None:
+def test_random_events_never_give_a_partition_two_owners(seed: int) -> None:
     rng = Random(seed)
     settings = GroupSettings(consumer=ConsumerSettings(assignment_ms=rng.choice([0, 1_000, 5_000])))
     sim = ConsumerGroupSimulation(settings, t=rng.randrange(1, 6), u=rng.randrange(1, 6))

@@ -1,4 +1,6 @@
-"""Groups change their protocol while members read: a partition never has two readers, and finally all are read."""
+"""Groups migrate between protocols while members consume: a partition never has two readers, and all are read in the
+end.
+"""
 
 from contextlib import suppress
 from random import Random
@@ -33,7 +35,7 @@ def add_classic_clients(sim: MixedGroupSimulation, *names: str, cooperative: boo
 
 @pytest.mark.parametrize("cooperative", [False, True])
 def test_a_group_is_upgraded_and_downgraded_member_by_member(cooperative: bool) -> None:
-    """KIP-848: a rolling upgrade, and a rolling downgrade after it. Offsets stay."""
+    """KIP-848: a rolling upgrade, followed by a rolling downgrade. Committed offsets are kept."""
     sim = MixedGroupSimulation(t=6)
     add_classic_clients(sim, "a", "b", "c", cooperative=cooperative)
     run_rounds(sim)
@@ -53,7 +55,7 @@ def test_a_group_is_upgraded_and_downgraded_member_by_member(cooperative: bool) 
     assert (sim.group_type, sim.fetch_offset()) == ("classic", 7)
 
 
-def test_members_that_wait_for_a_rebalance_must_join_again_after_the_upgrade() -> None:
+def test_rebalancing_classic_members_must_rejoin_after_a_group_upgrade() -> None:
     sim = MixedGroupSimulation(t=2)
     first, second = sim.join_new_member("a"), sim.join_new_member("b")
     sim.clients["x"] = Client("x")
@@ -62,7 +64,7 @@ def test_members_that_wait_for_a_rebalance_must_join_again_after_the_upgrade() -
     assert sorted(sim.group.members) == sorted([first, second, "x"])
 
 
-def test_a_mixed_group_survives_a_failover() -> None:
+def test_group_with_classic_and_consumer_members_survives_a_failover() -> None:
     sim = MixedGroupSimulation(t=4)
     add_classic_clients(sim, "a", "b")
     run_rounds(sim)
@@ -82,7 +84,7 @@ def test_a_mixed_group_survives_a_failover() -> None:
 
 
 @pytest.mark.parametrize(("silent", "left"), [("a", ["b", "x"]), ("x", ["a", "b"])])
-def test_silent_members_of_either_protocol_are_removed(silent: str, left: list[str]) -> None:
+def test_members_of_either_protocol_are_removed_without_heartbeats(silent: str, left: list[str]) -> None:
     sim = MixedGroupSimulation(t=4)
     add_classic_clients(sim, "a", "b")
     run_rounds(sim)
@@ -96,7 +98,7 @@ def test_silent_members_of_either_protocol_are_removed(silent: str, left: list[s
 
 
 def test_a_classic_member_that_does_not_rejoin_in_time_is_removed() -> None:
-    """It sends heartbeats but never joins: the other members do not have to wait for it."""
+    """The member sends heartbeats but never rejoins: the other members do not have to wait for it."""
     sim = MixedGroupSimulation(t=2)
     add_classic_clients(sim, "a")
     run_rounds(sim)
@@ -110,7 +112,7 @@ def test_a_classic_member_that_does_not_rejoin_in_time_is_removed() -> None:
     assert sim.heartbeat(stuck.member_id, stuck.generation) is ErrorCode.UNKNOWN_MEMBER_ID
 
 
-def test_classic_members_alone_still_get_added_partitions() -> None:
+def test_upgraded_group_with_only_classic_members_gets_added_partitions() -> None:
     """Downgrades are disabled here, and classic members do not look for new partitions themselves."""
     sim = MixedGroupSimulation(GroupSettings(consumer=ConsumerSettings(downgrades=False)), t=2)
     add_classic_clients(sim, "a")
@@ -124,12 +126,12 @@ def test_classic_members_alone_still_get_added_partitions() -> None:
     assert (sim.group_type, len(sim.read_partitions())) == ("consumer", 3)
 
 
-def test_an_assignor_with_user_data_prevents_the_upgrade() -> None:
+def test_assignor_with_user_data_prevents_upgrade_to_consumer_protocol() -> None:
     sim = MixedGroupSimulation(t=1)
     (member,) = sim.start_stable_group("c")
-    given = embedded.encode(embedded.Assignment([embedded.TopicPartition("t", [0])], b"sticky"), 1)
+    assignment = embedded.encode(embedded.Assignment([embedded.TopicPartition("t", [0])], b"sticky"), 1)
     group = sim.shard.groups["g"]
-    group.members[member].assignment = given  # type: ignore[attr-defined]
+    group.members[member].assignment = assignment  # type: ignore[attr-defined]
     with pytest.raises(Rejected, match="an unsupported custom assignor is in use") as error:
         sim.add_client("x")
     assert error.value.code is ErrorCode.GROUP_ID_NOT_FOUND
@@ -192,7 +194,7 @@ EVENTS = {add_member: 6, remove_member: 4, fail_over: 3, lose_an_append: 4, wait
 
 
 @pytest.mark.parametrize("seed", seeds(8, thorough=40))
-def test_two_members_never_read_the_same_partition(seed: int) -> None:
+def test_random_protocol_migrations_never_give_a_partition_two_readers(seed: int) -> None:
     rng = Random(seed)
     sim = MixedGroupSimulation(
         GroupSettings(consumer=ConsumerSettings(assignment_ms=rng.choice([0, 1_000]))), t=rng.randrange(1, 7)
@@ -210,7 +212,7 @@ def test_two_members_never_read_the_same_partition(seed: int) -> None:
         assert sim.group_type == ("consumer" if sim.clients else "classic"), f"seed {seed}"
 
 
-def test_removing_a_member_by_instance_id_returns_no_member_id() -> None:
+def test_leave_group_by_instance_id_returns_an_empty_member_id() -> None:
     """Java's Admin searches the response for the same instance id and member id as in its request."""
     sim = MixedGroupSimulation(t=1)
     sim.add_client("a", instance="one")

@@ -38,7 +38,7 @@ WORD_COUNT = Topology(
 
 @dataclass
 class StreamsThread:
-    """owned: the task copies that it runs; assigned: those in its last assignment."""
+    """A simulated stream thread. `owned` has the task copies that it runs, `assigned` those of its last assignment."""
 
     name: str
     process: str
@@ -48,7 +48,7 @@ class StreamsThread:
 
 
 class StreamsGroupSimulation(ConsumerGroupSimulation):
-    """creates_topics: missing internal topics exist before the next heartbeat, because the broker creates them."""
+    """A simulated streams group. With `creates_topics`, missing internal topics exist by the next heartbeat."""
 
     creates_topics = True
 
@@ -82,7 +82,7 @@ class StreamsGroupSimulation(ConsumerGroupSimulation):
         return thread
 
     def poll_thread(self, thread: StreamsThread, *, revoke: bool = True, **fields: Any) -> StreamsHeartbeatResult:
-        """Send one heartbeat. revoke: drop unassigned tasks at once; the next heartbeat reports it."""
+        """Send one heartbeat. With `revoke`, drop unassigned tasks at once; the next heartbeat reports that."""
         if thread.epoch == 0:
             thread.owned = thread.assigned = frozenset()
             fields = {
@@ -92,9 +92,9 @@ class StreamsGroupSimulation(ConsumerGroupSimulation):
             } | fields
         result = self.streams_heartbeat(thread.name, thread.epoch, **task_fields(thread.owned), **fields)
         thread.epoch = result.response.member_epoch
-        rows = (result.response.active_tasks, result.response.standby_tasks, result.response.warmup_tasks)
-        if None not in rows:
-            thread.assigned = to_task_copies((role, ids or ()) for role, ids in zip(Role, rows, strict=True))
+        task_lists = (result.response.active_tasks, result.response.standby_tasks, result.response.warmup_tasks)
+        if None not in task_lists:
+            thread.assigned = to_task_copies((role, ids or ()) for role, ids in zip(Role, task_lists, strict=True))
         thread.owned = thread.assigned if revoke else thread.owned | thread.assigned
         return result
 
@@ -105,7 +105,7 @@ class StreamsGroupSimulation(ConsumerGroupSimulation):
             self.advance_ms(1_000)
 
     def running_tasks(self) -> dict[str, str]:
-        """The tasks of each member: `a1_0` is the active copy of task 0 of subtopology 1, `s1_0` a standby."""
+        """Return each member's tasks: `a1_0` is the active copy of task 0 of subtopology 1, `s1_0` a standby."""
         return {
             name: " ".join(f"{'as'[role]}{task.subtopology}_{task.partition}" for role, task in sorted(thread.owned))
             for name, thread in sorted(self.threads.items())
@@ -115,6 +115,6 @@ class StreamsGroupSimulation(ConsumerGroupSimulation):
 def task_fields(owned: TaskCopies) -> dict[str, Sequence[TaskIds]]:
     names = ("active_tasks", "standby_tasks", "warmup_tasks")
     return {
-        name: [TaskIds(*row) for row in by_subtopology(owned, role).items()]
+        name: [TaskIds(*subtopology_tasks) for subtopology_tasks in by_subtopology(owned, role).items()]
         for name, role in zip(names, Role, strict=True)
     }

@@ -14,7 +14,7 @@ def configure_topology(topics: Mapping[str, int], *subtopologies: Subtopology) -
     return configure(TopologyValue(0, subtopologies), topics.get)
 
 
-def reading(
+def joining_subtopology(
     *sources: str, own: tuple[TopicInfo, ...], together: bool = True, sinks: tuple[str, ...] = ()
 ) -> Subtopology:
     """A subtopology that joins source topics with repartition topics."""
@@ -36,17 +36,17 @@ def test_partition_counts_carry_over_to_the_next_subtopology() -> None:
 
 def test_copartitioned_topics_have_the_same_partition_count() -> None:
     writer = Subtopology("0", ("a",), repartition_sink_topics=("r",))
-    topology = configure_topology({"a": 8, "b": 2}, writer, reading("b", own=(TopicInfo("r"),)))
+    topology = configure_topology({"a": 8, "b": 2}, writer, joining_subtopology("b", own=(TopicInfo("r"),)))
     assert (topology.task_counts, topology.internal_topic_sizes) == ({"0": 8, "1": 2}, {"r": 2})
 
 
 def test_the_topology_sets_the_partition_count_if_no_external_topic_does() -> None:
     writer = Subtopology("0", ("a",), repartition_sink_topics=("q", "r"))
-    topology = configure_topology({"a": 8}, writer, reading(own=(TopicInfo("q", 3), TopicInfo("r"))))
+    topology = configure_topology({"a": 8}, writer, joining_subtopology(own=(TopicInfo("q", 3), TopicInfo("r"))))
     assert topology.internal_topic_sizes == {"q": 3, "r": 3}
 
 
-def test_a_ready_topology_has_no_problem() -> None:
+def test_topology_whose_topics_all_exist_is_ready() -> None:
     topology = configure_topology({"a": 1, "log": 1}, Subtopology("0", ("a",), (), (TopicInfo("log"),)))
     assert (topology.is_ready, topology.missing_topics) == (True, [])
 
@@ -56,16 +56,16 @@ def test_a_ready_topology_has_no_problem() -> None:
     [
         ({}, [Subtopology("0", tuple("abcde"))], Status.MISSING_SOURCE_TOPICS,
          "Source topics a, b, c and 2 additional topics are missing."),
-        ({"a": 1, "b": 2}, [reading("a", "b", own=())], Status.INCORRECTLY_PARTITIONED_TOPICS,
+        ({"a": 1, "b": 2}, [joining_subtopology("a", "b", own=())], Status.INCORRECTLY_PARTITIONED_TOPICS,
          "Following topics do not have the same number of partitions: [{a=1, b=2}]"),
-        ({"a": 2}, [reading("a", own=(TopicInfo("r", 3),), sinks=("r",))], Status.INCORRECTLY_PARTITIONED_TOPICS,
+        ({"a": 2}, [joining_subtopology("a", own=(TopicInfo("r", 3),), sinks=("r",))], Status.INCORRECTLY_PARTITIONED_TOPICS,
          "Number of partitions [3] of repartition topic [r] doesn't match number of partitions [2] of the source"
          " topic."),
         ({"a": 2, "log": 1}, [Subtopology("0", ("a",), (), (TopicInfo("log"),))], Status.INCORRECTLY_PARTITIONED_TOPICS,
          "Existing topic log has different number of partitions: expected 2, found 1"),
     ],
 )  # fmt: skip
-def test_problems_of_the_topology_are_reported(
+def test_topology_with_unusable_topics_is_not_ready_and_reports_a_status(
     topics: Mapping[str, int], subtopologies: list[Subtopology], status: Status, words: str
 ) -> None:
     topology = configure_topology(topics, *subtopologies)
@@ -83,7 +83,7 @@ def test_problems_of_the_topology_are_reported(
     ],
     ids=["nothing is read", "a loop", "nobody writes it", "no such topic", "no such topic, from the end"],
 )
-def test_a_topology_that_can_never_work_is_rejected(subtopology: Subtopology) -> None:
+def test_invalid_topology_is_rejected_with_streams_invalid_topology(subtopology: Subtopology) -> None:
     with pytest.raises(Rejected) as refused:
         configure_topology({"a": 1}, subtopology)
     assert refused.value.code is ErrorCode.STREAMS_INVALID_TOPOLOGY

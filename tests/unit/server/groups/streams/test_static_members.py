@@ -10,7 +10,7 @@ JOIN = {"topology": WORD_COUNT, "rebalance_timeout_ms": 60_000, **task_fields(fr
 
 
 def group_of_two() -> StreamsGroupSimulation:
-    """The member a has the instance id `host-1`; b is dynamic. The group is full."""
+    """Return a full streams group with static member a (instance id `host-1`) and dynamic member b."""
     sim = StreamsGroupSimulation(AT_ONCE, lines=2)
     sim.add_thread("a", "p", instance_id="host-1", user_endpoint=Endpoint("old", 80))
     sim.add_thread("b", "q")
@@ -24,7 +24,7 @@ def stop_static_member(sim: StreamsGroupSimulation) -> None:
     del sim.threads["a"]
 
 
-def test_a_restarted_member_gets_its_tasks_at_once_without_a_rebalance() -> None:
+def test_restarted_static_member_gets_its_tasks_without_a_rebalance() -> None:
     sim = group_of_two()
     epoch = sim.streams_group.epoch
     stop_static_member(sim)
@@ -37,16 +37,16 @@ def test_a_restarted_member_gets_its_tasks_at_once_without_a_rebalance() -> None
     assert {member.member_id: member.instance_id for member in members} == {"b": None, "c": "host-1"}
 
 
-def test_the_others_learn_the_new_endpoint_of_a_restarted_member() -> None:
+def test_other_members_get_the_new_endpoint_of_a_restarted_static_member() -> None:
     sim = group_of_two()
     known_epoch = sim.streams_group.endpoint_epoch
     stop_static_member(sim)
     sim.add_thread("c", "p", instance_id="host-1", user_endpoint=Endpoint("new", 80))
     response = sim.poll_thread(sim.threads["b"], endpoint_information_epoch=known_epoch).response
-    assert [row.user_endpoint.host for row in response.partitions_by_user_endpoint or ()] == ["new"]
+    assert [entry.user_endpoint.host for entry in response.partitions_by_user_endpoint or ()] == ["new"]
 
 
-def test_the_tasks_move_when_the_session_of_an_absent_member_ends() -> None:
+def test_tasks_move_when_a_stopped_static_members_session_expires() -> None:
     sim = group_of_two()
     stop_static_member(sim)
     sim.run_thread_rounds(50)
@@ -54,7 +54,7 @@ def test_the_tasks_move_when_the_session_of_an_absent_member_ends() -> None:
     assert sim.streams_group.static_members == {}
 
 
-def test_an_instance_id_has_one_owner() -> None:
+def test_instance_id_can_belong_to_only_one_streams_member() -> None:
     sim = group_of_two()
     assert sim.streams_heartbeat_error("c", 0, instance_id="host-1", **JOIN) is ErrorCode.UNRELEASED_INSTANCE_ID
     assert sim.streams_heartbeat_error("b", 1, instance_id="host-2") is ErrorCode.UNKNOWN_MEMBER_ID

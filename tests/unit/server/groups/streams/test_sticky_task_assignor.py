@@ -12,16 +12,16 @@ from tests.support.thorough import seeds
 SOME = {"0": SubtopologyTasks(4, is_stateful=False), "1": SubtopologyTasks(4, is_stateful=True)}
 
 
-def format_assignment(given: dict[str, TaskCopies]) -> dict[str, str]:
-    """a: active, s: standby."""
+def format_assignment(assignment: dict[str, TaskCopies]) -> dict[str, str]:
+    """Format each member's tasks, with the prefix `a` for active and `s` for standby copies."""
     return {
         id_: " ".join(f"{'as'[role]}{task.subtopology}_{task.partition}" for role, task in sorted(copies))
-        for id_, copies in given.items()
+        for id_, copies in assignment.items()
     }
 
 
-def as_members(given: dict[str, TaskCopies], processes: dict[str, str]) -> dict[str, AssignorMember]:
-    return {id_: AssignorMember(process, given.get(id_, NO_TASKS)) for id_, process in processes.items()}
+def as_members(assignment: dict[str, TaskCopies], processes: dict[str, str]) -> dict[str, AssignorMember]:
+    return {id_: AssignorMember(process, assignment.get(id_, NO_TASKS)) for id_, process in processes.items()}
 
 
 def test_tasks_are_spread_over_the_processes() -> None:
@@ -37,7 +37,7 @@ def test_tasks_are_spread_over_the_processes() -> None:
     }
 
 
-def test_standby_tasks_are_in_other_processes() -> None:
+def test_standby_task_is_not_assigned_to_the_process_of_its_active_task() -> None:
     members = {"a": AssignorMember("p", NO_TASKS), "b": AssignorMember("q", NO_TASKS)}
     assert format_assignment(assign_tasks(members, {"0": SubtopologyTasks(2, is_stateful=True)}, 5)) == {
         "a": "a0_0 s0_1",
@@ -67,7 +67,7 @@ def test_a_task_moves_to_the_process_that_has_its_state() -> None:
     }
 
 
-def test_only_the_share_of_a_new_member_moves() -> None:
+def test_new_member_takes_over_only_its_share_of_the_tasks() -> None:
     before = assign_tasks(as_members({}, {"a": "p", "b": "q"}), SOME, 0)
     after = assign_tasks(as_members(before, {"a": "p", "b": "q", "c": "r"}), SOME, 0)
     assert {id_: len(copies) for id_, copies in after.items()} == {"a": 3, "b": 3, "c": 2}
@@ -88,13 +88,13 @@ def test_each_task_is_active_once_and_its_standbys_are_in_other_processes(seed: 
     }
     standbys = rng.randrange(3)
     processes = {f"m{id_}": f"p{rng.randrange(4)}" for id_ in range(rng.randrange(1, 8))}
-    given: dict[str, TaskCopies] = {}
+    assignment: dict[str, TaskCopies] = {}
     for _ in range(4):
-        given = assign_tasks(as_members(given, processes), topology, standbys)
-        assert_valid_assignment(given, processes, topology, standbys)
-        assert {id_: actives(copies) for id_, copies in given.items()} == {
+        assignment = assign_tasks(as_members(assignment, processes), topology, standbys)
+        assert_valid_assignment(assignment, processes, topology, standbys)
+        assert {id_: actives(copies) for id_, copies in assignment.items()} == {
             id_: actives(copies)
-            for id_, copies in assign_tasks(as_members(given, processes), topology, standbys).items()
+            for id_, copies in assign_tasks(as_members(assignment, processes), topology, standbys).items()
         }, "a task moved for no reason"
         if len(processes) > 1 and rng.random() < 0.5:
             del processes[rng.choice(sorted(processes))]
@@ -107,14 +107,14 @@ def actives(copies: TaskCopies) -> set[object]:
 
 
 def assert_valid_assignment(
-    given: dict[str, TaskCopies], processes: dict[str, str], topology: dict[str, SubtopologyTasks], standbys: int
+    assignment: dict[str, TaskCopies], processes: dict[str, str], topology: dict[str, SubtopologyTasks], standbys: int
 ) -> None:
-    active = Counter(task for copies in given.values() for role, task in copies if role is Role.ACTIVE)
+    active = Counter(task for copies in assignment.values() for role, task in copies if role is Role.ACTIVE)
     assert set(active.values()) == {1}
     assert Counter(task.subtopology for task in active) == {id_: work.task_count for id_, work in topology.items()}
-    loads = [len(actives(copies)) for copies in given.values()]
+    loads = [len(actives(copies)) for copies in assignment.values()]
     assert max(loads) - min(loads) <= 1
-    where = Counter((processes[id_], task) for id_, copies in given.items() for _, task in copies)
+    where = Counter((processes[id_], task) for id_, copies in assignment.items() for _, task in copies)
     assert set(where.values()) == {1}, "two copies in one process"
     copies = Counter(task for _, task in where)
     other_processes = len(set(processes.values())) - 1

@@ -23,18 +23,18 @@ NO_TASKS = {"active_tasks": [], "standby_tasks": [], "warmup_tasks": []}
 
 
 def statuses(beat: StreamsHeartbeatResult) -> dict[StreamsGroupStatus, str]:
-    return {StreamsGroupStatus(row.status_code): row.status_detail for row in beat.response.status or ()}
+    return {StreamsGroupStatus(status.status_code): status.status_detail for status in beat.response.status or ()}
 
 
 def test_the_first_member_gets_all_tasks_once_the_internal_topics_exist() -> None:
     sim = StreamsGroupSimulation(AT_ONCE, lines=2)
     thread = StreamsThread("a", "p")
     beat = sim.poll_thread(thread)
-    assert [(row.name, row.num_partitions, row.replication_factor) for row in beat.missing_topics] == [
+    assert [(topic.name, topic.num_partitions, topic.replication_factor) for topic in beat.missing_topics] == [
         ("totals", 2, -1),
         ("words", 2, -1),
     ]
-    assert [(row.name, row.value) for row in beat.missing_topics[0].configs] == [("cleanup.policy", "compact")]
+    assert [(config.name, config.value) for config in beat.missing_topics[0].configs] == [("cleanup.policy", "compact")]
     assert statuses(beat) == {StreamsGroupStatus.MISSING_INTERNAL_TOPICS: "Internal topics are missing: totals, words"}
     assert (sim.streams_group.state_name, thread.owned) == ("NotReady", frozenset())
     sim.threads["a"] = thread
@@ -57,7 +57,7 @@ def test_a_new_group_delays_its_first_assignment() -> None:
     assert sim.running_tasks() == {"a": "a0_0 a1_0", "b": "a0_1 a1_1"}
 
 
-def test_tasks_move_after_they_are_revoked() -> None:
+def test_tasks_move_to_a_new_member_only_after_they_are_revoked() -> None:
     sim = StreamsGroupSimulation(AT_ONCE, lines=2)
     first = sim.add_thread("a")
     sim.run_thread_rounds()
@@ -96,7 +96,7 @@ def test_a_member_whose_session_expires_is_removed() -> None:
     assert (sim.streams_group.is_empty, sim.streams_group.state_name) == (True, "Empty")
 
 
-def test_standby_tasks_take_over_in_another_process() -> None:
+def test_standby_task_becomes_active_when_its_active_member_leaves() -> None:
     sim = StreamsGroupSimulation(STANDBYS, lines=2)
     sim.add_thread("a", "p")
     sim.add_thread("b", "p")
@@ -119,7 +119,7 @@ def test_missing_source_topics_are_reported_with_the_normal_heartbeat_interval()
     assert len(sim.threads["a"].owned) == 6
 
 
-def test_wrong_partition_counts_are_reported() -> None:
+def test_internal_topic_with_wrong_partition_count_is_reported_in_status() -> None:
     sim = StreamsGroupSimulation(AT_ONCE, lines=2, totals=5)
     assert statuses(sim.poll_thread(sim.add_thread("a"))) == {
         StreamsGroupStatus.INCORRECTLY_PARTITIONED_TOPICS: "Existing topic totals has different number of partitions:"
@@ -127,7 +127,7 @@ def test_wrong_partition_counts_are_reported() -> None:
     }
 
 
-def test_a_changed_topology_is_rejected_and_an_older_epoch_is_stale() -> None:
+def test_changed_topology_is_rejected_and_older_topology_epoch_is_stale() -> None:
     sim = StreamsGroupSimulation(AT_ONCE, lines=1)
     newer = replace(WORD_COUNT, epoch=2)
     sim.add_thread("a", topology=newer)
@@ -158,10 +158,12 @@ def test_members_with_endpoints_receive_the_endpoints_of_all_partitions() -> Non
     sim.add_thread("b", user_endpoint=Endpoint("host", 2))
     sim.run_thread_rounds()
     beat = sim.poll_thread(sim.threads["a"], endpoint_information_epoch=-1)
-    rows = beat.response.partitions_by_user_endpoint
-    assert rows is not None
+    by_endpoint = beat.response.partitions_by_user_endpoint
+    assert by_endpoint is not None
     endpoints = {
-        (row.user_endpoint.port, part.topic, *part.partitions) for row in rows for part in row.active_partitions
+        (entry.user_endpoint.port, part.topic, *part.partitions)
+        for entry in by_endpoint
+        for part in entry.active_partitions
     }
     assert endpoints == {(1, "lines", 0), (1, "words", 0), (2, "lines", 1), (2, "words", 1)}
     endpoint_epoch = beat.response.endpoint_information_epoch
@@ -169,7 +171,7 @@ def test_members_with_endpoints_receive_the_endpoints_of_all_partitions() -> Non
     assert again.response.partitions_by_user_endpoint is None
 
 
-def test_a_lost_response_is_repeated() -> None:
+def test_task_assignment_is_resent_after_a_lost_heartbeat_response() -> None:
     sim = StreamsGroupSimulation(AT_ONCE, lines=1)
     thread = sim.add_thread("a")
     lost = replace(thread)
@@ -179,7 +181,7 @@ def test_a_lost_response_is_repeated() -> None:
     assert thread.owned == lost.owned
 
 
-def test_a_lost_response_is_repeated_if_the_tasks_have_changed_within_an_epoch() -> None:
+def test_lost_task_assignment_is_resent_within_the_same_member_epoch() -> None:
     sim = StreamsGroupSimulation(AT_ONCE, lines=2)
     first = sim.add_thread("a")
     sim.run_thread_rounds()
@@ -193,7 +195,7 @@ def test_a_lost_response_is_repeated_if_the_tasks_have_changed_within_an_epoch()
     assert second.owned == lost.owned
 
 
-def test_tasks_are_not_repeated_for_a_member_that_has_received_them() -> None:
+def test_tasks_are_not_resent_to_a_member_that_has_received_them() -> None:
     sim = StreamsGroupSimulation(AT_ONCE, lines=1)
     thread = sim.add_thread("a")
     sim.poll_thread(thread)
@@ -218,7 +220,7 @@ def test_invalid_heartbeats_are_rejected(epoch: int, fields: dict[str, object], 
     assert sim.streams_heartbeat_error("a", epoch, **fields) is code
 
 
-def test_groups_of_other_types_keep_their_type() -> None:
+def test_streams_and_other_protocols_cannot_join_the_same_group() -> None:
     sim = StreamsGroupSimulation(AT_ONCE, lines=1, t=1)
     sim.add_client("c")
     assert sim.streams_heartbeat_error("a", 0, topology=WORD_COUNT, **NO_TASKS) is ErrorCode.GROUP_ID_NOT_FOUND
@@ -236,13 +238,13 @@ def test_groups_of_other_types_keep_their_type() -> None:
     assert sim.shard.groups["g"].group_type == "classic"
 
 
-def test_a_stopped_application_changes_its_protocol_and_keeps_its_offsets() -> None:
+def test_empty_classic_group_becomes_a_streams_group_and_keeps_offsets() -> None:
     sim = StreamsGroupSimulation(AT_ONCE, lines=1)
     assert sim.join("old", protocol_type="stream", version=3) is None
     sim.advance_ms(3_000)
     sim.leave((sim.response_of("old").member_id, None))
-    rows = [OffsetCommitRequestTopic("lines", partitions=[OffsetCommitRequestPartition(0, 7)])]
-    sim.apply(sim.shard.commit_offsets(OffsetCommitRequest("g", topics=rows), 9, sim.now))
+    topics = [OffsetCommitRequestTopic("lines", partitions=[OffsetCommitRequestPartition(0, 7)])]
+    sim.apply(sim.shard.commit_offsets(OffsetCommitRequest("g", topics=topics), 9, sim.now))
     thread = sim.add_thread("a")
     sim.run_thread_rounds()
     assert sim.running_tasks() == {"a": "a0_0 a1_0"}
@@ -252,7 +254,7 @@ def test_a_stopped_application_changes_its_protocol_and_keeps_its_offsets() -> N
     assert (topic.name, topic.partitions[0].committed_offset) == ("lines", 7)
 
 
-def test_a_new_coordinator_continues_with_the_group() -> None:
+def test_streams_group_keeps_its_tasks_after_a_coordinator_failover() -> None:
     sim = StreamsGroupSimulation(STANDBYS, lines=3)
     sim.add_thread("a")
     sim.add_thread("b")
@@ -305,7 +307,7 @@ def test_members_commit_offsets_with_epochs_in_which_they_own_the_task() -> None
     assert sim.shard.fetch_offsets(OffsetFetchRequestGroup("g", "a", thread.epoch), require_stable=True).topics == []
 
 
-def test_changed_group_settings_cause_a_new_assignment() -> None:
+def test_changed_standby_replica_config_causes_a_new_assignment() -> None:
     sim = StreamsGroupSimulation(AT_ONCE, lines=1)
     sim.add_thread("a")
     sim.add_thread("b")

@@ -62,8 +62,8 @@ def crash(sim: StreamsGroupSimulation, rng: Random) -> None:
     if len(sim.threads) > 1:
         del sim.threads[thread.name]
         for _ in range(rng.randrange(12)):
-            for other in sim.threads.values():
-                poll_or_reset(sim, other)
+            for survivor in sim.threads.values():
+                poll_or_reset(sim, survivor)
             sim.advance_ms(5_000)
 
 

@@ -1,4 +1,6 @@
-"""Images for tests of elections and reassignments: brokers 0 to 5, and one topic with the partitions of the test."""
+"""Metadata images for tests of elections and reassignments: brokers 0 to 5, and one topic with the test's
+partitions.
+"""
 
 from collections.abc import Iterable
 from typing import Any
@@ -16,12 +18,12 @@ LEADER_EPOCH, PARTITION_EPOCH = LeaderEpoch(3), 7
 
 
 def directory(node: NodeId) -> DirectoryId:
-    """The one directory of a broker."""
+    """Return the ID of a broker's only log directory."""
     return DirectoryId(UUID(int=600 + node))
 
 
 def partition(replicas: tuple[NodeId, ...], isr: tuple[NodeId, ...] | None = None, **more: Any) -> r.PartitionRecord:
-    """A partition. By default, its first in-sync replica is the leader."""
+    """Build a PartitionRecord. By default, the first in-sync replica is the leader."""
     isr = replicas if isr is None else isr
     fields: dict[str, Any] = {
         "leader": isr[0] if isr else NodeId(-1),
@@ -35,7 +37,10 @@ def partition(replicas: tuple[NodeId, ...], isr: tuple[NodeId, ...] | None = Non
 def image(
     *partitions: r.PartitionRecord, down: Iterable[NodeId] = (), elr: bool = True, configs: dict[str, str] | None = None
 ) -> Image:
-    """down: the fenced brokers. configs: the settings of the topic. Partitions are numbered in the given order."""
+    """Build a metadata image with one topic, whose partitions are numbered in the given order.
+
+    `down` lists the fenced brokers, and `configs` has the topic's configs.
+    """
     down = set(down)
     records: list[r.Record] = [
         r.FeatureLevelRecord(METADATA_VERSION, LATEST_METADATA_VERSION),
@@ -49,8 +54,8 @@ def image(
         r.TopicRecord(NAME, TOPIC),
         *(r.ConfigRecord(2, NAME, name, value) for name, value in (configs or {}).items()),
     ]
-    for index, partition_row in enumerate(partitions):
-        fields = {name: getattr(partition_row, name) for name in r.PartitionRecord.__slots__}
+    for index, record in enumerate(partitions):
+        fields = {name: getattr(record, name) for name in r.PartitionRecord.__slots__}
         records.append(r.PartitionRecord(**fields | {"partition_id": index}))
     return apply_records(Image(), records)
 
@@ -60,5 +65,5 @@ def changed(index: int = 0, **fields: Any) -> r.PartitionChangeRecord:
 
 
 def after(before: Image, records: Iterable[r.Record], index: int = 0) -> Partition:
-    """The partition once `records` are replayed."""
+    """Return partition `index` after replaying `records` on the image `before`."""
     return apply_records(before, records).topics[NAME].partitions[index]

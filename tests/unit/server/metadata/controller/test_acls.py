@@ -15,7 +15,7 @@ from kcli_server.model.features import LEVELS, METADATA_VERSION
 
 
 def create(host: str, metadata_version: str = "4.4-IV1") -> tuple[int, str | None, list[str]]:
-    """The error, its message, and the hosts that are stored afterwards."""
+    """Create an ACL for `host`. Return the error code, the error message, and the hosts stored afterwards."""
     image = apply_records(Image(), [FeatureLevelRecord(METADATA_VERSION, LEVELS[metadata_version])])
     creation = AclCreation(
         Resource.TOPIC, "orders", Pattern.LITERAL, "User:ann", host, Operation.READ, Permission.ALLOW
@@ -30,7 +30,7 @@ def create(host: str, metadata_version: str = "4.4-IV1") -> tuple[int, str | Non
 
 
 @pytest.mark.parametrize("host", ["10.0.0.0/8", "10.1.2.3/24", "010.0.0.0/08", "0.0.0.0/0", "2001:DB8::/32", "::/0"])
-def test_a_range_is_stored_as_it_was_typed(host: str) -> None:
+def test_acl_host_cidr_range_is_stored_verbatim(host: str) -> None:
     assert create(host) == (ErrorCode.NONE, None, [host])
 
 
@@ -48,15 +48,15 @@ def test_a_range_is_stored_as_it_was_typed(host: str) -> None:
         ("::ffff:10.0.0.0/104", "Could not parse [::ffff:10.0.0.0] - not an IPv6 address"),
     ],
 )
-def test_an_invalid_range_is_refused(host: str, reason: str) -> None:
+def test_acl_with_an_invalid_cidr_range_is_rejected(host: str, reason: str) -> None:
     assert create(host) == (ErrorCode.INVALID_REQUEST, f"Invalid CIDR notation '{host}': {reason}", [])
 
 
-def test_ranges_need_a_cluster_whose_brokers_all_match_them() -> None:
+def test_acl_cidr_ranges_require_metadata_version_4_4_iv1() -> None:
     message = "CIDR-based ACL host patterns require metadata version 4.4-IV1 or higher."
     assert create("10.0.0.0/8", "4.4-IV0") == (ErrorCode.UNSUPPORTED_VERSION, message, [])
     assert create("10.0.0.1", "4.4-IV0") == (ErrorCode.NONE, None, ["10.0.0.1"])
 
 
-def test_an_empty_host_is_refused() -> None:
+def test_acl_with_an_empty_host_is_rejected() -> None:
     assert create("") == (ErrorCode.INVALID_REQUEST, "Host pattern cannot be null or empty", [])

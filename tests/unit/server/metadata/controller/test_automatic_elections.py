@@ -11,8 +11,8 @@ from kcli_server.model.settings.definition import ResourceType
 from tests.unit.server.metadata.controller.partition_images import ONE, TWO, ZERO, changed, image, partition
 
 UNCLEAN = "unclean.leader.election.enable"
-NOBODY = partition((ZERO, ONE), (), leader=NO_LEADER, eligible_leader_replicas=(ZERO,))
-SAVED = changed(isr=(ONE,), leader=ONE, leader_recovery_state=RECOVERING, eligible_leader_replicas=())
+LEADERLESS = partition((ZERO, ONE), (), leader=NO_LEADER, eligible_leader_replicas=(ZERO,))
+UNCLEAN_ELECTION = changed(isr=(ONE,), leader=ONE, leader_recovery_state=RECOVERING, eligible_leader_replicas=())
 
 
 def test_leaders_move_back_to_preferred_replicas_that_can_lead() -> None:
@@ -23,7 +23,7 @@ def test_leaders_move_back_to_preferred_replicas_that_can_lead() -> None:
     assert (decision.records, decision.response) == ((changed(1, leader=ZERO),), False)
 
 
-def test_the_number_of_moves_at_once_is_limited(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_preferred_leader_elections_are_limited_per_batch(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("kcli_server.metadata.controller.elect_leaders.ELECTIONS_A_BATCH", 2)
     before = image(*[partition((ZERO, ONE), leader=ONE)] * 3)
     first = elect_preferred_leaders(before, {})
@@ -33,19 +33,19 @@ def test_the_number_of_moves_at_once_is_limited(monkeypatch: pytest.MonkeyPatch)
 
 
 def test_partitions_stay_leaderless_if_their_topic_forbids_unclean_elections() -> None:
-    assert elect_unclean_leaders(image(NOBODY, down=[ZERO]), {}).records == ()
+    assert elect_unclean_leaders(image(LEADERLESS, down=[ZERO]), {}).records == ()
 
 
 def test_leaderless_partitions_get_a_leader_if_their_topic_allows_unclean_elections() -> None:
-    before = image(NOBODY, partition((ZERO, ONE), (ONE,)), down=[ZERO], configs={UNCLEAN: "true"})
-    assert elect_unclean_leaders(before, {}).records == (SAVED,)
+    before = image(LEADERLESS, partition((ZERO, ONE), (ONE,)), down=[ZERO], configs={UNCLEAN: "true"})
+    assert elect_unclean_leaders(before, {}).records == (UNCLEAN_ELECTION,)
 
 
-def test_cluster_and_controller_settings_can_allow_unclean_elections() -> None:
-    before = image(NOBODY, down=[ZERO])
-    for whose in ("", "2"):
-        allowed = apply_records(before, [ConfigRecord(ResourceType.BROKER, whose, UNCLEAN, "true")])
-        assert elect_unclean_leaders(allowed, {"node.id": "2"}).records == (SAVED,)
+def test_cluster_and_controller_configs_can_allow_unclean_elections() -> None:
+    before = image(LEADERLESS, down=[ZERO])
+    for resource_name in ("", "2"):
+        allowed = apply_records(before, [ConfigRecord(ResourceType.BROKER, resource_name, UNCLEAN, "true")])
+        assert elect_unclean_leaders(allowed, {"node.id": "2"}).records == (UNCLEAN_ELECTION,)
     other = apply_records(before, [ConfigRecord(ResourceType.BROKER, "1", UNCLEAN, "true")])
     assert elect_unclean_leaders(other, {"node.id": "2"}).records == ()
-    assert elect_unclean_leaders(before, {UNCLEAN: "true"}).records == (SAVED,)
+    assert elect_unclean_leaders(before, {UNCLEAN: "true"}).records == (UNCLEAN_ELECTION,)

@@ -45,7 +45,7 @@ def register(controller: RandomController, registration: BrokerRegistrationReque
 
 
 def single() -> RandomController:
-    """One broker, unfenced, that leads the one replica of partition 0."""
+    """Return a controller with one unfenced broker, which leads the only replica of partition 0."""
     controller = RandomController(0)
     register(controller, request(0))
     controller.append(brokers.unfence_broker(controller.image, {}, ZERO).records)
@@ -89,7 +89,7 @@ def test_a_broker_is_registered_fenced_with_a_new_epoch() -> None:
     )
 
 
-def test_the_same_incarnation_updates_its_registration_and_keeps_its_epoch() -> None:
+def test_reregistering_the_same_incarnation_keeps_the_broker_epoch() -> None:
     controller = RandomController(0)
     epoch = register(controller, request())
     controller.append(brokers.unfence_broker(controller.image, {}, ONE).records)
@@ -98,7 +98,7 @@ def test_the_same_incarnation_updates_its_registration_and_keeps_its_epoch() -> 
     assert (registered.rack, registered.fenced, registered.epoch) == ("new", False, epoch)
 
 
-def test_a_new_incarnation_waits_until_the_session_of_the_old_one_expires() -> None:
+def test_new_broker_incarnation_is_rejected_until_old_session_expires() -> None:
     controller = RandomController(0)
     register(controller, request())
     with pytest.raises(Rejected) as refused:
@@ -107,7 +107,7 @@ def test_a_new_incarnation_waits_until_the_session_of_the_old_one_expires() -> N
     assert register(controller, request(incarnation=10)) > 9
 
 
-def test_a_new_incarnation_does_not_wait_for_one_that_shuts_down() -> None:
+def test_new_broker_incarnation_registers_while_old_one_shuts_down() -> None:
     controller = single()
     beat(controller, want_shut_down=True)
     register(controller, request(0, incarnation=10), alive=True)
@@ -149,7 +149,7 @@ def test_a_new_incarnation_does_not_wait_for_one_that_shuts_down() -> None:
         ),
     ],
 )
-def test_invalid_registrations_are_rejected(
+def test_invalid_broker_registrations_are_rejected(
     registration: BrokerRegistrationRequest, code: ErrorCode, message: str
 ) -> None:
     controller = RandomController(0)
@@ -205,7 +205,7 @@ def test_a_broker_that_shut_down_stays_fenced_until_it_registers_again() -> None
 
 
 def test_a_killed_broker_leads_again_after_an_unclean_election() -> None:
-    """Without a clean shutdown and a previous epoch no replica is eligible; only the last known leader is left."""
+    """Without a clean shutdown and a previous epoch, no replica is in the ELR; only the last known leader is left."""
     controller = single()
     register(controller, request(0, incarnation=10))
     partition = controller.image.partition(TOPIC, 0)
@@ -254,10 +254,10 @@ def test_a_failed_directory_takes_its_replicas_offline() -> None:
     beat(controller)
     good, bad = controller.image.brokers[ZERO].directories
     for index, directory in enumerate((good, bad)):
-        row = r.PartitionRecord(
+        record = r.PartitionRecord(
             index, TOPIC, (ZERO,), (ZERO,), leader=ZERO, leader_epoch=LeaderEpoch(0), directories=(directory,)
         )
-        controller.append((*([r.TopicRecord("t", TOPIC)] if not index else []), row))
+        controller.append((*([r.TopicRecord("t", TOPIC)] if not index else []), record))
     beat(controller, offline_log_dirs=[bad])
     assert controller.image.brokers[ZERO].directories == (good,)
     assert [partition.leader for _, _, partition in controller.image.all_partitions()] == [ZERO, NO_LEADER]
@@ -276,7 +276,7 @@ def test_a_broker_does_not_lead_replicas_of_a_lost_directory() -> None:
     assert (partition.leader, partition.elr, partition.last_known_elr) == (NO_LEADER, (), (ZERO,))
 
 
-def test_a_broker_that_returns_without_an_empty_directory_stays_eligible() -> None:
+def test_broker_restarted_without_an_empty_log_dir_stays_in_the_elr() -> None:
     controller = single()
     epoch = controller.image.brokers[ZERO].epoch
     register(controller, request(0, incarnation=10, log_dirs=[DIR, UUID(int=602)], previous_broker_epoch=epoch))
@@ -287,7 +287,7 @@ def test_a_broker_that_returns_without_an_empty_directory_stays_eligible() -> No
     assert partition.elr == (ZERO,)
 
 
-def test_directories_are_cordoned_and_uncordoned() -> None:
+def test_broker_heartbeat_cordons_and_uncordons_log_dirs() -> None:
     controller = single()
     beat(controller, cordoned_log_dirs=[DIR])
     assert controller.image.brokers[ZERO].cordoned_directories == (DIR,)
@@ -324,27 +324,32 @@ def test_a_running_broker_can_be_unregistered() -> None:
 
 
 def many() -> RandomController:
-    """Two brokers, and five partitions that are on both; the first one leads."""
+    """Return a controller with two brokers, and five partitions on both that broker 0 leads."""
     controller = single()
     register(controller, request(1, log_dirs=[UUID(int=602)]))
     controller.append(brokers.unfence_broker(controller.image, {}, ONE).records)
     dirs = (*controller.image.brokers[ZERO].directories, *controller.image.brokers[ONE].directories)
-    rows = [
+    records = [
         r.PartitionRecord(
             n, TOPIC, (ZERO, ONE), (ZERO, ONE), leader=ZERO, leader_epoch=LeaderEpoch(0), directories=dirs
         )
         for n in range(1, 6)
     ]
-    controller.append(tuple(rows))
+    controller.append(tuple(records))
     return controller
 
 
 def without_epochs(image: Image) -> list[tuple[object, ...]]:
-    return [(index, each.leader, each.isr, each.elr, each.last_known_elr) for _, index, each in image.all_partitions()]
+    return [
+        (index, partition.leader, partition.isr, partition.elr, partition.last_known_elr)
+        for _, index, partition in image.all_partitions()
+    ]
 
 
 @pytest.mark.parametrize("previous_epoch", [-1, None], ids=["unclean", "clean"])
-def test_a_restart_in_portions_has_the_same_result(monkeypatch: pytest.MonkeyPatch, previous_epoch: int | None) -> None:
+def test_broker_restart_applied_in_portions_equals_restart_at_once(
+    monkeypatch: pytest.MonkeyPatch, previous_epoch: int | None
+) -> None:
     """Changing ten thousand partitions at once would block all other requests for a third of a second."""
     monkeypatch.setattr(brokers, "PIECE", 2)
     restarted_at_once, restarted_in_portions = many(), many()
@@ -366,9 +371,9 @@ def test_a_restart_in_portions_has_the_same_result(monkeypatch: pytest.MonkeyPat
     assert without_epochs(restarted_in_portions.image) == without_epochs(restarted_at_once.image)
     for controller in (restarted_at_once, restarted_in_portions):
         epoch = controller.image.brokers[ZERO].epoch
-        came = BrokerHeartbeatRequest(ZERO, epoch, current_metadata_offset=controller.image.offset)
+        heartbeat = BrokerHeartbeatRequest(ZERO, epoch, current_metadata_offset=controller.image.offset)
         for piece in (
-            brokers.prepare_unfencing(controller.image, controller.static_settings, came)
+            brokers.prepare_unfencing(controller.image, controller.static_settings, heartbeat)
             if controller is restarted_in_portions
             else ()
         ):

@@ -1,4 +1,4 @@
-"""What a reset leaves of a cluster's metadata."""
+"""What remains of a cluster's metadata after a reset."""
 
 from dataclasses import replace
 from uuid import UUID
@@ -25,12 +25,12 @@ NEW_CLUSTER = apply_records(
 
 
 def reset(image):
-    """The image after one decision, and whether that was the last one."""
+    """Apply one reset decision; return the new image, and whether the reset is complete."""
     decision = reset_cluster(image, "2", ["node"], [ADMIN])
     return apply_records(image, decision.records), decision.response
 
 
-def test_nothing_remains_of_what_clients_have_created():
+def test_cluster_reset_removes_everything_that_clients_created():
     used_cluster = apply_records(
         NEW_CLUSTER,
         [
@@ -52,7 +52,7 @@ def test_nothing_remains_of_what_clients_have_created():
     assert replace(image, offset=NEW_CLUSTER.offset) == NEW_CLUSTER
 
 
-def test_many_topics_are_removed_in_portions():
+def test_cluster_reset_removes_many_topics_in_portions():
     topics = [records.TopicRecord(f"t{number}", UUID(int=number + 9)) for number in range(RECORDS_PER_DECISION + 1)]
     image, is_done = reset(apply_records(NEW_CLUSTER, topics))
     assert (len(image.topics), is_done) == (1, False)

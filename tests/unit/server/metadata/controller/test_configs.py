@@ -29,22 +29,22 @@ SET, DELETE, APPEND, SUBTRACT = Operation
 
 @pytest.fixture
 def controller() -> RandomController:
-    """Two brokers, the topic `a`, eligible leader replicas on."""
+    """A controller with two brokers, the topic `a`, and eligible leader replicas enabled."""
     controller = RandomController(0)
     controller.add_brokers(0, 1)
     controller.append((r.TopicRecord("a", controller.random_topic_id()),))
     return controller
 
 
-def resource(kind: int, name: str, *rows: tuple[str, int, str | None]) -> AlterConfigsResource:
-    return AlterConfigsResource(kind, name, [AlterableConfig(*row) for row in rows])
+def resource(kind: int, name: str, *entries: tuple[str, int, str | None]) -> AlterConfigsResource:
+    return AlterConfigsResource(kind, name, [AlterableConfig(*entry) for entry in entries])
 
 
 def alter(
-    controller: RandomController, *rows: AlterConfigsResource, dry: bool = False
+    controller: RandomController, *entries: AlterConfigsResource, dry: bool = False
 ) -> Sequence[AlterConfigsResourceResponse]:
     decision = configs.alter_configs_incrementally(
-        controller.image, controller.static_settings, IncrementalAlterConfigsRequest(rows, dry)
+        controller.image, controller.static_settings, IncrementalAlterConfigsRequest(entries, dry)
     )
     controller.append(decision.records)
     return decision.response.responses
@@ -53,21 +53,21 @@ def alter(
 def replace(
     controller: RandomController, kind: int, name: str, **values: str | None
 ) -> legacy.AlterConfigsResourceResponse:
-    rows = [legacy.AlterableConfig(key.replace("_", "."), value) for key, value in values.items()]
-    request = legacy.AlterConfigsRequest([legacy.AlterConfigsResource(kind, name, rows)])
+    entries = [legacy.AlterableConfig(key.replace("_", "."), value) for key, value in values.items()]
+    request = legacy.AlterConfigsRequest([legacy.AlterConfigsResource(kind, name, entries)])
     decision = configs.replace_configs(controller.image, controller.static_settings, request)
     controller.append(decision.records)
-    (answer,) = decision.response.responses
-    return answer
+    (response,) = decision.response.responses
+    return response
 
 
 def no_error(kind: int, name: str) -> AlterConfigsResourceResponse:
     return AlterConfigsResourceResponse(0, None, kind, name)
 
 
-def test_keys_are_set_and_deleted_one_by_one(controller: RandomController) -> None:
-    rows = (("retention.ms", SET, "60000"), ("cleanup.policy", SET, "compact,delete"))
-    assert alter(controller, resource(TOPIC, "a", *rows)) == [no_error(TOPIC, "a")]
+def test_incremental_alter_configs_sets_and_deletes_single_configs(controller: RandomController) -> None:
+    changes = (("retention.ms", SET, "60000"), ("cleanup.policy", SET, "compact,delete"))
+    assert alter(controller, resource(TOPIC, "a", *changes)) == [no_error(TOPIC, "a")]
     assert controller.batches[-1][1] == (
         r.ConfigRecord(TOPIC, "a", "retention.ms", "60000"),
         r.ConfigRecord(TOPIC, "a", "cleanup.policy", "compact,delete"),
@@ -78,50 +78,50 @@ def test_keys_are_set_and_deleted_one_by_one(controller: RandomController) -> No
 
 def test_compaction_lags_of_a_topic_are_checked_against_the_broker_defaults(controller: RandomController) -> None:
     controller.static_settings = {**controller.static_settings, "log.cleaner.max.compaction.lag.ms": "3600000"}
-    (answer,) = alter(controller, resource(TOPIC, "a", ("min.compaction.lag.ms", SET, "7200000")))
+    (response,) = alter(controller, resource(TOPIC, "a", ("min.compaction.lag.ms", SET, "7200000")))
     message = "conflict topic config setting min.compaction.lag.ms (7200000) > max.compaction.lag.ms (3600000)"
-    assert (answer.error_code, answer.error_message) == (ErrorCode.INVALID_CONFIG, message)
+    assert (response.error_code, response.error_message) == (ErrorCode.INVALID_CONFIG, message)
     lags = (("min.compaction.lag.ms", SET, "7200000"), ("max.compaction.lag.ms", SET, "9000000"))
     assert alter(controller, resource(TOPIC, "a", *lags)) == [no_error(TOPIC, "a")]
 
 
-def test_unchanged_values_are_not_written(controller: RandomController) -> None:
+def test_unchanged_topic_config_values_write_no_records(controller: RandomController) -> None:
     alter(controller, resource(TOPIC, "a", ("retention.ms", SET, "1")))
     before = controller.image
     alter(controller, resource(TOPIC, "a", ("retention.ms", SET, "1"), ("no.such.key", DELETE, None)))
     assert controller.image is before
 
 
-def test_unchanged_broker_values_are_written_again(controller: RandomController) -> None:
-    """A broker reloads its key stores when their setting is written again."""
-    row = resource(BROKER, "1", ("log.cleaner.threads", SET, "2"))
-    alter(controller, row)
+def test_unchanged_broker_config_values_are_written_again(controller: RandomController) -> None:
+    """A broker reloads its keystores when their config is written again."""
+    change = resource(BROKER, "1", ("log.cleaner.threads", SET, "2"))
+    alter(controller, change)
     count = len(controller.batches)
-    alter(controller, row)
+    alter(controller, change)
     assert len(controller.batches) == count + 1
 
 
-def test_append_and_subtract_change_a_list(controller: RandomController) -> None:
-    """They start with the default if the topic has no value."""
+def test_append_and_subtract_change_a_list_config(controller: RandomController) -> None:
+    """APPEND and SUBTRACT start from the default value if the topic has no override."""
     alter(controller, resource(TOPIC, "a", ("cleanup.policy", APPEND, "compact, delete")))
     assert controller.image.config(TOPIC, "a") == {"cleanup.policy": "delete,compact"}
     alter(controller, resource(TOPIC, "a", ("cleanup.policy", SUBTRACT, "delete,absent")))
     assert controller.image.config(TOPIC, "a") == {"cleanup.policy": "compact"}
 
 
-def test_append_starts_with_the_value_of_the_brokers_properties_file(controller: RandomController) -> None:
+def test_config_append_starts_from_the_brokers_static_value(controller: RandomController) -> None:
     controller.static_settings["log.cleanup.policy"] = "compact"
     alter(controller, resource(BROKER, "", ("log.cleanup.policy", APPEND, "delete")))
     assert controller.image.config(BROKER, "")["log.cleanup.policy"] == "compact,delete"
 
 
-def test_validate_only_writes_nothing(controller: RandomController) -> None:
+def test_alter_configs_with_validate_only_writes_nothing(controller: RandomController) -> None:
     before = controller.image
     assert alter(controller, resource(TOPIC, "a", ("retention.ms", SET, "1")), dry=True) == [no_error(TOPIC, "a")]
     assert controller.image is before
 
 
-def test_each_resource_changes_completely_or_not_at_all(controller: RandomController) -> None:
+def test_alter_configs_is_atomic_for_each_resource(controller: RandomController) -> None:
     good, bad = ("retention.ms", SET, "1"), ("flush.ms", SET, "x")
     responses = alter(
         controller,
@@ -137,7 +137,7 @@ def test_each_resource_changes_completely_or_not_at_all(controller: RandomContro
     assert (controller.image.config(TOPIC, "a"), controller.image.config(METRICS, "m")) == ({}, {"interval.ms": "1000"})
 
 
-def test_settings_of_groups_and_client_metrics_are_stored_unchanged(controller: RandomController) -> None:
+def test_group_and_client_metrics_configs_are_stored_unchanged(controller: RandomController) -> None:
     alter(controller, resource(GROUP, "g1", ("consumer.session.timeout.ms", SET, "46000")))
     alter(controller, resource(METRICS, "cm1", ("match", SET, "client_id=c1,client_software_name=kafka.*")))
     assert controller.image.config(GROUP, "g1") == {"consumer.session.timeout.ms": "46000"}
@@ -236,7 +236,7 @@ REQUEST, CONFIG = ErrorCode.INVALID_REQUEST, ErrorCode.INVALID_CONFIG
         ),
     ],
 )
-def test_invalid_changes_are_rejected(
+def test_invalid_config_changes_are_rejected(
     controller: RandomController, row: AlterConfigsResource, code: ErrorCode, message: str
 ) -> None:
     before = controller.image
@@ -244,9 +244,9 @@ def test_invalid_changes_are_rejected(
     assert controller.image is before
 
 
-def test_duplicate_resources_are_rejected(controller: RandomController) -> None:
-    row = resource(TOPIC, "a", ("retention.ms", SET, "1"))
-    assert [result.error_message for result in alter(controller, row, row)] == [
+def test_alter_configs_rejects_duplicate_resources(controller: RandomController) -> None:
+    change = resource(TOPIC, "a", ("retention.ms", SET, "1"))
+    assert [result.error_message for result in alter(controller, change, change)] == [
         "Each resource must appear at most once."
     ] * 2
 
@@ -260,14 +260,14 @@ def test_changing_min_insync_replicas_clears_the_eligible_leader_replicas(contro
     assert controller.batches[-1][1] == (r.ConfigRecord(TOPIC, "a", "min.insync.replicas", None), r.ClearElrRecord("a"))
 
 
-def test_a_broker_can_set_min_insync_replicas_without_eligible_leader_replicas() -> None:
+def test_per_broker_min_insync_replicas_is_allowed_if_elr_is_disabled() -> None:
     controller = RandomController(0, elr=False)
     controller.add_brokers(1)
     alter(controller, resource(BROKER, "1", ("min.insync.replicas", SET, "2")))
     assert controller.batches[-1][1] == (r.ConfigRecord(BROKER, "1", "min.insync.replicas", "2"),)
 
 
-def test_the_legacy_request_replaces_all_keys(controller: RandomController) -> None:
+def test_legacy_alter_configs_replaces_all_configs(controller: RandomController) -> None:
     alter(controller, resource(TOPIC, "a", ("retention.ms", SET, "1"), ("flush.ms", SET, "2")))
     assert replace(controller, TOPIC, "a", flush_ms="3", segment_ms="4") == legacy.AlterConfigsResourceResponse(
         0, None, TOPIC, "a"
@@ -275,11 +275,11 @@ def test_the_legacy_request_replaces_all_keys(controller: RandomController) -> N
     assert controller.image.config(TOPIC, "a") == {"flush.ms": "3", "segment.ms": "4"}
 
 
-def test_the_legacy_request_keeps_min_insync_replicas_of_the_cluster(controller: RandomController) -> None:
+def test_legacy_alter_configs_cannot_remove_cluster_min_isr_with_elr(controller: RandomController) -> None:
     refused = replace(controller, BROKER, "", log_cleaner_threads="2")
     assert refused.error_message == "Cluster-level min.insync.replicas cannot be removed while ELR is enabled."
     assert replace(controller, BROKER, "", log_cleaner_threads="2", min_insync_replicas="1").error_code == 0
 
 
-def test_the_legacy_request_rejects_null_values(controller: RandomController) -> None:
+def test_legacy_alter_configs_rejects_null_values(controller: RandomController) -> None:
     assert replace(controller, TOPIC, "a", flush_ms=None).error_message == "Null value not supported for : flush.ms"

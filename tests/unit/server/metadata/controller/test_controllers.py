@@ -31,7 +31,7 @@ def test_a_controller_registration_is_recorded() -> None:
     assert decision.records == (RegisterControllerRecord(NodeId(3), UUID(int=5)),)
 
 
-def test_an_old_metadata_version_has_no_controller_registrations() -> None:
+def test_controller_registration_is_unsupported_on_old_metadata_version() -> None:
     with pytest.raises(Rejected) as refused:
         register_controller(Image(), ControllerRegistrationRequest(3))
     assert refused.value.code is ErrorCode.UNSUPPORTED_VERSION
@@ -50,7 +50,9 @@ def test_a_controller_is_unregistered() -> None:
         ("4.4-IV1", OTHER, ErrorCode.UNSUPPORTED_VERSION),
     ],
 )
-def test_an_unregistration_is_refused(metadata_version: str, controller_id: int, code: ErrorCode) -> None:
+def test_invalid_unregister_controller_request_is_rejected(
+    metadata_version: str, controller_id: int, code: ErrorCode
+) -> None:
     with pytest.raises(Rejected) as refused:
         unregister_controller(cluster(metadata_version), UnregisterControllerRequest(controller_id), active_id=ACTIVE)
     assert refused.value.code is code

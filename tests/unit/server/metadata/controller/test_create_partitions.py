@@ -21,7 +21,7 @@ from tests.unit.server.metadata.random_controller import RandomController
 
 @pytest.fixture
 def controller() -> RandomController:
-    """Four brokers, and `first` with three partitions of two replicas."""
+    """A controller with four brokers, and the topic `first` with three partitions of two replicas."""
     controller = RandomController(0)
     controller.add_brokers(0, 1, 2, 3)
     request = CreateTopicsRequest([CreatableTopic("first", 3, 2)])
@@ -32,10 +32,10 @@ def controller() -> RandomController:
 
 
 def grow(
-    controller: RandomController, *rows: CreatePartitionsTopic, dry: bool = False
+    controller: RandomController, *requested: CreatePartitionsTopic, dry: bool = False
 ) -> Sequence[CreatePartitionsTopicResult]:
     decision = create_partitions.add_partitions(
-        controller.image, CreatePartitionsRequest(rows, validate_only=dry), lambda stop: 0
+        controller.image, CreatePartitionsRequest(requested, validate_only=dry), lambda stop: 0
     )
     controller.append(decision.records)
     return decision.response.results
@@ -109,7 +109,7 @@ BAD = ErrorCode.INVALID_REPLICA_ASSIGNMENT
         ),
     ],
 )
-def test_invalid_requests_are_rejected(
+def test_invalid_create_partitions_requests_are_rejected(
     controller: RandomController, row: CreatePartitionsTopic, code: ErrorCode, message: str | None
 ) -> None:
     before = controller.image
@@ -123,7 +123,7 @@ def test_a_request_for_too_many_partitions_is_rejected_as_a_whole(controller: Ra
     assert refused.value.code is ErrorCode.POLICY_VIOLATION
 
 
-def test_duplicate_topics_are_rejected(controller: RandomController) -> None:
+def test_create_partitions_rejects_duplicate_topics(controller: RandomController) -> None:
     twice = [CreatePartitionsTopic("first", 4, None), CreatePartitionsTopic("first", 5, None)]
     assert grow(controller, *twice) == [
         CreatePartitionsTopicResult("first", ErrorCode.INVALID_REQUEST, "Duplicate topic name.")

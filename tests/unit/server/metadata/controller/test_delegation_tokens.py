@@ -13,7 +13,7 @@ ANN = "User:ann"
 
 
 def test_an_expired_token_can_be_removed_but_not_renewed() -> None:
-    """Apache Kafka returns the current time when a token is removed."""
+    """Like Apache Kafka, the controller returns the current time when a token is removed."""
     record = DelegationTokenRecord(ANN, ANN, (), 0, 1_000, 1_000, "t")
     image = apply_records(Image(), (record,))
     shown = delegation_tokens.token_hmac(TERMS.key(), "t")

@@ -1,4 +1,4 @@
-"""Source: KIP-183, KIP-460, KIP-966; the error messages are those of Apache Kafka 4.3.1."""
+"""Tests of ElectLeaders. Source: KIP-183, KIP-460, KIP-966; the error messages are those of Apache Kafka 4.3.1."""
 
 from uuid import UUID
 
@@ -35,17 +35,17 @@ def elect(
 ) -> tuple[list[PartitionChangeRecord], Rows]:
     requested_topics = None if every else [TopicPartitions(topic, indexes) for topic, indexes in named]
     decision = elect_leaders(before, {}, ElectLeadersRequest(type_, requested_topics))
-    rows = [(result.topic, list(result.partition_result)) for result in decision.response.replica_election_results]
-    return [record for record in decision.records if isinstance(record, PartitionChangeRecord)], rows
+    results = [(result.topic, list(result.partition_result)) for result in decision.response.replica_election_results]
+    return [record for record in decision.records if isinstance(record, PartitionChangeRecord)], results
 
 
 def elect_single(before: Image, type_: int) -> tuple[list[PartitionChangeRecord], tuple[int, str | None]]:
-    records, rows = elect(before, type_, (NAME, [0]))
-    ((_, (row,)),) = rows
-    return records, (row.error_code, row.error_message)
+    records, results = elect(before, type_, (NAME, [0]))
+    ((_, (result,)),) = results
+    return records, (result.error_code, result.error_message)
 
 
-def test_the_next_replica_in_the_isr_takes_over_if_there_is_one() -> None:
+def test_elect_next_leader_picks_the_next_isr_member_if_any() -> None:
     def changes(isr: tuple[NodeId, ...], leader: NodeId) -> list[object]:
         return list(elect_next_leaders(image(partition((ZERO, ONE, TWO), isr=isr, leader=leader)), {}, NAME).records)
 
@@ -54,12 +54,12 @@ def test_the_next_replica_in_the_isr_takes_over_if_there_is_one() -> None:
     assert changes((ONE,), ONE) == []
 
 
-def test_the_preferred_replica_leads_again() -> None:
+def test_preferred_election_restores_the_preferred_leader() -> None:
     before = image(partition((ZERO, ONE, TWO), leader=ONE))
     assert elect_single(before, PREFERRED) == ([changed(leader=ZERO)], DONE)
 
 
-def test_a_current_leader_needs_no_election() -> None:
+def test_election_is_not_needed_if_the_preferred_replica_leads() -> None:
     before = image(partition((ZERO, ONE, TWO)))
     assert elect_single(before, PREFERRED) == ([], NOT_NEEDED)
     assert elect_single(before, UNCLEAN) == ([], NOT_NEEDED)
@@ -78,15 +78,15 @@ def test_the_preferred_replica_must_be_in_sync_and_online() -> None:
 
 def test_an_unclean_election_chooses_any_online_replica() -> None:
     before = image(partition((ZERO, ONE), (), leader=NO_LEADER, eligible_leader_replicas=(ZERO,)), down=[ZERO])
-    records, answer = elect_single(before, UNCLEAN)
-    assert answer == DONE
+    records, error = elect_single(before, UNCLEAN)
+    assert error == DONE
     assert records == [changed(isr=(ONE,), leader=ONE, leader_recovery_state=RECOVERING, eligible_leader_replicas=())]
 
 
 def test_an_unclean_election_prefers_an_eligible_replica() -> None:
     before = image(partition((ZERO, ONE, TWO), (), leader=NO_LEADER, eligible_leader_replicas=(TWO,)))
-    records, answer = elect_single(before, UNCLEAN)
-    assert (answer, records) == (DONE, [changed(isr=(TWO,), leader=TWO, eligible_leader_replicas=())])
+    records, error = elect_single(before, UNCLEAN)
+    assert (error, records) == (DONE, [changed(isr=(TWO,), leader=TWO, eligible_leader_replicas=())])
 
 
 def test_an_unclean_election_without_online_replicas_fails() -> None:
@@ -94,23 +94,21 @@ def test_an_unclean_election_without_online_replicas_fails() -> None:
     assert elect_single(before, UNCLEAN) == ([], NOBODY)
 
 
-GONE = DirectoryId(UUID(int=999))  # a directory that the broker has no more
+GONE = DirectoryId(UUID(int=999))  # a directory that the broker no longer has
 
 
 @pytest.mark.parametrize("elr", [True, False])
-def test_the_only_replica_restarts_empty_only_after_an_unclean_election(elr: bool) -> None:
+def test_sole_replica_with_lost_dir_leads_only_after_unclean_election(elr: bool) -> None:
     isr = () if elr else (ZERO,)
     before = image(partition((ZERO,), isr, leader=NO_LEADER, directories=(GONE,)), elr=elr)
     assert elect_single(before, PREFERRED) == ([], NO_PREFERRED)
-    records, answer = elect_single(before, UNCLEAN)
+    records, error = elect_single(before, UNCLEAN)
     now = after(before, records)
-    assert (answer, now.leader, now.isr, now.directories) == (DONE, ZERO, (ZERO,), (UNASSIGNED_DIR,))
+    assert (error, now.leader, now.isr, now.directories) == (DONE, ZERO, (ZERO,), (UNASSIGNED_DIR,))
 
 
 @pytest.mark.parametrize(("directory", "leader"), [(GONE, ZERO), (LOST_DIR, NO_LEADER)], ids=["gone", "failed"])
-def test_topics_with_unclean_elections_restart_empty_unless_the_directory_may_return(
-    directory: DirectoryId, leader: NodeId
-) -> None:
+def test_auto_unclean_election_skips_replica_whose_dir_may_return(directory: DirectoryId, leader: NodeId) -> None:
     before = image(
         partition((ZERO,), (), leader=NO_LEADER, directories=(directory,)),
         configs={"unclean.leader.election.enable": "true"},
@@ -134,7 +132,7 @@ def test_a_preferred_election_is_never_unclean() -> None:
     assert elect_single(before, PREFERRED) == ([], NO_PREFERRED)
 
 
-def test_unknown_topics_and_partitions_are_reported() -> None:
+def test_elect_leaders_reports_unknown_topics_and_partitions() -> None:
     before = image(partition((ZERO, ONE)))
     unknown = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
     assert elect(before, PREFERRED, ("absent", [0]), (NAME, [9])) == (
@@ -146,7 +144,7 @@ def test_unknown_topics_and_partitions_are_reported() -> None:
     )
 
 
-def test_the_response_for_all_partitions_omits_those_without_an_election() -> None:
+def test_elect_leaders_for_all_omits_partitions_needing_no_election() -> None:
     before = image(
         partition((ZERO, ONE)), partition((ZERO, ONE), leader=ONE), partition((TWO, ONE), (ONE,)), partition((ONE, TWO))
     )
@@ -156,7 +154,7 @@ def test_the_response_for_all_partitions_omits_those_without_an_election() -> No
     )
 
 
-def test_a_topic_without_elections_has_an_empty_result() -> None:
+def test_elect_leaders_lists_a_topic_without_elections_as_empty() -> None:
     assert elect(image(partition((ZERO, ONE))), PREFERRED, every=True) == ([], [(NAME, [])])
 
 

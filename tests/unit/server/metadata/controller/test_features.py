@@ -19,9 +19,9 @@ METADATA, ELR, KRAFT = "metadata.version", "eligible.leader.replicas.version", "
 STATIC = QuorumVersions(0, lambda level: "not all of them")
 
 
-def update(controller: RandomController, *rows: tuple[str, int, int], dry: bool = False) -> UpdateFeaturesResponse:
+def update(controller: RandomController, *updates: tuple[str, int, int], dry: bool = False) -> UpdateFeaturesResponse:
     request = UpdateFeaturesRequest(
-        feature_updates=[FeatureUpdateKey(name, level, upgrade_type=kind) for name, level, kind in rows],
+        feature_updates=[FeatureUpdateKey(name, level, upgrade_type=kind) for name, level, kind in updates],
         validate_only=dry,
     )
     decision = features.update_features(
@@ -35,14 +35,14 @@ def no_error() -> UpdateFeaturesResponse:
     return UpdateFeaturesResponse(error_message=None)
 
 
-def test_setting_the_current_level_changes_nothing() -> None:
+def test_updating_a_feature_to_its_current_level_changes_nothing() -> None:
     controller = RandomController(0)
     before = controller.image
     assert update(controller, (METADATA, 33, UP), (ELR, 1, UP), (KRAFT, 0, UP)) == no_error()
     assert controller.image is before
 
 
-def test_levels_can_be_lowered_and_raised_again() -> None:
+def test_feature_levels_can_be_lowered_and_raised_again() -> None:
     controller = RandomController(0)
     assert update(controller, (ELR, 0, DOWN)) == no_error()
     assert controller.batches[-1][1] == (r.FeatureLevelRecord(ELR, 0),)
@@ -51,15 +51,15 @@ def test_levels_can_be_lowered_and_raised_again() -> None:
     assert controller.image.feature(ELR) == 1
 
 
-def test_old_requests_have_their_own_downgrade_field() -> None:
+def test_update_features_honors_the_legacy_allow_downgrade_field() -> None:
     controller = RandomController(0)
-    row = FeatureUpdateKey(ELR, 0, allow_downgrade=True)
-    request = UpdateFeaturesRequest(feature_updates=[row])
+    feature_update = FeatureUpdateKey(ELR, 0, allow_downgrade=True)
+    request = UpdateFeaturesRequest(feature_updates=[feature_update])
     decision = features.update_features(controller.image, {}, request, node_id=NodeId(0), quorum=STATIC)
     assert decision.records == (r.FeatureLevelRecord(ELR, 0),)
 
 
-def test_validate_only_changes_nothing() -> None:
+def test_update_features_with_validate_only_changes_nothing() -> None:
     controller = RandomController(0)
     before = controller.image
     assert update(controller, (ELR, 0, DOWN), dry=True) == no_error()
@@ -115,11 +115,11 @@ def test_enabling_eligible_leader_replicas_sets_min_insync_replicas_for_the_clus
         ),
     ],
 )
-def test_one_invalid_update_rejects_all(row: tuple[str, int, int], message: str) -> None:
+def test_one_invalid_feature_update_fails_the_whole_request(row: tuple[str, int, int], message: str) -> None:
     controller = RandomController(0)
     before = controller.image
-    answer = update(controller, (ELR, 0, DOWN) if row[0] != ELR else (METADATA, 33, UP), row)
-    assert answer == UpdateFeaturesResponse(
+    response = update(controller, (ELR, 0, DOWN) if row[0] != ELR else (METADATA, 33, UP), row)
+    assert response == UpdateFeaturesResponse(
         error_code=ErrorCode.INVALID_UPDATE_VERSION,
         error_message=f"The update failed for all features since the following feature had an error: {message}",
     )
@@ -133,7 +133,7 @@ def test_the_metadata_version_can_be_lowered_if_nothing_is_lost() -> None:
     assert controller.image.metadata_version == 26
 
 
-def test_a_level_needs_its_dependencies_in_the_cluster_or_the_request() -> None:
+def test_feature_level_needs_its_dependencies_finalized_or_requested() -> None:
     controller = RandomController(0, elr=False)
     controller.append((r.FeatureLevelRecord(METADATA, 22),))
     assert update(controller, (ELR, 1, UP)).error_message == (
@@ -143,7 +143,7 @@ def test_a_level_needs_its_dependencies_in_the_cluster_or_the_request() -> None:
     assert update(controller, (METADATA, 33, UP), (ELR, 1, UP)) == no_error()
 
 
-def test_every_node_must_support_the_level() -> None:
+def test_feature_upgrade_requires_support_by_every_node() -> None:
     controller = RandomController(0, elr=False)
     old = r.RegisterBrokerRecord(NodeId(1), features=(r.FeatureRange(METADATA, 7, 30),))
     controller.append((old,))
@@ -156,7 +156,7 @@ def test_every_node_must_support_the_level() -> None:
     assert update(controller, (ELR, 1, UP)) == no_error()
 
 
-def test_no_level_changes_while_a_voter_has_no_registration() -> None:
+def test_feature_update_is_rejected_while_a_voter_is_unregistered() -> None:
     controller = RandomController(0)
     quorum = STATIC._replace(voters=frozenset({NodeId(0), NodeId(2)}))
     request = UpdateFeaturesRequest(feature_updates=[FeatureUpdateKey(ELR, 0, upgrade_type=DOWN)])
@@ -175,7 +175,7 @@ def test_no_level_changes_while_a_voter_has_no_registration() -> None:
     assert accepted == ControllerResult((r.FeatureLevelRecord(ELR, 0),), no_error())
 
 
-def test_kraft_version_is_raised_after_all_checks() -> None:
+def test_kraft_version_is_raised_only_by_a_successful_real_update() -> None:
     """kraft.version is not part of the metadata: the quorum stores its level in a control record."""
     controller = RandomController(0)
     ready = QuorumVersions(0, lambda level: None)
@@ -188,7 +188,7 @@ def test_kraft_version_is_raised_after_all_checks() -> None:
     assert features.raised_kraft_version(request, decision.response, QuorumVersions(1, lambda level: None)) is None
 
 
-def test_a_release_version_includes_all_of_its_features() -> None:
+def test_all_features_of_a_release_can_be_upgraded_in_one_request() -> None:
     """KIP-1022: an upgrade ends with `kafka-features.sh upgrade --release-version`, which sets every feature."""
     controller = RandomController(0, elr=False)
     expected_levels = {

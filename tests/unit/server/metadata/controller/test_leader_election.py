@@ -1,4 +1,4 @@
-"""Source: KIP-966, and the records of Kafka's controller when its only broker restarted (kafka/*.log)."""
+"""Tests of leader election. Source: KIP-966, and the records of Kafka's controller after a restart (kafka/*.log)."""
 
 from pathlib import Path
 from typing import Any
@@ -49,11 +49,11 @@ def decide(before: Partition, isr: tuple[NodeId, ...], by: ElectionRules) -> Par
     return change_partition(TOPIC, 0, before, isr, by)
 
 
-def test_nothing_changes_without_a_reason() -> None:
+def test_a_healthy_partition_gets_no_partition_change_record() -> None:
     assert decide(partition(), (A, B, C), rules(A, B, C)) is None
 
 
-def test_a_valid_leader_stays() -> None:
+def test_a_leader_in_the_isr_stays_leader_when_the_isr_shrinks() -> None:
     assert decide(partition(leader=B), (B, C), rules(A, B, C)) == changed(isr=(B, C))
 
 
@@ -82,29 +82,29 @@ def test_an_eligible_replica_that_returns_is_elected_cleanly() -> None:
     assert decide(before, (), rules(A)) == changed(isr=(A,), leader=A, eligible_leader_replicas=(), last_known_elr=())
 
 
-def test_replicas_removed_from_a_small_isr_become_eligible() -> None:
+def test_replicas_leaving_an_isr_below_min_isr_join_the_elr() -> None:
     before = partition(isr=(A, B))
     assert decide(before, (A,), rules(A, C, min_isr=2)) == changed(isr=(A,), eligible_leader_replicas=(B,))
 
 
-def test_no_replica_is_eligible_while_the_isr_is_large_enough() -> None:
+def test_the_elr_is_cleared_once_the_isr_reaches_min_isr() -> None:
     before = partition(isr=(A,), elr=(B,))
     assert decide(before, (A, C), rules(A, C, min_isr=2)) == changed(isr=(A, C), eligible_leader_replicas=())
 
 
-def test_electing_an_eligible_leader_keeps_the_others_eligible() -> None:
+def test_electing_an_elr_member_keeps_the_other_members_in_the_elr() -> None:
     before = partition(isr=(), leader=NO_LEADER, elr=(B, C), last_known_elr=(A,))
     assert decide(before, (), rules(C, min_isr=2)) == changed(
         isr=(C,), leader=C, eligible_leader_replicas=(B,), last_known_elr=()
     )
 
 
-def test_replicas_of_an_unclean_shutdown_are_not_eligible() -> None:
+def test_replicas_with_an_unclean_shutdown_do_not_join_the_elr() -> None:
     by = rules(unclean_replicas=frozenset({A}))
     assert decide(partition(isr=(A,)), (), by) == changed(isr=(), leader=NO_LEADER, last_known_elr=(A,))
 
 
-def test_the_last_known_leader_leads_again_without_eligible_replicas() -> None:
+def test_the_last_known_leader_is_reelected_if_the_elr_is_empty() -> None:
     before = partition(isr=(), leader=NO_LEADER, last_known_elr=(A,))
     assert decide(before, (), rules(A, B)) == changed(
         isr=(A,), leader=A, last_known_elr=(), leader_recovery_state=RECOVERING
@@ -112,7 +112,7 @@ def test_the_last_known_leader_leads_again_without_eligible_replicas() -> None:
     assert decide(before, (), rules(B)) is None
 
 
-def test_the_last_known_leader_waits_if_logs_are_compared() -> None:
+def test_log_comparison_elects_longest_log_not_last_known_leader() -> None:
     before = partition(isr=(), leader=NO_LEADER, last_known_elr=(A,))
     assert decide(before, (), rules(A, B, C, compare_logs=True)) is None
     assert decide(before, (), rules(A, B, C, compare_logs=True, longest_log_replica=C)) == changed(
@@ -121,7 +121,7 @@ def test_the_last_known_leader_waits_if_logs_are_compared() -> None:
     assert decide(before, (), rules(A, B, compare_logs=True, longest_log_replica=C)) is None
 
 
-def test_logs_are_not_compared_if_unclean_elections_are_allowed() -> None:
+def test_unclean_election_does_not_wait_for_log_comparison() -> None:
     before = partition(isr=(), leader=NO_LEADER, last_known_elr=(B,))
     by = rules(A, B, compare_logs=True, election=Election.UNCLEAN)
     record = decide(before, (), by)
@@ -129,7 +129,7 @@ def test_logs_are_not_compared_if_unclean_elections_are_allowed() -> None:
     assert record.leader == B
 
 
-def test_a_single_replica_is_elected_without_a_comparison() -> None:
+def test_a_sole_replica_is_elected_without_log_comparison() -> None:
     before = Partition((A,), (), NO_LEADER, LeaderEpoch(3), 7, (DIR,), last_known_elr=(A,))
     record = decide(before, (), rules(A, compare_logs=True))
     assert record is not None
@@ -148,7 +148,7 @@ def test_any_online_replica_leads_if_unclean_elections_are_allowed() -> None:
     )
 
 
-def test_a_recovering_partition_is_not_marked_again() -> None:
+def test_election_does_not_set_recovering_state_a_second_time() -> None:
     before = partition(isr=(), leader=NO_LEADER, last_known_elr=(A,), leader_recovery_state=RECOVERING)
     record = decide(before, (), rules(A))
     assert record is not None
@@ -159,13 +159,13 @@ def test_an_unclean_election_is_the_last_resort() -> None:
     assert decide(partition(), (B,), rules(B, C, election=Election.UNCLEAN)) == changed(isr=(B,), leader=B)
 
 
-def test_without_eligible_replicas_the_isr_keeps_its_last_member() -> None:
+def test_with_elr_disabled_the_isr_keeps_its_last_member() -> None:
     by = rules(B, elr=False)
     assert decide(partition(isr=(A,)), (), by) == changed(leader=NO_LEADER)
     assert decide(partition(isr=(A,), leader=NO_LEADER), (A,), rules(A, elr=False)) == changed(leader=A)
 
 
-def test_stored_eligible_replicas_are_cleared_when_the_feature_is_off() -> None:
+def test_stored_elr_is_cleared_when_the_elr_feature_is_disabled() -> None:
     before = partition(isr=(A,), elr=(B,), last_known_elr=(C,))
     assert decide(before, (A,), rules(A, elr=False)) == changed(eligible_leader_replicas=(), last_known_elr=())
 
@@ -188,8 +188,8 @@ def test_a_shrunken_isr_raises_the_leader_epoch_for_old_metadata_versions() -> N
 )
 def test_a_replica_is_online_if_its_directory_is(directory: DirectoryId, online: bool) -> None:
     broker = Broker(A, BrokerEpoch(1), UUID(int=1), (), (), None, False, False, (DIR,))
-    partition_row = Partition((A,), (A,), A, LeaderEpoch(0), 0, (directory,))
-    assert is_online(Image(brokers={A: broker}), partition_row, A) is online
+    state = Partition((A,), (A,), A, LeaderEpoch(0), 0, (directory,))
+    assert is_online(Image(brokers={A: broker}), state, A) is online
 
 
 def nodes(text: str) -> tuple[NodeId, ...]:
@@ -212,7 +212,7 @@ def test_elections_have_the_same_results_as_in_kafka() -> None:
     for line in ELECTIONS:
         case, _, kafkas = line.partition(" | ")
         lists, numbers = case.split(), case.split()
-        replicas, isr, elr, last_known, wanted, up = (nodes(lists[at]) for at in (0, 1, 2, 3, 6, 7))
+        replicas, isr, elr, last_known, target_isr, up = (nodes(lists[at]) for at in (0, 1, 2, 3, 6, 7))
         leader, recovery, unclean, min_isr, keeps_elr, level = (int(numbers[at]) for at in (4, 5, 8, 9, 11, 12))
         before = Partition(
             replicas, isr, NodeId(leader), LeaderEpoch(3), 7, (DIR,) * len(replicas), (), (), recovery, elr, last_known
@@ -225,4 +225,4 @@ def test_elections_have_the_same_results_as_in_kafka() -> None:
             unclean_replicas=frozenset({NodeId(unclean)}) - {-1},
             bump_on_shrink=level < SHRINK_WITHOUT_EPOCH_SINCE,
         )
-        assert format_record(decide(before, wanted, by)) == kafkas, case
+        assert format_record(decide(before, target_isr, by)) == kafkas, case

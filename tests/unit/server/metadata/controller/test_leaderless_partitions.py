@@ -49,7 +49,9 @@ def image(*partitions: Partition, up: tuple[NodeId, ...] = (B, C)) -> Image:
         ),
     ],
 )
-def test_a_line_explains_the_cause_and_the_remedy(partition: Partition, up: tuple[NodeId, ...], line: str) -> None:
+def test_leaderless_partition_log_line_gives_cause_and_remedy(
+    partition: Partition, up: tuple[NodeId, ...], line: str
+) -> None:
     assert explain_leaderless(image(partition, up=up), [(TOPIC, 0)]) == [f"no leader for t-0: {line}"]
 
 
@@ -61,7 +63,7 @@ def test_a_broker_that_shuts_down_is_reported_as_stopping() -> None:
     ]
 
 
-def test_partitions_with_the_same_cause_share_one_line() -> None:
+def test_leaderless_partitions_with_the_same_cause_share_a_log_line() -> None:
     many = image(*[GONE] * 20_000)
     (line,) = explain_leaderless(many, [(TOPIC, index) for index in range(20_000)])
     assert line.startswith("no leader for t-0, t-1, t-10 and 19,997 more partitions: only broker 1 ")
@@ -69,5 +71,5 @@ def test_partitions_with_the_same_cause_share_one_line() -> None:
     assert lines.endswith("for t-0 (broker 2), t-1 (broker 2), t-10 (broker 2) and 19,997 more partitions")
 
 
-def test_partitions_with_a_leader_or_deleted_ones_are_not_reported() -> None:
+def test_led_or_deleted_partitions_are_not_reported_as_leaderless() -> None:
     assert explain_leaderless(image(replace(GONE, leader=B)), [(TOPIC, 0), (TOPIC, 1), (TopicId(UUID(int=9)), 0)]) == []

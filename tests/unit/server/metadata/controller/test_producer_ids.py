@@ -33,7 +33,7 @@ def test_producer_ids_are_allocated_in_blocks_of_1000() -> None:
     ("broker", "epoch", "code"),
     [(0, -1, ErrorCode.STALE_BROKER_EPOCH), (9, -1, ErrorCode.BROKER_ID_NOT_REGISTERED)],
 )
-def test_only_registered_brokers_get_ids(broker: int, epoch: int, code: ErrorCode) -> None:
+def test_only_registered_brokers_can_allocate_producer_ids(broker: int, epoch: int, code: ErrorCode) -> None:
     controller = RandomController(0)
     controller.add_brokers(0)
     with pytest.raises(Rejected) as refused:

@@ -1,4 +1,4 @@
-"""Source: KIP-455, KIP-860, KIP-858; error messages and the rule of completion are those of Apache Kafka 4.3.1."""
+"""Tests of reassignments. Source: KIP-455, KIP-860, KIP-858; messages and completion rule as in Apache Kafka 4.3.1."""
 
 from typing import Any
 
@@ -41,7 +41,7 @@ def dirs(*replicas: NodeId) -> tuple[Any, ...]:
     return tuple(map(directory, replicas))
 
 
-# -- the way
+# -- progress and completion
 
 
 def test_a_reassignment_starts_by_adding_replicas() -> None:
@@ -74,7 +74,7 @@ def test_a_reassignment_ends_when_all_added_replicas_are_in_sync() -> None:
     ]
 
 
-def test_a_leader_that_stays_gets_a_new_epoch() -> None:
+def test_completing_a_reassignment_bumps_the_epoch_of_a_kept_leader() -> None:
     before = moved(image(partition((ZERO, ONE))), ZERO, TWO)
     (record,) = synced(before, ZERO, TWO)
     assert isinstance(record, r.PartitionChangeRecord)
@@ -88,8 +88,10 @@ def test_starting_a_reassignment_keeps_the_leader_and_its_epoch() -> None:
     assert (now.leader, now.leader_epoch, now.isr) == (ZERO, 3, (ZERO, ONE))
 
 
-def test_kept_replicas_need_not_be_in_sync() -> None:
-    """As in Kafka, a reassignment waits for them only if it removes more replicas than it adds."""
+def test_reassignment_completes_though_a_kept_replica_is_out_of_sync() -> None:
+    """As in Kafka, a reassignment waits for the replicas that it keeps only if it removes more replicas than it
+    adds.
+    """
     before = moved(image(partition((ZERO, ONE, TWO), (ZERO, ONE))), ZERO, TWO, THREE)
     (record,) = synced(before, ZERO, THREE)
     assert after(before, [record]).replicas == (ZERO, TWO, THREE)
@@ -103,7 +105,7 @@ def test_lowering_the_replication_factor_waits_for_all_kept_replicas() -> None:
     assert after(before, [record]).replicas == (ONE, TWO)
 
 
-def test_replicas_are_removed_at_once_if_the_rest_is_in_sync() -> None:
+def test_reassignment_that_only_removes_replicas_completes_if_in_sync() -> None:
     before = image(partition((ZERO, ONE, TWO)))
     now = moved(before, ONE, TWO).topics[NAME].partitions[0]
     assert (now.replicas, now.isr, now.leader, now.removing_replicas) == ((ONE, TWO), (ONE, TWO), ONE, ())
@@ -126,26 +128,26 @@ def test_a_reassignment_away_from_offline_brokers_ends_without_them() -> None:
     assert after(before, [record]).replicas == (ONE, TWO)
 
 
-def test_a_fenced_broker_can_be_a_target() -> None:
+def test_a_fenced_broker_can_be_a_reassignment_target() -> None:
     before = moved(image(partition((ZERO, ONE)), down=[FIVE]), ZERO, FIVE)
     assert before.topics[NAME].partitions[0].adding_replicas == (FIVE,)
 
 
-def test_a_failing_removed_replica_does_not_end_the_reassignment() -> None:
+def test_fencing_a_removing_replica_does_not_complete_the_reassignment() -> None:
     before = moved(image(partition((ZERO, ONE))), TWO, THREE)
     records = brokers.fence_broker(before, {}, ZERO).records
     now = after(before, records)
     assert (now.leader, now.isr, now.adding_replicas, now.removing_replicas) == (ONE, (ONE,), (TWO, THREE), (ZERO, ONE))
 
 
-def test_only_replicas_stay_eligible_after_a_reassignment() -> None:
+def test_removed_replicas_are_not_in_the_elr_after_a_reassignment() -> None:
     before = moved(image(partition((ZERO, ONE, TWO)), configs={"min.insync.replicas": "3"}), THREE)
     (record,) = synced(before, ZERO, ONE, TWO, THREE)
     now = after(before, [record])
     assert (now.replicas, now.isr, now.elr) == ((THREE,), (THREE,), ())
 
 
-# -- the way back
+# -- cancellation
 
 
 def test_cancelling_a_reassignment_removes_the_added_replicas() -> None:
@@ -180,13 +182,13 @@ def test_a_reassignment_with_only_added_replicas_in_sync_cannot_be_cancelled() -
     )
 
 
-def test_it_can_be_cancelled_if_unclean_elections_are_allowed() -> None:
+def test_unclean_reassignment_cancel_works_if_unclean_election_enabled() -> None:
     now = cancelled(only_added_in_sync(configs={"unclean.leader.election.enable": "true"})).topics[NAME].partitions[0]
     assert (now.replicas, now.isr, now.leader) == ((ZERO, ONE), (ZERO,), ZERO)
     assert now.leader_recovery_state == RECOVERED
 
 
-def test_cancelling_keeps_the_eligible_replicas_of_a_leaderless_partition() -> None:
+def test_canceling_a_reassignment_keeps_a_leaderless_partitions_elr() -> None:
     before = image(
         partition(
             (TWO, ZERO, ONE),
@@ -202,7 +204,7 @@ def test_cancelling_keeps_the_eligible_replicas_of_a_leaderless_partition() -> N
     assert (now.replicas, now.isr, now.elr, now.leader) == ((ZERO, ONE), (), (ONE,), NO_LEADER)
 
 
-def test_cancelling_requires_a_reassignment() -> None:
+def test_cancel_without_reassignment_gives_no_reassignment_in_progress() -> None:
     assert move(image(partition((ZERO, ONE))), None) == (
         [],
         (ErrorCode.NO_REASSIGNMENT_IN_PROGRESS, None),
@@ -210,7 +212,7 @@ def test_cancelling_requires_a_reassignment() -> None:
 
 
 def test_a_reassignment_never_causes_an_unclean_election() -> None:
-    """This also holds if unclean elections are allowed: only the setting or a command causes one."""
+    """This holds even if unclean elections are enabled: only that config or a command causes an unclean election."""
     before = image(
         partition((ZERO, ONE), (), leader=NO_LEADER, eligible_leader_replicas=(ZERO,)),
         down=[ZERO],
@@ -223,15 +225,15 @@ def test_a_reassignment_never_causes_an_unclean_election() -> None:
 def test_a_removed_last_known_leader_does_not_lead_again() -> None:
     lost = partition((ONE,), (), leader=NO_LEADER, last_known_elr=(ZERO,))
     before = image(lost, down=[ONE])
-    records, answer = move(before, [ONE, TWO])
-    assert answer == DONE
+    records, error = move(before, [ONE, TWO])
+    assert error == DONE
     assert after(before, records).leader == NO_LEADER
 
 
-# -- another one over it
+# -- a new reassignment over a running one
 
 
-def test_a_new_target_counts_the_replicas_that_are_being_added_as_present() -> None:
+def test_new_reassignment_target_treats_adding_replicas_as_current() -> None:
     """Apache Kafka 4.4.0: ReplicationControlManager.changePartitionReassignment."""
     before = moved(moved(image(partition((ZERO, ONE))), TWO, THREE), THREE, FOUR)
     now = before.topics[NAME].partitions[0]
@@ -248,22 +250,22 @@ def test_a_reassignment_to_the_original_replicas_waits_until_it_is_cancelled() -
     assert cancelled(before).topics[NAME].partitions[0].replicas == (ZERO, ONE)
 
 
-def test_a_new_target_that_removes_nothing_keeps_the_earlier_removal() -> None:
+def test_new_reassignment_target_without_removals_keeps_earlier_ones() -> None:
     before = moved(moved(image(partition((ZERO, ONE))), ZERO, THREE), ZERO, ONE, THREE)
     now = before.topics[NAME].partitions[0]
     assert (now.replicas, now.adding_replicas, now.removing_replicas) == ((ZERO, ONE, THREE), (THREE,), (ONE,))
 
 
-def test_the_only_in_sync_replica_stays_until_others_are_in_sync() -> None:
+def test_new_reassignment_target_keeps_the_only_in_sync_replica() -> None:
     now = moved(only_added_in_sync(), FOUR, FIVE).topics[NAME].partitions[0]
     assert (now.replicas, now.isr, now.leader) == ((FOUR, FIVE, ZERO, ONE, TWO, THREE), (TWO,), TWO)
     assert (now.adding_replicas, now.removing_replicas) == ((FOUR, FIVE), (ZERO, ONE, TWO, THREE))
 
 
-# -- what is refused
+# -- what is rejected
 
 
-def test_unknown_topics_and_partitions_are_reported() -> None:
+def test_reassignment_reports_unknown_topics_and_partitions() -> None:
     before = image(partition((ZERO, ONE)))
     assert move(before, [ONE], topic="absent") == ([], (UNKNOWN, "Unable to find a topic named absent."))
     assert move(before, [ONE], index=5) == ([], (UNKNOWN, f"Unable to find partition {NAME}:5."))
@@ -288,16 +290,16 @@ def test_the_replication_factor_changes_only_if_the_request_allows_it() -> None:
     assert move(growing, [ZERO, ONE, FIVE], factor=False)[1] == DONE
 
 
-def test_each_partition_has_its_own_result_and_the_last_duplicate_wins() -> None:
+def test_reassignment_has_per_partition_results_and_last_duplicate_wins() -> None:
     before = image(partition((ZERO, ONE)), partition((ZERO, ONE)))
-    rows = [
+    partitions = [
         ReassignablePartition(0, [TWO, THREE]),
         ReassignablePartition(7, [TWO]),
         ReassignablePartition(1, [ONE, TWO]),
         ReassignablePartition(0, None),
     ]
     decision = reassignments.alter_reassignments(
-        before, {}, AlterPartitionReassignmentsRequest(topics=[ReassignableTopic(NAME, rows)])
+        before, {}, AlterPartitionReassignmentsRequest(topics=[ReassignableTopic(NAME, partitions)])
     )
     assert decision.response.responses[0].partitions == [
         ReassignablePartitionResponse(0, *DONE),
@@ -312,7 +314,7 @@ def test_each_partition_has_its_own_result_and_the_last_duplicate_wins() -> None
 # -- the list
 
 
-def test_the_list_shows_the_running_reassignments() -> None:
+def test_list_partition_reassignments_shows_those_in_progress() -> None:
     now = moved(image(partition((ZERO, ONE)), partition((ZERO, ONE))), ONE, TWO)
     expected = [OngoingTopicReassignment(NAME, [OngoingPartitionReassignment(0, (ONE, TWO, ZERO), (TWO,), (ZERO,))])]
     assert listed(now, every=True) == expected

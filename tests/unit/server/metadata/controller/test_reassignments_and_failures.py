@@ -31,7 +31,7 @@ def unregistered(before: Image, node: NodeId) -> Image:
 
 
 def without_directory(before: Image, node: NodeId) -> Image:
-    """The broker reports in a heartbeat that its only directory has failed."""
+    """Return the image after the broker reports in a heartbeat that its only directory has failed."""
     epoch = before.brokers[node].epoch
     heartbeat = BrokerHeartbeatRequest(node, epoch, epoch, offline_log_dirs=(directory(node),))
     return apply_records(before, brokers.broker_heartbeat(before, {}, heartbeat).records)
@@ -39,24 +39,24 @@ def without_directory(before: Image, node: NodeId) -> Image:
 
 def replicas(now: Image) -> tuple[tuple[NodeId, ...], tuple[NodeId, ...], NodeId]:
     """The replicas, the ISR and the leader of the partition."""
-    partition_row = now.topics[NAME].partitions[0]
-    return partition_row.replicas, partition_row.isr, partition_row.leader
+    state = now.topics[NAME].partitions[0]
+    return state.replicas, state.isr, state.leader
 
 
 def test_a_reassignment_to_an_unregistered_broker_waits_until_it_is_cancelled() -> None:
     now = unregistered(moved(image(partition((ZERO, ONE))), ZERO, FIVE), FIVE)
     assert now.topics[NAME].partitions[0].adding_replicas == (FIVE,)
-    assert move(now, [ZERO, FIVE])[1][0] == BAD  # nobody knows it any more
+    assert move(now, [ZERO, FIVE])[1][0] == BAD  # the broker is no longer registered
     assert replicas(cancelled(now)) == ((ZERO, ONE), (ZERO, ONE), ZERO)
 
 
-def test_a_new_target_replaces_an_unregistered_broker() -> None:
+def test_new_reassignment_target_replaces_an_unregistered_broker() -> None:
     now = moved(unregistered(moved(image(partition((ZERO, ONE))), ZERO, FIVE), FIVE), ZERO, FOUR)
     now = apply_records(now, synced(now, ZERO, ONE, FOUR))
     assert (replicas(now), listed(now, every=True)) == (((ZERO, FOUR), (ZERO, FOUR), ZERO), [])
 
 
-def test_unregistering_a_broker_that_is_being_removed_delays_nothing() -> None:
+def test_unregistering_a_removing_broker_does_not_delay_reassignment() -> None:
     now = unregistered(moved(image(partition((ZERO, ONE))), ONE, TWO), ZERO)
     assert replicas(now) == ((ONE, TWO, ZERO), (ONE,), ONE)
     now = apply_records(now, synced(now, ONE, TWO))
@@ -74,7 +74,7 @@ def test_a_reassignment_continues_when_the_directory_of_an_added_replica_fails()
     now = moved(image(partition((ZERO, ONE))), TWO, THREE)
     now = without_directory(apply_records(now, synced(now, ZERO, ONE, TWO)), TWO)
     assert replicas(now) == ((TWO, THREE, ZERO, ONE), (ZERO, ONE), ZERO)
-    assert [row.adding_replicas for row in listed(now, every=True)[0].partitions] == [(TWO, THREE)]
+    assert [ongoing.adding_replicas for ongoing in listed(now, every=True)[0].partitions] == [(TWO, THREE)]
     assert replicas(cancelled(now)) == ((ZERO, ONE), (ZERO, ONE), ZERO)
 
 

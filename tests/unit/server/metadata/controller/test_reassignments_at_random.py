@@ -1,4 +1,4 @@
-"""Random requests during a reassignment: a partition stays consistent, and a single request ends as it says."""
+"""Random requests during a reassignment: the partition stays consistent, and a single request ends at its target."""
 
 from dataclasses import dataclass, field
 
@@ -54,24 +54,24 @@ class Moving:
         if not reassignments.is_reassigning(state):
             self.start, self.wanted = state.replicas, []
 
-    def step(self, kind: str, who: Replicas) -> None:
+    def step(self, kind: str, nodes: Replicas) -> None:
         match kind:
             case "move":
-                self.ask(who)
+                self.ask(nodes)
             case "cancel":
                 self.ask(None)
             case "sync":
-                self.sync(who)
+                self.sync(nodes)
             case "fence":
-                self.take(brokers.fence_broker(self.now, {}, who[0]).records)
+                self.take(brokers.fence_broker(self.now, {}, nodes[0]).records)
             case "unfence":
-                self.take(brokers.unfence_broker(self.now, {}, who[0]).records)
+                self.take(brokers.unfence_broker(self.now, {}, nodes[0]).records)
             case "elect":
                 self.take(elect_leaders.elect_leaders(self.now, {}, ElectLeadersRequest(0, None)).records)
 
     def ask(self, replicas: Replicas | None) -> ErrorCode:
-        row = ReassignablePartition(0, replicas)
-        request = AlterPartitionReassignmentsRequest(topics=[ReassignableTopic(NAME, [row])])
+        target = ReassignablePartition(0, replicas)
+        request = AlterPartitionReassignmentsRequest(topics=[ReassignableTopic(NAME, [target])])
         decision = reassignments.alter_reassignments(self.now, {}, request)
         if replicas is not None:
             self.wanted.append(replicas)
@@ -79,15 +79,15 @@ class Moving:
         return ErrorCode(decision.response.responses[0].partitions[0].error_code)
 
     def sync(self, who: Replicas) -> None:
-        """The leader proposes itself and those replicas among `who` that are up."""
+        """Send an AlterPartition in which the leader proposes itself and the live replicas among the given brokers."""
         state = self.partition
         if state.leader == NO_LEADER:
             return
         members = [state.leader, *(node for node in who if node in state.replicas and node != state.leader)]
         members = [node for node in members if self.now.is_active(node)]
-        row = RequestPartitionData(0, state.leader_epoch, members, partition_epoch=state.partition_epoch)
+        change = RequestPartitionData(0, state.leader_epoch, members, partition_epoch=state.partition_epoch)
         epoch = self.now.brokers[state.leader].epoch
-        request = AlterPartitionRequest(state.leader, epoch, [RequestTopicData(TOPIC, [row])])
+        request = AlterPartitionRequest(state.leader, epoch, [RequestTopicData(TOPIC, [change])])
         self.take(alter_partition.alter_isr(self.now, {}, request).records)
 
 
@@ -107,10 +107,10 @@ def test_a_partition_is_consistent_at_every_step_of_a_reassignment(
     start: Replicas, todo: list[tuple[str, Replicas]]
 ) -> None:
     moving = Moving(image(partition(start)), start)
-    for kind, who in todo:
+    for kind, nodes in todo:
         before = moving.partition
-        wanted = [{*replicas} for replicas in (moving.start, *moving.wanted)]
-        moving.step(kind, who)
+        targets = [{*replicas} for replicas in (moving.start, *moving.wanted)]
+        moving.step(kind, nodes)
         assert_consistent(moving)
         after = moving.partition
         if after != before:
@@ -121,9 +121,9 @@ def test_a_partition_is_consistent_at_every_step_of_a_reassignment(
             kind not in ("move", "cancel")
             and reassignments.is_reassigning(before)
             and not reassignments.is_reassigning(after)
-            and len(wanted) == 2
+            and len(targets) == 2
         ):
-            assert {*after.replicas} in wanted, "it ends where somebody wanted it"
+            assert {*after.replicas} in targets, "it ends where somebody wanted it"
 
 
 @settings(max_examples=tries(20, thorough=60), deadline=None)
@@ -135,7 +135,7 @@ def test_cancelling_a_reassignment_restores_the_original_replicas(
     moving = Moving(image(partition(start)), start)
     moving.ask(requested)
     if not reassignments.is_reassigning(moving.partition):
-        return  # it took no time
+        return  # the reassignment completed at once
     if grows:
         moving.sync(moving.partition.adding_replicas[:-1] + start)
     assert moving.ask(None) == ErrorCode.NONE
@@ -146,13 +146,11 @@ def test_cancelling_a_reassignment_restores_the_original_replicas(
 
 @settings(max_examples=tries(20, thorough=60), deadline=None)
 @given(some_brokers, st.lists(some_brokers, min_size=1, max_size=4))
-def test_reassignments_that_each_follow_a_cancellation_end_with_the_last(
-    start: Replicas, requests: list[Replicas]
-) -> None:
+def test_repeated_cancel_and_reassign_ends_at_the_last_target(start: Replicas, requests: list[Replicas]) -> None:
     moving = Moving(image(partition(start)), start)
-    for wanted in requests:
+    for target in requests:
         moving.ask(None)
-        moving.ask(wanted)
+        moving.ask(target)
     moving.sync(tuple(BROKERS))
     state = moving.partition
     assert state.replicas == requests[-1]

@@ -1,4 +1,4 @@
-"""Source: KIP-858. Changes of a partition when a broker reports the directory of its replica."""
+"""How a partition changes when a broker reports the directory of its replica. Source: KIP-858."""
 
 from dataclasses import replace
 from uuid import UUID
@@ -23,7 +23,7 @@ from tests.unit.server.metadata.controller.partition_images import ONE, TOPIC, Z
 from tests.unit.server.metadata.controller.partition_images import partition as made
 
 STATIC: settings_lookup.StaticSettings = {}
-REPLACED = DirectoryId(UUID(int=999))  # a disk that the broker has no more
+REPLACED = DirectoryId(UUID(int=999))  # a disk that the broker no longer has
 
 
 def partition(*replicas: NodeId, gone: DirectoryId = REPLACED, elr: bool = True) -> PartitionRecord:
@@ -35,9 +35,11 @@ def partition(*replicas: NodeId, gone: DirectoryId = REPLACED, elr: bool = True)
 
 
 def assign_directory(before: Image, node: NodeId = ZERO) -> tuple[tuple[Record, ...], ErrorCode]:
-    """The records and the response when this broker reports its directory."""
-    row = RequestDirectoryData(directory(node), [RequestTopicData(TOPIC, [RequestPartitionData(0)])])
-    decision = assign_directories(before, STATIC, AssignReplicasToDirsRequest(node, before.brokers[node].epoch, [row]))
+    """Return the records and the error code when this broker sends AssignReplicasToDirs for its directory."""
+    assignment = RequestDirectoryData(directory(node), [RequestTopicData(TOPIC, [RequestPartitionData(0)])])
+    decision = assign_directories(
+        before, STATIC, AssignReplicasToDirsRequest(node, before.brokers[node].epoch, [assignment])
+    )
     return decision.records, ErrorCode(decision.response.directories[0].topics[0].partitions[0].error_code)
 
 
@@ -47,10 +49,10 @@ def test_the_only_replica_leads_again_from_its_new_directory(gone: DirectoryId) 
     records, code = assign_directory(before)
     now = after(before, records)
     assert (code, now.leader, now.isr, now.directories) == (ErrorCode.NONE, ZERO, (ZERO,), (directory(ZERO),))
-    assert now.leader_recovery_state == RECOVERING  # some may be lost
+    assert now.leader_recovery_state == RECOVERING  # records may have been lost
 
 
-def test_the_only_replica_leads_again_if_it_is_still_eligible() -> None:
+def test_sole_replica_still_in_the_elr_leads_cleanly_from_a_new_dir() -> None:
     """The broker reported the lost directory before its failure."""
     before = image(replace(partition(ZERO, gone=LOST_DIR), eligible_leader_replicas=(ZERO,)))
     records, code = assign_directory(before)
@@ -59,7 +61,7 @@ def test_the_only_replica_leads_again_if_it_is_still_eligible() -> None:
     assert now.leader_recovery_state == RECOVERED
 
 
-def test_the_only_replica_leads_again_without_eligible_leader_replicas() -> None:
+def test_sole_replica_leads_from_a_new_dir_with_elr_disabled() -> None:
     before = image(partition(ZERO, elr=False), elr=False)
     records, code = assign_directory(before)
     assert (code, after(before, records).leader) == (ErrorCode.NONE, ZERO)
@@ -84,14 +86,16 @@ def test_one_of_several_replicas_does_not_lead_from_a_new_directory() -> None:
     assert assign_directory(image(partition(ZERO, ONE), down=[ONE])) == ((moved,), ErrorCode.NONE)
 
 
-def test_the_last_in_sync_replica_of_several_does_not_lead_without_eligible_leader_replicas() -> None:
+def test_last_isr_member_in_a_new_dir_is_ineligible_with_elr_disabled() -> None:
     before = image(partition(ZERO, ONE, elr=False), elr=False)
     assert assign_directory(before) == ((), ErrorCode.INELIGIBLE_REPLICA)
 
 
 def test_a_replica_in_a_lost_directory_stops_leading() -> None:
     before = image(made((ZERO, ONE)))
-    row = RequestDirectoryData(LOST_DIR, [RequestTopicData(TOPIC, [RequestPartitionData(0)])])
-    decision = assign_directories(before, STATIC, AssignReplicasToDirsRequest(ZERO, before.brokers[ZERO].epoch, [row]))
+    assignment = RequestDirectoryData(LOST_DIR, [RequestTopicData(TOPIC, [RequestPartitionData(0)])])
+    decision = assign_directories(
+        before, STATIC, AssignReplicasToDirsRequest(ZERO, before.brokers[ZERO].epoch, [assignment])
+    )
     now = after(before, decision.records)
     assert (now.leader, now.isr, now.directories) == (ONE, (ONE,), (LOST_DIR, directory(ONE)))

@@ -17,19 +17,19 @@ from kcli_server.metadata.metadata_records import BrokerRegistrationChangeRecord
 from tests.unit.server.metadata.random_controller import RandomController
 
 
-def plain(count: int) -> list[UsableBroker]:
+def plain_brokers(count: int) -> list[UsableBroker]:
     return [UsableBroker(NodeId(broker), None, False) for broker in range(count)]
 
 
 def first(_: int) -> int:
-    """A draw that is no draw."""
+    """Stand in for the random source, always returning 0."""
     return 0
 
 
 def test_without_racks_each_partition_starts_at_the_next_broker() -> None:
     """As in topics.record: 0,1 1,2 2,3 3,0 after a random start."""
-    assert place_replicas(plain(4), 4, 2, first) == [(0, 1), (1, 2), (2, 3), (3, 0)]
-    assert place_replicas(plain(4), 2, 3, lambda stop: 2 % stop) == [(2, 3, 0), (3, 0, 1)]
+    assert place_replicas(plain_brokers(4), 4, 2, first) == [(0, 1), (1, 2), (2, 3), (3, 0)]
+    assert place_replicas(plain_brokers(4), 2, 3, lambda stop: 2 % stop) == [(2, 3, 0), (3, 0, 1)]
 
 
 def test_replicas_alternate_between_racks_and_their_brokers() -> None:
@@ -51,7 +51,7 @@ def test_fenced_brokers_come_last_in_their_rack_and_never_first() -> None:
     ("brokers", "factor", "message"),
     [
         (
-            plain(4),
+            plain_brokers(4),
             5,
             "The target replication factor of 5 cannot be reached because only 4 broker(s) are registered or some "
             "brokers have all their log directories cordoned.",
@@ -72,12 +72,14 @@ def test_too_few_brokers_are_rejected(brokers: list[UsableBroker], factor: int, 
 
 racks = st.sampled_from([None, "a", "b", "c"])
 clusters = st.lists(st.tuples(racks, st.booleans()), min_size=1, max_size=9).map(
-    lambda rows: [UsableBroker(NodeId(at), rack, fenced) for at, (rack, fenced) in enumerate(rows)]
+    lambda entries: [UsableBroker(NodeId(at), rack, fenced) for at, (rack, fenced) in enumerate(entries)]
 )
 
 
 @given(clusters, st.integers(1, 30), st.data(), st.integers())
-def test_every_placement_is_valid(brokers: list[UsableBroker], count: int, data: st.DataObject, seed: int) -> None:
+def test_placement_has_distinct_brokers_an_unfenced_leader_and_spread_racks(
+    brokers: list[UsableBroker], count: int, data: st.DataObject, seed: int
+) -> None:
     brokers_by_id = {broker.broker_id: broker for broker in brokers}
     factor = data.draw(st.integers(1, len(brokers)))
     assume(not all(broker.fenced for broker in brokers))
@@ -93,7 +95,7 @@ def test_every_placement_is_valid(brokers: list[UsableBroker], count: int, data:
 
 @given(st.integers(1, 9), st.integers(1, 60), st.integers())
 def test_leaders_are_spread_evenly(size: int, count: int, seed: int) -> None:
-    placed = place_replicas(plain(size), count, 1, Random(seed).randrange)
+    placed = place_replicas(plain_brokers(size), count, 1, Random(seed).randrange)
     turns, rest = divmod(count, size)
     led = Counter(replicas[0] for replicas in placed)
     assert set(led.values()) <= {turns, turns + 1}
@@ -102,13 +104,13 @@ def test_leaders_are_spread_evenly(size: int, count: int, seed: int) -> None:
 
 @given(st.integers(2, 9), st.integers())
 def test_each_broker_has_each_replica_position_once_per_round(size: int, seed: int) -> None:
-    placed = place_replicas(plain(size), size, size, Random(seed).randrange)
+    placed = place_replicas(plain_brokers(size), size, size, Random(seed).randrange)
     for place in range(size):
         assert {replicas[place] for replicas in placed} == set(range(size))
 
 
 @pytest.mark.parametrize("rack_names", ["aaa", "aaaa", "abc", "aabbcc"])
-def test_the_partitions_of_a_failed_broker_go_to_all_brokers_that_may_follow_it(rack_names: str) -> None:
+def test_second_replicas_of_a_leader_are_spread_over_all_eligible_brokers(rack_names: str) -> None:
     brokers = [UsableBroker(NodeId(broker), rack, False) for broker, rack in enumerate(rack_names)]
     placed = place_replicas(brokers, 200 * len(brokers), 3, Random(1).randrange)
     for leader in brokers:
@@ -119,7 +121,7 @@ def test_the_partitions_of_a_failed_broker_go_to_all_brokers_that_may_follow_it(
         assert max(successors.values()) < 2 * min(successors.values())
 
 
-def test_a_broker_that_has_stopped_in_an_orderly_way_gets_replicas() -> None:
+def test_broker_fenced_after_controlled_shutdown_still_gets_replicas() -> None:
     controller = RandomController(0)
     controller.add_brokers(0, 1, 2)
     stopped = controller.image.brokers[NodeId(1)]
@@ -140,7 +142,7 @@ def test_stopping_or_cordoned_brokers_are_not_usable() -> None:
     assert usable_brokers(controller.image) == (UsableBroker(NodeId(0), None, False),)
 
 
-def test_the_directory_is_assigned_if_there_is_only_one() -> None:
+def test_replica_gets_a_log_directory_only_if_exactly_one_is_usable() -> None:
     controller = RandomController(0)
     controller.add_brokers(0)
     controller.add_brokers(1, dirs=2)

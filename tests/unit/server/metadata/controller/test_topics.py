@@ -37,19 +37,19 @@ def ids(start: int = 501) -> topics.NewId:
 
 
 def wanted(name: str = "first", partitions: int = 1, factor: int = 1, **configs: str | None) -> CreatableTopic:
-    rows = [CreatableTopicConfig(key.replace("_", "."), value) for key, value in configs.items()]
-    return CreatableTopic(name, partitions, factor, configs=rows)
+    config_entries = [CreatableTopicConfig(key.replace("_", "."), value) for key, value in configs.items()]
+    return CreatableTopic(name, partitions, factor, configs=config_entries)
 
 
 def manual(name: str, *lists: Sequence[int], factor: int = -1, partitions: int = -1) -> CreatableTopic:
-    rows = [CreatableReplicaAssignment(at, brokers) for at, brokers in enumerate(lists)]
-    return CreatableTopic(name, partitions, factor, assignments=rows)
+    assignments = [CreatableReplicaAssignment(at, brokers) for at, brokers in enumerate(lists)]
+    return CreatableTopic(name, partitions, factor, assignments=assignments)
 
 
 def create(
-    controller: RandomController, *rows: CreatableTopic, validate_only: bool = False
+    controller: RandomController, *creatable: CreatableTopic, validate_only: bool = False
 ) -> Sequence[CreatableTopicResult]:
-    request = CreateTopicsRequest(rows, validate_only=validate_only)
+    request = CreateTopicsRequest(creatable, validate_only=validate_only)
     decision = topics.create_topics(controller.image, controller.static_settings, request, ids(), lambda stop: 0)
     controller.append(decision.records)
     return decision.response.topics
@@ -87,12 +87,12 @@ def test_creating_a_topic_writes_topic_config_and_partition_records(controller: 
     assert (result.num_partitions, result.replication_factor) == (2, 3)
 
 
-def test_the_response_has_all_settings_of_the_topic(controller: RandomController) -> None:
+def test_create_topics_response_includes_all_configs_of_the_topic(controller: RandomController) -> None:
     (result,) = create(controller, wanted(retention_ms="1"))
     assert result.configs is not None
-    found = {broker_id.name: (broker_id.value, broker_id.config_source) for broker_id in result.configs}
-    assert len(found) == 37
-    assert (found["retention.ms"], found["min.insync.replicas"], found["flush.ms"]) == (
+    configs = {config.name: (config.value, config.config_source) for config in result.configs}
+    assert len(configs) == 37
+    assert (configs["retention.ms"], configs["min.insync.replicas"], configs["flush.ms"]) == (
         ("1", 1),
         ("1", 3),
         ("9223372036854775807", 5),
@@ -107,7 +107,7 @@ def test_validate_only_writes_nothing_and_returns_the_same_response(controller: 
     assert dry == wet
 
 
-def test_missing_counts_use_the_broker_defaults(controller: RandomController) -> None:
+def test_partition_count_and_replication_factor_default_to_broker_configs(controller: RandomController) -> None:
     controller.static_settings |= {"num.partitions": "3", "default.replication.factor": "2"}
     (result,) = create(controller, wanted("first", -1, -1))
     assert (result.num_partitions, result.replication_factor) == (3, 2)
@@ -122,7 +122,7 @@ def test_fenced_brokers_become_replicas_but_not_in_sync(controller: RandomContro
 
 def test_one_invalid_topic_does_not_affect_the_others(controller: RandomController) -> None:
     results = create(controller, wanted("a.b"), wanted("bad name"), wanted("a_b"), wanted("c"))
-    assert [ErrorCode(broker_id.error_code).name for broker_id in results] == [
+    assert [ErrorCode(result.error_code).name for result in results] == [
         "NONE",
         "INVALID_TOPIC_EXCEPTION",
         "INVALID_TOPIC_EXCEPTION",
@@ -132,7 +132,7 @@ def test_one_invalid_topic_does_not_affect_the_others(controller: RandomControll
     assert list(controller.image.topics) == ["a.b", "c"]
 
 
-def test_duplicate_topics_are_not_created(controller: RandomController) -> None:
+def test_topic_listed_twice_in_create_topics_is_rejected(controller: RandomController) -> None:
     (result,) = create(controller, wanted("twice"), wanted("twice"))
     assert (result.error_code, result.error_message) == (ErrorCode.INVALID_REQUEST, "Duplicate topic name.")
 
@@ -240,16 +240,16 @@ def test_a_new_partition_needs_an_online_replica(controller: RandomController) -
 
 def test_the_partition_limit_applies_to_the_whole_request(controller: RandomController) -> None:
     results = create(controller, wanted("a", MAX_PARTITIONS_A_REQUEST), wanted("b"))
-    assert [ErrorCode(broker_id.error_code).name for broker_id in results] == ["NONE", "POLICY_VIOLATION"]
+    assert [ErrorCode(result.error_code).name for result in results] == ["NONE", "POLICY_VIOLATION"]
 
 
 # Delete
 
 
 def delete(
-    controller: RandomController, *rows: DeleteTopicState, enabled: bool = True
+    controller: RandomController, *deletions: DeleteTopicState, enabled: bool = True
 ) -> Sequence[DeletableTopicResult]:
-    decision = topics.delete_topics(controller.image, DeleteTopicsRequest(topics=rows), enabled=enabled)
+    decision = topics.delete_topics(controller.image, DeleteTopicsRequest(topics=deletions), enabled=enabled)
     controller.append(decision.records)
     return decision.response.responses
 
@@ -265,10 +265,10 @@ def test_topics_are_deleted_by_name_and_by_id(controller: RandomController) -> N
     assert list(controller.image.topics) == ["c"]
 
 
-def test_old_requests_have_a_separate_list_of_names(controller: RandomController) -> None:
+def test_old_delete_topics_versions_use_the_topic_names_field(controller: RandomController) -> None:
     create(controller, wanted("a"))
     decision = topics.delete_topics(controller.image, DeleteTopicsRequest(topic_names=["a", "x"]))
-    assert [(broker_id.name, broker_id.error_code) for broker_id in decision.response.responses] == [
+    assert [(result.name, result.error_code) for result in decision.response.responses] == [
         ("a", 0),
         ("x", ErrorCode.UNKNOWN_TOPIC_OR_PARTITION),
     ]
@@ -298,14 +298,14 @@ def test_invalid_deletions_are_rejected(
     assert delete(controller, row) == [DeletableTopicResult(row.name, row.topic_id, code, message)]
 
 
-def test_duplicate_topics_are_not_deleted(controller: RandomController) -> None:
+def test_topic_listed_twice_in_delete_topics_is_not_deleted(controller: RandomController) -> None:
     create(controller, wanted("a"))
     a = controller.image.topics["a"].topic_id
+    assert [result.error_message for result in delete(controller, DeleteTopicState("a"), DeleteTopicState("a"))] == [
+        "Duplicate topic name."
+    ]
     assert [
-        broker_id.error_message for broker_id in delete(controller, DeleteTopicState("a"), DeleteTopicState("a"))
-    ] == ["Duplicate topic name."]
-    assert [
-        broker_id.error_message for broker_id in delete(controller, DeleteTopicState("a"), DeleteTopicState(None, a))
+        result.error_message for result in delete(controller, DeleteTopicState("a"), DeleteTopicState(None, a))
     ] == [
         "Duplicate topic name.",
         "Duplicate topic id.",

@@ -1,4 +1,4 @@
-"""Source: KIP-966, part 2. The docstring of the module lists the differences."""
+"""Unclean recovery. Source: KIP-966, part 2. The tested module's docstring lists the differences."""
 
 from dataclasses import replace
 from uuid import UUID
@@ -26,8 +26,8 @@ SHORT, LONG, LATER = LogEnd(2, 10), LogEnd(2, 20), LogEnd(3, 5)
 
 def image(*up: NodeId, partition: Partition = LOST) -> Image:
     brokers = {
-        each: Broker(each, BrokerEpoch(40 + each), UUID(int=each), (), (), None, each not in up, False, (DIR,))
-        for each in (A, B, C)
+        node: Broker(node, BrokerEpoch(40 + node), UUID(int=node), (), (), None, node not in up, False, (DIR,))
+        for node in (A, B, C)
     }
     topic = Topic("t", TOPIC, {0: partition})
     return Image(brokers=brokers, topics={"t": topic}, topic_names={TOPIC: "t"})
@@ -83,7 +83,7 @@ def test_the_replica_with_the_longest_log_is_chosen(ends: dict[NodeId, LogEnd], 
 
 
 def test_of_equal_logs_the_preferred_replica_is_chosen() -> None:
-    """After a power failure, the last known leader may only be the last broker that restarted."""
+    """After a power failure, the last known leader may merely be the last broker that restarted."""
     assert (
         choose_leader(replace(LOST, last_known_elr=(C,)), ReplicaLogEnds({A: LONG, B: LONG, C: LONG}), late=False) == A
     )
@@ -96,14 +96,16 @@ def test_recovery_waits_for_missing_responses_until_the_timeout() -> None:
     assert choose_leader(LOST, ReplicaLogEnds({}, missing=True), late=True) is None
 
 
-def test_brokers_without_the_log_request_do_not_block_the_election() -> None:
-    """Brokers of Apache Kafka: the last known leader is elected as in Kafka; others are not compared."""
+def test_brokers_that_cannot_report_log_ends_do_not_block_the_election() -> None:
+    """With Apache Kafka brokers, the last known leader is elected as in Kafka, and other such brokers are not
+    compared.
+    """
     assert choose_leader(LOST, ReplicaLogEnds({B: LONG, C: SHORT}, frozenset({A})), late=False) == A
     assert choose_leader(LOST, ReplicaLogEnds({A: SHORT, C: LONG}, frozenset({B})), late=False) == C
     assert choose_leader(LOST, ReplicaLogEnds({}, frozenset({B, C})), late=True) is None
 
 
-def test_the_chosen_replica_leads_alone_and_recovers() -> None:
+def test_chosen_replica_becomes_leader_and_sole_isr_in_recovering_state() -> None:
     choices = {(TOPIC, 0): ChosenLeader(B, BrokerEpoch(42), 7)}
     assert unclean_recovery.elect_chosen_leaders(image(A, B, C), {}, choices).records == (
         r.PartitionChangeRecord(0, TOPIC, (B,), B, leader_recovery_state=RECOVERING, last_known_elr=()),
@@ -122,5 +124,5 @@ def test_the_chosen_replica_leads_alone_and_recovers() -> None:
     ],
     ids=["gone again", "restarted since", "changed since", "has a leader", "somebody is eligible", "deleted"],
 )
-def test_an_outdated_choice_elects_no_leader(now: Image, choice: ChosenLeader) -> None:
+def test_outdated_unclean_recovery_choice_elects_no_leader(now: Image, choice: ChosenLeader) -> None:
     assert unclean_recovery.elect_chosen_leaders(now, {}, {(TOPIC, 0): choice}).records == ()

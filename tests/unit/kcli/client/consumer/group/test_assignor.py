@@ -1,4 +1,4 @@
-"""The assignors of a group's leader have the results of Kafka's."""
+"""The client-side partition assignors produce the same assignments as Kafka's."""
 
 import pytest
 
@@ -7,13 +7,13 @@ from kcli.client.model import TopicPartition
 
 
 def subscriber(text: str) -> GroupMember:
-    """`id[@instance]: topic ... [= generation partition ...]`"""
+    """Parse a group member from `id[@instance]: topic ... [= generation partition ...]`."""
     name, _, rest = text.partition(":")
     topics, _, had = rest.partition("=")
     generation, *owned = had.split() or ["-1"]
     member_id, _, instance = name.partition("@")
-    keys = frozenset(TopicPartition(key[0], int(key[1:])) for key in owned)
-    return GroupMember(member_id, instance or None, tuple(topics.split()), keys, int(generation))
+    partitions = frozenset(TopicPartition(partition[0], int(partition[1:])) for partition in owned)
+    return GroupMember(member_id, instance or None, tuple(topics.split()), partitions, int(generation))
 
 
 @pytest.mark.parametrize(
@@ -31,8 +31,10 @@ def subscriber(text: str) -> GroupMember:
         (["a@2: t", "b@1: t"], {"t": 1}, "a= b=t0"),
     ],
 )
-def test_members_take_runs_of_each_topic(members: list[str], counts: dict[str, int], expected: str) -> None:
-    assert shown("range", members, counts) == expected
+def test_range_assignor_gives_contiguous_partitions_of_each_topic(
+    members: list[str], counts: dict[str, int], expected: str
+) -> None:
+    assert format_assignment("range", members, counts) == expected
 
 
 @pytest.mark.parametrize(
@@ -44,8 +46,10 @@ def test_members_take_runs_of_each_topic(members: list[str], counts: dict[str, i
         (["a: t"], {}, "a="),
     ],
 )
-def test_partitions_go_round(members: list[str], counts: dict[str, int], expected: str) -> None:
-    assert shown("roundrobin", members, counts) == expected
+def test_roundrobin_assignor_alternates_partitions_between_members(
+    members: list[str], counts: dict[str, int], expected: str
+) -> None:
+    assert format_assignment("roundrobin", members, counts) == expected
 
 
 @pytest.mark.parametrize(
@@ -60,19 +64,22 @@ def test_partitions_go_round(members: list[str], counts: dict[str, int], expecte
         (["a: t u", "b: u"], {"t": 1, "u": 3}, "a=t0,u1 b=u0,u2"),
     ],
 )
-def test_everybody_keeps_what_he_had(members: list[str], counts: dict[str, int], expected: str) -> None:
-    assert shown("sticky", members, counts) == expected
+def test_sticky_assignor_preserves_previous_assignments(
+    members: list[str], counts: dict[str, int], expected: str
+) -> None:
+    assert format_assignment("sticky", members, counts) == expected
 
 
 def test_a_partition_is_not_reassigned_while_a_member_owns_it() -> None:
     members = ["a: t = 1 t0 t1 t2 t3", "b: t"]
-    assert shown("cooperative-sticky", members, {"t": 4}) == "a=t0,t1 b="
-    assert shown("cooperative-sticky", ["a: t = 2 t0 t1", "b: t = 2"], {"t": 4}) == "a=t0,t1 b=t2,t3"
+    assert format_assignment("cooperative-sticky", members, {"t": 4}) == "a=t0,t1 b="
+    assert format_assignment("cooperative-sticky", ["a: t = 2 t0 t1", "b: t = 2"], {"t": 4}) == "a=t0,t1 b=t2,t3"
 
 
-def shown(assignor: str, members: list[str], counts: dict[str, int]) -> str:
+def format_assignment(assignor: str, members: list[str], counts: dict[str, int]) -> str:
     assignment = assign_partitions(assignor, [subscriber(text) for text in members], counts)
     text = [
-        f"{name}={','.join(f'{topic}{index}' for topic, index in keys)}" for name, keys in sorted(assignment.items())
+        f"{name}={','.join(f'{topic}{index}' for topic, index in partitions)}"
+        for name, partitions in sorted(assignment.items())
     ]
     return " ".join(text)

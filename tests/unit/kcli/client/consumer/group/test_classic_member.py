@@ -33,7 +33,7 @@ NODE = 7
 
 
 def joining(settings: GroupSettings = SETTINGS) -> ClassicMember:
-    """A member whose first JoinGroup is under way."""
+    """Return a member whose first JoinGroup is in flight."""
     member = ClassicMember(settings, ["t"])
     assert member.on_time(0) == [FindCoordinator()]
     assert member.on_coordinator(0, 0, NODE) == [JoinGroup("", ("t",))]
@@ -41,20 +41,22 @@ def joining(settings: GroupSettings = SETTINGS) -> ClassicMember:
 
 
 def stable(settings: GroupSettings = SETTINGS, *held: tuple[str, int]) -> ClassicMember:
-    """A member that reads its partitions from offset 10; the time is 0."""
-    member, keys = joining(settings), held or (T0,)
+    """Return a stable member that reads its partitions from offset 10; the time is 0."""
+    member, partitions = joining(settings), held or (T0,)
     assert member.on_joined(0, JoinResult(0, ME, False, ())) == [SyncGroup(ME, {})]
-    assert member.on_synced(0, 0, encode_assignment(keys)) == [FetchOffsets(tuple(keys))]
-    assert member.on_committed_offsets(0, 0, dict.fromkeys(keys, 10)) == [StartReading(dict.fromkeys(keys, 10))]
+    assert member.on_synced(0, 0, encode_assignment(partitions)) == [FetchOffsets(tuple(partitions))]
+    assert member.on_committed_offsets(0, 0, dict.fromkeys(partitions, 10)) == [
+        StartReading(dict.fromkeys(partitions, 10))
+    ]
     return member
 
 
-def test_a_member_id_is_taken_and_the_group_joined_with_it() -> None:
+def test_member_id_required_makes_member_rejoin_with_the_assigned_id() -> None:
     member = joining()
     assert member.on_joined(0, JoinResult(79, MemberEpoch("me", -1), False, ())) == [JoinGroup("me", ("t",))]
 
 
-def test_the_leader_assigns_when_it_knows_the_partitions() -> None:
+def test_group_leader_assigns_partitions_after_fetching_metadata() -> None:
     member = joining()
     members = (
         ("me", None, encode_subscription(MemberSubscription(("t",)))),
@@ -70,14 +72,14 @@ def test_the_leader_assigns_when_it_knows_the_partitions() -> None:
 
 
 @pytest.mark.parametrize(("reset", "start"), [("earliest", EARLIEST), ("latest", LATEST)])
-def test_a_partition_without_an_offset_begins_as_the_setting_says(reset: str, start: int) -> None:
+def test_partition_without_committed_offset_follows_auto_offset_reset(reset: str, start: int) -> None:
     member = joining(SETTINGS._replace(reset=reset))
     member.on_joined(0, JoinResult(0, ME, False, ()))
     member.on_synced(0, 0, encode_assignment([T0, T1]))
     assert member.on_committed_offsets(0, 0, {T0: 5, T1: -1}) == [StartReading({T0: 5, T1: start})]
 
 
-def test_no_offset_and_no_reset_is_a_failure() -> None:
+def test_missing_committed_offset_fails_with_auto_offset_reset_none() -> None:
     member = joining(SETTINGS._replace(reset="none"))
     member.on_joined(0, JoinResult(0, ME, False, ()))
     member.on_synced(0, 0, encode_assignment([T0]))
@@ -87,14 +89,14 @@ def test_no_offset_and_no_reset_is_a_failure() -> None:
     assert " ".join(effect.failure.command) == "groups reset --group g --topic t:0 --to earliest"
 
 
-def test_nothing_assigned_is_no_reason_to_ask_for_offsets() -> None:
+def test_empty_assignment_sends_no_offset_fetch() -> None:
     member = joining()
     member.on_joined(0, JoinResult(0, ME, False, ()))
     assert member.on_synced(0, 0, b"") == [StartReading({})]
     assert member.phase is Phase.STABLE
 
 
-def test_it_beats_in_its_interval_and_commits_in_another() -> None:
+def test_heartbeats_and_auto_commits_follow_separate_intervals() -> None:
     member = stable()
     member.mark_read({T0: 12})
     seen: list[tuple[float, Effect]] = []
@@ -108,7 +110,7 @@ def test_it_beats_in_its_interval_and_commits_in_another() -> None:
                 member.on_commit(now, dict.fromkeys(effect.offsets, 0), effect.offsets)
     beats = [now for now, effect in seen if effect == Heartbeat(ME)]
     assert beats == [3000, 6000, 9000]
-    assert [row for row in seen if row[1] != Heartbeat(ME)] == [(5000, CommitOffsets(ME, {T0: 12}))]
+    assert [entry for entry in seen if entry[1] != Heartbeat(ME)] == [(5000, CommitOffsets(ME, {T0: 12}))]
 
 
 def test_a_committed_offset_is_not_committed_again() -> None:
@@ -117,13 +119,13 @@ def test_a_committed_offset_is_not_committed_again() -> None:
     assert member.uncommitted == {}
 
 
-def test_offsets_of_partitions_that_are_not_held_are_not_committed() -> None:
+def test_offsets_of_unassigned_partitions_are_not_committed() -> None:
     member = stable()
     member.mark_read({T0: 12, T1: 3})
     assert member.uncommitted == {T0: 12}
 
 
-def test_a_rebalance_commits_gives_up_and_joins_in_this_order() -> None:
+def test_rebalance_commits_then_revokes_partitions_then_rejoins() -> None:
     member = stable()
     member.mark_read({T0: 12})
     assert member.on_heartbeat(3000, 27) == [CommitOffsets(ME, {T0: 12}), Heartbeat(ME)]
@@ -131,7 +133,7 @@ def test_a_rebalance_commits_gives_up_and_joins_in_this_order() -> None:
     assert member.assigned == frozenset()
 
 
-def test_a_rebalance_during_a_commit_waits_for_its_answer_and_commits_the_rest() -> None:
+def test_rebalance_waits_for_in_flight_commit_then_commits_newer_offsets() -> None:
     member = stable()
     member.mark_read({T0: 12})
     assert CommitOffsets(ME, {T0: 12}) in member.on_time(5000)
@@ -147,7 +149,7 @@ def test_without_auto_commit_nothing_is_ever_committed() -> None:
 
 
 @pytest.mark.parametrize(("error", "name"), [(22, "me"), (25, "")])
-def test_one_that_was_expelled_gives_up_without_a_commit(error: int, name: str) -> None:
+def test_fenced_member_revokes_partitions_without_committing(error: int, name: str) -> None:
     member = stable()
     member.mark_read({T0: 12})
     notice = Notify("The group g has removed this member; joining again")
@@ -157,7 +159,7 @@ def test_one_that_was_expelled_gives_up_without_a_commit(error: int, name: str) 
 
 
 @pytest.mark.parametrize("error", [15, 16])
-def test_a_coordinator_that_moved_is_looked_for_and_the_partitions_are_kept(error: int) -> None:
+def test_moved_coordinator_is_rediscovered_and_assignment_is_kept(error: int) -> None:
     member = stable()
     member.mark_read({T0: 12})
     assert member.on_heartbeat(6000, error) == []
@@ -168,7 +170,7 @@ def test_a_coordinator_that_moved_is_looked_for_and_the_partitions_are_kept(erro
     assert member.assigned == {T0}
 
 
-def test_a_commit_that_is_lost_on_the_way_to_a_rebalance_is_repeated() -> None:
+def test_commit_before_rebalance_is_retried_if_it_gets_no_response() -> None:
     member = stable()
     member.mark_read({T0: 12})
     member.on_heartbeat(3000, 27)
@@ -177,7 +179,7 @@ def test_a_commit_that_is_lost_on_the_way_to_a_rebalance_is_repeated() -> None:
     assert CommitOffsets(ME, {T0: 12}) in member.on_coordinator(3102, 0, NODE)
 
 
-def test_a_leader_that_assigns_goes_on_to_when_its_coordinator_is_lost() -> None:
+def test_group_leader_still_sends_sync_group_after_losing_coordinator() -> None:
     member = joining()
     member.on_joined(0, JoinResult(0, ME, True, (("me", None, encode_subscription(MemberSubscription(("t",)))),)))
     member.on_no_response(1)
@@ -186,7 +188,7 @@ def test_a_leader_that_assigns_goes_on_to_when_its_coordinator_is_lost() -> None
 
 
 @pytest.mark.parametrize("error", [7, 14])
-def test_a_coordinator_that_is_not_ready_is_asked_again(error: int) -> None:
+def test_join_group_is_retried_while_coordinator_is_not_ready(error: int) -> None:
     member = joining()
     assert member.on_joined(0, JoinResult(error, MemberEpoch(), False, ())) == []
     assert member.on_time(99) == []
@@ -194,13 +196,13 @@ def test_a_coordinator_that_is_not_ready_is_asked_again(error: int) -> None:
 
 
 @pytest.mark.parametrize("error", [23, 24, 26, 30, 81, 82])
-def test_an_error_that_is_not_retriable_is_a_failure(error: int) -> None:
+def test_non_retriable_join_group_error_is_fatal(error: int) -> None:
     (effect,) = joining().on_joined(0, JoinResult(error, MemberEpoch(), False, ()))
     assert isinstance(effect, Fail)
     assert isinstance(effect.failure, Failure)
 
 
-def test_leaving_commits_first() -> None:
+def test_member_commits_offsets_before_leave_group() -> None:
     member = stable()
     member.mark_read({T0: 12})
     assert member.leave(10) == [CommitOffsets(ME, {T0: 12})]
@@ -210,7 +212,7 @@ def test_leaving_commits_first() -> None:
     assert member.on_time(99_999) == []
 
 
-def test_leaving_goes_on_when_the_offsets_belong_to_another_member() -> None:
+def test_leave_group_is_sent_even_if_final_commit_gets_unknown_member_id() -> None:
     member = stable()
     member.mark_read({T0: 12})
     member.leave(10)
@@ -227,20 +229,20 @@ def test_a_static_member_commits_and_does_not_leave() -> None:
     assert member.has_left
 
 
-def test_one_that_never_joined_has_nothing_to_leave() -> None:
+def test_member_that_never_joined_sends_no_leave_group() -> None:
     member = joining()
     assert member.leave(10) == []
     assert member.has_left
 
 
-def test_a_deleted_topic_does_not_keep_a_commit_from_ending() -> None:
+def test_commit_error_for_deleted_topic_does_not_block_the_rebalance() -> None:
     member = stable(SETTINGS, T0, T1)
     member.mark_read({T0: 12, T1: 12})
     member.on_heartbeat(3000, 27)
     assert member.on_commit(3001, {T0: 0, T1: 3}, {T0: 12, T1: 12})[0] == StopReading(frozenset({T0, T1}))
 
 
-def test_topics_that_appear_are_joined_for() -> None:
+def test_new_topic_in_subscription_triggers_a_rejoin() -> None:
     member = stable()
     assert member.on_metadata(100, ["t"], {"t": 1}) == []
     assert member.on_metadata(100, ["t", "u"], {"t": 1, "u": 1}) == [
@@ -249,7 +251,7 @@ def test_topics_that_appear_are_joined_for() -> None:
     ]
 
 
-def test_the_leader_assigns_anew_when_a_topic_grows() -> None:
+def test_group_leader_rejoins_when_a_topic_gains_partitions() -> None:
     member = joining()
     member.on_joined(0, JoinResult(0, ME, True, (("me", None, encode_subscription(MemberSubscription(("t",)))),)))
     member.on_partition_counts(0, {"t": 1})
@@ -259,7 +261,7 @@ def test_the_leader_assigns_anew_when_a_topic_grows() -> None:
     assert member.on_metadata(100, ["t"], {"t": 2}) == [StopReading(frozenset({T0})), JoinGroup("me", ("t",))]
 
 
-def test_partitions_are_not_given_up_while_their_owner_is_in_the_middle_of_a_record() -> None:
+def test_revocation_waits_while_a_record_is_being_processed() -> None:
     member = stable()
     member.mark_read({T0: 12}, being_read=frozenset({T0}))
     assert member.on_heartbeat(3000, 27) == [CommitOffsets(ME, {T0: 12}), Heartbeat(ME)]
@@ -269,8 +271,8 @@ def test_partitions_are_not_given_up_while_their_owner_is_in_the_middle_of_a_rec
     assert member.on_time(member.next_ms) == [CommitOffsets(ME, {T0: 13})]
 
 
-def test_where_reading_begins_is_committed_though_nothing_has_come() -> None:
-    """The next member would start at the latest record, and miss those before it."""
+def test_initial_position_is_committed_without_records() -> None:
+    """Without this commit the next member would start at the latest offset, and miss the records before it."""
     member = joining(SETTINGS._replace(reset="latest"))
     member.on_joined(0, JoinResult(0, ME, False, ()))
     member.on_synced(0, 0, encode_assignment([T0]))
@@ -279,8 +281,8 @@ def test_where_reading_begins_is_committed_though_nothing_has_come() -> None:
     assert member.leave(10) == [CommitOffsets(ME, {T0: 0})]
 
 
-def test_offsets_that_a_transaction_holds_are_waited_for_and_that_is_reported_once() -> None:
-    """KIP-447: UNSTABLE_OFFSET_COMMIT."""
+def test_unstable_offset_commit_is_retried_and_reported_once() -> None:
+    """KIP-447: offsets of an open transaction make OffsetFetch return UNSTABLE_OFFSET_COMMIT."""
     member, effects = joining(), list[Effect]()
     member.on_joined(0, JoinResult(0, ME, False, ()))
     member.on_synced(0, 0, encode_assignment([T0]))
@@ -296,7 +298,7 @@ def test_offsets_that_a_transaction_holds_are_waited_for_and_that_is_reported_on
     assert member.on_committed_offsets(now, 0, {T0: 5}) == [StartReading({T0: 5})]
 
 
-def test_a_group_without_a_coordinator_says_why_after_a_while() -> None:
+def test_long_unavailable_coordinator_is_reported_once_with_its_reason() -> None:
     member = ClassicMember(SETTINGS, ["t"])
     effects, now = list[Effect](), 0.0
     while now < 10_000:

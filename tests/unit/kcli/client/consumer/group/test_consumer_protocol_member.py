@@ -20,7 +20,7 @@ from kcli_protocol.special_timestamps import EARLIEST
 SETTINGS = GroupSettings("g", reset="earliest", protocol=CONSUMER)
 T0, T1, T2 = (TopicPartition("t", number) for number in range(3))
 NODE, BEAT_MS = 7, 3000
-NOBODY = frozenset[tuple[str, int]]()
+NO_PARTITIONS = frozenset[tuple[str, int]]()
 
 
 def at(epoch: int) -> MemberEpoch:
@@ -32,19 +32,19 @@ def report(epoch: int, *owned: tuple[str, int]) -> ConsumerHeartbeat:
 
 
 def joined(settings: GroupSettings = SETTINGS, *held: tuple[str, int]) -> ConsumerProtocolMember:
-    """A member that has reported that it reads `held` from offset 10; the time is 0."""
-    member, keys = ConsumerProtocolMember(settings, ["t"], "me"), frozenset(held or (T0, T1))
+    """Return a member that reads `held` from offset 10 and has acknowledged that assignment; the time is 0."""
+    member, partitions = ConsumerProtocolMember(settings, ["t"], "me"), frozenset(held or (T0, T1))
     assert member.on_time(0) == [FindCoordinator()]
     assert member.on_coordinator(0, 0, NODE) == [report(0)]
-    restore = FetchOffsets(tuple(sorted(keys)))
-    assert member.on_consumer_heartbeat(0, 0, None, 1, BEAT_MS, keys) == [restore]
-    offsets = dict.fromkeys(sorted(keys), 10)
-    assert member.on_committed_offsets(0, 0, offsets) == [StartReading(offsets), report(1, *keys)]
-    assert member.on_consumer_heartbeat(0, 0, None, 1, BEAT_MS, keys) == []
+    restore = FetchOffsets(tuple(sorted(partitions)))
+    assert member.on_consumer_heartbeat(0, 0, None, 1, BEAT_MS, partitions) == [restore]
+    offsets = dict.fromkeys(sorted(partitions), 10)
+    assert member.on_committed_offsets(0, 0, offsets) == [StartReading(offsets), report(1, *partitions)]
+    assert member.on_consumer_heartbeat(0, 0, None, 1, BEAT_MS, partitions) == []
     return member
 
 
-def test_a_partition_without_an_offset_begins_as_the_setting_says() -> None:
+def test_partition_without_committed_offset_follows_auto_offset_reset() -> None:
     member = ConsumerProtocolMember(SETTINGS, ["t"], "me")
     member.on_time(0)
     member.on_coordinator(0, 0, NODE)
@@ -52,7 +52,7 @@ def test_a_partition_without_an_offset_begins_as_the_setting_says() -> None:
     assert member.on_committed_offsets(0, 0, {T0: 5, T1: -1})[0] == StartReading({T0: 5, T1: EARLIEST})
 
 
-def test_it_reports_in_the_interval_that_it_was_given() -> None:
+def test_heartbeats_follow_the_interval_from_the_coordinator() -> None:
     member = joined()
     assert member.next_ms == BEAT_MS
     assert member.on_time(BEAT_MS) == [report(1, T0, T1)]
@@ -78,7 +78,7 @@ def test_a_new_partition_is_added_without_stopping_the_others() -> None:
     assert member.on_committed_offsets(BEAT_MS, 0, {T1: 4}) == [StartReading({T1: 4}), report(2, T0, T1)]
 
 
-def test_offsets_that_come_too_late_are_not_read_from() -> None:
+def test_offsets_fetched_for_an_already_revoked_partition_are_ignored() -> None:
     member = joined(SETTINGS, T0)
     member.on_time(BEAT_MS)
     member.on_consumer_heartbeat(BEAT_MS, 0, None, 2, BEAT_MS, frozenset({T0, T1}))
@@ -87,14 +87,14 @@ def test_offsets_that_come_too_late_are_not_read_from() -> None:
     assert member.on_committed_offsets(2 * BEAT_MS, 0, {T1: 4}) == [FetchOffsets((T2,))]
 
 
-def test_an_assignment_that_cannot_be_read_yet_is_asked_for_again_soon() -> None:
+def test_unresolved_assignment_triggers_an_early_heartbeat() -> None:
     member = joined()
     member.on_time(BEAT_MS)
     member.on_consumer_heartbeat(BEAT_MS, 0, None, 2, BEAT_MS, None)
     assert member.next_ms == BEAT_MS + SETTINGS.backoff_ms
 
 
-def test_a_member_that_is_shut_out_joins_anew_under_its_name() -> None:
+def test_fenced_member_rejoins_with_the_same_member_id() -> None:
     for error in (25, 110):
         member = joined()
         member.mark_read({T0: 12})
@@ -106,7 +106,7 @@ def test_a_member_that_is_shut_out_joins_anew_under_its_name() -> None:
         assert member.uncommitted == {}
 
 
-def test_a_stale_epoch_is_no_reason_to_give_up() -> None:
+def test_commit_is_retried_with_new_epoch_after_stale_member_epoch() -> None:
     member = joined()
     member.mark_read({T0: 12})
     assert member.commit_now(5) == [CommitOffsets(at(1), {T0: 12})]
@@ -115,23 +115,23 @@ def test_a_stale_epoch_is_no_reason_to_give_up() -> None:
     assert member.on_time(105) == [CommitOffsets(at(2), {T0: 12})]
 
 
-def test_it_commits_and_says_farewell() -> None:
+def test_leaving_member_commits_then_sends_leave_heartbeat() -> None:
     for instance, epoch in ((None, -1), ("i", -2)):
         member = joined(SETTINGS._replace(instance=instance))
         member.mark_read({T0: 12})
         assert member.leave(5) == [CommitOffsets(at(1), {T0: 12})]
-        assert member.on_commit(6, {T0: 0}, {T0: 12}) == [ConsumerHeartbeat(at(epoch), (), NOBODY)]
+        assert member.on_commit(6, {T0: 0}, {T0: 12}) == [ConsumerHeartbeat(at(epoch), (), NO_PARTITIONS)]
         assert member.on_left(7, 0) == []
         assert member.has_left
 
 
-def test_one_that_never_joined_just_goes() -> None:
+def test_member_that_never_joined_leaves_without_a_request() -> None:
     member = ConsumerProtocolMember(SETTINGS, ["t"], "me")
     assert member.leave(0) == []
     assert member.has_left
 
 
-def test_a_coordinator_that_moves_is_looked_for_and_sent_all_again() -> None:
+def test_not_coordinator_triggers_rediscovery_and_a_full_heartbeat() -> None:
     member = joined()
     member.on_time(BEAT_MS)
     assert member.on_consumer_heartbeat(BEAT_MS, 16, None, 0, 0, None) == []
@@ -140,7 +140,7 @@ def test_a_coordinator_that_moves_is_looked_for_and_sent_all_again() -> None:
     assert member.on_time(2 * BEAT_MS) == [report(1, T0, T1)]
 
 
-def test_a_refusal_is_reported_in_the_brokers_words() -> None:
+def test_fatal_heartbeat_error_is_reported_with_the_broker_message() -> None:
     member = joined()
     member.on_time(BEAT_MS)
     (effect,) = member.on_consumer_heartbeat(BEAT_MS, 112, "ServerAssignor x is not supported.", 0, 0, None)
@@ -149,7 +149,7 @@ def test_a_refusal_is_reported_in_the_brokers_words() -> None:
     assert member.phase is Phase.STABLE
 
 
-def test_one_that_leaves_with_an_old_epoch_asks_for_the_new_one_and_commits() -> None:
+def test_leaving_member_with_stale_epoch_refreshes_it_and_commits() -> None:
     member = joined()
     member.mark_read({T0: 12, T1: 13})
     assert member.leave(10) == [CommitOffsets(at(1), {T0: 12, T1: 13})]

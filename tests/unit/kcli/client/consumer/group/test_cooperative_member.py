@@ -33,7 +33,7 @@ def joined(member: CooperativeMember, generation: int) -> None:
 
 
 def stable() -> CooperativeMember:
-    """A member of generation 1 that reads T0 and T1."""
+    """Return a member of generation 1 that reads T0 and T1."""
     member = CooperativeMember(SETTINGS, ["t"])
     assert member.on_time(0) == [FindCoordinator()]
     assert member.on_coordinator(0, 0, 7) == [JoinGroup("", ("t",))]
@@ -43,12 +43,12 @@ def stable() -> CooperativeMember:
     return member
 
 
-def test_it_joins_with_what_it_has_and_gives_up_only_what_it_loses() -> None:
+def test_cooperative_rebalance_revokes_only_reassigned_partitions() -> None:
     member = stable()
     member.mark_read({T0: 12})
     assert member.on_heartbeat(0, 27) == [CommitOffsets(at(1), {T0: 12})]
     assert member.on_commit(0, {T0: 0}, {T0: 12}) == [JoinGroup("me", ("t",), frozenset({T0, T1}), 1)]
-    member.mark_read({T1: 15})  # it goes on reading
+    member.mark_read({T1: 15})  # the member keeps reading during the rebalance
     joined(member, 2)
     assert member.on_synced(0, 0, encode_assignment([T0])) == [CommitOffsets(at(2), {T1: 15})]
     again = member.on_commit(0, {T1: 0}, {T1: 15})
@@ -67,7 +67,7 @@ def test_a_new_partition_is_added_without_stopping_the_others() -> None:
     assert member.assigned == frozenset({T0, T1, T2})
 
 
-def test_one_that_is_expelled_has_lost_everything() -> None:
+def test_unknown_member_id_revokes_all_partitions_and_rejoins() -> None:
     member = stable()
     assert member.on_time(3000) == [Heartbeat(at(1))]
     effects, revoked, join = member.on_heartbeat(3000, 25)
@@ -75,8 +75,8 @@ def test_one_that_is_expelled_has_lost_everything() -> None:
     assert (revoked, join) == (StopReading(frozenset({T0, T1})), JoinGroup("", ("t",), frozenset(), 1))
 
 
-def test_one_that_leaves_between_two_generations_commits_in_the_next_one() -> None:
-    """Between them the coordinator accepts no commit, and the last records would be read again."""
+def test_member_leaving_during_rebalance_commits_in_the_next_generation() -> None:
+    """The coordinator accepts no commit between two generations, so the last records would be read again."""
     member = stable()
     assert member.on_heartbeat(0, 27) == [JoinGroup("me", ("t",), frozenset({T0, T1}), 1)]
     member.mark_read({T0: 12})
@@ -87,7 +87,7 @@ def test_one_that_leaves_between_two_generations_commits_in_the_next_one() -> No
     assert member.on_commit(20, {T0: 0}, {T0: 12}) == [LeaveGroup(at(2))]
 
 
-def test_it_does_not_wait_for_ever_for_that() -> None:
+def test_leaving_member_stops_waiting_for_the_rebalance_after_a_timeout() -> None:
     member = stable()
     member.on_heartbeat(0, 27)
     member.mark_read({T0: 12})

@@ -1,4 +1,4 @@
-"""Why a group cannot begin."""
+"""Explanations of why a group's coordinator is unavailable."""
 
 import pytest
 
@@ -17,13 +17,13 @@ from kcli_protocol.messages.metadata import (
     ("group", "partition"),
     [("g", 3), ("app", 1), ("orders", 31), ("größe", 7), ("", 0), ("\N{GRINNING FACE}", 49), ("polygenelubricants", 0)],
 )
-def test_a_group_is_kept_where_java_puts_it(group: str, partition: int) -> None:
-    """Utils.abs("app".hashCode()) % 50, and so on; "polygenelubricants" has the hash that has no absolute value."""
+def test_offsets_topic_partition_of_a_group_matches_java(group: str, partition: int) -> None:
+    """Java computes Utils.abs(group.hashCode()) % 50; "polygenelubricants" hashes to Integer.MIN_VALUE."""
     assert partition_for(group, 50) == partition
 
 
 @pytest.mark.parametrize("message", [None, "", "COORDINATOR_NOT_AVAILABLE", "The coordinator is not available."])
-def test_a_message_that_says_no_more_than_the_code_is_none(message: str | None) -> None:
+def test_coordinator_message_that_only_repeats_the_error_code_is_dropped(message: str | None) -> None:
     assert coordinator_message(15, message) is None
     assert coordinator_message(15, "because") == "because"
 
@@ -48,5 +48,5 @@ def topology(*leaders: int) -> Topology:
         ((-1, 1), "The coordinator is not available."),
     ],
 )
-def test_offline_partitions_of_the_offsets_topic_explain_the_error(leaders: tuple[int, ...], reason: str) -> None:
+def test_offline_offsets_partitions_explain_coordinator_not_available(leaders: tuple[int, ...], reason: str) -> None:
     assert explain("g", 15, topology(*leaders)) == reason

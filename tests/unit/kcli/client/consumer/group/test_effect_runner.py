@@ -27,17 +27,17 @@ def message(request: JoinGroup | SyncGroup | Heartbeat | ConsumerHeartbeat) -> o
         return pump._message(request)
 
 
-def test_a_member_of_the_classic_protocol() -> None:
-    rows = [SyncGroupRequestAssignment("you", b"abc")]
-    expected = SyncGroupRequest("g", 5, "me", "i", "consumer", "range", rows)
+def test_classic_member_builds_join_sync_and_heartbeat_requests() -> None:
+    assignments = [SyncGroupRequestAssignment("you", b"abc")]
+    expected = SyncGroupRequest("g", 5, "me", "i", "consumer", "range", assignments)
     assert message(SyncGroup(ME, {"you": b"abc"}, "range")) == expected
     assert message(Heartbeat(ME)) == HeartbeatRequest("g", 5, "me", "i")
     joins = message(JoinGroup("me", ("t",)))
-    assert [row.name for row in joins.protocols] == ["range", "cooperative-sticky"]  # type: ignore[attr-defined]
+    assert [protocol.name for protocol in joins.protocols] == ["range", "cooperative-sticky"]  # type: ignore[attr-defined]
 
 
-def test_a_member_of_the_consumer_protocol_says_all_that_it_may_say() -> None:
-    """Offsets of a deleted topic cannot be reported."""
+def test_consumer_group_heartbeat_has_all_fields_and_omits_unknown_topics() -> None:
+    """Partitions of a deleted topic cannot be reported, because its topic id is unknown."""
     owned = frozenset({("t", 2), ("t", 0), ("gone", 1)})
     expected = ConsumerGroupHeartbeatRequest(
         "g", "me", 5, "i", "here", 300_000, ("t",), None, "uniform", [TopicPartitions(UUID(int=5), (0, 2))]

@@ -34,7 +34,7 @@ ME = MemberEpoch("me", 5)
 OFFSETS = {TopicPartition("b", 1): 7, TopicPartition("a", 0): 9, TopicPartition("b", 0): 3}
 
 
-def test_a_member_joins_and_leaves() -> None:
+def test_join_group_and_leave_group_requests_have_the_member_fields() -> None:
     protocols = [JoinGroupRequestProtocol("range", b"abc"), JoinGroupRequestProtocol("roundrobin", b"abc")]
     expected = JoinGroupRequest("g", 45_000, 300_000, "me", "i", "consumer", protocols)
     assert group_requests.join_request(SETTINGS, "me", dict.fromkeys(("range", "roundrobin"), b"abc")) == expected
@@ -42,40 +42,44 @@ def test_a_member_joins_and_leaves() -> None:
 
 
 @pytest.mark.parametrize(("leader", "skip"), [("me", False), ("you", False), ("me", True)])
-def test_the_leader_assigns_unless_that_is_done(leader: str, skip: bool) -> None:
+def test_group_leader_assigns_unless_skip_assignment_is_set(leader: str, skip: bool) -> None:
     members = (JoinGroupResponseMember("me", "i", b"abc"), JoinGroupResponseMember("you", None, b""))
     response = JoinGroupResponse(0, 0, 5, "consumer", "range", leader, skip, "me", members)
     expected = JoinResult(0, ME, leader == "me" and not skip, (("me", "i", b"abc"), ("you", None, b"")))
     assert group_requests.read_join(response) == expected
 
 
-def test_offsets_are_asked_for_and_committed_by_topic() -> None:
+def test_offset_fetch_and_offset_commit_group_partitions_by_topic() -> None:
     topics = [OffsetFetchRequestTopic("a", (0,)), OffsetFetchRequestTopic("b", (0, 1))]
     assert group_requests.offset_fetch_request(SETTINGS, list(OFFSETS)) == OffsetFetchRequest(
         "g", topics, require_stable=True
     )
-    single, both = [[OffsetCommitRequestPartition(*row) for row in rows] for rows in ([(0, 9)], [(0, 3), (1, 7)])]
-    rows = [OffsetCommitRequestTopic("a", partitions=single), OffsetCommitRequestTopic("b", partitions=both)]
+    single, both = [
+        [OffsetCommitRequestPartition(*entry) for entry in entries] for entries in ([(0, 9)], [(0, 3), (1, 7)])
+    ]
+    commit_topics = [OffsetCommitRequestTopic("a", partitions=single), OffsetCommitRequestTopic("b", partitions=both)]
     assert group_requests.offset_commit_request(SETTINGS, ME, OFFSETS) == OffsetCommitRequest(
-        "g", 5, "me", "i", -1, rows
+        "g", 5, "me", "i", -1, commit_topics
     )
-    answer = [OffsetCommitResponseTopic("a", partitions=(OffsetCommitResponsePartition(0, 27),))]
-    assert group_requests.commit_errors(OffsetCommitResponse(topics=answer)) == {("a", 0): 27}
+    response_topics = [OffsetCommitResponseTopic("a", partitions=(OffsetCommitResponsePartition(0, 27),))]
+    assert group_requests.commit_errors(OffsetCommitResponse(topics=response_topics)) == {("a", 0): 27}
 
 
 @pytest.mark.parametrize(("whole", "single", "expected"), [(0, 0, 0), (16, 0, 16), (0, 88, 88)])
-def test_committed_offsets_are_understood(whole: int, single: int, expected: int) -> None:
-    rows = (OffsetFetchResponsePartition(0, 9, 2, "", 0), OffsetFetchResponsePartition(1, -1, -1, None, single))
-    response = OffsetFetchResponse(topics=(OffsetFetchResponseTopic("a", rows),), error_code=whole)
+def test_offset_fetch_response_yields_offsets_and_error_code(whole: int, single: int, expected: int) -> None:
+    partitions = (OffsetFetchResponsePartition(0, 9, 2, "", 0), OffsetFetchResponsePartition(1, -1, -1, None, single))
+    response = OffsetFetchResponse(topics=(OffsetFetchResponseTopic("a", partitions),), error_code=whole)
     assert group_requests.read_committed_offsets(response) == (expected, {("a", 0): 9, ("a", 1): -1})
 
 
 @pytest.mark.parametrize(("errors", "expected"), [((88, 88, 0), 88), ((0, 88, 29), 29), ((29, 88, 88), 29)])
-def test_several_partitions_may_fail(errors: tuple[int, ...], expected: int) -> None:
-    """A transaction commits offsets of many partitions (KIP-447); errors that a retry cannot solve are reported
-    first.
-    """
-    rows = tuple(OffsetFetchResponsePartition(number, -1, -1, "", error) for number, error in enumerate(errors))
-    response = OffsetFetchResponse(topics=(OffsetFetchResponseTopic("a", rows), OffsetFetchResponseTopic("b", rows)))
-    error, found = group_requests.read_committed_offsets(response)
-    assert (error, len(found)) == (expected, 6)
+def test_offset_fetch_reports_fatal_partition_error_before_retriable_one(
+    errors: tuple[int, ...], expected: int
+) -> None:
+    """A transaction commits offsets of many partitions (KIP-447), so several partitions may have errors."""
+    partitions = tuple(OffsetFetchResponsePartition(number, -1, -1, "", error) for number, error in enumerate(errors))
+    response = OffsetFetchResponse(
+        topics=(OffsetFetchResponseTopic("a", partitions), OffsetFetchResponseTopic("b", partitions))
+    )
+    error, offsets = group_requests.read_committed_offsets(response)
+    assert (error, len(offsets)) == (expected, 6)

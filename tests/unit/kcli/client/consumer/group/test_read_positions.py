@@ -12,8 +12,8 @@ T0, T1 = TopicPartition("t", 0), TopicPartition("t", 1)
 
 def chunk_of(partition: int, first: int, count: int) -> FetchedChunk:
     data = memoryview(build([Record(0, 0, None, b"%d" % n) for n in range(count)], base_offset=first))
-    row = FetchedPartition("t", partition, 0, -1, -1, 0, (), data)
-    (chunk,) = ChunkSplitter(row, first, BatchRules(committed=False, check_crcs=True)).split()
+    fetched = FetchedPartition("t", partition, 0, -1, -1, 0, (), data)
+    (chunk,) = ChunkSplitter(fetched, first, BatchRules(committed=False, check_crcs=True)).split()
     return chunk
 
 
@@ -27,8 +27,8 @@ def test_a_position_advances_only_when_its_records_are_marked_as_read() -> None:
     assert reading.position(T0, 20) == 15
 
 
-def test_where_all_is_read_the_position_is_where_the_fetcher_stands() -> None:
-    """The end may be higher than the last record, because transaction markers have offsets, too."""
+def test_position_is_the_fetch_position_once_all_records_are_read() -> None:
+    """The fetch position may be beyond the last record, because transaction markers have offsets, too."""
     reading = ReadPositions()
     assert reading.position(T1, 7) == 7
     reading.add([chunk_of(0, 10, 5)])
@@ -36,14 +36,14 @@ def test_where_all_is_read_the_position_is_where_the_fetcher_stands() -> None:
     assert reading.position(T0, 17) == 17
 
 
-def test_a_poll_has_so_many_records_whatever_the_batches_hold() -> None:
+def test_next_records_returns_at_most_the_limit_across_batches() -> None:
     reading = ReadPositions()
     reading.add([chunk_of(0, 0, 3), chunk_of(1, 5, 4)])
-    polls = [[(key[1], record.offset) for key, record in reading.next_records(3)] for _ in range(4)]
+    polls = [[(partition[1], record.offset) for partition, record in reading.next_records(3)] for _ in range(4)]
     assert polls == [[(0, 0), (0, 1), (0, 2)], [(1, 5), (1, 6), (1, 7)], [(1, 8)], []]
 
 
-def test_of_a_partition_that_will_be_lost_only_what_was_taken_may_still_be_read() -> None:
+def test_stop_partition_discards_chunks_not_yet_handed_out() -> None:
     reading = ReadPositions()
     reading.add([chunk_of(0, 10, 5), chunk_of(0, 15, 5), chunk_of(1, 0, 1)])
     assert reading.next_chunk()
@@ -55,7 +55,7 @@ def test_of_a_partition_that_will_be_lost_only_what_was_taken_may_still_be_read(
     assert reading.position(T0, -1) == 15
 
 
-def test_a_partition_that_was_lost_begins_anew() -> None:
+def test_forget_discards_chunks_and_position_of_a_partition() -> None:
     reading = ReadPositions()
     reading.add([chunk_of(0, 10, 5)])
     reading.forget([T0])

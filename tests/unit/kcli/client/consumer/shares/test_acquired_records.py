@@ -25,13 +25,13 @@ def test_renewed_records_stay_acquired() -> None:
     holding.acknowledge(2, 2, RENEW)
     assert (holding.has_renewals, holding.take_acknowledgements()) == (True, (Acknowledgement(2, 2, RENEW),))
     holding.acknowledge(0, 4, ACCEPT)
-    assert {offset for row in holding.take_acknowledgements() for offset in range(row.first, row.last + 1)} == {
+    assert {offset for ack in holding.take_acknowledgements() for offset in range(ack.first, ack.last + 1)} == {
         *range(5)
     }
 
 
-def test_only_what_is_held_can_be_spoken_of() -> None:
-    """The partition may have been reported before, or belong to another member now."""
+def test_only_acquired_records_can_be_acknowledged() -> None:
+    """The other records may have been acknowledged before, or belong to another member now."""
     holding = AcquiredRecords()
     holding.acquire(0, 4)
     holding.acquire(8, 9)

@@ -1,4 +1,4 @@
-"""The state machine of a share group's member: when it says that it is there, and what it makes of the answers."""
+"""The state machine of a share group member: when it sends heartbeats, and how it handles the responses."""
 
 from uuid import UUID
 
@@ -29,8 +29,8 @@ def joined() -> ShareMember:
     return member
 
 
-def test_it_asks_again_soon_until_there_is_something_to_read() -> None:
-    """The first answer has no partitions: the cluster prepares them meanwhile."""
+def test_heartbeats_are_frequent_until_partitions_are_assigned() -> None:
+    """The first heartbeat response has no partitions, because the cluster is still initializing them."""
     member = ShareMember("g", 100)
     member.on_time(0)
     member.on_coordinator(0, 0, NODE, None)
@@ -44,7 +44,7 @@ def test_it_asks_again_soon_until_there_is_something_to_read() -> None:
     assert member.next_ms == 300 + BEAT_MS
 
 
-def test_it_says_goodbye_and_waits_for_the_answer() -> None:
+def test_leave_sends_a_final_heartbeat_and_waits_for_the_response() -> None:
     member = joined()
     assert member.leave(10) == [ShareHeartbeat(LEAVE)]
     assert not member.has_left
@@ -55,7 +55,7 @@ def test_it_says_goodbye_and_waits_for_the_answer() -> None:
     assert stranger.has_left
 
 
-def test_it_joins_again_where_the_group_went_on_without_it() -> None:
+def test_fenced_member_epoch_clears_assignment_and_rejoins() -> None:
     member = joined()
     assert member.on_time(BEAT_MS) == [ShareHeartbeat(1)]
     (effect,) = member.on_heartbeat(BEAT_MS, FENCED_EPOCH, None, 0, 0, None)
@@ -64,7 +64,7 @@ def test_it_joins_again_where_the_group_went_on_without_it() -> None:
     assert member.on_time(member.next_ms) == [ShareHeartbeat(0)]
 
 
-def test_a_coordinator_that_moved_or_is_silent_is_looked_for() -> None:
+def test_moved_or_unresponsive_coordinator_is_rediscovered() -> None:
     member = joined()
     member.on_time(BEAT_MS)
     assert member.on_heartbeat(BEAT_MS, NOT_COORDINATOR, None, 0, 0, None) == []
@@ -79,7 +79,7 @@ def test_a_coordinator_that_moved_or_is_silent_is_looked_for() -> None:
     assert member.on_time(member.next_ms) == [FindCoordinator()]
 
 
-def test_it_says_why_a_group_does_not_begin_and_gives_up_what_cannot_be() -> None:
+def test_loading_coordinator_is_reported_and_authorization_error_is_fatal() -> None:
     member = ShareMember("g", 100)
     member.on_time(0)
     assert member.on_coordinator(0, LOADING, -1, None) == []

@@ -20,19 +20,19 @@ MARKS = {
 
 
 def marked(module: Any, partition: Any) -> list[Any]:
-    """The partitions of MARKS in the words of a request."""
+    """Return the acknowledgements of MARKS as partition entries of a request."""
     batch = module.AcknowledgementBatch
     return [partition(0, [batch(0, 0, (RENEW,))]), partition(1, [batch(4, 6, (ACCEPT,)), batch(7, 7, (GAP,))])]
 
 
-def test_the_coordinator_says_what_to_read() -> None:
-    rows = (beating.TopicPartitions(A, (0, 2)),)
-    response = beating.ShareGroupHeartbeatResponse(assignment=beating.Assignment(rows))
+def test_assignment_is_read_from_share_group_heartbeat_response() -> None:
+    topics = (beating.TopicPartitions(A, (0, 2)),)
+    response = beating.ShareGroupHeartbeatResponse(assignment=beating.Assignment(topics))
     assert share_requests.read_assignment(response) == {(A, 0), (A, 2)}
     assert share_requests.read_assignment(beating.ShareGroupHeartbeatResponse()) is None
 
 
-def test_fetch() -> None:
+def test_share_fetch_request_has_limits_partitions_and_acknowledgements() -> None:
     first, second = marked(fetching, fetching.FetchPartition)
     expected = fetching.ShareFetchRequest(
         group_id="g",
@@ -50,7 +50,7 @@ def test_fetch() -> None:
     assert share_requests.fetch_request(SETTINGS, "me", ShareFetch(5, ((A, 3),), ((B, 9),), MARKS)) == expected
 
 
-def test_acknowledge() -> None:
+def test_share_acknowledge_request_is_built_and_partition_errors_are_read() -> None:
     first, second = marked(acknowledging, acknowledging.AcknowledgePartition)
     expected = acknowledging.ShareAcknowledgeRequest(
         group_id="g",
@@ -60,6 +60,8 @@ def test_acknowledge() -> None:
         topics=[acknowledging.AcknowledgeTopic(A, [first]), acknowledging.AcknowledgeTopic(B, [second])],
     )
     assert share_requests.acknowledge_request(SETTINGS, "me", ShareAcknowledge(6, MARKS, renewal=True)) == expected
-    rows = (acknowledging.PartitionData(0), acknowledging.PartitionData(1, 121, "late"))
-    response = acknowledging.ShareAcknowledgeResponse(responses=(acknowledging.ShareAcknowledgeTopicResponse(A, rows),))
+    partitions = (acknowledging.PartitionData(0), acknowledging.PartitionData(1, 121, "late"))
+    response = acknowledging.ShareAcknowledgeResponse(
+        responses=(acknowledging.ShareAcknowledgeTopicResponse(A, partitions),)
+    )
     assert share_requests.partition_errors(response) == {(A, 1): 121}

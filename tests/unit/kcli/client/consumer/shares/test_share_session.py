@@ -13,10 +13,10 @@ PLACE = (UUID(int=1), 0)
 LOCK_MS = 30_000
 
 
-def opened(*wanted: tuple[UUID, int]) -> ShareSession:
+def opened(*partitions: tuple[UUID, int]) -> ShareSession:
     session = ShareSession()
-    session.wanted = frozenset(wanted)
-    assert session.next_request(0, wants_records=True, renewal_is_supported=True) == ShareFetch(0, wanted, (), {})
+    session.wanted = frozenset(partitions)
+    assert session.next_request(0, wants_records=True, renewal_is_supported=True) == ShareFetch(0, partitions, (), {})
     assert session.on_response()
     return session
 
@@ -36,7 +36,7 @@ def test_acknowledgements_are_sent_with_the_next_fetch_or_alone() -> None:
     )
 
 
-def test_time_is_asked_for_before_half_of_it_is_over_and_only_where_that_is_understood() -> None:
+def test_locks_are_renewed_at_half_their_duration_if_supported() -> None:
     session = opened(PLACE)
     session.records_of(PLACE).acquire(0, 1)
     session.acquired(0, LOCK_MS)
@@ -47,7 +47,7 @@ def test_time_is_asked_for_before_half_of_it_is_over_and_only_where_that_is_unde
     )
 
 
-def test_a_renewal_that_was_asked_for_is_not_sent_with_a_fetch() -> None:
+def test_explicit_renewal_is_sent_in_share_acknowledge_not_share_fetch() -> None:
     session = opened(PLACE)
     session.records_of(PLACE).acquire(0, 1)
     session.records_of(PLACE).acknowledge(1, 1, RENEW)
@@ -64,7 +64,7 @@ def test_nothing_is_renewed_when_the_session_ends() -> None:
     assert session.final_request() == ShareAcknowledge(FINAL, {PLACE: (Acknowledgement(0, 0, ACCEPT),)})
 
 
-def test_a_partition_that_is_no_longer_ours_is_forgotten() -> None:
+def test_unassigned_partition_is_forgotten_in_the_next_share_fetch() -> None:
     other = (UUID(int=2), 3)
     session = opened(PLACE)
     session.wanted = frozenset({other})
@@ -73,13 +73,13 @@ def test_a_partition_that_is_no_longer_ours_is_forgotten() -> None:
     )
 
 
-def test_the_last_words_end_the_session() -> None:
+def test_final_request_sends_acknowledgements_and_closes_the_session() -> None:
     session = opened(PLACE)
     session.records_of(PLACE).acquire(0, 5)
     session.records_of(PLACE).acknowledge(0, 0, ACCEPT)
     assert session.final_request() == ShareAcknowledge(FINAL, {PLACE: (Acknowledgement(0, 0, ACCEPT),)})
     assert session.final_request() is None
-    assert ShareSession().final_request() is None  # it has never begun
+    assert ShareSession().final_request() is None  # this session was never opened
 
 
 class Broker:
@@ -95,26 +95,26 @@ class Broker:
         self.free |= self.given
         self.given, self.epoch = set(), 0
 
-    def answer(self, asked: ShareFetch | ShareAcknowledge, most: int) -> list[int]:
-        assert asked.epoch in (self.epoch, FINAL)
-        assert asked.epoch or not asked.acknowledgements, "a new session has nothing to tell"
-        for first, last, kind in asked.acknowledgements.get(PLACE, ()):
-            rows = set(range(first, last + 1))
-            assert rows <= self.given, "it was told of what it has not handed out"
+    def answer(self, request: ShareFetch | ShareAcknowledge, max_records: int) -> list[int]:
+        assert request.epoch in (self.epoch, FINAL)
+        assert request.epoch or not request.acknowledgements, "a new session has nothing to tell"
+        for first, last, kind in request.acknowledgements.get(PLACE, ()):
+            offsets = set(range(first, last + 1))
+            assert offsets <= self.given, "it was told of what it has not handed out"
             if kind == ACCEPT:
-                self.given -= rows
-                self.accepted |= rows
+                self.given -= offsets
+                self.accepted |= offsets
         self.epoch += 1
-        if asked.epoch == FINAL:
+        if request.epoch == FINAL:
             self.hang_up()
-        found = sorted(self.free)[:most] if isinstance(asked, ShareFetch) else []
+        found = sorted(self.free)[:max_records] if isinstance(request, ShareFetch) else []
         self.free -= set(found)
         self.given |= set(found)
         return found
 
 
 @pytest.mark.parametrize("seed", seeds(12, thorough=60))
-def test_every_record_is_read_and_none_is_accepted_that_was_not(seed: int) -> None:
+def test_all_records_are_read_before_acceptance_despite_disconnects(seed: int) -> None:
     rng = random.Random(seed)
     broker, session, read = Broker(40), ShareSession(), set[int]()
     session.wanted = frozenset({PLACE})
@@ -125,16 +125,16 @@ def test_every_record_is_read_and_none_is_accepted_that_was_not(seed: int) -> No
         request = session.next_request(now, wants_records=not waiting, renewal_is_supported=True)
         if request:
             lost = rng.random()
-            found = broker.answer(request, rng.randint(1, 9)) if lost > 0.05 else []
+            offsets = broker.answer(request, rng.randint(1, 9)) if lost > 0.05 else []
             if lost < 0.1:  # the connection ends before the request, or after it
                 broker.hang_up()
                 session.on_response(-1)
                 continue
             session.on_response()
-            for offset in found:
+            for offset in offsets:
                 session.records_of(PLACE).acquire(offset, offset)
             session.acquired(now, LOCK_MS)
-            waiting += found
+            waiting += offsets
         while waiting and rng.random() < 0.7:
             offset = waiting.pop(0)
             read.add(offset)

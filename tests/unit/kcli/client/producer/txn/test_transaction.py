@@ -37,7 +37,7 @@ def open_(*, implicit: bool) -> Transaction:
 
 
 def written(*, implicit: bool) -> Transaction:
-    """A transaction with records in T0."""
+    """Return a transaction with records in T0."""
     transaction = open_(implicit=implicit)
     if not transaction.may_write(T0):
         assert transaction.on_time(0) == [AddPartitions(ME, (T0,))]
@@ -46,7 +46,7 @@ def written(*, implicit: bool) -> Transaction:
     return transaction
 
 
-def test_in_the_old_way_partitions_are_announced_before_they_are_written() -> None:
+def test_transaction_v1_sends_add_partitions_to_txn_before_producing() -> None:
     transaction = open_(implicit=False)
     assert (transaction.may_write(T1), transaction.may_write(T0)) == (False, False)
     assert transaction.on_time(0) == [AddPartitions(ME, (T0, T1))]
@@ -62,7 +62,7 @@ def test_in_the_old_way_partitions_are_announced_before_they_are_written() -> No
     assert not transaction.may_write(T0), "each transaction announces anew"
 
 
-def test_in_the_new_way_the_end_gives_the_next_epoch() -> None:
+def test_transaction_v2_gets_the_next_producer_epoch_from_end_txn() -> None:
     transaction = open_(implicit=True)
     assert transaction.may_write(T0)
     assert transaction.is_settled
@@ -74,13 +74,13 @@ def test_in_the_new_way_the_end_gives_the_next_epoch() -> None:
 
 
 @pytest.mark.parametrize("implicit", [True, False])
-def test_a_transaction_without_anything_needs_no_end(implicit: bool) -> None:
+def test_committing_an_empty_transaction_sends_no_end_txn(implicit: bool) -> None:
     transaction = open_(implicit=implicit)
     transaction.commit()
     assert (transaction.on_time(0), transaction.phase) == ([], Phase.READY)
 
 
-def test_a_coordinator_that_moves_is_looked_for_and_asked_again() -> None:
+def test_end_txn_is_resent_to_the_new_coordinator_after_not_coordinator() -> None:
     transaction = written(implicit=True)
     transaction.commit()
     turn = transaction.request_epoch
@@ -96,7 +96,7 @@ def test_a_coordinator_that_moves_is_looked_for_and_asked_again() -> None:
     assert transaction.on_time(300) == [FindCoordinator("x")]
 
 
-def test_the_first_partition_waits_but_little_for_the_end_of_the_last_transaction() -> None:
+def test_first_add_partitions_retries_concurrent_transactions_quickly() -> None:
     transaction = open_(implicit=False)
     transaction.may_write(T0)
     assert transaction.on_time(0) == [AddPartitions(ME, (T0,))]
@@ -106,7 +106,7 @@ def test_the_first_partition_waits_but_little_for_the_end_of_the_last_transactio
 
 
 @pytest.mark.parametrize("implicit", [True, False])
-def test_after_a_failure_only_an_abort_is_possible(implicit: bool) -> None:
+def test_failed_transaction_can_only_be_aborted(implicit: bool) -> None:
     transaction = written(implicit=implicit)
     transaction.fail(Failure("lost"))
     transaction.fail(Failure("another"))
@@ -119,13 +119,13 @@ def test_after_a_failure_only_an_abort_is_possible(implicit: bool) -> None:
     assert transaction.on_time(0) == [EndTransaction(ME, committed=False)]
     if implicit:
         assert transaction.on_transaction_ended(0, 0, NEXT) == []
-    else:  # numbers are missing in the partition: it needs another epoch
+    else:  # the partition has a gap in its sequence numbers, so the producer needs a new epoch
         assert transaction.on_transaction_ended(0, 0, ProducerEpoch()) == [InitProducerId(ME)]
         assert transaction.on_producer_id(0, 0, NEXT, implicit=False) == []
     assert (transaction.phase, transaction.producer, transaction.is_settled) == (Phase.READY, NEXT, True)
 
 
-def test_an_abort_after_success_keeps_the_epoch_of_the_old_way() -> None:
+def test_transaction_v1_abort_without_a_failure_keeps_the_producer_epoch() -> None:
     transaction = written(implicit=False)
     transaction.abort()
     assert transaction.on_time(0) == [EndTransaction(ME, committed=False)]
@@ -134,7 +134,7 @@ def test_an_abort_after_success_keeps_the_epoch_of_the_old_way() -> None:
 
 
 @pytest.mark.parametrize("error", [47, 90])
-def test_a_fenced_producer_is_dead(error: int) -> None:
+def test_producer_fenced_on_end_txn_is_fatal(error: int) -> None:
     transaction = written(implicit=True)
     transaction.commit()
     transaction.on_time(0)
@@ -146,7 +146,7 @@ def test_a_fenced_producer_is_dead(error: int) -> None:
     assert transaction.phase is Phase.DEAD
 
 
-def test_a_topic_that_is_denied_costs_the_transaction() -> None:
+def test_topic_authorization_failed_makes_the_transaction_abortable() -> None:
     transaction = open_(implicit=False)
     transaction.may_write(T0)
     transaction.may_write(T1)
@@ -159,7 +159,7 @@ def test_a_topic_that_is_denied_costs_the_transaction() -> None:
     assert (transaction.on_time(0), transaction.phase) == ([], Phase.READY)
 
 
-def test_an_abort_does_not_overtake_what_is_under_way() -> None:
+def test_abort_waits_for_in_flight_add_partitions_to_txn() -> None:
     transaction = open_(implicit=False)
     transaction.may_write(T0)
     assert transaction.on_time(0) == [AddPartitions(ME, (T0,))]
@@ -177,7 +177,7 @@ def test_a_transaction_without_added_partitions_needs_no_end_txn() -> None:
     assert transaction.phase is Phase.READY
 
 
-def test_a_transaction_whose_partitions_may_have_been_added_is_ended() -> None:
+def test_abort_sends_end_txn_if_add_partitions_got_no_response() -> None:
     transaction = open_(implicit=False)
     transaction.may_write(T0)
     transaction.on_time(0)
@@ -187,7 +187,7 @@ def test_a_transaction_whose_partitions_may_have_been_added_is_ended() -> None:
     assert transaction.on_coordinator(105, 0, NODE) == [EndTransaction(ME, committed=False)]
 
 
-def test_a_producer_that_the_coordinator_has_forgotten_begins_anew() -> None:
+def test_invalid_producer_id_mapping_on_abort_triggers_init_producer_id() -> None:
     transaction = written(implicit=True)
     transaction.abort()
     transaction.on_time(0)
@@ -196,7 +196,7 @@ def test_a_producer_that_the_coordinator_has_forgotten_begins_anew() -> None:
     assert (transaction.phase, transaction.producer) == (Phase.READY, ProducerEpoch(8, 0))
 
 
-def test_a_time_out_that_is_too_long_is_reported() -> None:
+def test_invalid_transaction_timeout_is_fatal() -> None:
     transaction = Transaction(SETTINGS)
     transaction.on_time(0)
     transaction.on_coordinator(0, 0, NODE)

@@ -41,10 +41,10 @@ TOPICS = [AddPartitionsToTxnTopic("a", (0,)), AddPartitionsToTxnTopic("b", (0, 1
         (EndTransaction(ME, committed=True), EndTxnRequest("x", 7, 3, committed=True)),
     ],
 )
-def test_each_request_has_its_protocol_message(request_: Request, expected: Any) -> None:
+def test_transaction_requests_map_to_protocol_messages(request_: Request, expected: Any) -> None:
     assert request_message(request_, "x", transaction_timeout_ms=60_000) == expected
 
 
 def test_add_partitions_to_txn_has_an_error_for_each_partition() -> None:
-    rows = [AddPartitionsToTxnTopicResult("t", [AddPartitionsToTxnPartitionResult(1, 29)])]
-    assert partition_errors(AddPartitionsToTxnResponse(results_by_topic_v3_and_below=rows)) == {("t", 1): 29}
+    results = [AddPartitionsToTxnTopicResult("t", [AddPartitionsToTxnPartitionResult(1, 29)])]
+    assert partition_errors(AddPartitionsToTxnResponse(results_by_topic_v3_and_below=results)) == {("t", 1): 29}

@@ -1,4 +1,6 @@
-"""kcli cluster up --from, kcli cluster pull: a clone answers as its source does, and never mixes records."""
+"""kcli cluster up --from and kcli cluster pull: a clone serves the same data as its source, and never mixes in local
+records.
+"""
 
 import json
 import shutil
@@ -51,8 +53,11 @@ class Result(NamedTuple):
 
     @property
     def logs(self) -> dict[tuple[str, int], tuple[int, int]]:
-        rows = self.data["clone"]["partitions"]
-        return {TopicPartition(row["topic"], row["partition"]): (row["startOffset"], row["endOffset"]) for row in rows}
+        partitions = self.data["clone"]["partitions"]
+        return {
+            TopicPartition(entry["topic"], entry["partition"]): (entry["startOffset"], entry["endOffset"])
+            for entry in partitions
+        }
 
 
 Kcli = Callable[..., Result]
@@ -76,7 +81,7 @@ def cluster(tmp_path: Path) -> Iterator[LocalCluster]:
 
 @pytest.fixture
 def kcli(cluster: LocalCluster, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> Kcli:
-    """Runs kcli cluster ... on the folder of the clone."""
+    """Runs kcli cluster ... on the directory of the clone."""
     monkeypatch.setenv("XDG_CONFIG_HOME", f"{cluster.path}-config")
 
     def run(*words: object) -> Result:
@@ -102,14 +107,14 @@ def write(bootstrap: str, topic: str, count: int, partition: int = 0, size: int 
 
 
 def stopped_clone(cluster: LocalCluster, source: Broker, *topics: str) -> None:
-    """As kcli cluster up --from, without the time that the start of a node takes."""
+    """Create a clone as kcli cluster up --from does, but without the cost of starting a node."""
     nodes = node_settings.plan_nodes(1, None, node_settings.NodeAddresses(port=0), local.port_allocator("localhost"))
     with cluster.locked(), click.Context(clone.pull):
         membership.create_cluster(cluster, nodes, {})
         clone.fill(cluster, Request(Origin(bootstrap=source.bootstrap), topics))
 
 
-def test_a_part_of_random_topics_and_a_pull_answer_as_the_source_does(kcli: Kcli, source: Broker) -> None:
+def test_time_range_clone_and_later_pull_match_the_source(kcli: Kcli, source: Broker) -> None:
     """`python -m tests.chaos.cloning` tries more seeds, with several brokers and with kills."""
     topics = RandomTopics(source.bootstrap, seed=1)
     topics.write(rounds=2)
@@ -117,9 +122,9 @@ def test_a_part_of_random_topics_and_a_pull_answer_as_the_source_does(kcli: Kcli
     since, until = sorted([topics.random_time(), topics.random_time()])
     with admin_of(source.bootstrap) as admin:
         latest = ends(admin, topics.keys)
-        first_ends = {key: latest[key] if at < 0 else at for key, at in ends(admin, topics.keys, until).items()}
+        first_ends = {tp: latest[tp] if at < 0 else at for tp, at in ends(admin, topics.keys, until).items()}
         starts = ends(admin, topics.keys, since)
-        starts = {key: first_ends[key] if at < 0 else min(at, first_ends[key]) for key, at in starts.items()}
+        starts = {tp: first_ends[tp] if at < 0 else min(at, first_ends[tp]) for tp, at in starts.items()}
 
     options = [*topics.options, "--since", since, "--until", until, "--port", 0, "--output", "json"]
     bootstrap = kcli("up", "--from-bootstrap-server", source.bootstrap, *options).data["bootstrapServers"]
@@ -193,7 +198,7 @@ def test_a_pull_gets_new_partitions_and_reports_deleted_records(
     )
 
 
-def test_a_topic_that_was_deleted_at_the_source_does_not_hold_back_the_others(
+def test_pull_continues_other_topics_if_one_was_deleted_at_the_source(
     kcli: Kcli, cluster: LocalCluster, source: Broker, topic: str
 ) -> None:
     with admin_of(source.bootstrap) as admin:
@@ -220,8 +225,8 @@ def test_max_size_limits_each_pull_and_leaves_no_gap(
     assert (sum(pull["copiedRecords"] for pull in pulls), pulls[-1]["endOffset"]) == (100, 110)
 
 
-def test_a_source_that_has_lost_records_is_noticed(kcli: Kcli, cluster: LocalCluster, source: Broker) -> None:
-    """As after an unclean election: the offsets of one topic are used again, those of the other not yet."""
+def test_pull_detects_a_source_log_that_was_truncated(kcli: Kcli, cluster: LocalCluster, source: Broker) -> None:
+    """As after an unclean election: one topic has reused the lost offsets, and the other has not yet."""
     names = ("rewritten", "shorter")
     with admin_of(source.bootstrap) as admin:
         admin.create_topics([NewTopic(name, 1) for name in names])
@@ -272,7 +277,7 @@ def test_a_clone_with_schemas_decodes_its_records_and_serves_the_same_ids(
     assert record_decoder(connection).value(prefix(own_id) + b"\x0e").value == 7
 
 
-def test_schemas_of_a_context_and_a_guid_are_read_at_a_clone_without_a_registry(
+def test_clone_without_a_registry_resolves_context_and_guid_schemas(
     kcli: Kcli, cluster: LocalCluster, source: Broker, capsys: pytest.CaptureFixture[str]
 ) -> None:
     registry = RegistryClient({"schema.registry.url": f"http://{source.properties['schema.registry.listener']}"})
@@ -300,7 +305,7 @@ def test_schemas_of_a_context_and_a_guid_are_read_at_a_clone_without_a_registry(
     assert schemas("delete", "Owned", "--yes").err.endswith(f"up --schema-registry --dir {cluster.path}\n")
 
 
-def test_a_registry_that_does_not_answer_stops_a_pull_only_with_schemas(
+def test_unreachable_registry_fails_a_pull_only_with_the_schemas_option(
     kcli: Kcli, cluster: LocalCluster, source: Broker, topic: str, tmp_path: Path
 ) -> None:
     stopped_clone(cluster, source, topic)
@@ -311,7 +316,7 @@ def test_a_registry_that_does_not_answer_stops_a_pull_only_with_schemas(
     assert kcli("pull", "--schemas").code == 1
 
 
-def test_offsets_choose_a_range_and_a_pull_starts_the_nodes_that_a_killed_one_has_stopped(
+def test_clone_by_offset_range_and_pull_restarts_nodes_after_a_killed_pull(
     kcli: Kcli, cluster: LocalCluster, source: Broker, topic: str
 ) -> None:
     options = ["--from-offset", 3, "--until-offset", 7, "--port", 0, "--output", "json"]
@@ -336,13 +341,13 @@ def test_a_cluster_whose_creation_was_killed_is_removed_only_if_no_node_has_run(
     assert list(tmp_path.iterdir()) == []
 
 
-def test_a_node_ends_if_its_command_is_killed_before_it_has_recorded_it(source: Broker) -> None:
-    """Else it would hold the ports of the cluster, and the next run could neither find nor stop it."""
+def test_node_exits_if_its_launcher_is_killed_before_recording_it(source: Broker) -> None:
+    """Otherwise the node would hold the cluster's ports, and the next run could neither find nor stop it."""
     result = subprocess.run([*source.start_command(), "--wait-for", "0"], input=b"", capture_output=True, check=False)
     assert (result.returncode, result.stderr) == (1, b"The command that started this node was killed.\n")
 
 
-def test_a_snapshot_that_reached_only_some_nodes_is_installed_before_any_starts(tmp_path: Path) -> None:
+def test_partly_distributed_snapshot_is_installed_on_all_nodes(tmp_path: Path) -> None:
     cluster = LocalCluster(str(tmp_path))
     nodes = node_settings.plan_nodes(2, None, node_settings.NodeAddresses(port=0), local.port_allocator("localhost"))
     membership.create_cluster(cluster, nodes, {})
@@ -366,7 +371,7 @@ def test_a_snapshot_that_reached_only_some_nodes_is_installed_before_any_starts(
         (["--topic", "t", "--max-size", "much"], "--max-size much is not a number of bytes"),
     ],
 )
-def test_a_mistake_leaves_no_folder(
+def test_invalid_clone_options_leave_no_cluster_directory(
     kcli: Kcli, cluster: LocalCluster, source: Broker, options: list[str], message: str
 ) -> None:
     result = kcli("up", "--from-bootstrap-server", source.bootstrap, "--port", 0, *options)
@@ -374,7 +379,7 @@ def test_a_mistake_leaves_no_folder(
     assert not Path(cluster.path).exists()
 
 
-def test_the_folder_has_no_secrets_of_the_source_and_wipe_removes_it(
+def test_clone_directory_stores_no_source_secrets_and_can_be_wiped(
     kcli: Kcli, cluster: LocalCluster, source: Broker, topic: str, tmp_path: Path
 ) -> None:
     stopped_clone(cluster, source, topic)

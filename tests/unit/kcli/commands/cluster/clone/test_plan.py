@@ -1,4 +1,4 @@
-"""The decisions of a clone."""
+"""The planning decisions for a cluster clone."""
 
 import pytest
 
@@ -25,10 +25,10 @@ def test_local_epochs_begin_far_above_those_of_the_source(epoch: int, local: int
     [
         (0, LOCAL + 2, [(3, 5), (4, 12)], 20, None),
         (0, LOCAL + 2, [(3, 5), (LOCAL + 1, 20)], 23, 20),
-        (0, LOCAL + 2, [], 23, 20),  # written here, and deleted again
+        (0, LOCAL + 2, [], 23, 20),  # produced locally, and deleted again
         (1, LOCAL + 2, [(3, 5)], 900, None),  # copied by a run that was killed
         (1, LOCAL + 2, [(3, 5), (LOCAL + 1, 900)], 901, 900),
-        (2, 0, [(0, 0)], 4, 0),  # a partition that was added here
+        (2, 0, [(0, 0)], 4, 0),  # a partition that was added locally
         (2, 0, [], 0, None),
     ],
 )
@@ -48,11 +48,13 @@ def test_local_records_are_recognized(partition, leader_epoch, epochs, end, offs
         ("id", topic(epochs=(0, LOCAL)), Conflict.SOURCE_EPOCH_TOO_HIGH),
     ],
 )
-def test_only_the_same_topic_is_continued(local_id: str, source: Topic | None, conflict: Conflict | None) -> None:
+def test_pull_continues_a_topic_only_if_its_ids_are_unchanged(
+    local_id: str, source: Topic | None, conflict: Conflict | None
+) -> None:
     assert plan.topic_conflict(CLONED, local_id, source) == conflict
 
 
-def test_a_clone_keeps_what_a_topic_accepts_and_neither_deletes_nor_compacts() -> None:
+def test_clone_copies_topic_configs_but_disables_retention_and_compaction() -> None:
     source = [
         Setting("cleanup.policy", "compact,delete", "DYNAMIC_TOPIC_CONFIG"),
         Setting("max.message.bytes", "8000000", "STATIC_BROKER_CONFIG"),
@@ -64,7 +66,7 @@ def test_a_clone_keeps_what_a_topic_accepts_and_neither_deletes_nor_compacts() -
     assert plan.local_settings(source) == expected | plan.NO_RETENTION | plan.NO_COMPACTION
 
 
-def test_a_size_limit_keeps_the_newest_offsets_of_new_partitions_and_the_next_of_others() -> None:
+def test_size_limit_keeps_newest_offsets_of_new_and_oldest_of_known_partitions() -> None:
     ranges = [OffsetRange("new", 0, 0, 1000), OffsetRange("old", 0, 500, 700), OffsetRange("old", 1, 9, 9)]
     assert plan.fit_ranges(ranges, 0.1, [TopicPartition("new", 0)]) == [
         OffsetRange("new", 0, 905, 1000),

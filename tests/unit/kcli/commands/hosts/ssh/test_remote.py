@@ -1,4 +1,4 @@
-"""The program that kcli runs on other hosts, run here: processes, ports, files."""
+"""The agent that kcli runs on remote hosts, tested locally: processes, ports, files."""
 
 import io
 import json
@@ -37,14 +37,14 @@ def test_listens_finds_out_which_process_has_a_port() -> None:
 
 
 def waiting_program(*words: object) -> "subprocess.Popen[bytes]":
-    """A process with these arguments. It ends with its standard input."""
+    """Start a Python process with these arguments, which exits when its standard input is closed."""
     process = subprocess.Popen([sys.executable, *map(str, words)], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
     assert process.stdout
     process.stdout.readline()
     return process
 
 
-def test_the_ports_of_a_node_that_is_starting_are_left_to_it(tmp_path: Path) -> None:
+def test_port_check_does_not_bind_the_ports_of_a_starting_node(tmp_path: Path) -> None:
     config, port = tmp_path / "server.properties", free_port()
     (tmp_path / "nodes.json").write_text(json.dumps([{"command": ["kcli_server", str(config)], "port": port}]))
     with (
@@ -56,7 +56,7 @@ def test_the_ports_of_a_node_that_is_starting_are_left_to_it(tmp_path: Path) -> 
         assert not processes.listening_sockets(port)
 
 
-def test_a_program_that_shows_the_list_of_nodes_is_not_the_keeper(tmp_path: Path) -> None:
+def test_other_process_with_nodes_json_is_not_taken_for_the_supervisor(tmp_path: Path) -> None:
     for name in ("keeper.py", "viewer.py"):
         (tmp_path / name).write_text("print(flush=True); open(0).read()")
     with waiting_program(tmp_path / "viewer.py", tmp_path / "nodes.json"):
@@ -70,13 +70,15 @@ def test_the_remote_program_needs_only_the_standard_library() -> None:
     code = f"import sys; exec(sys.stdin.buffer.read({len(program)}))"
     requests = b'{"action": "reach", "places": []}\n{"action": "write", "home": "/proc/none", "files": {}}\n'
     done = subprocess.run([sys.executable, "-I", "-S", "-c", code], input=program + requests, capture_output=True)
-    answers = done.stdout.decode().splitlines()
-    assert answers[0] == f'{MARK}{{"results": []}}'
-    assert answers[1].startswith(f'{MARK}{{"refused": "/proc/none')
+    responses = done.stdout.decode().splitlines()
+    assert responses[0] == f'{MARK}{{"results": []}}'
+    assert responses[1].startswith(f'{MARK}{{"refused": "/proc/none')
     assert (done.stderr, done.returncode) == (b"", 0)
 
 
-def test_an_archive_that_leads_out_of_its_folder_is_refused(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_archive_with_a_path_outside_the_target_directory_is_rejected(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w:gz") as archive:
         archive.addfile(tarfile.TarInfo("../outside"))
@@ -87,7 +89,7 @@ def test_an_archive_that_leads_out_of_its_folder_is_refused(tmp_path: Path, monk
     assert not (tmp_path / "new/outside").exists()
 
 
-def test_the_keeper_continues_when_the_disk_is_full(tmp_path: Path) -> None:
+def test_supervisor_restarts_a_node_even_when_the_disk_is_full(tmp_path: Path) -> None:
     (tmp_path / "server.out").symlink_to(FULL)
     node = {"command": ["false"], "log": str(tmp_path), "environment": {}, "core": None}
     (tmp_path / "nodes.json").write_text(f"[{keeper.json.dumps(node)}]")

@@ -1,4 +1,4 @@
-"""kcli perf max on a real broker, with very short steps. tests/conformance/ceilings.py has searches of full length."""
+"""kcli perf max on a real broker, with very short steps. tests/conformance/ceilings.py has full-length searches."""
 
 import json
 import signal
@@ -22,7 +22,7 @@ def own_topics(broker: Node) -> list[str]:
     return [name for name in names if name.startswith("perf-max-")]
 
 
-def test_a_search_confirms_its_rate_and_removes_its_topic(broker: Node, tmp_path: Path) -> None:
+def test_perf_max_confirms_its_rate_and_deletes_its_topic(broker: Node, tmp_path: Path) -> None:
     options = ("--groups", "2", "--record-size", "1KB", "--min-rate", "1MB/s", "--output", "json")
     done = kcli("perf", "max", *BRIEF, *options, "--bootstrap-server", broker.bootstrap)
     result = json.loads(done.stdout)
@@ -40,7 +40,7 @@ def test_a_search_confirms_its_rate_and_removes_its_topic(broker: Node, tmp_path
     assert (out.splitlines()[1].startswith("highest records/s"), err, code) == (True, "", 0)
 
 
-def test_a_search_writes_keys_headers_and_payloads_in_transactions(broker: Node, tmp_path: Path) -> None:
+def test_perf_max_writes_keys_headers_and_payloads_in_transactions(broker: Node, tmp_path: Path) -> None:
     place = ("--topic", "keyed-by-perf-max", "--bootstrap-server", broker.bootstrap)
     kcli("topics", "--create", "--partitions", "2", "--config", "cleanup.policy=compact", *place)
     (tmp_path / "payloads.txt").write_text("red\ngreen\n")
@@ -55,14 +55,14 @@ def test_a_search_writes_keys_headers_and_payloads_in_transactions(broker: Node,
     assert ("header-0:hh" in headers, keys, values) == (True, {"key-0000000", "key-0000001"}, {"red", "green"})
 
 
-def test_the_topic_is_removed_after_an_error(broker: Node) -> None:
+def test_perf_max_deletes_its_topic_after_an_error(broker: Node) -> None:
     done = kcli("perf", "max", *BRIEF, "--record-size", "2MB", "--bootstrap-server", broker.bootstrap)
     assert "which is the value of the max.request.size configuration" in done.stderr.decode()
     assert (done.stdout, done.returncode, own_topics(broker)) == (b"", 1, [])
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
-def test_the_topic_is_removed_after_a_signal(broker: Node, number: int) -> None:
+def test_perf_max_deletes_its_topic_after_a_signal(broker: Node, number: int) -> None:
     words = ["perf", "max", "--max-rate", "10", "--step-duration", "1m", "--bootstrap-server", broker.bootstrap]
     with Popen([sys.executable, "-m", "kcli", *words], stdout=PIPE, stderr=PIPE, text=True) as process:
         assert process.stderr
@@ -74,7 +74,7 @@ def test_the_topic_is_removed_after_a_signal(broker: Node, number: int) -> None:
     assert (process.returncode, own_topics(broker)) == (128 + number, [])
 
 
-def test_a_given_topic_keeps_its_records(broker: Node) -> None:
+def test_perf_max_keeps_the_records_of_a_user_specified_topic(broker: Node) -> None:
     place = ("--topic", "kept-by-perf-max", "--bootstrap-server", broker.bootstrap)
     assert kcli("perf", "max", *BRIEF, *place).stderr.startswith(b"Topic kept-by-perf-max does not exist\n")
     kcli("topics", "--create", "--partitions", "1", "--config", "retention.bytes=1GB", *place)
@@ -106,6 +106,6 @@ def test_a_given_topic_keeps_its_records(broker: Node) -> None:
         ("--command-property acks=0", "With acks=0 no record is acknowledged, so there is no latency to measure"),
     ],
 )
-def test_mistakes_are_reported_before_connecting(words: str, message: str, tmp_path: Path) -> None:
+def test_invalid_options_are_reported_before_connecting(words: str, message: str, tmp_path: Path) -> None:
     out, err, code = run(["perf", "max", *words.split()], None, tmp_path)
     assert (out, err.splitlines()[0], code) == ("", message, 1)

@@ -1,4 +1,4 @@
-"""The search for the highest rate, on modelled clusters with known ceilings."""
+"""The search for the highest produce rate, on modeled clusters with known capacities."""
 
 from typing import Any
 
@@ -17,7 +17,7 @@ def result_of(cluster: ModelledCluster, **changes: float) -> dict[str, Any]:
 
 @pytest.mark.parametrize("capacity", [40, 900, 1000, 12_345, 64_001, 250_000, 3_000_000])
 @pytest.mark.parametrize("p99_ms", [50, 10_000])
-def test_the_ceiling_of_a_cluster_is_found_within_minutes(capacity: int, p99_ms: int) -> None:
+def test_search_finds_the_cluster_capacity_within_three_minutes(capacity: int, p99_ms: int) -> None:
     """With the generous limit, only the growing latency shows that a rate is too high."""
     cluster = ModelledCluster(capacity)
     result = result_of(cluster, p99_ms=p99_ms)
@@ -27,7 +27,7 @@ def test_the_ceiling_of_a_cluster_is_found_within_minutes(capacity: int, p99_ms:
 
 
 @pytest.mark.parametrize("quota", [150, 990, 3950, 4100, 7000, 15_000, 100_000])
-def test_the_burst_that_a_quota_allows_does_not_count(quota: int) -> None:
+def test_initial_quota_burst_does_not_inflate_the_result(quota: int) -> None:
     cluster = ModelledCluster(500_000, quota=quota)
     result = result_of(cluster)
     assert 0.95 * quota <= result["records_per_second"] <= 1.01 * quota
@@ -35,18 +35,18 @@ def test_the_burst_that_a_quota_allows_does_not_count(quota: int) -> None:
     assert cluster.now_ms < 4 * MINUTE_MS
 
 
-def test_a_quota_that_an_earlier_run_has_used_up_recovers() -> None:
+def test_search_finds_the_quota_even_if_an_earlier_run_used_it_up() -> None:
     cluster = ModelledCluster(500_000, quota=4000)
     cluster.usage.record(39_000, 0)
     assert 3800 <= result_of(cluster)["records_per_second"] <= 4040
 
 
-def test_a_quota_that_only_the_confirmation_reaches_is_found() -> None:
+def test_quota_is_detected_even_if_only_the_confirmation_step_hits_it() -> None:
     result = result_of(ModelledCluster(500_000, quota=4000), step_ms=500, max_rate=6000)
     assert (3800 <= result["records_per_second"] <= 4040, result["limited_by"]) == (True, "quota")
 
 
-def test_a_confirmation_that_is_too_short_for_a_quota_says_so() -> None:
+def test_confirmation_too_short_to_detect_a_quota_adds_a_caution() -> None:
     result = result_of(ModelledCluster(500_000, quota=4000), step_ms=500, confirm_ms=500, max_rate=6000)
     assert result["cautions"] == ["The run was too short to detect a quota, which allows a burst of up to 11 s."]
 
@@ -67,32 +67,34 @@ def test_producers_are_added_until_the_cluster_is_the_limit() -> None:
     assert 94_000 <= result["records_per_second"] <= 101_000
 
 
-def test_a_machine_with_few_processors_is_the_limit() -> None:
+def test_client_machine_with_few_cpus_is_reported_as_the_limit() -> None:
     result = result_of(ModelledCluster(100_000, per_producer=30_000, processors=2))
     assert (result["producers"], result["limited_by"]) == (2, "processors")
     assert 56_000 <= result["records_per_second"] <= 60_600
 
 
-def test_a_growing_lag_fails_a_step() -> None:
+def test_growing_consumer_lag_fails_a_search_step() -> None:
     result = result_of(ModelledCluster(100_000, read_capacity=20_000))
     assert 18_800 <= result["records_per_second"] <= 20_400
     assert {step["outcome"] for step in result["steps"]} == {"met", "lagging"}
 
 
 @pytest.mark.parametrize("cold_ms", [2500, MINUTE_MS])
-def test_a_cluster_that_is_slow_at_first_gets_the_rate_that_it_reaches_later(cold_ms: int) -> None:
+def test_search_finds_the_warm_rate_of_a_cluster_that_starts_slowly(cold_ms: int) -> None:
     assert result_of(ModelledCluster(50_000, cold_ms=cold_ms))["records_per_second"] >= 47_000
 
 
 @pytest.mark.parametrize("seed", range(10))
 def test_rare_pauses_do_not_mislead_the_search(seed: int) -> None:
-    """Near the ceiling, a cluster needs long to recover from a pause, so the true answer lies well below it."""
+    """Near its capacity, a cluster takes long to recover from a pause, so the correct result is well below the
+    capacity.
+    """
     result = result_of(ModelledCluster(100_000, pauses_per_min=1, seed=seed))
     assert 45_000 <= result["records_per_second"] <= 101_000
     assert result["latency_ms"]["p99"] <= 50
 
 
-def test_a_rate_that_no_long_step_confirms_is_no_result() -> None:
+def test_rate_that_fails_the_long_confirmation_step_is_not_reported() -> None:
     search = ModelledCluster(100_000, pauses_per_min=10, pause_ms=500).search(step_ms=200, confirm_ms=60_000)
     result = render.search_data(search, 1000, runs_here=False)
     assert result["records_per_second"] is None
@@ -118,17 +120,17 @@ def test_no_step_writes_more_than_fits_on_the_disks() -> None:
     assert result["cautions"][0].startswith("The confirmation was shorter than --duration")
 
 
-def test_a_machine_that_is_busy_from_the_first_step_on_puts_the_result_in_doubt() -> None:
+def test_client_cpu_that_is_busy_from_the_first_step_adds_a_caution() -> None:
     (caution,) = result_of(ModelledCluster(100_000, per_producer=1050, processors=1))["cautions"]
     assert caution.startswith("This machine's CPUs were 95% busy even at 1,000 records/s.")
 
 
-def test_a_broker_that_has_left_is_named() -> None:
+def test_broker_that_left_during_the_search_adds_a_caution() -> None:
     result = render.search_data(ModelledCluster(3000).search(), 1000, runs_here=False, lost_brokers={2})
     assert result["cautions"] == ["Broker 2 left the cluster during the search, which may have changed the result."]
 
 
-def test_the_curve_has_a_row_for_each_rate() -> None:
+def test_search_report_has_a_row_for_each_tested_rate() -> None:
     assert render.search_text(result_of(ModelledCluster(3000)), 80).splitlines() == [
         "records/s  producers  p50 ms   p99 ms  p99, log scale",
         "    1,000          1     5.0      5.0  ██········|            ok",
@@ -147,17 +149,17 @@ def test_the_curve_has_a_row_for_each_rate() -> None:
 
 
 @pytest.mark.parametrize("fetch_delay_ms", [300, 1500, 2000, 3000, 7000])
-def test_a_constant_lag_is_not_a_growing_lag(fetch_delay_ms: int) -> None:
+def test_constant_consumer_lag_does_not_fail_a_search_step(fetch_delay_ms: int) -> None:
     result = result_of(ModelledCluster(100_000, read_capacity=20_000, fetch_delay_ms=fetch_delay_ms), max_rate=500)
     assert (result["records_per_second"], result["limited_by"]) == (500, "none")
 
 
-def test_a_growing_lag_is_found_behind_a_constant_one() -> None:
+def test_growing_consumer_lag_is_detected_on_top_of_a_constant_lag() -> None:
     result = result_of(ModelledCluster(100_000, read_capacity=5000, fetch_delay_ms=2000))
     assert 4700 <= result["records_per_second"] <= 5150
 
 
-def test_longer_steps_fit_on_the_disks() -> None:
+def test_steps_extended_for_a_slow_consumer_still_fit_on_the_disks() -> None:
     search = ModelledCluster(100_000, read_capacity=5000, fetch_delay_ms=7000).search(max_records=15_000)
     assert max(step.plan.records for step in search.steps) == pytest.approx(15_000)
 
@@ -171,7 +173,7 @@ def test_the_end_to_end_latency_is_shown_and_can_be_limited() -> None:
     assert "\nNo rate meets the limit of 50 ms (150 ms end to end) for" in render.search_text(missed, None)
 
 
-def test_producers_that_only_wait_are_added_on_a_busy_machine() -> None:
+def test_producers_limited_by_in_flight_requests_are_added_on_a_busy_machine() -> None:
     result = result_of(ModelledCluster(6000, in_flight_rate=1600, per_producer=30_000, other_load=1.0))
     assert (result["producers"], result["records_per_second"] >= 5600) == (4, True)
 
@@ -197,5 +199,5 @@ def test_two_searches_are_compared_by_their_rates_and_curves(capacity: int, verd
 
 
 @pytest.mark.parametrize("changes", [{"max_rate": 1000}, {"p99_ms": 1}], ids=["bounded", "no result"])
-def test_a_search_that_has_found_no_ceiling_gets_no_verdict(changes: dict[str, float]) -> None:
+def test_comparison_has_no_verdict_if_a_search_found_no_limit(changes: dict[str, float]) -> None:
     assert compare_searches(stored_result(12_000), stored_result(12_000, **changes)).rows[0].verdict == ""

@@ -1,4 +1,4 @@
-"""One step of a search: what is counted, whether it has met the limit, and what a miss is blamed on."""
+"""One step of a rate search: what is measured, whether the limit was met, and which bottleneck explains a miss."""
 
 import pytest
 
@@ -22,7 +22,7 @@ REMOTE = Evidence(machine_busy=0.3, process_busy=0.4, congested=0.0, at_brokers=
 
 
 def producer(delays_ms: list[float]) -> ProducerReport:
-    """Each record is acknowledged so long after it was due."""
+    """Return a producer report in which each record is acknowledged the given delay after it was due."""
     timeline = Timeline(PLAN)
     for index, delay_ms in enumerate(delays_ms):
         timeline.acknowledge(index, [0], 10 * index + delay_ms)
@@ -49,7 +49,9 @@ def consumer(group: int, gap_ms: float) -> ConsumerReport:
         pytest.param([5] * 200, 1000, Outcome.BEHIND, id="given up"),
     ],
 )
-def test_a_step_needs_a_short_and_steady_latency(delays_ms: list[float], p99_limit_ms: int, outcome: Outcome) -> None:
+def test_step_passes_only_with_low_and_steady_latency(
+    delays_ms: list[float], p99_limit_ms: int, outcome: Outcome
+) -> None:
     assert judge(PLAN, join_reports([producer(delays_ms)], []), p99_limit_ms) is outcome
 
 
@@ -58,7 +60,7 @@ def test_any_throttling_fails_a_step() -> None:
     assert judge(PLAN, measurement, 50) is Outcome.THROTTLED
 
 
-def test_the_slowest_group_decides_about_the_lag() -> None:
+def test_slowest_consumer_group_determines_the_lag() -> None:
     keeping_up = join_reports([producer([5] * 500)], [consumer(0, 10), consumer(1, 20), consumer(1, 20)])
     assert (judge(PLAN, keeping_up, 50), keeping_up.lags[-1], keeping_up.read_per_s) == (Outcome.MET, 0, 100)
     lagging = join_reports([producer([5] * 500)], [consumer(0, 10), consumer(1, 12.5)])
@@ -66,7 +68,7 @@ def test_the_slowest_group_decides_about_the_lag() -> None:
 
 
 @pytest.mark.parametrize("delay_ms", [130, 390, 610, 790, 950])
-def test_a_constant_lag_that_rises_between_fetches_does_not_grow(delay_ms: int) -> None:
+def test_sawtooth_lag_between_fetches_does_not_count_as_growing(delay_ms: int) -> None:
     arrivals = Arrivals(PLAN)
     for fetch in range(2, 5000 // delay_ms + 1):
         arrivals.add(delay_ms // 10, fetch * delay_ms)
@@ -74,7 +76,7 @@ def test_a_constant_lag_that_rises_between_fetches_does_not_grow(delay_ms: int) 
     assert judge(PLAN, measurement, 50) is Outcome.MET
 
 
-def test_the_slowest_group_decides_about_the_end_to_end_latency() -> None:
+def test_slowest_consumer_group_determines_the_end_to_end_latency() -> None:
     late = consumer(1, 10)._replace(end_to_end=Latencies([(90_000, 100)]))
     measurement = join_reports([producer([5] * 500)], [consumer(0, 10), late])
     assert [judge(PLAN, measurement, 50, limit_ms) for limit_ms in (None, 90, 89)] == ["met", "met", "late"]
@@ -95,20 +97,20 @@ def test_end_to_end_latencies_count_from_the_timestamps(timestamps: tuple[int, .
     assert latencies.counts == counts
 
 
-def test_the_records_of_one_response_count_from_when_each_was_due() -> None:
+def test_latency_of_each_acknowledged_record_counts_from_its_due_time() -> None:
     timeline = Timeline(PLAN)
     timeline.acknowledge(98, range(4), 1030)
     assert [part.counts for part in timeline.latencies[:2]] == [{50_000: 1, 40_000: 1}, {30_000: 1, 20_000: 1}]
 
 
-def test_records_with_keys_are_acknowledged_with_gaps() -> None:
+def test_timeline_accepts_acknowledgements_with_gaps_in_record_indexes() -> None:
     timeline = Timeline(PLAN)
     timeline.acknowledge(90, [7, 9, 12], 1030)
     assert [part.counts for part in timeline.latencies[:2]] == [{60_000: 1, 40_000: 1}, {10_000: 1}]
     assert timeline.arrivals.records == 3
 
 
-def test_records_without_a_response_count_with_the_least_that_they_have_waited() -> None:
+def test_unacknowledged_records_count_with_their_minimum_wait() -> None:
     timeline = Timeline(PLAN)
     timeline.close(stopped_ms=1055, elapsed_ms=3000)
     assert [part.counts for part in timeline.latencies[:3]] == [{2_009_984: 100}, {1_949_952: 6}, {}]
@@ -138,11 +140,13 @@ def cause_of(outcome: Outcome, evidence: Evidence, *, runs_here: bool = False, l
         (Outcome.LAGGING, {}, Cause.UNKNOWN),
     ],
 )
-def test_a_miss_is_blamed_only_on_evidence(outcome: Outcome, changes: dict[str, float], cause: Cause) -> None:
+def test_bottleneck_is_attributed_only_with_supporting_evidence(
+    outcome: Outcome, changes: dict[str, float], cause: Cause
+) -> None:
     assert cause_of(outcome, REMOTE._replace(**changes)) is cause
 
 
-def test_a_round_trip_that_explains_only_the_median_is_not_the_limit() -> None:
+def test_network_is_not_blamed_if_round_trip_explains_only_the_median() -> None:
     latencies = Latencies([(8000, 95), (80_000, 5)])
     step = Step(
         PLAN, Measurement(latencies, 0, [], [], 100, 5000, evidence=REMOTE._replace(round_trip_ms=6)), Outcome.SLOW
@@ -151,9 +155,7 @@ def test_a_round_trip_that_explains_only_the_median_is_not_the_limit() -> None:
 
 
 @pytest.mark.parametrize(("pauses_ms", "share"), [([60], 0.005), ([60] * 10, 0.05), ([30] * 50, 0)])
-def test_pauses_of_a_producer_count_as_far_as_they_explain_the_slowest_records(
-    pauses_ms: list[int], share: float
-) -> None:
+def test_producer_pauses_count_only_if_they_explain_the_slowest_records(pauses_ms: list[int], share: float) -> None:
     measurement = join_reports([producer([80] * 500)._replace(pauses_ms=pauses_ms)], [])
     assert measurement.evidence.delayed_here == pytest.approx(share)
 
@@ -163,7 +165,7 @@ def test_a_machine_that_other_programs_may_keep_busy_is_not_blamed() -> None:
     assert cause_of(Outcome.LAGGING, evidence, runs_here=True) is Cause.UNKNOWN
 
 
-def test_brokers_on_this_machine_are_not_behind_a_network() -> None:
+def test_network_is_not_blamed_for_brokers_on_the_same_machine() -> None:
     assert cause_of(Outcome.LAGGING, REMOTE._replace(at_brokers=0.1), runs_here=True) is Cause.CLUSTER
 
 

@@ -1,4 +1,4 @@
-"""The topic of kcli perf max stays within the disks."""
+"""kcli perf max does not fill the brokers' disks."""
 
 import pytest
 
@@ -12,7 +12,7 @@ GB = 10**9
 
 
 def search_topic(tmp_path, replicas, free_gb, *, name="t", one_machine=False, notice=print):
-    """A search on three brokers with so much free space; the topic t has these replicas."""
+    """Return a SearchTopic on three brokers with `free_gb` of free space each; topic t has the given replicas."""
     script = Script(tmp_path)
     script(f"broker 1 2 3\ntopic t 1:{replicas}:{replicas}\ntopic perf-max-a558bbe1 1:1:1\ntopic perf-max-mine 1:1:1")
     script.world.room = {broker: (100 * GB, free * GB) for broker, free in enumerate(free_gb, 1)}
@@ -30,18 +30,18 @@ def test_a_step_takes_at_most_half_of_each_disk_of_its_topic(tmp_path, replicas,
     assert search_topic(tmp_path, replicas, free_gb).room_bytes() == room_gb * GB
 
 
-def test_a_temporary_topic_may_be_placed_on_any_disk(tmp_path):
+def test_temporary_topic_room_is_limited_by_the_fullest_disk(tmp_path):
     topic = search_topic(tmp_path, "1", (90, 2, 90), name=None)
     topic.replication_factor = 1
     assert topic.room_bytes() == GB
 
 
-def test_brokers_that_share_a_disk_each_write_their_replica_to_it(tmp_path):
+def test_room_is_divided_among_replicas_on_a_shared_disk(tmp_path):
     assert search_topic(tmp_path, "123", (12, 12, 12), one_machine=True).room_bytes() == 2 * GB
 
 
 @pytest.mark.parametrize(("replicas", "room"), [((0, 0), 20), ((1, 3), 40), ((0, 3), 900)])
-def test_other_tools_have_room_until_the_first_disk_is_full(replicas, room):
+def test_bytes_until_full_is_limited_by_the_first_disk_to_fill(replicas, room):
     disks = [Disk(10, frozenset({1}), replicas[0], True), Disk(900, frozenset({2}), replicas[1], True)]
     assert bytes_until_full(disks) == room
 
@@ -53,7 +53,7 @@ def test_topics_of_killed_searches_are_listed(tmp_path):
     assert notice.startswith("Topic perf-max-a558bbe1 is from another search. If that has ended, delete it with: kcli")
 
 
-def test_a_step_that_does_not_fit_is_rejected(tmp_path):
+def test_step_that_does_not_fit_on_the_disks_is_rejected(tmp_path):
     topic = search_topic(tmp_path, "123", (10, 10, 10))
     with pytest.raises(Failure, match=r"The next step would write 21\.0 GB with all replicas"):
         topic.make_room(7 * GB, on_wait=pytest.fail)
