@@ -25,9 +25,9 @@ from kcli.cluster import (
     log_cleanup,
     membership,
     network_partition,
-    node_settings,
+    node_configs,
     resetting,
-    security_settings,
+    security_configs,
 )
 from kcli.cluster import nodes as local
 from kcli.cluster.api_versions import offer_release, parse_release
@@ -37,8 +37,8 @@ from kcli.cluster.faults import Fault, FaultOptions, Selection
 from kcli.cluster.kafka_python_clients import KafkaPythonClients
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.node_commands import TIMEOUT_S
+from kcli.cluster.node_configs import NodeAddresses
 from kcli.cluster.node_folder import NodeFolder
-from kcli.cluster.node_settings import NodeAddresses
 from kcli.cluster.recording import Recording
 from kcli.errors import Failure
 from kcli.groups import waiting
@@ -92,10 +92,10 @@ class Cluster:
         self.dir = Path(folder)
         self._cluster = LocalCluster(str(folder))
         places = NodeAddresses(port=0, registry_port=0 if schema_registry else None)
-        nodes = node_settings.plan_nodes(brokers, controllers, places, local.port_allocator(node_settings.HOST))
-        settings = node_settings.parse_config([f"{name}={value}" for name, value in (config or {}).items()])
+        nodes = node_configs.plan_nodes(brokers, controllers, places, local.port_allocator(node_configs.HOST))
+        configs = node_configs.parse_config([f"{name}={value}" for name, value in (config or {}).items()])
         with self._cluster.locked():
-            membership.create_cluster(self._cluster, nodes, settings, secure=secure)
+            membership.create_cluster(self._cluster, nodes, configs, secure=secure)
             offer_release(self._cluster, release)
             self._nodes = {folder.node: folder for folder in self._cluster.folders()}
             guard.kill_nodes_at_exit(self._cluster.path)
@@ -108,9 +108,9 @@ class Cluster:
                 raise
         self.nodes = tuple(self._nodes)
         nodes = tuple(local.read_node(folder) for folder in self._nodes.values())
-        self.bootstrap = node_settings.bootstrap_servers(nodes)
-        self.addresses = {node.id: node_settings.bootstrap_servers([node]) for node in nodes if node.port is not None}
-        self.schema_registry_urls = node_settings.registry_urls(nodes)
+        self.bootstrap = node_configs.bootstrap_servers(nodes)
+        self.addresses = {node.id: node_configs.bootstrap_servers([node]) for node in nodes if node.port is not None}
+        self.schema_registry_urls = node_configs.registry_urls(nodes)
         self._is_secure = secure
         self._clients = KafkaPythonClients()
 
@@ -121,7 +121,7 @@ class Cluster:
             raise Failure("The cluster has no schema registry: start it with schema_registry=True.")
         return next(iter(self.schema_registry_urls.values()))
 
-    def client_config(self, user: str = security_settings.ADMIN, password: str | None = None) -> dict[str, str]:
+    def client_config(self, user: str = security_configs.ADMIN, password: str | None = None) -> dict[str, str]:
         """Return the client config for librdkafka (confluent-kafka), with credentials if the cluster is secured.
 
         user      "admin" is a super user; "user" and all others have only the permissions that ACLs grant
@@ -129,7 +129,7 @@ class Cluster:
         """
         return client_configs.librdkafka_config(self._cluster, user, password)
 
-    def client_properties(self, user: str = security_settings.ADMIN) -> Path:
+    def client_properties(self, user: str = security_configs.ADMIN) -> Path:
         """Return the client properties file of a secured cluster's user, for Java clients and --command-config."""
         if not self._is_secure:
             raise Failure("The cluster has no users: start it with secure=True.")
@@ -137,7 +137,7 @@ class Cluster:
 
     @fails_at_caller
     def producer(
-        self, *, user: str = security_settings.ADMIN, password: str | None = None, **options: Any
+        self, *, user: str = security_configs.ADMIN, password: str | None = None, **options: Any
     ) -> "KafkaProducer":
         """Return a kafka-python producer, created with the keyword arguments `options`. `close` and `reset` close it.
 
@@ -147,7 +147,7 @@ class Cluster:
 
     @fails_at_caller
     def consumer(
-        self, *topics: Topics, user: str = security_settings.ADMIN, password: str | None = None, **options: Any
+        self, *topics: Topics, user: str = security_configs.ADMIN, password: str | None = None, **options: Any
     ) -> "KafkaConsumer":
         """Like `producer`, but return a consumer that subscribes to these topics.
 
@@ -157,7 +157,7 @@ class Cluster:
 
     @fails_at_caller
     def admin(
-        self, *, user: str = security_settings.ADMIN, password: str | None = None, **options: Any
+        self, *, user: str = security_configs.ADMIN, password: str | None = None, **options: Any
     ) -> "KafkaAdminClient":
         """Like `producer`, but return an admin client."""
         return self._clients.admin(self.client_config(user, password), options)

@@ -89,10 +89,10 @@ def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Build the wheel as pip does from a git URL: only from the files that git does not ignore."""
     folder, repository = tmp_path_factory.mktemp("wheel"), tmp_path_factory.mktemp("repository")
     git = tool("git"), "--git-dir", repository, "--work-tree", ROOT
-    no_settings = {"GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_SYSTEM": os.devnull}
-    run(tool("git"), "init", "--quiet", "--bare", repository, **no_settings)
-    run(*git, "add", "--", ROOT, f":(exclude){ROOT / 'tests'}", **no_settings)
-    run(*git, "-c", "user.name=test", "-c", "user.email=", "commit", "--quiet", "--message", "All", **no_settings)
+    no_configs = {"GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_SYSTEM": os.devnull}
+    run(tool("git"), "init", "--quiet", "--bare", repository, **no_configs)
+    run(*git, "add", "--", ROOT, f":(exclude){ROOT / 'tests'}", **no_configs)
+    run(*git, "-c", "user.name=test", "-c", "user.email=", "commit", "--quiet", "--message", "All", **no_configs)
     url = f"git+{repository.as_uri()}"
     run(sys.executable, "-m", "pip", "wheel", "--quiet", "--no-deps", "--wheel-dir", folder, url, KCLI_COMPILE="0")
     (built,) = folder.glob("*.whl")

@@ -13,24 +13,24 @@ from kcli.client.model.acls import (
     AccessQuestion,
     AccessVerdict,
     Acl,
-    AuthorizerSettings,
+    AuthorizerConfig,
     ResourcePattern,
 )
 from kcli.errors import Refused
 from kcli_protocol.address_ranges import is_range
 
 
-def settings(admin: Admin) -> AuthorizerSettings:
+def configs(admin: Admin) -> AuthorizerConfig:
     """Read the authorizer's configs from one broker. They are unknown if the client is connected to controllers."""
     try:
         broker = ConfigResource("broker", str(admin.describe_cluster().brokers[0].id))
     except Refused as refused:
         if refused.name != "MISMATCHED_ENDPOINT_TYPE":
             raise
-        return rights.authorizer_settings(None)
+        return rights.authorizer_configs(None)
     configs = admin.describe_configs([broker], [SUPER_USERS, ALLOW_IF_NO_ACL, AUTHORIZER])[broker]
-    values = None if isinstance(configs, Refused) else {setting.name: setting.value for setting in configs}
-    return rights.authorizer_settings(values)
+    values = None if isinstance(configs, Refused) else {config.name: config.value for config in configs}
+    return rights.authorizer_configs(values)
 
 
 def ignored_ranges(admin: Admin, acls: Iterable[Acl]) -> list[str]:
@@ -39,7 +39,7 @@ def ignored_ranges(admin: Admin, acls: Iterable[Acl]) -> list[str]:
     return ranges if ranges and releases.is_before_4_4(admin) else []
 
 
-def judge_access(admin: Admin, question: AccessQuestion, authorizer: AuthorizerSettings) -> AccessVerdict:
+def judge_access(admin: Admin, question: AccessQuestion, authorizer: AuthorizerConfig) -> AccessVerdict:
     """Return whether the brokers would authorize an operation, and which ACL decides. Raises Refused."""
     verdict = _check_access(admin, question, authorizer)
     alternative = rights.alternative_right(question)
@@ -49,7 +49,7 @@ def judge_access(admin: Admin, question: AccessQuestion, authorizer: AuthorizerS
     return other_verdict if other_verdict.allowed else verdict
 
 
-def _check_access(admin: Admin, question: AccessQuestion, authorizer: AuthorizerSettings) -> AccessVerdict:
+def _check_access(admin: Admin, question: AccessQuestion, authorizer: AuthorizerConfig) -> AccessVerdict:
     pattern = ResourcePattern(question.kind, question.name, "MATCH")
     # Confluent Cloud reports a service account by its number, unless the filter has its name.
     acls = sorted({*admin.describe_acls(pattern), *admin.describe_acls(pattern, question.principal)})

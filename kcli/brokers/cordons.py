@@ -14,11 +14,11 @@ def cordoned_log_dirs(admin: Admin, brokers: Iterable[int]) -> dict[int, tuple[s
     return {
         int(resource.name): tuple(
             path.strip()
-            for setting in settings
-            if setting.name == CORDONED_LOG_DIRS
-            for path in (setting.value or "").split(",")
+            for config in configs
+            if config.name == CORDONED_LOG_DIRS
+            for path in (config.value or "").split(",")
             if path.strip()
         )
-        for resource, settings in configs.items()
-        if not isinstance(settings, Refused)
+        for resource, configs in configs.items()
+        if not isinstance(configs, Refused)
     }

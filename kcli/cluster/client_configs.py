@@ -3,29 +3,29 @@
 import os
 
 from kcli.client.connection import properties
-from kcli.cluster import node_settings, security_settings
+from kcli.cluster import node_configs, security_configs
 from kcli.cluster.local_cluster import CERTIFICATE, LocalCluster
 from kcli.cluster.nodes import read_node
 from kcli.errors import Failure
 
 
 def librdkafka_config(
-    cluster: LocalCluster, user: str = security_settings.ADMIN, password: str | None = None
+    cluster: LocalCluster, user: str = security_configs.ADMIN, password: str | None = None
 ) -> dict[str, str]:
     """Return the addresses and, for a secured cluster, the user's credentials. Raises Failure.
 
     password  by default the stored one
     """
     nodes = [read_node(folder) for folder in cluster.folders()]
-    config = {"bootstrap.servers": node_settings.bootstrap_servers(nodes)}
+    config = {"bootstrap.servers": node_configs.bootstrap_servers(nodes)}
     if not nodes[0].login:
         return config
     if password is None:
-        password = security_settings.password_of(properties.load(stored_properties(cluster, user)))
+        password = security_configs.password_of(properties.load(stored_properties(cluster, user)))
     return config | {
-        "security.protocol": security_settings.CLIENTS,
+        "security.protocol": security_configs.CLIENTS,
         "ssl.ca.location": os.path.join(cluster.path, CERTIFICATE),
-        "sasl.mechanism": security_settings.MECHANISM,
+        "sasl.mechanism": security_configs.MECHANISM,
         "sasl.username": user,
         "sasl.password": password,
     }

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from kcli.client import admin as admin_client
 from kcli.client.connection import Connection
 from kcli.client.model import LocalNode, Quorum, Topic
-from kcli.cluster import availability, node_settings
+from kcli.cluster import availability, node_configs
 from kcli.errors import Failure, Refused, Unreachable
 from kcli.polling import Polling
 from kcli_server.model.cluster_folder import CONTROL_CLIENT_ID
@@ -29,8 +29,8 @@ def connection_to(nodes: Sequence[LocalNode]) -> Connection:
 
 
 def _connection(nodes: Sequence[LocalNode], timeouts: Mapping[str, str]) -> Connection:
-    settings = {**nodes[0].login, **timeouts, "client.id": CONTROL_CLIENT_ID}
-    return Connection(tuple(node_settings.address(node) for node in nodes), settings)
+    configs = {**nodes[0].login, **timeouts, "client.id": CONTROL_CLIENT_ID}
+    return Connection(tuple(node_configs.address(node) for node in nodes), configs)
 
 
 @contextlib.contextmanager

@@ -7,7 +7,7 @@ from secrets import token_urlsafe
 
 from kcli.client.model import ScramCredential
 from kcli.cluster import certificate_authority
-from kcli.cluster.security_settings import ADMIN, MECHANISM, NODE, USER, Secrets
+from kcli.cluster.security_configs import ADMIN, MECHANISM, NODE, USER, Secrets
 from kcli.server_files import plan as storage
 
 LOOPBACK = ("localhost", "127.0.0.1", "::1")

@@ -9,11 +9,11 @@ import socket
 import sys
 from collections.abc import Mapping
 
-from kcli.cluster import log_directories, node_settings
+from kcli.cluster import log_directories, node_configs
 from kcli.cluster.atomic_files import write_atomically
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.node_folder import NodeFolder
-from kcli.cluster.security_settings import PLAIN
+from kcli.cluster.security_configs import PLAIN
 
 CONTROL_DIRECTORY = os.path.join(sys.prefix, "control")
 DEFAULT_LISTENERS = "PLAINTEXT://:9092"
@@ -30,7 +30,7 @@ def container_cluster() -> LocalCluster | None:
     return cluster if cluster.folders() else None
 
 
-def create_folder(settings: Mapping[str, str]) -> NodeFolder | None:
+def create_folder(configs: Mapping[str, str]) -> NodeFolder | None:
     """Create and return the node directory for a server that is about to start. Raises Failure.
 
     Returns None outside the image, and for configs that the server itself will reject.
@@ -38,7 +38,7 @@ def create_folder(settings: Mapping[str, str]) -> NodeFolder | None:
     if not os.path.isdir(CONTROL_DIRECTORY):
         return None
     try:
-        description = describe(settings)
+        description = describe(configs)
     except (KeyError, ValueError, StopIteration):
         return None
     cluster = LocalCluster(CONTROL_DIRECTORY)
@@ -46,48 +46,48 @@ def create_folder(settings: Mapping[str, str]) -> NodeFolder | None:
     folder = cluster.folder(int(description["node.id"]))
     if folder.is_alive:
         return None
-    folder.write_settings(description)
+    folder.write_configs(description)
     write_atomically(folder.log, LOG_NOTE)
     folder.open_channel()
     cluster.create_control_folders()
     return folder
 
 
-def describe(settings: Mapping[str, str]) -> dict[str, str]:
+def describe(configs: Mapping[str, str]) -> dict[str, str]:
     """Return a server's configs in the form of a local node's, reduced to the one listener that `kcli cluster` will
     use.
 
     A listener without TLS and authentication is preferred, then the inter-broker listener.
     """
-    roles = [role.strip() for role in settings["process.roles"].split(",")]
-    directories = log_directories.log_dirs(settings) or [DEFAULT_LOG_DIR]
+    roles = [role.strip() for role in configs["process.roles"].split(",")]
+    directories = log_directories.log_dirs(configs) or [DEFAULT_LOG_DIR]
     description = {
         "process.roles": ",".join(roles),
-        "node.id": str(int(settings.get("node.id") or settings["broker.id"])),
+        "node.id": str(int(configs.get("node.id") or configs["broker.id"])),
         "log.dirs": ",".join(map(os.path.abspath, directories)),
     }
-    listeners = _listeners(settings.get("listeners") or DEFAULT_LISTENERS)
-    if node_settings.BROKER not in roles:
+    listeners = _listeners(configs.get("listeners") or DEFAULT_LISTENERS)
+    if node_configs.BROKER not in roles:
         host, port = next(iter(listeners.values()))
-        return description | {"listeners": node_settings.listener("CONTROLLER", host, port)}
-    controller_listeners = _without_blanks(settings.get("controller.listener.names", "")).upper().split(",")
-    pairs = (pair.partition(":") for pair in _without_blanks(settings.get(PROTOCOL_MAP, "")).upper().split(","))
+        return description | {"listeners": node_configs.listener("CONTROLLER", host, port)}
+    controller_listeners = _without_blanks(configs.get("controller.listener.names", "")).upper().split(",")
+    pairs = (pair.partition(":") for pair in _without_blanks(configs.get(PROTOCOL_MAP, "")).upper().split(","))
     protocols = {name: name for name in listeners} | {name: protocol for name, _, protocol in pairs}
-    inter_broker_listener = settings.get("inter.broker.listener.name", PLAIN).strip().upper()
+    inter_broker_listener = configs.get("inter.broker.listener.name", PLAIN).strip().upper()
     name = min(
         (name for name in listeners if name not in controller_listeners),
         key=lambda name: (protocols[name] != PLAIN, name != inter_broker_listener),
     )
-    advertised_host, advertised_port = _listeners(settings.get("advertised.listeners", "")).get(name, listeners[name])
+    advertised_host, advertised_port = _listeners(configs.get("advertised.listeners", "")).get(name, listeners[name])
     return description | {
-        "listeners": node_settings.listener(PLAIN, *listeners[name]),
-        "advertised.listeners": node_settings.listener(PLAIN, advertised_host or socket.getfqdn(), advertised_port),
+        "listeners": node_configs.listener(PLAIN, *listeners[name]),
+        "advertised.listeners": node_configs.listener(PLAIN, advertised_host or socket.getfqdn(), advertised_port),
         PROTOCOL_MAP: f"{PLAIN}:{protocols[name]}",
     }
 
 
 def _listeners(text: str) -> dict[str, tuple[str, int]]:
-    return {name.upper(): address for name, address in node_settings.parse_listeners(_without_blanks(text)).items()}
+    return {name.upper(): address for name, address in node_configs.parse_listeners(_without_blanks(text)).items()}
 
 
 def _without_blanks(text: str) -> str:

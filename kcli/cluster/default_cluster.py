@@ -4,7 +4,7 @@ from collections.abc import Collection
 
 from kcli.client.connection import Address
 from kcli.client.model import LocalNode
-from kcli.cluster import node_settings
+from kcli.cluster import node_configs
 from kcli.cluster.local_cluster import LocalCluster, default_path
 from kcli.cluster.node_folder import RUNNING
 from kcli.cluster.nodes import read_node
@@ -31,7 +31,7 @@ def bootstrap_advice(message: str) -> str | None:
     nodes = _nodes(running=True)
     if not any(node.port for node in nodes) or any(node.login for node in nodes):
         return None
-    address = node_settings.bootstrap_servers(nodes)
+    address = node_configs.bootstrap_servers(nodes)
     if address in message:
         return None
     return f"Your local cluster listens at {address}: export KCLI_BOOTSTRAP_SERVER={address}"
@@ -44,13 +44,13 @@ def listens_at(addresses: Collection[Address]) -> bool:
 
 def has_address(nodes: Collection[LocalNode], addresses: Collection[Address]) -> bool:
     """Return whether any of `addresses` belongs to one of `nodes`. All names of the loopback address count as equal."""
-    own = {node_settings.address(node) for node in nodes if node.port}
+    own = {node_configs.address(node) for node in nodes if node.port}
     loopback_ports = {port for host, port in own if host in LOOPBACK}
     return any((host, port) in own or (host in LOOPBACK and port in loopback_ports) for host, port in addresses)
 
 
 def other_brokers(unreachable: Collection[Address]) -> tuple[Address, ...]:
     """Return the default cluster's running brokers, if one of the `unreachable` addresses belongs to that cluster."""
-    if not any(node_settings.address(node) in unreachable for node in _nodes(running=False) if node.port):
+    if not any(node_configs.address(node) in unreachable for node in _nodes(running=False) if node.port):
         return ()
-    return tuple(node_settings.address(node) for node in _nodes(running=True) if node.port)
+    return tuple(node_configs.address(node) for node in _nodes(running=True) if node.port)

@@ -10,7 +10,7 @@ from contextlib import suppress
 from kcli.cluster import processes, servers
 from kcli.cluster.atomic_files import reading, write_atomically, writing
 from kcli.cluster.local_cluster import LocalCluster, default_path
-from kcli.cluster.node_folder import SETTINGS, node_folder_of
+from kcli.cluster.node_folder import CONFIGS, node_folder_of
 from kcli.errors import Failure
 from kcli.files.atomic_writes import lock_folder
 
@@ -43,7 +43,7 @@ def cluster_folders() -> list[str]:
 
 
 def _folders_of_running_clusters() -> list[str]:
-    folders = (node_folder_of(os.path.join(path, SETTINGS)) for path in processes.working_directories())
+    folders = (node_folder_of(os.path.join(path, CONFIGS)) for path in processes.working_directories())
     return [os.path.dirname(folder.path) for folder in folders if folder and folder.has_process_record]
 
 

@@ -6,10 +6,10 @@ import shutil
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 
-from kcli.cluster import security_settings, servers
+from kcli.cluster import security_configs, servers
 from kcli.cluster.atomic_files import reading, write_atomically, writing
 from kcli.cluster.node_folder import PREFIX, NodeFolder, is_locked
-from kcli.cluster.security_settings import ADMIN, USER
+from kcli.cluster.security_configs import ADMIN, USER
 from kcli.errors import Failure, Setup
 from kcli.files.user_folders import CLONE_SCHEMAS
 from kcli_protocol.properties import format_properties
@@ -41,11 +41,11 @@ class LocalCluster:
         """The path of the client.properties of a user of a secured cluster."""
         return os.path.join(self.path, f"{user}.properties")
 
-    def write_client_properties(self, user: str, settings: Mapping[str, str]) -> None:
+    def write_client_properties(self, user: str, configs: Mapping[str, str]) -> None:
         """Write the client.properties of a user, and add the user to the list. Raises Failure."""
         if user not in self.users():
             write_atomically(self._path(USERS), "".join(f"{name}\n" for name in (*self.users(), user)))
-        write_atomically(self.client_properties(user), format_properties(settings), secret=True)
+        write_atomically(self.client_properties(user), format_properties(configs), secret=True)
 
     def users(self) -> list[str]:
         """The users with a client.properties here. Older versions created two users, and no list."""
@@ -61,28 +61,28 @@ class LocalCluster:
         Does nothing to a cluster that is not secured. Raises Failure.
         """
         folders = self.folders()
-        if not folders or not security_settings.node_credentials(settings := folders[0].load_settings()):
+        if not folders or not security_configs.node_credentials(configs := folders[0].load_configs()):
             return
         for folder in folders:
             folder.protect()
         if not os.path.exists(self._path(CERTIFICATE)):
-            write_atomically(self._path(CERTIFICATE), security_settings.authority_of(settings))
+            write_atomically(self._path(CERTIFICATE), security_configs.authority_of(configs))
 
     def folders(self) -> list[NodeFolder]:
         """The nodes' directories, by id; empty if there is no cluster here."""
-        return [folder for folder in self._all_folders() if os.path.exists(folder.settings)]
+        return [folder for folder in self._all_folders() if os.path.exists(folder.configs)]
 
-    def missing_settings_file(self) -> str | None:
+    def missing_configs_file(self) -> str | None:
         """Return the path of the first node's server.properties that is missing, or None if the cluster is complete."""
         complete = {folder.node for folder in self.folders()}
         expected = {*range(max((folder.node for folder in self._all_folders()), default=-1) + 1)} - self._removed_ids()
-        return next((self.folder(node).settings for node in sorted(expected - complete)), None)
+        return next((self.folder(node).configs for node in sorted(expected - complete)), None)
 
     def remove_unfinished(self) -> None:
         """Remove the nodes of a cluster whose creation was killed. None of them has run, so they have no log."""
         folders = self._all_folders()
         names = (name for folder in folders for _, _, names in os.walk(folder.path) for name in names)
-        if self.missing_settings_file() and not any(name.endswith(".log") for name in names):
+        if self.missing_configs_file() and not any(name.endswith(".log") for name in names):
             self.delete_folders(folders)
 
     def _all_folders(self) -> list[NodeFolder]:

@@ -54,10 +54,10 @@ def check_topics(cluster: LocalCluster, topics: Sequence[str], policy: str, time
                 suggestion = did_you_mean(topic, [listing.name for listing in admin.list_topics()])
                 raise Failure(f"The cluster in {cluster.path} has no topic '{topic}'.", suggestion)
         resources = [ConfigResource("topic", topic) for topic in partition_counts]
-        for resource, settings in admin.describe_configs(resources, ["cleanup.policy"]).items():
-            if isinstance(settings, Refused):
-                raise settings
-            _check_policy(resource.name, settings[0].value or "", policy)
+        for resource, configs in admin.describe_configs(resources, ["cleanup.policy"]).items():
+            if isinstance(configs, Refused):
+                raise configs
+            _check_policy(resource.name, configs[0].value or "", policy)
     return partition_counts
 
 

@@ -16,7 +16,7 @@ from kcli.clock import wall_clock_ms
 from kcli.cluster.atomic_files import reading, write_atomically, writing
 from kcli.errors import Failure
 
-SETTINGS = "server.properties"
+CONFIGS = "server.properties"
 META = "meta.properties"
 PLACE_NOTE = "place"  # in a node's directory
 OWNER_NOTE = ".kcli-node"  # in a log directory elsewhere
@@ -25,41 +25,41 @@ LOG_DIR = "log.dir"
 METADATA_DIR = "metadata.log.dir"
 
 
-def all_directories(settings: Mapping[str, str]) -> list[str]:
+def all_directories(configs: Mapping[str, str]) -> list[str]:
     """Return all log directories in a node's configs. The first has the metadata log."""
-    return list(dict.fromkeys(_split(settings.get(METADATA_DIR, "")) + log_dirs(settings)))
+    return list(dict.fromkeys(_split(configs.get(METADATA_DIR, "")) + log_dirs(configs)))
 
 
-def log_dirs(settings: Mapping[str, str]) -> list[str]:
-    return _split(settings.get(LOG_DIRS) or settings.get(LOG_DIR, ""))
+def log_dirs(configs: Mapping[str, str]) -> list[str]:
+    return _split(configs.get(LOG_DIRS) or configs.get(LOG_DIR, ""))
 
 
 def _split(text: str) -> list[str]:
     return [path.strip() for path in text.split(",") if path.strip()]
 
 
-def relocated_settings(settings: Mapping[str, str], node: str) -> dict[str, str]:
+def relocated_configs(configs: Mapping[str, str], node: str) -> dict[str, str]:
     """The configs whose paths have to change since the cluster's directory was copied or moved.
 
     node  the node's directory
     """
     cluster = os.path.dirname(node)
-    last_cluster = os.path.dirname(last_node_folder(settings, node))
+    last_cluster = os.path.dirname(last_node_folder(configs, node))
     changes = {}
     for name in (LOG_DIRS, LOG_DIR, METADATA_DIR):
-        paths = _split(settings.get(name, ""))
+        paths = _split(configs.get(name, ""))
         relocated = [cluster + path[len(last_cluster) :] if _is_below(path, last_cluster) else path for path in paths]
         if relocated != paths:
             changes[name] = ",".join(relocated)
     return changes
 
 
-def last_node_folder(settings: Mapping[str, str], node: str) -> str:
+def last_node_folder(configs: Mapping[str, str], node: str) -> str:
     """Return the path that the node's directory had at its last start. For a copy, that is the original's path."""
     noted = _read_note(os.path.join(node, PLACE_NOTE))
     if noted is not None:
         return noted
-    guesses = (_guess_cluster(path, os.path.dirname(node)) for path in all_directories(settings))
+    guesses = (_guess_cluster(path, os.path.dirname(node)) for path in all_directories(configs))
     return os.path.join(next(filter(None, guesses), os.path.dirname(node)), os.path.basename(node))
 
 
@@ -94,17 +94,17 @@ def _is_cluster(folder: str) -> bool:
         names = os.listdir(folder)
     except OSError:
         return False
-    return any(name.startswith("node-") and os.path.exists(os.path.join(folder, name, SETTINGS)) for name in names)
+    return any(name.startswith("node-") and os.path.exists(os.path.join(folder, name, CONFIGS)) for name in names)
 
 
-def claim_directories(settings: Mapping[str, str], node: str, last_folder: str) -> None:
+def claim_directories(configs: Mapping[str, str], node: str, last_folder: str) -> None:
     """Write the node directory's path to a marker file there, and in each external log directory that the node uses.
 
     last_folder  the result of `last_node_folder`
     Raises Failure if another node, such as the original of this copy, uses one of the log directories.
     """
     cluster = os.path.realpath(os.path.dirname(node))  # a link in the cluster's directory may lead elsewhere
-    paths = (os.path.realpath(os.path.join(node, path)) for path in all_directories(settings))
+    paths = (os.path.realpath(os.path.join(node, path)) for path in all_directories(configs))
     elsewhere = [path for path in paths if not _is_below(path, cluster) and os.path.exists(os.path.join(path, META))]
     for path in elsewhere:
         owner = _read_note(os.path.join(path, OWNER_NOTE)) or last_folder
@@ -112,7 +112,7 @@ def claim_directories(settings: Mapping[str, str], node: str, last_folder: str) 
             raise Failure(
                 f"{path} belongs to the cluster in {os.path.dirname(owner)}, from which this one was copied: both "
                 "would write to the same logs.",
-                f"Copy that directory as well, and set the new path in {os.path.join(node, SETTINGS)}.",
+                f"Copy that directory as well, and set the new path in {os.path.join(node, CONFIGS)}.",
             )
     for note in (os.path.join(node, PLACE_NOTE), *(os.path.join(path, OWNER_NOTE) for path in elsewhere)):
         if _read_note(note) != node:
@@ -129,18 +129,18 @@ def _read_note(path: str) -> str | None:
 
 def _directories_of(node: str) -> Sequence[str]:
     """Return the real paths of the log directories of the node in directory `node`; empty if that node is gone."""
-    settings = os.path.join(node, SETTINGS)
-    if not os.path.exists(settings):
+    configs = os.path.join(node, CONFIGS)
+    if not os.path.exists(configs):
         return ()
-    return [os.path.realpath(os.path.join(node, path)) for path in all_directories(properties.load(settings))]
+    return [os.path.realpath(os.path.join(node, path)) for path in all_directories(properties.load(configs))]
 
 
-def format_new_directories(settings: Mapping[str, str], node: str, node_id: int) -> None:
+def format_new_directories(configs: Mapping[str, str], node: str, node_id: int) -> None:
     """Format the directories that were added to a node's configs since its last start.
 
     Raises Failure if a previous log directory is missing, since the "new" one may then be an unmounted disk.
     """
-    paths = [os.path.join(node, path) for path in all_directories(settings)]
+    paths = [os.path.join(node, path) for path in all_directories(configs)]
     unformatted = [path for path in paths if not os.path.exists(os.path.join(path, META))]
     if not unformatted or paths[0] in unformatted:
         return  # only the metadata log shows which directories the node had; without it the server reports the problem
@@ -152,7 +152,7 @@ def format_new_directories(settings: Mapping[str, str], node: str, node_id: int)
             f"{unformatted[0]} is not formatted, and a log directory that node {node_id} had is missing. Is its disk"
             " mounted?",
             "If its records are permanently lost: kcli storage format --ignore-formatted -t "
-            f"{formatted[0].cluster_id} -c {shlex.quote(os.path.join(node, SETTINGS))}",
+            f"{formatted[0].cluster_id} -c {shlex.quote(os.path.join(node, CONFIGS))}",
         )
     for path in unformatted:
         with writing(path):

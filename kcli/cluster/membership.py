@@ -10,15 +10,15 @@ from typing import NamedTuple
 from kcli.client.connection import properties
 from kcli.client.model import DirectoryMeta, LocalNode, ScramCredential
 from kcli.clock import wall_clock_ms
-from kcli.cluster import availability, node_settings
+from kcli.cluster import availability, node_configs
 from kcli.cluster import nodes as local
 from kcli.cluster.atomic_files import writing
 from kcli.cluster.cluster_health import connect, describe_topics
 from kcli.cluster.local_cluster import LocalCluster
+from kcli.cluster.node_configs import NodeAddresses
 from kcli.cluster.node_folder import NodeFolder
-from kcli.cluster.node_settings import NodeAddresses
 from kcli.cluster.nodes import PortTaken, dir_option, read_node
-from kcli.cluster.security_settings import ADMIN, NODE, USER, client_properties, node_security, registry_properties
+from kcli.cluster.security_configs import ADMIN, NODE, USER, client_properties, node_security, registry_properties
 from kcli.errors import Failure, Refused, Unreachable
 from kcli.printing import print_message
 from kcli.text.units import count_of
@@ -39,21 +39,21 @@ def create_cluster(
 
     local.check_names(nodes)
     credentials = list[ScramCredential]()
-    common_settings = {**node_settings.NO_GROUP_DELAYS, **config}
+    common_configs = {**node_configs.NO_GROUP_DELAYS, **config}
     if secure:
         from kcli.cluster import cluster_secrets
 
         secrets = cluster_secrets.create_secrets(
             {name for node in nodes for name in (node.host, node.advertised) if name}
         )
-        common_settings = {**node_security(secrets), **common_settings}
+        common_configs = {**node_security(secrets), **common_configs}
         credentials = cluster_secrets.scram_credentials(secrets)
         auth_properties = client_properties(secrets.authority, NODE, secrets.passwords[NODE])
         nodes = [node._replace(login=auth_properties) for node in nodes]
-    settings = [
-        node_settings.server_properties(nodes, node, cluster.folder(node.id).data, common_settings) for node in nodes
+    configs = [
+        node_configs.server_properties(nodes, node, cluster.folder(node.id).data, common_configs) for node in nodes
     ]
-    _create_nodes(cluster, nodes, settings=settings, cluster_id=new_id(), config=config, credentials=credentials)
+    _create_nodes(cluster, nodes, configs=configs, cluster_id=new_id(), config=config, credentials=credentials)
     if secure:
         for user in (ADMIN, USER):
             cluster.write_client_properties(user, client_properties(secrets.authority, user, secrets.passwords[user]))
@@ -63,11 +63,11 @@ def create_cluster(
 def add_registry_to_client_properties(cluster: LocalCluster) -> None:
     """Add the schema registry of a secured cluster to the client.properties of its users. Raises Failure."""
     nodes = [read_node(folder) for folder in cluster.folders()]
-    if nodes[0].login and (urls := node_settings.registry_urls(nodes).values()):
+    if nodes[0].login and (urls := node_configs.registry_urls(nodes).values()):
         for user in cluster.users():
             if os.path.exists(path := cluster.client_properties(user)):
-                settings = properties.load(path)
-                cluster.write_client_properties(user, settings | registry_properties(settings, urls))
+                configs = properties.load(path)
+                cluster.write_client_properties(user, configs | registry_properties(configs, urls))
 
 
 def check_count(count: int) -> None:
@@ -87,17 +87,17 @@ def add_brokers(cluster: LocalCluster, count: int, port: int | None, config: Map
     nodes = [read_node(folder) for folder in folders]
     model = next(folder for folder, node in zip(folders, nodes, strict=True) if node.port is not None)
     first_id = cluster.next_node_id()
-    new_nodes = node_settings.plan_new_brokers(
+    new_nodes = node_configs.plan_new_brokers(
         nodes, range(first_id, first_id + count), port, local.port_allocator(nodes[0].host)
     )
-    settings = [
-        node_settings.settings_of_new_broker(model.load_settings(), node, cluster.folder(node.id).data, config)
+    configs = [
+        node_configs.configs_of_new_broker(model.load_configs(), node, cluster.folder(node.id).data, config)
         for node in new_nodes
     ]
     local.check_names([*nodes, *new_nodes])
     if (cluster_id := model.cluster_id) is None:
         raise Failure(f"The cluster id of {model.data} is unknown.", "Restore its meta.properties.")
-    _create_nodes(cluster, new_nodes, settings, cluster_id, config)
+    _create_nodes(cluster, new_nodes, configs, cluster_id, config)
     return [cluster.folder(node.id) for node in new_nodes]
 
 
@@ -115,7 +115,7 @@ def change_addresses(cluster: LocalCluster, addresses: NodeAddresses) -> None:
             "The certificate of a secured cluster is only valid for the host names that it was created with.",
             "Wipe and recreate the cluster, or configure a keystore for the new name in each node's ssl.keystore.*.",
         )
-    after = node_settings.assign_addresses(before, addresses, local.port_allocator(addresses.host or before[0].host))
+    after = node_configs.assign_addresses(before, addresses, local.port_allocator(addresses.host or before[0].host))
     if after == before:
         return
     if running:
@@ -127,7 +127,7 @@ def change_addresses(cluster: LocalCluster, addresses: NodeAddresses) -> None:
     local.check_names(after)
     local.check_ports(after, cluster)
     for folder, node in zip(folders, after, strict=True):
-        folder.change_settings(node_settings.listener_settings(after, node))
+        folder.change_configs(node_configs.listener_configs(after, node))
     add_registry_to_client_properties(cluster)
 
 
@@ -190,7 +190,7 @@ class _Removal(NamedTuple):
 def _check_removal(cluster: LocalCluster, folders: Sequence[NodeFolder], *, force: bool) -> _Removal:
     ids = {folder.node for folder in folders}
     nodes = [read_node(folder) for folder in cluster.folders()]
-    node_settings.check_removable(nodes, ids)
+    node_configs.check_removable(nodes, ids)
     others = local.responding_nodes([folder for folder in cluster.folders() if folder.node not in ids])
     topics = describe_topics(others)
     label = f"Node {min(ids)}" if len(ids) == 1 else f"Nodes {', '.join(map(str, sorted(ids)))}"
@@ -199,7 +199,7 @@ def _check_removal(cluster: LocalCluster, folders: Sequence[NodeFolder], *, forc
             f"{label}: cannot check for replicas, because no other broker is running.",
             f"First: kcli cluster up{dir_option(cluster)}; or remove it with its data: --force",
         )
-    bootstrap = f" --bootstrap-server {node_settings.bootstrap_servers([node for node in nodes if node.id not in ids])}"
+    bootstrap = f" --bootstrap-server {node_configs.bootstrap_servers([node for node in nodes if node.id not in ids])}"
     with_replicas, only_there = availability.partitions_on(topics or (), ids)
     if with_replicas and not force:
         drain = f"kcli reassign drain {' '.join(map(str, sorted(ids)))} --execute{bootstrap}"
@@ -235,45 +235,45 @@ def _is_change(nodes: Sequence[LocalNode], addresses: NodeAddresses) -> bool:
     return any(requested not in (None, 0, value) for requested, value in zip(addresses, current, strict=True))
 
 
-def warn_unknown_settings(settings: Mapping[str, str]) -> None:
+def warn_unknown_configs(configs: Mapping[str, str]) -> None:
     """Warn about unknown configs, which the nodes ignore."""
-    from kcli.server_files import unknown_node_settings
+    from kcli.server_files import unknown_node_configs
 
-    for line in unknown_node_settings(settings):
+    for line in unknown_node_configs(configs):
         print_message(line)
 
 
 def _create_nodes(
     cluster: LocalCluster,
     nodes: Sequence[LocalNode],
-    settings: Sequence[Mapping[str, str]],
+    configs: Sequence[Mapping[str, str]],
     cluster_id: str,
     config: Mapping[str, str],
     credentials: Sequence[ScramCredential] = (),
 ) -> None:
     """Write the directories of nodes, all or none. Raises Failure.
 
-    settings  one mapping for each node
+    configs   one mapping for each node
     config    the configs that the user specified, for messages
     """
     from kcli.server_files import features, new_id, storage
 
-    warn_unknown_settings(config)
+    warn_unknown_configs(config)
     local.check_ports(nodes, cluster)
     folders = [cluster.folder(node.id) for node in nodes]
-    for folder, own_settings in zip(folders, settings, strict=True):
-        storage.parse_node(format_properties(own_settings), folder.settings, config)
+    for folder, own_configs in zip(folders, configs, strict=True):
+        storage.parse_node(format_properties(own_configs), folder.configs, config)
     levels = features.new_cluster_levels(None, {}, unstable=False, dynamic_quorum=False)
     first_metadata = storage.FirstMetadata(levels, credentials)
     secret = bool(nodes[0].login)
     try:
         # The highest id first: after a crash, the missing ids show that the cluster is incomplete.
-        for folder, own_settings in reversed([*zip(folders, settings, strict=True)]):
+        for folder, own_configs in reversed([*zip(folders, configs, strict=True)]):
             meta = DirectoryMeta(cluster_id, folder.node, new_id())
             with writing(folder.data):
                 os.makedirs(folder.path, mode=0o700 if secret else 0o777, exist_ok=True)
                 storage.write_directory(folder.data, meta, first_metadata, wall_clock_ms())
-            folder.write_settings(own_settings, secret=secret)  # last: a directory with configs counts as a node
+            folder.write_configs(own_configs, secret=secret)  # last: a directory with configs counts as a node
     except BaseException:
         cluster.delete_folders(folders)
         raise

@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Collection, Sequence
 
 from kcli.client.model import LocalNode
-from kcli.cluster.node_settings import connect_host
+from kcli.cluster.node_configs import connect_host
 from kcli.errors import Failure
 
 ADVICE = "For example: kcli cluster partition 0,1 2,3"

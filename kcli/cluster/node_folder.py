@@ -30,7 +30,7 @@ PAUSED = "paused"
 STOPPING = "stopping"
 STOPPED = "stopped"
 CRASHED = "crashed"
-SETTINGS = log_directories.SETTINGS
+CONFIGS = log_directories.CONFIGS
 META = log_directories.META
 PREFIX = "node-"
 LOCK = ".lock"  # a server holds it in each of its log directories
@@ -54,26 +54,26 @@ class NodeFolder:
     def __init__(self, path: str, node: int) -> None:
         self.path = path
         self.node = node
-        self.settings = os.path.join(path, SETTINGS)
+        self.configs = os.path.join(path, CONFIGS)
         self.data = os.path.join(path, "data")
         self.log = os.path.join(path, "server.log")
         self._process_record = os.path.join(path, "process")
         self._blocked_addresses = os.path.join(path, BLOCKED_ADDRESSES)
         self.commands = os.path.join(path, COMMANDS)
 
-    def load_settings(self) -> dict[str, str]:
-        return properties.load(self.settings)
+    def load_configs(self) -> dict[str, str]:
+        return properties.load(self.configs)
 
-    def write_settings(self, settings: Mapping[str, str], *, secret: bool = False) -> None:
+    def write_configs(self, configs: Mapping[str, str], *, secret: bool = False) -> None:
         with writing(self.path):
             os.makedirs(self.path, exist_ok=True)
-        write_atomically(self.settings, format_properties(settings), secret=secret)
+        write_atomically(self.configs, format_properties(configs), secret=secret)
 
-    def change_settings(self, changes: Mapping[str, str]) -> None:
+    def change_configs(self, changes: Mapping[str, str]) -> None:
         """Change some configs, and keep the rest of the file as it was written."""
-        with open(self.settings, encoding="utf-8", errors="surrogateescape", newline="") as file:
+        with open(self.configs, encoding="utf-8", errors="surrogateescape", newline="") as file:
             text = file.read()
-        write_atomically(self.settings, with_changes(text, changes))
+        write_atomically(self.configs, with_changes(text, changes))
 
     def state(self) -> NodeState:
         record = process_record.read_record(self._process_record)
@@ -108,7 +108,7 @@ class NodeFolder:
         """Start the node. Raises Failure; no process is left then."""
         self.prepare_data()
         self.open_channel()
-        command = [*servers.server_command(self.settings), "--local", self.path]
+        command = [*servers.server_command(self.configs), "--local", self.path]
         with processes.defer_interrupts(), ExitStack() as pipe:
             read_end, write_end = os.pipe()  # the node waits until it is recorded: this process may be killed before
             pipe.callback(os.close, read_end)
@@ -224,13 +224,13 @@ class NodeFolder:
 
     def prepare_data(self) -> None:
         """Correct the paths of log directories after the directory was moved, and format new ones. Raises Failure."""
-        settings = self.load_settings()
-        last_folder = log_directories.last_node_folder(settings, self.path)
-        if changes := log_directories.relocated_settings(settings, self.path):
-            self.change_settings(changes)
-            settings = self.load_settings()
-        log_directories.claim_directories(settings, self.path, last_folder)
-        log_directories.format_new_directories(settings, self.path, self.node)
+        configs = self.load_configs()
+        last_folder = log_directories.last_node_folder(configs, self.path)
+        if changes := log_directories.relocated_configs(configs, self.path):
+            self.change_configs(changes)
+            configs = self.load_configs()
+        log_directories.claim_directories(configs, self.path, last_folder)
+        log_directories.format_new_directories(configs, self.path, self.node)
 
     def protect(self) -> None:
         """Make the node's files readable by their owner only. Raises Failure."""
@@ -243,10 +243,10 @@ class NodeFolder:
         """The current paths of the log directories, even if the node's directory was copied or moved since its last
         start.
         """
-        if not os.path.exists(self.settings):
+        if not os.path.exists(self.configs):
             return []
-        settings = self.load_settings()
-        paths = log_directories.all_directories(settings | log_directories.relocated_settings(settings, self.path))
+        configs = self.load_configs()
+        paths = log_directories.all_directories(configs | log_directories.relocated_configs(configs, self.path))
         return [os.path.join(self.path, path) for path in paths]
 
     @property
@@ -256,11 +256,11 @@ class NodeFolder:
         return next((properties.load(path).get("cluster.id") for path in paths if os.path.exists(path)), None)
 
 
-def node_folder_of(settings: str) -> NodeFolder | None:
+def node_folder_of(configs: str) -> NodeFolder | None:
     """Return the node directory that contains this server.properties; None if the file is not in a local cluster."""
-    path, name = os.path.split(os.path.abspath(settings))
+    path, name = os.path.split(os.path.abspath(configs))
     node = os.path.basename(path).removeprefix(PREFIX)
-    return NodeFolder(path, int(node)) if name == SETTINGS and node.isdigit() and path.endswith(PREFIX + node) else None
+    return NodeFolder(path, int(node)) if name == CONFIGS and node.isdigit() and path.endswith(PREFIX + node) else None
 
 
 def is_locked(path: str) -> bool:

@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable, Sequence
 
 from kcli.client.model import LocalNode
-from kcli.cluster import network_partition, node_commands, node_settings, ports, processes, servers
+from kcli.cluster import network_partition, node_commands, node_configs, ports, processes, servers
 from kcli.cluster.local_cluster import LocalCluster, default_path
 from kcli.cluster.node_folder import CRASHED, RUNNING, STOPPING, NodeFolder
 from kcli.cluster.offline import pending_snapshot
@@ -105,7 +105,7 @@ def _check_majority(folder: NodeFolder) -> None:
     """Raise Failure unless a majority of the controllers is running, which a starting node needs."""
     cluster = _cluster_of(folder)
     controllers = [
-        node_folder for node_folder in cluster.folders() if node_settings.CONTROLLER in read_node(node_folder).roles
+        node_folder for node_folder in cluster.folders() if node_configs.CONTROLLER in read_node(node_folder).roles
     ]
     missing = [
         str(node_folder.node) for node_folder in controllers if node_folder.state().status not in (RUNNING, STOPPING)
@@ -123,16 +123,16 @@ def _check_identity(folder: NodeFolder) -> None:
     node = read_node(folder)
     if node.port is None:
         return
-    if ports.broker_identity(*node_settings.address(node), node.login) not in (None, (folder.cluster_id, node.id)):
+    if ports.broker_identity(*node_configs.address(node), node.login) not in (None, (folder.cluster_id, node.id)):
         raise PortTaken(
-            f"Node {node.id} is up, but another server responds at {node_settings.bootstrap_servers([node])}.",
+            f"Node {node.id} is up, but another server responds at {node_configs.bootstrap_servers([node])}.",
             "Something else is receiving connections on that port, such as a container that publishes it.",
         )
 
 
 def stop_nodes(folders: Sequence[NodeFolder]) -> None:
     """Stop nodes cleanly. Controllers stop last: brokers need them for a controlled shutdown."""
-    controllers = [folder for folder in folders if node_settings.CONTROLLER in read_node(folder).roles]
+    controllers = [folder for folder in folders if node_configs.CONTROLLER in read_node(folder).roles]
     progress = ProgressLine()
     for group in ([folder for folder in folders if folder not in controllers], controllers):
         for folder in group:
@@ -178,7 +178,7 @@ def port_conflict(node: LocalNode) -> str | None:
     """Why a node could not listen at its ports; None if it could."""
     listeners = (
         (node.host, node.port),
-        (node_settings.connect_host(node.host), node.controller_port),
+        (node_configs.connect_host(node.host), node.controller_port),
         (node.host, node.registry_port),
     )
     return next((problem for host, port in listeners if port and (problem := ports.port_problem(host, port))), None)
@@ -206,11 +206,11 @@ def dir_option(cluster: LocalCluster) -> str:
 def read_node(folder: NodeFolder) -> LocalNode:
     """Read a node from its configs. Raises Failure if they are not in the form that kcli cluster writes."""
     try:
-        return node_settings.node_of(folder.load_settings())
+        return node_configs.node_of(folder.load_configs())
     except (KeyError, ValueError) as error:
         problem = f"{error.args[0]} is missing" if isinstance(error, KeyError) else error
         raise Failure(
-            f"{folder.settings} has unexpected contents: {problem}",
+            f"{folder.configs} has unexpected contents: {problem}",
             "Correct the file, or delete the cluster's directory and recreate the cluster.",
         ) from error
 
@@ -242,8 +242,8 @@ def responding_nodes(folders: Sequence[NodeFolder]) -> list[LocalNode]:
 
 def _responds(folder: NodeFolder, node: LocalNode) -> bool:
     if node.port is None:
-        return ports.responds_to_api_versions(*node_settings.address(node), node.login)
-    return ports.broker_identity(*node_settings.address(node), node.login) == (folder.cluster_id, node.id)
+        return ports.responds_to_api_versions(*node_configs.address(node), node.login)
+    return ports.broker_identity(*node_configs.address(node), node.login) == (folder.cluster_id, node.id)
 
 
 def set_partition(cluster: LocalCluster, sides: Sequence[Sequence[int]], nodes: Sequence[LocalNode]) -> None:

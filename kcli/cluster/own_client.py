@@ -5,32 +5,32 @@ from collections.abc import Mapping
 from kcli.client import admin as admin_client
 from kcli.client.connection import Connection
 from kcli.client.transport.sockets import ROUTES
-from kcli.cluster import node_settings
+from kcli.cluster import node_configs
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.node_folder import RUNNING, NodeFolder
 from kcli.cluster.nodes import dir_option, read_node
-from kcli.cluster.security_settings import PLAIN
+from kcli.cluster.security_configs import PLAIN
 from kcli.errors import Failure
 from kcli_server.model.cluster_folder import CONTROL_CLIENT_ID
 
 
-def connect_to_running(cluster: LocalCluster, settings: Mapping[str, str] = {}) -> admin_client.Admin:
+def connect_to_running(cluster: LocalCluster, configs: Mapping[str, str] = {}) -> admin_client.Admin:
     """Return an admin client with all permissions, exempt from fault rules. Raises Failure if no broker is running."""
-    return admin_client.connect(own_connection(cluster, settings))
+    return admin_client.connect(own_connection(cluster, configs))
 
 
-def own_connection(cluster: LocalCluster, settings: Mapping[str, str] = {}) -> Connection:
+def own_connection(cluster: LocalCluster, configs: Mapping[str, str] = {}) -> Connection:
     """Return the connection that `connect_to_running` uses, for callers that open it themselves."""
     running = [folder for folder in cluster.folders() if folder.state().status == RUNNING]
     nodes = [read_node(folder) for folder in running]
     brokers = [node for node in nodes if node.port is not None]
     if not brokers:
         raise not_running(cluster)
-    addresses = tuple(map(node_settings.address, brokers))
-    own_settings = {**brokers[0].login, **settings, "client.id": CONTROL_CLIENT_ID}
+    addresses = tuple(map(node_configs.address, brokers))
+    own_configs = {**brokers[0].login, **configs, "client.id": CONTROL_CLIENT_ID}
     if routes := ",".join(filter(None, map(_route, running))):
-        own_settings[ROUTES] = routes
-    return Connection(addresses, own_settings)
+        own_configs[ROUTES] = routes
+    return Connection(addresses, own_configs)
 
 
 def _route(folder: NodeFolder) -> str | None:
@@ -38,16 +38,16 @@ def _route(folder: NodeFolder) -> str | None:
 
     Raises Failure.
     """
-    settings = folder.load_settings()
-    advertised = node_settings.parse_listeners(settings.get("advertised.listeners", "")).get(PLAIN)
+    configs = folder.load_configs()
+    advertised = node_configs.parse_listeners(configs.get("advertised.listeners", "")).get(PLAIN)
     if advertised is None:
         return None
-    if f"{PLAIN}:{PLAIN}" not in settings.get("listener.security.protocol.map", ""):
+    if f"{PLAIN}:{PLAIN}" not in configs.get("listener.security.protocol.map", ""):
         raise Failure(
             f"kcli cluster has no credentials for node {folder.node}, all of whose listeners need TLS or SASL.",
             "Add a listener with the protocol PLAINTEXT. Its port need not be published.",
         )
-    return "{}:{}={}:{}".format(*advertised, *node_settings.address(read_node(folder)))
+    return "{}:{}={}:{}".format(*advertised, *node_configs.address(read_node(folder)))
 
 
 def not_running(cluster: LocalCluster) -> Failure:

@@ -15,7 +15,7 @@ from contextlib import suppress
 from typing import Any, NamedTuple
 
 from kcli.client.transport.deadlines import Deadline, receive, send
-from kcli.cluster.node_settings import FIRST_CONNECTION_PORT
+from kcli.cluster.node_configs import FIRST_CONNECTION_PORT
 from kcli.errors import Failure
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.frames import RequestHeader, decode_first_api_versions, decode_response_header, request_frame

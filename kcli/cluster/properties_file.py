@@ -9,7 +9,7 @@ from kcli_protocol.properties import format_properties, parse
 def with_changes(text: str, changes: Mapping[str, str]) -> str:
     """Return the properties text with `changes` applied: existing configs in place, new configs at the end."""
     lines = re.split(r"(?<=\n)|(?<=\r)(?!\n)", text)
-    new_settings = dict(changes)
+    new_configs = dict(changes)
     for entry in parse(text):
         if entry.name not in changes:
             continue
@@ -19,9 +19,9 @@ def with_changes(text: str, changes: Mapping[str, str]) -> str:
             if index == len(lines):
                 break
         lines[min(index, len(lines) - 1)] = format_properties({entry.name: changes[entry.name]})
-        new_settings.pop(entry.name, None)
+        new_configs.pop(entry.name, None)
     result = "".join(lines)
-    return result + "\n" * bool(new_settings and result and result[-1] not in "\r\n") + format_properties(new_settings)
+    return result + "\n" * bool(new_configs and result and result[-1] not in "\r\n") + format_properties(new_configs)
 
 
 def _is_continued(line: str) -> bool:

@@ -5,13 +5,13 @@ from collections.abc import Iterator
 
 from kcli.access.scram_credentials import new_credential
 from kcli.client.connection import properties
-from kcli.cluster import faults, security_settings
+from kcli.cluster import faults, security_configs
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.metadata_sync import send_waiting_command, sync_metadata
 from kcli.cluster.node_commands import TIMEOUT_S, check_channels, send_command
 from kcli.cluster.node_folder import PAUSED
-from kcli.cluster.security_settings import MECHANISM, NODE
+from kcli.cluster.security_configs import MECHANISM, NODE
 from kcli.errors import Failure
 from kcli.polling import Polling
 from kcli.waits import Wait
@@ -65,7 +65,7 @@ def _first_credentials(cluster: LocalCluster) -> Iterator[dict[str, str]]:
     """Yield the SCRAM credentials that match the users' client.properties, to undo password changes by a test."""
     for user in cluster.users():
         if os.path.exists(path := cluster.client_properties(user)):
-            password = security_settings.password_of(properties.load(path))
+            password = security_configs.password_of(properties.load(path))
             salted = new_credential(MECHANISM, scram.MIN_ITERATIONS, password)
             keys = scram.credential(scram.MECHANISMS[MECHANISM], salted.salt, salted.salted_password, salted.iterations)
             yield {

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from kcli.client.model import Broker, LocalNode
-from kcli.cluster import node_settings
+from kcli.cluster import node_configs
 from kcli.errors import few_of
 from kcli.text.tables import ACTIVE, table_text
 from kcli.text.units import format_duration, format_size
@@ -117,7 +117,7 @@ def status(rows: Sequence[NodeRow], path: str, bootstrap: str, summary: str = ""
     causes = "".join(f"node {row.node.id} crashed: {row.why}\n" for row in rows if row.why)
     brokers = few_of(bootstrap.split(","), ",", SHOWN_ADDRESSES)
     shortened = path if len(path) <= WIDTH - 9 else f"...{path[12 - WIDTH :]}"
-    urls = [*node_settings.registry_urls([row.node for row in rows]).values()]
+    urls = [*node_configs.registry_urls([row.node for row in rows]).values()]
     addresses = f"brokers  {brokers}\n" + (f"schemas  {few_of(urls, ',', SHOWN_URLS)}\n" if urls else "")
     return f"{table_text(HEADINGS, table)}\n{_wrapped(causes + summary)}{addresses}files    {shortened}\n"
 
@@ -134,7 +134,7 @@ def clusters(rows_by_path: Mapping[str, Sequence[NodeRow]]) -> str:
             (
                 states.pop() if len(states) == 1 else "mixed",
                 f"{len(running)}/{len(rows)}",
-                node_settings.bootstrap_servers(brokers[:1]) or "-",
+                node_configs.bootstrap_servers(brokers[:1]) or "-",
                 format_size(sum(sizes)) if sizes else "-",
                 path,
             )
@@ -174,7 +174,7 @@ def status_data(rows: Sequence[NodeRow], path: str, bootstrap: str, partition: s
 
     `partition` is the network partition in force, as `kcli cluster partition` reads it, or empty.
     """
-    registry_urls = node_settings.registry_urls([row.node for row in rows])
+    registry_urls = node_configs.registry_urls([row.node for row in rows])
     return {
         "directory": path,
         "bootstrapServers": bootstrap,

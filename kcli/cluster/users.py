@@ -4,7 +4,7 @@ import hashlib
 import secrets
 
 from kcli.client.model.quotas import NewScram
-from kcli.cluster import security_settings
+from kcli.cluster import security_configs
 from kcli.cluster.cluster_health import connect
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.membership import add_registry_to_client_properties
@@ -21,7 +21,7 @@ def add_user(cluster: LocalCluster, user: str, *, renew: bool, dry_run: bool = F
     renew    give an existing user a new password
     dry_run  only check that it can be done
     """
-    security_settings.check_user(user)
+    security_configs.check_user(user)
     folders = cluster.folders()
     if not read_node(folders[0]).login:
         raise Failure(
@@ -35,7 +35,7 @@ def add_user(cluster: LocalCluster, user: str, *, renew: bool, dry_run: bool = F
     password = secrets.token_urlsafe(18)
     salt = secrets.token_bytes(SALT_BYTES)
     salted_password = hashlib.pbkdf2_hmac("sha512", password.encode(), salt, ITERATIONS)
-    credential = NewScram(security_settings.MECHANISM, ITERATIONS, salt, salted_password)
+    credential = NewScram(security_configs.MECHANISM, ITERATIONS, salt, salted_password)
     with connect(brokers) as admin:
         existing = admin.describe_user_scram_credentials([user]).get(user)
         if isinstance(existing, Refused):
@@ -45,7 +45,7 @@ def add_user(cluster: LocalCluster, user: str, *, renew: bool, dry_run: bool = F
         if dry_run:
             return cluster.client_properties(user)
         admin.alter_user_scram_credentials(user, [credential], [])
-    authority = security_settings.authority_of(folders[0].load_settings())
-    cluster.write_client_properties(user, security_settings.client_properties(authority, user, password))
+    authority = security_configs.authority_of(folders[0].load_configs())
+    cluster.write_client_properties(user, security_configs.client_properties(authority, user, password))
     add_registry_to_client_properties(cluster)
     return cluster.client_properties(user)

@@ -25,7 +25,7 @@ from kcli.printing import print_message
 
 Body = Callable[..., Any]
 Decorator = Callable[[Body], Body]
-MAX_SHOWN_SETTINGS = 5
+MAX_SHOWN_CONFIGS = 5
 RESOLVE_TIMEOUT = "bootstrap.resolve.timeout.ms"
 BOOTSTRAP_HELP = (
     f"The brokers to connect to. Default: --context, ${contexts.ADDRESS} or ${contexts.CHOSEN}, the current context, "
@@ -44,14 +44,14 @@ def together(*declared: Decorator) -> Decorator:
     return decorate
 
 
-def setting_names(kind: str) -> Callable[[click.Context, click.Parameter, str], list[str]]:
+def config_names(kind: str) -> Callable[[click.Context, click.Parameter, str], list[str]]:
     """Return a shell completer for config names of a kind: "topic", "entity", "client", "reader" or "formatter"."""
 
     def complete(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
         # Only a shell's completion needs this.
-        from kcli.command_line import known_settings
+        from kcli.command_line import known_configs
 
-        return known_settings.complete_setting(kind, ctx, incomplete)
+        return known_configs.complete_config(kind, ctx, incomplete)
 
     return complete
 
@@ -117,7 +117,7 @@ def connection(
                 address, command_config or old_config, command_property, controllers=only_controllers
             )
             timeouts = {} if timeout_ms is None else _timeouts(arguments.pop(waiting.CONNECTION_TIMEOUT))
-            connection = connection._replace(settings={**defaults, **timeouts, **connection.settings})
+            connection = connection._replace(configs={**defaults, **timeouts, **connection.configs})
             if controllers:
                 arguments["controllers"] = bootstrap_controller is not None
                 connection = connection if bootstrap_controller is None else _to_active_controller(connection)
@@ -149,7 +149,7 @@ _CONNECTION = (
         "--command-property",
         metavar="KEY=VALUE",
         multiple=True,
-        shell_complete=setting_names("client"),
+        shell_complete=config_names("client"),
         help="A client property; can be repeated.",
     ),
 )
@@ -200,10 +200,10 @@ def connect_to(
         connection = protection.use_connection(waiting.with_wait(connection))
     if request_trace.tracer is not None:
         request_trace.tracer.cluster = (f"--bootstrap-{'controller' if controllers else 'server'}", connection.named)
-    if connection.settings:
-        has_address = bootstrap is not None or target.BOOTSTRAP in connection.settings or typed[-1] is not None
-        check_settings(connection.settings, has_address=has_address)
-    if RESOLVE_TIMEOUT in connection.settings and not (context and context.resilient_parsing):
+    if connection.configs:
+        has_address = bootstrap is not None or target.BOOTSTRAP in connection.configs or typed[-1] is not None
+        check_configs(connection.configs, has_address=has_address)
+    if RESOLVE_TIMEOUT in connection.configs and not (context and context.resilient_parsing):
         _wait_for_names(connection)
     return connection
 
@@ -214,30 +214,30 @@ def _wait_for_names(connection: Connection) -> None:
     Raises Failure if the timeout is invalid, or has passed.
     """
     # These are imported here because few calls have this config.
-    from kcli.client.pipeline.client_settings import LONG as LONG_BITS
-    from kcli.client.pipeline.client_settings import TypedSettings
+    from kcli.client.pipeline.client_configs import LONG as LONG_BITS
+    from kcli.client.pipeline.client_configs import TypedConfigs
     from kcli.client.transport import bootstrap_names
 
-    timeout_ms = TypedSettings(connection.settings).number(RESOLVE_TIMEOUT, 0, bits=LONG_BITS)
+    timeout_ms = TypedConfigs(connection.configs).number(RESOLVE_TIMEOUT, 0, bits=LONG_BITS)
     if timeout_ms:
         bootstrap_names.wait_for_names(connection, timeout_ms)
 
 
-def check_settings(settings: Iterable[str], *, has_address: bool) -> None:
+def check_configs(configs: Iterable[str], *, has_address: bool) -> None:
     """Warn of unknown client configs. Raises Setup if one looks like a misspelled address or security config."""
     # These are imported here because most calls have no configs.
     from kcli import server_files
-    from kcli.client.pipeline import known_settings
+    from kcli.client.pipeline import known_configs
 
-    unknown = known_settings.unknown_settings(settings, server_files.broker_settings, addressed=has_address)
-    for setting in unknown:
-        if setting.affects_connection:
+    unknown = known_configs.unknown_configs(configs, server_files.broker_configs, addressed=has_address)
+    for config in unknown:
+        if config.affects_connection:
             raise Setup(
-                f"Unknown config {setting.name}: it looks like a misspelled address or security config",
-                f"Did you mean {setting.suggestion}?" if setting.suggestion else "Correct or remove it.",
+                f"Unknown config {config.name}: it looks like a misspelled address or security config",
+                f"Did you mean {config.suggestion}?" if config.suggestion else "Correct or remove it.",
             )
-    for setting in unknown[:MAX_SHOWN_SETTINGS]:
-        suggestion = f". Did you mean {setting.suggestion}?" if setting.suggestion else ""
-        print_message(f"Ignoring unknown client config '{setting.name}'{suggestion}")
-    if unknown[MAX_SHOWN_SETTINGS:]:
-        print_message(f"Ignoring {len(unknown) - MAX_SHOWN_SETTINGS} more unknown configs")
+    for config in unknown[:MAX_SHOWN_CONFIGS]:
+        suggestion = f". Did you mean {config.suggestion}?" if config.suggestion else ""
+        print_message(f"Ignoring unknown client config '{config.name}'{suggestion}")
+    if unknown[MAX_SHOWN_CONFIGS:]:
+        print_message(f"Ignoring {len(unknown) - MAX_SHOWN_CONFIGS} more unknown configs")

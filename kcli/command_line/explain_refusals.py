@@ -35,15 +35,15 @@ class RefusalListener:
         self._rights = MissingRights(command)
         # Worker processes add their findings to these.
         self.findings = self._rights.missing
-        self._settings: Mapping[str, str] | None = None
+        self._configs: Mapping[str, str] | None = None
         self.cluster: tuple[str, ...] = ()
         self._assigned: dict[object, tuple[tuple[str, ...], Mapping[str, str]]] = {}
 
-    def on_login(self, settings: Mapping[str, str]) -> None:
-        self._settings = settings
+    def on_login(self, configs: Mapping[str, str]) -> None:
+        self._configs = configs
 
-    def assign(self, findings: Sequence[object], cluster: tuple[str, ...], settings: Mapping[str, str]) -> None:
-        self._assigned = dict.fromkeys(findings, (cluster, settings)) | self._assigned
+    def assign(self, findings: Sequence[object], cluster: tuple[str, ...], configs: Mapping[str, str]) -> None:
+        self._assigned = dict.fromkeys(findings, (cluster, configs)) | self._assigned
 
     def on_response(self, api: int, version: int, request: Sequence[Buffer], data: Buffer) -> None:
         try:
@@ -58,7 +58,7 @@ class RefusalListener:
 
         Unless the command has `failed`, rejections for internal topics are left out.
         """
-        if self._settings is None:
+        if self._configs is None:
             # No broker was reached.
             return
         missing = [right for right in self._rights.missing if failed or right.name not in INTERNAL_TOPICS]
@@ -69,8 +69,8 @@ class RefusalListener:
         yield "This ACL is missing:" if len(missing) == 1 else "These ACLs are missing:"
         questions = []
         for right in missing:
-            cluster, settings = self._assigned.get(right, (self.cluster, self._settings))
-            principal = sasl.principal(settings) or UNKNOWN_PRINCIPAL
+            cluster, configs = self._assigned.get(right, (self.cluster, self._configs))
+            principal = sasl.principal(configs) or UNKNOWN_PRINCIPAL
             name = right.name or UNKNOWN_NAME
             questions.append((AccessQuestion(principal, EVERY, right.operation, right.kind, name), cluster))
         for question, cluster in questions:

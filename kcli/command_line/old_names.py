@@ -30,13 +30,13 @@ _ONLY_ONE = "There is only one consumer implementation now. Omit the option."
 _ONE_PRODUCER = "There is only one producer implementation now. Omit the option."
 _NO_EFFECT = "Kafka removed this option without a replacement. Omit it."
 _NO_ZOOKEEPER = "Kafka 4.0 removed ZooKeeper. Specify the brokers instead: --bootstrap-server HOST:PORT."
-_SETTING = "It is now a client config: --command-property {}"
+_CONFIG = "It is now a client config: --command-property {}"
 REMOVED = {
     "authorizer": "The brokers' authorizer is always used. Omit the option.",
     "authorizer-properties": _NO_ZOOKEEPER,
-    "batch-size": _SETTING.format("batch.size=BYTES"),
+    "batch-size": _CONFIG.format("batch.size=BYTES"),
     "blacklist": "It was removed. --include takes a regular expression, which can exclude topics: '(?!logs).*'.",
-    "compression-codec": _SETTING.format("compression.type=CODEC"),
+    "compression-codec": _CONFIG.format("compression.type=CODEC"),
     "controllers": "Metadata is now read from files: --directory DIR",
     "csv-reporter-enabled": _NO_EFFECT,
     "delete-consumer-offsets": "Run: kcli consumer-groups delete-offsets GROUP -t TOPIC",
@@ -53,12 +53,12 @@ REMOVED = {
     "offsets": _NO_EFFECT,
     "old-consumer": _ONLY_ONE,
     "old-producer": _ONE_PRODUCER,
-    "producer-num-retries": _SETTING.format("retries=N"),
-    "producer-retry-backoff-ms": _SETTING.format("retry.backoff.ms=N"),
+    "producer-num-retries": _CONFIG.format("retries=N"),
+    "producer-retry-backoff-ms": _CONFIG.format("retry.backoff.ms=N"),
     "queue-enqueuetimeout-ms": _NO_EFFECT,
     "queue-size": _NO_EFFECT,
-    "request-num-acks": _SETTING.format("acks=all"),
-    "request-timeout-ms": _SETTING.format("request.timeout.ms=N"),
+    "request-num-acks": _CONFIG.format("acks=all"),
+    "request-timeout-ms": _CONFIG.format("request.timeout.ms=N"),
     "sync": _NO_EFFECT,
     "threads": _NO_EFFECT,
     "value-serializer": _NO_EFFECT,

@@ -26,10 +26,10 @@ from kcli.command_line.connecting import (
     Body,
     Decorator,
     admin_factory,
+    config_names,
     connect_to,
     connection,
     open_admin,
-    setting_names,
     together,
 )
 from kcli.command_line.gathering import gathered
@@ -67,6 +67,7 @@ __all__ = [
     "ToolWithSubcommands",
     "admin_factory",
     "check_timestamp",
+    "config_names",
     "connect_to",
     "connection",
     "deprecation_notice",
@@ -81,11 +82,10 @@ __all__ = [
     "output_format",
     "run_command",
     "run_for_report",
-    "setting_names",
     "shows_terminal_view",
     "together",
     "topic_names",
-    "warn_of_ignored_settings",
+    "warn_of_ignored_configs",
     "yes",
 ]
 
@@ -221,8 +221,8 @@ def deprecation_notice(old: str, new: str) -> str:
     return f"Option --{old} has been deprecated and will be removed in a future version. Use --{new} instead."
 
 
-def warn_of_ignored_settings(client: str, settings: Iterable[str]) -> None:
-    for name in settings:
+def warn_of_ignored_configs(client: str, configs: Iterable[str]) -> None:
+    for name in configs:
         print_message(f"Ignoring unknown {client} config '{name}'")
 
 

@@ -16,7 +16,7 @@ import click
 from kcli import guard
 from kcli.client.connection import Address, Connection
 from kcli.client.connection.cluster_pin import ClusterPin
-from kcli.client.connection.registry_settings import RegistryIdentity
+from kcli.client.connection.registry_configs import RegistryIdentity
 from kcli.command_line import prompts
 from kcli.command_line.conventions import NOTHING_CHANGED
 from kcli.command_line.jopt_simple import DRY_RUN, YES

@@ -51,7 +51,7 @@ class NamedCluster(NamedTuple):
         finally:
             if tracer is not None:
                 cluster = "--bootstrap-server", self.connection.named
-                tracer.assign(list(tracer.findings)[former_findings:], cluster, self.connection.settings)
+                tracer.assign(list(tracer.findings)[former_findings:], cluster, self.connection.configs)
 
 
 def cluster_options(prefix: str, role: str) -> connecting.Decorator:
@@ -85,6 +85,6 @@ def named_cluster(
             advice = f"Add --{prefix}-bootstrap-server HOST:PORT, or --{prefix}-context NAME."
             raise Setup(f"{config} has no {target.BOOTSTRAP}", advice)
     connection = target.connection(bootstrap, config, (), context)
-    connecting.check_settings(connection.settings, has_address=True)
+    connecting.check_configs(connection.configs, has_address=True)
     connection = waiting.with_wait(connection)
     return NamedCluster(connection, target.options(bootstrap, config, (), context), label)

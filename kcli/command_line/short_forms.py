@@ -112,9 +112,9 @@ def explain_missing_option(ctx: click.Context, spelled: str, options: Container[
 
 def _explain_client_config(ctx: click.Context, spelled: str) -> str | None:
     """Advice for an option such as --linger-ms of a producer or consumer."""
-    from kcli.client.pipeline import known_settings
+    from kcli.client.pipeline import known_configs
 
-    configs = {"producer": known_settings.PRODUCERS, "consumer": known_settings.CONSUMERS}
+    configs = {"producer": known_configs.PRODUCERS, "consumer": known_configs.CONSUMERS}
     name = spelled.lstrip("-").replace("-", ".")
     if any(name in configs.get(word, ()) for word in command_name(ctx).split("-")):
         return f"{name} is a client config: --command-property {name}=VALUE"

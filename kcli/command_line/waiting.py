@@ -48,7 +48,7 @@ def with_wait(connection: Connection) -> Connection:
     context = click.get_current_context(silent=True)
     if context is None or context.resilient_parsing:
         return connection
-    timeout_ms = context.meta[WAIT] * 1000 if WAIT in context.meta else _timeout_ms(context, connection.settings)
+    timeout_ms = context.meta[WAIT] * 1000 if WAIT in context.meta else _timeout_ms(context, connection.configs)
     if timeout_ms is None:
         return connection
     from kcli.client.connection.broker_wait import BrokerWait  # commands that open no socket do not need it

@@ -13,10 +13,10 @@ import click
 
 from kcli import guard
 from kcli.client.connection import Connection
-from kcli.client.consumer.group.group_settings import CLASSIC, GroupSettings
+from kcli.client.consumer.group.group_configs import CLASSIC, GroupConfig
 from kcli.client.consumer.topic_subscription import TopicSelection
-from kcli.client.pipeline.client_settings import FetchSettings, TypedSettings
-from kcli.client.pipeline.known_settings import GROUP_MEMBER_SETTINGS, producer_only_settings
+from kcli.client.pipeline.client_configs import FetchConfig, TypedConfigs
+from kcli.client.pipeline.known_configs import GROUP_MEMBER_CONFIGS, producer_only_configs
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.clock import wall_clock_ms
 from kcli.command_line import options, suggestions
@@ -102,16 +102,16 @@ def command(request: ConsumerPerfRequest) -> Report:
     records = perf_consumers.record_count(request.shared)
     _check_values(request, records)
     connection = _connection(request)
-    settings = FetchSettings.of(connection.settings)
-    task = _task(request, records, connection.settings)
-    measure = _measurement(request, task, connection, settings)
+    config = FetchConfig.of(connection.configs)
+    task = _task(request, records, connection.configs)
+    measure = _measurement(request, task, connection, config)
     if task.group is not None:
         guard.approve_change(connection)
     # Report an invalid --date-format before the run.
     format_local_time(wall_clock_ms(), request.shared.date_format)
-    options.warn_of_ignored_settings("consumer", producer_only_settings(connection.settings))
-    group_configs = GROUP_MEMBER_SETTINGS - ({"max.poll.records"} if request.client == KAFKA_PYTHON else set())
-    unused = sorted(group_configs & connection.settings.keys()) if task.group is None else []
+    options.warn_of_ignored_configs("consumer", producer_only_configs(connection.configs))
+    group_configs = GROUP_MEMBER_CONFIGS - ({"max.poll.records"} if request.client == KAFKA_PYTHON else set())
+    unused = sorted(group_configs & connection.configs.keys()) if task.group is None else []
     if unused:
         print_message(f"Ignored without --group: {', '.join(unused)}")
     text = options.output_format() == "text"
@@ -151,14 +151,14 @@ def _check_values(request: ConsumerPerfRequest, records: int) -> None:
 
 
 def _measurement(
-    request: ConsumerPerfRequest, task: consumer_run.ConsumerTask, connection: Connection, settings: FetchSettings
+    request: ConsumerPerfRequest, task: consumer_run.ConsumerTask, connection: Connection, config: FetchConfig
 ) -> Callable[..., consumer_run.ConsumerResult]:
     """Return the function that runs the test with the chosen client.
 
     Raises Failure for an option that the client lacks.
     """
     if request.client != KAFKA_PYTHON:
-        return lambda **reporting: consumer_run.ConsumerRun(task, connection, settings, **reporting).run()
+        return lambda **reporting: consumer_run.ConsumerRun(task, connection, config, **reporting).run()
     if request.count_only:
         raise Usage("--client kafka-python does not support --count-only: it decodes every record.")
     # Importing kafka-python takes longer than a short run.
@@ -168,15 +168,15 @@ def _measurement(
     return partial(run_consumer, task, connection, consumer_arguments(connection, request.group))
 
 
-def _task(request: ConsumerPerfRequest, records: int, settings: Mapping[str, str]) -> consumer_run.ConsumerTask:
-    flag = TypedSettings(settings).flag
+def _task(request: ConsumerPerfRequest, records: int, configs: Mapping[str, str]) -> consumer_run.ConsumerTask:
+    flag = TypedConfigs(configs).flag
     selection = TopicSelection(
         request.topic,
         _expression(request.include),
         internal=not flag("exclude.internal.topics", True),
         create=flag("allow.auto.create.topics", False),
     )
-    group = None if request.group is None else GroupSettings.of(settings, request.group)
+    group = None if request.group is None else GroupConfig.of(configs, request.group)
     return consumer_run.ConsumerTask(
         selection,
         records,
@@ -192,16 +192,16 @@ def _task(request: ConsumerPerfRequest, records: int, settings: Mapping[str, str
 def _connection(request: ConsumerPerfRequest) -> Connection:
     connection = perf_consumers.connect_to(request.shared)
     for name, option in OVERRIDDEN.items():
-        if name in connection.settings:
+        if name in connection.configs:
             print_message(f"The config '{name}' is ignored: {option} overrides it")
-    settings = {"client.id": CLIENT_ID} | dict(connection.settings)
-    settings["auto.offset.reset"] = "latest" if request.from_latest else "earliest"
-    settings["max.partition.fetch.bytes"] = str(
+    configs = {"client.id": CLIENT_ID} | dict(connection.configs)
+    configs["auto.offset.reset"] = "latest" if request.from_latest else "earliest"
+    configs["max.partition.fetch.bytes"] = str(
         request.shared.fetch_size
         if request.shared.fetch_size is not None
-        else settings.get("max.partition.fetch.bytes", perf_consumers.FETCH_BYTES)
+        else configs.get("max.partition.fetch.bytes", perf_consumers.FETCH_BYTES)
     )
-    return connection._replace(settings=perf_consumers.with_buffer_size(settings, request.shared.socket_buffer_size))
+    return connection._replace(configs=perf_consumers.with_buffer_size(configs, request.shared.socket_buffer_size))
 
 
 def _expression(text: str | None) -> re.Pattern[str] | None:
@@ -218,7 +218,7 @@ def _report(run: consumer_run.ConsumerResult, request: ConsumerPerfRequest, conn
     if not request.shared.show_detailed_stats:
         columns = render.consumed(run.bytes, run.records, int(run.elapsed_ms), int(run.joined_ms))
         text += f"{perf_consumers.start_and_end(run.elapsed_ms, request.shared.date_format)}, {columns}\n"
-    client = connection.settings
+    client = connection.configs
     protocol = None if request.group is None else client.get("group.protocol", CLASSIC).lower()
     times = run.elapsed_ms, run.started_ms
     measured: Mapping[str, float | str] = {}
@@ -233,7 +233,7 @@ def _report(run: consumer_run.ConsumerResult, request: ConsumerPerfRequest, conn
         "count_only": request.count_only,
         "client": request.client,
     }
-    data = json_results.consumer_result(run, options_used, connection.settings) | json_results.metrics(measured)
+    data = json_results.consumer_result(run, options_used, connection.configs) | json_results.metrics(measured)
     failures = (suggestions.failure_text(run.stopped),) if isinstance(run.stopped, Failure) else ()
     code = run.stopped.exit_code if isinstance(run.stopped, Stopped) else 0
     failed = perf_consumers.is_incomplete(request.shared, run.records, run.elapsed_ms)

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 
 import click
 
-from kcli.client.connection import contexts, marks, registry_settings, target
+from kcli.client.connection import contexts, marks, registry_configs, target
 from kcli.client.connection.contexts import Contexts
 from kcli.client.connection.properties import parse_addresses
 from kcli.command_line import options, protection
@@ -48,7 +48,7 @@ def list_() -> Report:
     """List the contexts; a star marks the current one."""
     saved = contexts.load()
     names = sorted(saved.named)
-    lines = [f"{'*' if name == saved.current else ' '} {name}\t{_settings_text(saved, name)}\n" for name in names]
+    lines = [f"{'*' if name == saved.current else ' '} {name}\t{_configs_text(saved, name)}\n" for name in names]
     if terminal_columns() is not None:
         lines = aligned(lines) if names else ["There are no contexts. To add one: kcli context set NAME -b HOST:PORT\n"]
     data = [{"context": name, "current": name == saved.current, "settings": saved.named[name]} for name in names]
@@ -92,7 +92,7 @@ def set_(
     """
     if not name.strip():
         raise Usage("A context needs a name.")
-    updates = _source_settings(bootstrap_server, command_config, schema_registry)
+    updates = _source_configs(bootstrap_server, command_config, schema_registry)
     if placement_rules or no_placement_rules:
         updates[contexts.PLACEMENT_RULES] = _checked_rules(placement_rules) if placement_rules else ""
     if throttle is not None:
@@ -108,20 +108,20 @@ def set_(
         )
     with contexts.changing() as saved:
         if updates.keys().isdisjoint(contexts.SOURCE_KEYS):
-            contexts.settings_of(saved, name)
+            contexts.configs_of(saved, name)
         former = saved.named.get(name, {})
-        settings = {key: text for key, text in (former | updates).items() if text}
-        if settings.keys().isdisjoint(contexts.SOURCE_KEYS):
+        configs = {key: text for key, text in (former | updates).items() if text}
+        if configs.keys().isdisjoint(contexts.SOURCE_KEYS):
             raise Usage(f"Context {name} would be empty", "Add --bootstrap-server, or delete the context.")
-        if any(settings.get(key) != former.get(key) for key in ("bootstrap-server", "command-config")):
-            settings.pop(contexts.CLUSTER_ID, None)
-        report = _save(Contexts(saved.current or name, saved.named | {name: settings}), name)
-    if contexts.PROTECTION in settings:
-        return report._replace(advice=_remember_cluster_id(name, settings))
+        if any(configs.get(key) != former.get(key) for key in ("bootstrap-server", "command-config")):
+            configs.pop(contexts.CLUSTER_ID, None)
+        report = _save(Contexts(saved.current or name, saved.named | {name: configs}), name)
+    if contexts.PROTECTION in configs:
+        return report._replace(advice=_remember_cluster_id(name, configs))
     return report._replace(advice=_remaining_protection_note(name, former)) if writable else report
 
 
-def _source_settings(
+def _source_configs(
     bootstrap_server: str | None, command_config: str | None, schema_registry: str | None
 ) -> dict[str, str]:
     """Return the context configs for the connection options that were passed. Raises Failure: a value is invalid."""
@@ -157,23 +157,23 @@ def _checked_throttle(text: str) -> str:
     return "" if not text.strip() or parse_throttle(text) == NO_THROTTLE else text.strip()
 
 
-def _remember_cluster_id(name: str, settings: Mapping[str, str]) -> str | None:
+def _remember_cluster_id(name: str, configs: Mapping[str, str]) -> str | None:
     """Store the cluster id in a read-only or protected context. Return a warning if the id remains unknown."""
     try:
         with options.open_admin(target.connection(None, None, context=name)) as admin, admin.within(LOOKUP_TIMEOUT_MS):
             cluster_id = admin.cluster_id()
     except Failure as failure:
-        if contexts.CLUSTER_ID in settings:
+        if contexts.CLUSTER_ID in configs:
             return None
-        again = shell_commands.line(("context", "set", name, f"--{settings[contexts.PROTECTION]}"))
+        again = shell_commands.line(("context", "set", name, f"--{configs[contexts.PROTECTION]}"))
         return (
             f"{failure.message.rstrip('.')}. Without the cluster's id, the protection covers only this context and its "
             f"addresses.\nWhen the cluster answers, repeat: {again}"
         )
     with contexts.changing() as saved:
         # Another command may have changed the context meanwhile.
-        if cluster_id and saved.named.get(name) == settings:
-            contexts.save(saved._replace(named=saved.named | {name: {**settings, contexts.CLUSTER_ID: cluster_id}}))
+        if cluster_id and saved.named.get(name) == configs:
+            contexts.save(saved._replace(named=saved.named | {name: {**configs, contexts.CLUSTER_ID: cluster_id}}))
     return None
 
 
@@ -189,8 +189,8 @@ def _remaining_protection_note(name: str, former: Mapping[str, str]) -> str | No
 def _registry_address(urls: str) -> str:
     """Check the value of --schema-registry. Raises Failure."""
     if urls and not urls.startswith("file://"):
-        registry_settings.parse_urls(urls)
-    if urls != registry_settings.without_credentials(urls):
+        registry_configs.parse_urls(urls)
+    if urls != registry_configs.without_credentials(urls):
         advice = "Put basic.auth.user.info=NAME:PASSWORD in the --command-config file."
         raise Usage("This URL contains a password, which a context cannot store", advice)
     return urls
@@ -202,7 +202,7 @@ def _registry_address(urls: str) -> str:
 def use(name: str) -> Report:
     """Make a context the current one."""
     with contexts.changing() as saved:
-        contexts.settings_of(saved, name)
+        contexts.configs_of(saved, name)
         return _save(saved._replace(current=name), name)
 
 
@@ -212,8 +212,8 @@ def use(name: str) -> Report:
 def delete(name: str) -> Report:
     """Delete a context."""
     with contexts.changing() as saved:
-        contexts.settings_of(saved, name)
-        others = {other_name: settings for other_name, settings in saved.named.items() if other_name != name}
+        contexts.configs_of(saved, name)
+        others = {other_name: configs for other_name, configs in saved.named.items() if other_name != name}
         return _save(Contexts(None if saved.current == name else saved.current, others), name)
 
 
@@ -256,6 +256,6 @@ def aligned(lines: Sequence[str]) -> list[str]:
     return [f"{line}\n" for line in table_lines(None, rows)]
 
 
-def _settings_text(known: Contexts, name: str) -> str:
-    settings = known.named[name]
-    return "\t".join(settings[key] for key in SHOWN_KEYS if key in settings)
+def _configs_text(known: Contexts, name: str) -> str:
+    configs = known.named[name]
+    return "\t".join(configs[key] for key in SHOWN_KEYS if key in configs)

@@ -233,7 +233,7 @@ def _compacted_topics(admin: Admin, names: Collection[str]) -> tuple[str, ...]:
     results = admin.describe_configs([ConfigResource("topic", name) for name in sorted(names)], [POLICY])
     # Users without the right to see configs may still delete records.
     policies = {
-        resource.name: next((setting.value or "" for setting in configs if setting.name == POLICY), "delete")
+        resource.name: next((config.value or "" for config in configs if config.name == POLICY), "delete")
         for resource, configs in results.items()
         if not isinstance(configs, Refused)
     }

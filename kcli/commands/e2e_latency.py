@@ -8,7 +8,7 @@ import click
 from kcli import guard
 from kcli.client.connection import Connection
 from kcli.client.model import NewTopic
-from kcli.client.pipeline.client_settings import FetchSettings, ProducerSettings
+from kcli.client.pipeline.client_configs import FetchConfig, ProducerConfig
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import options, suggestions
 from kcli.command_line.options import INT, Given
@@ -128,10 +128,10 @@ def command(connection: Connection, producer_acks: str, request: LatencyRequest,
     _check_numbers(request)
     topic = request.topic
     num_records = limits.record_count(request.num_records)
-    settings = dict(connection.settings) | {"acks": producer_acks, "linger.ms": "0", "fetch.max.wait.ms": "0"}
-    settings["auto.offset.reset"] = "latest"
-    producer = ProducerSettings.of(settings)
-    fetch = FetchSettings.of(settings)
+    configs = dict(connection.configs) | {"acks": producer_acks, "linger.ms": "0", "fetch.max.wait.ms": "0"}
+    configs["auto.offset.reset"] = "latest"
+    producer = ProducerConfig.of(configs)
+    fetch = FetchConfig.of(configs)
     shape = RecordShape(
         request.record_size,
         request.record_key_size,
@@ -147,7 +147,7 @@ def command(connection: Connection, producer_acks: str, request: LatencyRequest,
         if text and index % REPORT_INTERVAL == 0:
             print_result(f"{index}\t{render.plain_double(latency_ns / 1000.0 / 1000.0)}")
 
-    connection = connection._replace(settings=settings)
+    connection = connection._replace(configs=configs)
     guard.approve_change(connection)
     message = (
         f'Topic "{topic}" does not exist. Will create topic with {PARTITIONS} partition(s) and replication factor '
@@ -178,6 +178,6 @@ def _report(run: LatencyResult, request: LatencyRequest, limits: Limits, connect
         failures.append(f"{requested - records} of {requested} records were not read back.")
     text = render.latency_summary(run.latencies, run.total_ns) if records else ""
     code = run.stopped.exit_code if isinstance(run.stopped, Stopped) else 0
-    data = json_results.latency_result(run, request._asdict() | limits.run_data, connection.settings)
+    data = json_results.latency_result(run, request._asdict() | limits.run_data, connection.configs)
     checks = limits.check(run.latencies, records, records * request.record_size, run.elapsed_ms)
     return with_checks(Report(text, data, tuple(failures), exit_code=code), checks)

@@ -17,8 +17,8 @@ import click
 
 from kcli import guard
 from kcli.client.connection import Connection
-from kcli.client.pipeline.client_settings import ProducerSettings
-from kcli.client.pipeline.known_settings import consumer_only_settings
+from kcli.client.pipeline.client_configs import ProducerConfig
+from kcli.client.pipeline.known_configs import consumer_only_configs
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import argparse4j, options, suggestions
 from kcli.command_line.options import INT, LONG, Given
@@ -279,12 +279,12 @@ def command(request: ProducerPerfRequest, print_metrics: bool) -> Report:
     _check_numbers(request)
     _check_kcli_options(request)
     connection = _connection(request)
-    settings = ProducerSettings.of(connection.settings, transactions=True)
-    options.warn_of_ignored_settings("producer", consumer_only_settings(connection.settings))
-    new_run = _run_factory(request, connection, settings, metered=print_metrics)
+    config = ProducerConfig.of(connection.configs, transactions=True)
+    options.warn_of_ignored_configs("producer", consumer_only_configs(connection.configs))
+    new_run = _run_factory(request, connection, config, metered=print_metrics)
     guard.approve_change(connection)
-    loads = _loads(request, settings)
-    room = disk_check.check_room(connection, loads[0].topics, _writing(request, loads[0], settings))
+    loads = _loads(request, config)
+    room = disk_check.check_room(connection, loads[0].topics, _writing(request, loads[0], config))
     loads = [load._replace(records=room.limit(load.records, len(loads))) for load in loads]
     if request.warmup_records > 0:
         text = f"Warmup first {request.warmup_records} records. Steady state results will print after the complete"
@@ -307,19 +307,19 @@ def _connection(request: ProducerPerfRequest) -> Connection:
             raise Setup(f"Invalid property: {text}", "Write it as NAME=VALUE.")
     config = request.command_config or request.producer_config
     connection = options.connect_to(request.bootstrap_server, config, typed)
-    settings = {"client.id": CLIENT_ID} | dict(connection.settings)
+    configs = {"client.id": CLIENT_ID} | dict(connection.configs)
     if request.transactional_id is not None:
-        settings["transactional.id"] = request.transactional_id
+        configs["transactional.id"] = request.transactional_id
     elif request.transaction_duration_ms is not None:
-        settings.setdefault("transactional.id", f"performance-producer-{uuid4()}")
-    return connection._replace(settings=settings)
+        configs.setdefault("transactional.id", f"performance-producer-{uuid4()}")
+    return connection._replace(configs=configs)
 
 
-def _loads(request: ProducerPerfRequest, settings: ProducerSettings) -> list[ProducerLoad]:
+def _loads(request: ProducerPerfRequest, config: ProducerConfig) -> list[ProducerLoad]:
     """The records for each producer. Raises Failure."""
     total = request.records
     producers = request.producers
-    make_payloads = _payloads(request, wide=settings.codec != 0)
+    make_payloads = _payloads(request, wide=config.codec != 0)
     topics = [name for name in (part.strip() for part in request.topics.split(",")) if name]
     if not topics:
         raise Usage("--topic must not be empty.")
@@ -330,7 +330,7 @@ def _loads(request: ProducerPerfRequest, settings: ProducerSettings) -> list[Pro
     loads = list[ProducerLoad]()
     start = 0
     for number, (records, warmup) in enumerate(parts):
-        name = settings.transactional_id
+        name = config.transactional_id
         if name is not None and producers > 1:  # producers with the same transactional id fence each other
             name = f"{name}-{number}"
         loads.append(
@@ -351,11 +351,11 @@ def _loads(request: ProducerPerfRequest, settings: ProducerSettings) -> list[Pro
     return loads
 
 
-def _writing(request: ProducerPerfRequest, load: ProducerLoad, settings: ProducerSettings) -> Writing:
+def _writing(request: ProducerPerfRequest, load: ProducerLoad, config: ProducerConfig) -> Writing:
     """Estimate what all producers write together from any one producer's `load`. Keys are small, and are ignored."""
     header_bytes = sum(len(name) + len(value or b"") for name, value in load.headers)
     record_bytes = (load.payloads.mean or load.payloads.largest) + header_bytes
-    return Writing(request.records, record_bytes, request.throughput, load.duration_ms, settings.codec != 0)
+    return Writing(request.records, record_bytes, request.throughput, load.duration_ms, config.codec != 0)
 
 
 def _payloads(request: ProducerPerfRequest, *, wide: bool) -> Callable[[int, int, int], Payloads]:
@@ -397,11 +397,11 @@ def _pieces(request: ProducerPerfRequest) -> list[bytes]:
 
 
 def _run_factory(
-    request: ProducerPerfRequest, connection: Connection, settings: ProducerSettings, *, metered: bool
+    request: ProducerPerfRequest, connection: Connection, config: ProducerConfig, *, metered: bool
 ) -> parallel_producers.RunFactory:
     """Return a factory for runs with the chosen --client. Raises Failure for an option or config that it lacks."""
     if request.client != KAFKA_PYTHON:
-        return partial(ProducerRun, connection=connection, settings=settings, metered=metered)
+        return partial(ProducerRun, connection=connection, config=config, metered=metered)
     if metered and request.producers > 1:
         raise Usage("--client kafka-python does not support --print-metrics with several --producers.")
     # Importing kafka-python takes longer than a short run.
@@ -409,9 +409,7 @@ def _run_factory(
     from kcli.perf.kafka_python.producer_run import KafkaPythonProducerRun
 
     arguments = producer_arguments(connection)
-    return partial(
-        KafkaPythonProducerRun, connection=connection, settings=settings, arguments=arguments, metered=metered
-    )
+    return partial(KafkaPythonProducerRun, connection=connection, config=config, arguments=arguments, metered=metered)
 
 
 def _run(
@@ -434,7 +432,7 @@ def _report(
         print_result("\n".join(lines))  # scripts take the last line of standard output for the totals
         print_message(render.corrected(run.latencies_from_due, request.throughput))
         lines.clear()
-    client = connection.settings
+    client = connection.configs
     measured: Mapping[str, float | str] = {}
     if print_metrics:
         measured = run.client_metrics or producer_metrics(run.measurements, client, run.elapsed_ms, run.started_ms)
@@ -452,7 +450,7 @@ def _report(
     options_used["topics"] = request.topics.split(",")
     for name in ("topic", "command_property", "producer_props", "command_config", "producer_config"):
         options_used.pop(name, None)
-    data = json_results.producer_result(run, options_used, connection.settings) | json_results.metrics(measured)
+    data = json_results.producer_result(run, options_used, connection.configs) | json_results.metrics(measured)
     code = run.stopped.exit_code if isinstance(run.stopped, Stopped) else 0
     advice = render.compression_notice(run.stats.bytes, run.batch_bytes)
     return with_checks(Report(text, data, tuple(failures), exit_code=code, advice=advice), _check_limits(run, request))

@@ -43,10 +43,10 @@ def command(config: str | None, daemon: bool, override: Sequence[str]) -> None:
     if folder := node_folder_of(config):
         folder.prepare_data()  # a copy of a local cluster's directory may still refer to the original's data
     overrides = [text if "=" in text else f"{text}=" for text in server_files.without_units_in_pairs(override)]
-    settings = properties.resolve_settings(properties.load(config) | properties.parse_pairs(overrides))
-    node = settings.get("node.id", settings.get("broker.id", "")).strip()
-    roles = settings.get("process.roles", "").strip()
-    control_folder = _control_folder(settings)
+    configs = properties.resolve_configs(properties.load(config) | properties.parse_pairs(overrides))
+    node = configs.get("node.id", configs.get("broker.id", "")).strip()
+    roles = configs.get("process.roles", "").strip()
+    control_folder = _control_folder(configs)
     arguments = servers.server_command(config, overrides) + (["--local", control_folder.path] if control_folder else [])
     if daemon:
         _start_in_background(arguments, config, overrides, node, roles, control_folder)
@@ -59,13 +59,13 @@ def command(config: str | None, daemon: bool, override: Sequence[str]) -> None:
     os.execve(arguments[0], arguments, servers.server_environment())
 
 
-def _control_folder(settings: Mapping[str, str]) -> NodeFolder | None:
+def _control_folder(configs: Mapping[str, str]) -> NodeFolder | None:
     """Create the directory through which `kcli cluster` controls a containerized node.
 
     On failure, warn and return None.
     """
     try:
-        return container_node.create_folder(settings)
+        return container_node.create_folder(configs)
     except Failure as failure:
         print_message(f"{failure.message}\nkcli cluster will not be able to control this node.")
         return None

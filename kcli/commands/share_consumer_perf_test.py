@@ -9,7 +9,7 @@ import click
 
 from kcli import guard
 from kcli.client.connection import Connection
-from kcli.client.consumer.shares.share_settings import ShareSettings
+from kcli.client.consumer.shares.share_configs import ShareConfig
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.clock import wall_clock_ms
 from kcli.command_line import options, suggestions
@@ -79,7 +79,7 @@ def command(request: SharePerfRequest) -> Report:
     records = perf_consumers.record_count(request.shared)
     _check_numbers(request)
     connection = _connection(request)
-    settings = ShareSettings.of(connection.settings, request.group)
+    config = ShareConfig.of(connection.configs, request.group)
     # Report an invalid --date-format before the run.
     format_local_time(wall_clock_ms(), request.shared.date_format)
     text = options.output_format() == "text"
@@ -104,7 +104,7 @@ def command(request: SharePerfRequest) -> Report:
         run = share_consumer_run.ShareConsumerRun(
             task,
             connection,
-            settings,
+            config,
             on_window=print_interval,
             notice=print_message,
             metered=request.shared.print_metrics,
@@ -122,10 +122,8 @@ def _check_numbers(request: SharePerfRequest) -> None:
 def _connection(request: SharePerfRequest) -> Connection:
     connection = perf_consumers.connect_to(request.shared)
     guard.approve_change(connection)
-    settings = (
-        {"client.id": CLIENT_ID} | dict(connection.settings) | {"fetch.max.bytes": str(request.shared.fetch_size)}
-    )
-    return connection._replace(settings=perf_consumers.with_buffer_size(settings, request.shared.socket_buffer_size))
+    configs = {"client.id": CLIENT_ID} | dict(connection.configs) | {"fetch.max.bytes": str(request.shared.fetch_size)}
+    return connection._replace(configs=perf_consumers.with_buffer_size(configs, request.shared.socket_buffer_size))
 
 
 def _report(
@@ -146,7 +144,7 @@ def _report(
     text += f"{times}, {render.shared(size, records, run.elapsed_ms)}\n"
     measured: dict[str, float | str] = {}
     for consumer in run.consumers if request.shared.print_metrics else ():
-        client = {**connection.settings, "client.id": consumer.client_id}
+        client = {**connection.configs, "client.id": consumer.client_id}
         metrics_of_consumer = share_metrics(consumer.measurements, client, run.elapsed_ms, run.started_ms)
         text += render.metrics(metrics_of_consumer)
         measured |= metrics_of_consumer
@@ -156,7 +154,7 @@ def _report(
         "threads": request.threads,
         **perf_consumers.run_data(request.shared),
     }
-    data = json_results.share_consumer_result(run, options_used, connection.settings) | json_results.metrics(measured)
+    data = json_results.share_consumer_result(run, options_used, connection.configs) | json_results.metrics(measured)
     failures = (suggestions.failure_text(run.stopped),) if isinstance(run.stopped, Failure) else ()
     code = run.stopped.exit_code if isinstance(run.stopped, Stopped) else 0
     failed = perf_consumers.is_incomplete(request.shared, records, run.elapsed_ms)

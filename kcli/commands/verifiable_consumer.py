@@ -13,11 +13,11 @@ import click
 from kcli import guard
 from kcli.client.connection import Connection
 from kcli.client.consumer.fetcher import Fetcher
+from kcli.client.consumer.group.group_configs import CLASSIC, CONSUMER, PACKAGE, GroupConfig
 from kcli.client.consumer.group.group_reader import GroupListener, GroupReader
-from kcli.client.consumer.group.group_settings import CLASSIC, CONSUMER, PACKAGE, GroupSettings
 from kcli.client.consumer.topic_subscription import TopicSelection
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.client_settings import FetchSettings, TypedSettings
+from kcli.client.pipeline.client_configs import FetchConfig, TypedConfigs
 from kcli.client.pipeline.network import FOREVER_MS, Network
 from kcli.client.pipeline.stop_signals import DeferredStop
 from kcli.clock import wall_clock_ms
@@ -108,19 +108,19 @@ def command(request: VerifiableConsumerRequest) -> int:
     if request.close_timeout < 0:
         raise Usage("The timeout cannot be negative.", "--close-timeout must be 0 or more milliseconds.")
     connection = options.connect_to(request.bootstrap_server, request.command_config or request.consumer_config)
-    settings = _settings(request, connection.settings)
-    connection = connection._replace(settings=settings)
+    configs = _configs(request, connection.configs)
+    connection = connection._replace(configs=configs)
     guard.approve_change(connection)
-    group = GroupSettings.of(settings, request.group_id)
+    group = GroupConfig.of(configs, request.group_id)
     # Without autocommit, each poll is committed after its lines were written.
     if not request.enable_autocommit:
         group = group._replace(auto_commit=True, commit_ms=int(FOREVER_MS))
-    return _GroupRun(request, FetchSettings.of(settings), group).run(connection)
+    return _GroupRun(request, FetchConfig.of(configs), group).run(connection)
 
 
-def _settings(request: VerifiableConsumerRequest, file_settings: Mapping[str, str]) -> dict[str, str]:
-    settings = {"client.id": f"consumer-{request.group_id}-{request.group_instance_id or 1}"}
-    settings |= file_settings
+def _configs(request: VerifiableConsumerRequest, file_configs: Mapping[str, str]) -> dict[str, str]:
+    configs = {"client.id": f"consumer-{request.group_id}-{request.group_instance_id or 1}"}
+    configs |= file_configs
     typed = {
         "group.protocol": request.group_protocol,
         "group.instance.id": request.group_instance_id,
@@ -133,13 +133,13 @@ def _settings(request: VerifiableConsumerRequest, file_settings: Mapping[str, st
         typed["group.remote.assignor"] = request.group_remote_assignor
     else:
         typed["partition.assignment.strategy"] = request.assignment_strategy
-    return settings | {name: str(value) for name, value in typed.items() if value is not None}
+    return configs | {name: str(value) for name, value in typed.items() if value is not None}
 
 
 class _GroupRun(VerifiableRun, GroupListener):
     """A run of the verifiable consumer. Records count as consumed only after their events have been printed."""
 
-    def __init__(self, request: VerifiableConsumerRequest, fetch: FetchSettings, group: GroupSettings) -> None:
+    def __init__(self, request: VerifiableConsumerRequest, fetch: FetchConfig, group: GroupConfig) -> None:
         super().__init__()
         self._topic = request.topic
         self._fetch = fetch
@@ -157,7 +157,7 @@ class _GroupRun(VerifiableRun, GroupListener):
         return bool(0 <= self._max_records <= self._consumed)
 
     def _read(self, connection: Connection, network: Network, stop: DeferredStop) -> None:
-        creates_topic = TypedSettings(connection.settings).flag("allow.auto.create.topics", True)
+        creates_topic = TypedConfigs(connection.configs).flag("allow.auto.create.topics", True)
         selection = TopicSelection(self._topic, create=creates_topic)
         member = self._member = GroupReader(network, Fetcher(network, self._fetch), selection, self._group, self)
         while not self._is_finished:

@@ -14,7 +14,7 @@ from kcli import guard
 from kcli.client.connection import Connection, properties
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline import decoding
-from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.pipeline.encoding import Batch
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_signals, write_all
@@ -96,16 +96,16 @@ def command(request: VerifiableProducerRequest) -> int:
     config = request.command_config or request.producer_config
     in_file = config is not None and bool(properties.load(config).get("bootstrap.servers"))
     connection = options.connect_to(None if in_file else request.bootstrap_server, config)
-    settings = {"client.id": CLIENT_ID, "acks": request.acks, "retries": "0"} | dict(connection.settings)
-    connection = connection._replace(settings=settings)
+    configs = {"client.id": CLIENT_ID, "acks": request.acks, "retries": "0"} | dict(connection.configs)
+    connection = connection._replace(configs=configs)
     guard.approve_change(connection)
-    return _ProducerRun(request, ProducerSettings.of(settings)).run(connection)
+    return _ProducerRun(request, ProducerConfig.of(configs)).run(connection)
 
 
 class _ProducerRun:
-    def __init__(self, request: VerifiableProducerRequest, settings: ProducerSettings) -> None:
+    def __init__(self, request: VerifiableProducerRequest, config: ProducerConfig) -> None:
         self._topic = request.topic
-        self._settings = settings
+        self._config = config
         self._max_records = request.max_messages
         self._throughput = request.throughput
         self._prefix = "" if request.value_prefix is None else f"{request.value_prefix}."
@@ -125,7 +125,7 @@ class _ProducerRun:
             network.start()
             start_ms = network.now_ms()
             producer = Producer(
-                network, self._settings, failed=self._on_failed, delivered=self._on_delivered, offsets=True
+                network, self._config, failed=self._on_failed, delivered=self._on_delivered, offsets=True
             )
             try:
                 with DeferredStop(network.wake) as producer.hold:

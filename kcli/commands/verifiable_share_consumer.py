@@ -12,9 +12,9 @@ import click
 from kcli import guard
 from kcli.client.connection import Connection
 from kcli.client.consumer.shares.acquired_records import ACCEPT, REJECT, RELEASE, RENEW, Acknowledgement
+from kcli.client.consumer.shares.share_configs import ShareConfig
 from kcli.client.consumer.shares.share_reader import DeliveredRecords, ShareReader, explain_error
-from kcli.client.consumer.shares.share_settings import ShareSettings
-from kcli.client.model import ConfigResource, SettingChange, TopicPartition
+from kcli.client.model import ConfigChange, ConfigResource, TopicPartition
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.stop_signals import DeferredStop
 from kcli.clock import wall_clock_ms
@@ -100,10 +100,10 @@ def command(request: VerifiableShareRequest) -> int:
             "record indefinitely without ever resolving it"
         )
     connection = options.connect_to(request.bootstrap_server, request.command_config)
-    settings = {"client.id": f"consumer-{request.group_id}-1"} | dict(connection.settings)
-    connection = connection._replace(settings=settings)
+    configs = {"client.id": f"consumer-{request.group_id}-1"} | dict(connection.configs)
+    connection = connection._replace(configs=configs)
     guard.approve_change(connection)
-    return _ShareRun(request, mode.lower(), pattern, ShareSettings.of(settings, request.group_id)).run(connection)
+    return _ShareRun(request, mode.lower(), pattern, ShareConfig.of(configs, request.group_id)).run(connection)
 
 
 def read_pattern(text: str) -> list[int]:
@@ -121,9 +121,7 @@ class _ShareRun(VerifiableRun):
     acknowledged.
     """
 
-    def __init__(
-        self, request: VerifiableShareRequest, mode: str, pattern: Sequence[int], settings: ShareSettings
-    ) -> None:
+    def __init__(self, request: VerifiableShareRequest, mode: str, pattern: Sequence[int], config: ShareConfig) -> None:
         super().__init__()
         self._topic = request.topic
         self._verbose = request.verbose
@@ -134,7 +132,7 @@ class _ShareRun(VerifiableRun):
         self._next_steps: dict[tuple[TopicPartition, int], int] = {}  # the next pattern index of each renewed record
         self._renewing: dict[tuple[TopicPartition, int], DeliveredRecords] = {}  # each value holds one record
         self._renewed: list[DeliveredRecords] = []  # renewed records, to be reported again
-        self._settings = settings
+        self._configs = config
         self._acknowledged = 0
         self._reader: ShareReader | None = None
 
@@ -144,9 +142,9 @@ class _ShareRun(VerifiableRun):
             raise Failure(
                 f"Unsupported strategy for ShareGroup: {self._offset_reset}", f"Choose from {', '.join(RESETS)}."
             )
-        group = ConfigResource("group", self._settings.group)
+        group = ConfigResource("group", self._configs.group)
         with options.open_admin(connection) as admin:
-            change = SettingChange("share.auto.offset.reset", self._offset_reset)
+            change = ConfigChange("share.auto.offset.reset", self._offset_reset)
             refused = admin.incremental_alter_configs({group: [change]})[group]
         if isinstance(refused, Refused):
             raise refused
@@ -161,7 +159,7 @@ class _ShareRun(VerifiableRun):
         """
         if self._offset_reset:
             self._set_offset_reset(connection)
-        reader = self._reader = ShareReader(network, self._settings, self._topic, self._on_acknowledged)
+        reader = self._reader = ShareReader(network, self._configs, self._topic, self._on_acknowledged)
         delivered: Sequence[DeliveredRecords] = ()
         while not 0 <= self._max_records <= self._acknowledged:
             stop.check()

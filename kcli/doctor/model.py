@@ -7,7 +7,7 @@ them for a terminal or a web page.
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple, Union
 
-from kcli.client.model import Broker, Cluster, Partition, Quorum, Setting, TopicDescription, TopicPartition
+from kcli.client.model import Broker, Cluster, ConfigEntry, Partition, Quorum, TopicDescription, TopicPartition
 from kcli.client.model.moves import LogDirectory, RecordedReassignment
 from kcli.client.model.quotas import Entity
 from kcli.client.model.transactions import BlockingTransaction, HangingTransaction
@@ -90,14 +90,14 @@ class DeadLetterSetup(NamedTuple):
     """A group that has a dead-letter topic configured, and that topic.
 
     copies_records  whether dead-letter records include the original keys and values
-    topic_settings  the topic's configs; None: the topic does not exist
+    topic_configs  the topic's configs; None: the topic does not exist
     is_legal_name   whether `topic` is a valid topic name
     """
 
     group: str
     topic: str
     copies_records: bool = False
-    topic_settings: Mapping[str, str | None] | None = None
+    topic_configs: Mapping[str, str | None] | None = None
     is_legal_name: bool = True
 
 
@@ -203,8 +203,8 @@ class Snapshot(NamedTuple):
     has_hidden_topics      whether `directories` contain topics that this user may not describe
     reassignments_known    whether `topics` include the reassignments of their partitions
     release                the rules by which the controller completes reassignments, if there are any
-    topic_settings         the effective configs of each topic
-    broker_settings        the configs of each broker, by name
+    topic_configs         the effective configs of each topic
+    broker_configs        the configs of each broker, by name
     rates                  the bytes per second that are written to each partition, if they could be measured
     sampled_rates          the partitions whose rates were measured over less than a minute
     hanging_transactions   open transactions that no coordinator will end
@@ -239,8 +239,8 @@ class Snapshot(NamedTuple):
     has_hidden_topics: bool = False
     reassignments_known: bool = True
     release: Release = Release.UNKNOWN
-    topic_settings: Mapping[str, Mapping[str, str | None]] = {}
-    broker_settings: Mapping[int, Mapping[str, Setting]] = {}
+    topic_configs: Mapping[str, Mapping[str, str | None]] = {}
+    broker_configs: Mapping[int, Mapping[str, ConfigEntry]] = {}
     directories: Mapping[int, tuple[LogDirectory, ...]] = {}
     rates: Mapping[TopicPartition, int] = {}
     sampled_rates: frozenset[TopicPartition] = frozenset()

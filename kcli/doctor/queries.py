@@ -20,8 +20,8 @@ from kcli.doctor import processes
 from kcli.doctor.group_progress import group_progress
 from kcli.doctor.model import ClockReading, DeadLetterSetup, Snapshot
 from kcli.doctor.plan import REASSIGNMENTS, dead_letters, full_retention
+from kcli.doctor.plan.configs import BROKER_CONFIGS, TOPIC_CONFIGS
 from kcli.doctor.plan.partitions import REPLICATION_OF_INTERNAL_TOPICS
-from kcli.doctor.plan.settings import BROKER_SETTINGS, TOPIC_SETTINGS
 from kcli.doctor.plan.unused_topics import UNUSED_MS
 from kcli.doctor.topic_use import topic_use
 from kcli.errors import Failure, Refused
@@ -61,10 +61,10 @@ def no_update(snapshot: Snapshot) -> Snapshot:
 
 def topics(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
     topics = admin.describe_topics()
-    names = (MIN_ISR, *TOPIC_SETTINGS, *full_retention.TOPIC_SETTINGS, *throttles.TOPIC_SETTINGS)
+    names = (MIN_ISR, *TOPIC_CONFIGS, *full_retention.TOPIC_CONFIGS, *throttles.TOPIC_CONFIGS)
     resources = [ConfigResource("topic", topic.name) for topic in topics]
     results = admin.describe_configs(resources, names) if topics else {}
-    settings = _successful({resource.name: result for resource, result in results.items()}, failed)
+    configs = _successful({resource.name: result for resource, result in results.items()}, failed)
     moves: Sequence[Reassignment] | None = None
     release = Release.UNKNOWN
     try:
@@ -73,12 +73,10 @@ def topics(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
     except Failure as failure:  # this needs more permissions than describing topics, and a controller
         failed[REASSIGNMENTS] = _as_refused(failure)
     return lambda snapshot: snapshot._replace(
-        topics=combine_descriptions(topics, lambda name: settings.get(name, ()), moves or ()),
+        topics=combine_descriptions(topics, lambda name: configs.get(name, ()), moves or ()),
         reassignments_known=moves is not None,
         release=release,
-        topic_settings={
-            name: {setting.name: setting.value for setting in configs} for name, configs in settings.items()
-        },
+        topic_configs={name: {config.name: config.value for config in configs} for name, configs in configs.items()},
     )
 
 
@@ -118,19 +116,19 @@ def use_of_topics(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
     return lambda snapshot: snapshot._replace(topic_use=use)
 
 
-def settings(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
+def configs(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
     names = (
-        *BROKER_SETTINGS,
+        *BROKER_CONFIGS,
         *REPLICATION_OF_INTERNAL_TOPICS.values(),
-        *throttles.BROKER_SETTINGS,
-        *dead_letters.BROKER_SETTINGS,
+        *throttles.BROKER_CONFIGS,
+        *dead_letters.BROKER_CONFIGS,
     )
     results = admin.describe_configs([ConfigResource("broker", str(broker)) for broker in snapshot.reachable], names)
-    settings = _successful({int(resource.name): result for resource, result in results.items()}, failed)
+    configs = _successful({int(resource.name): result for resource, result in results.items()}, failed)
     owners = tuple(entry for entry in journal.recent_entries(admin.cluster_id()) if entry.claims)
     failed |= _unreachable_broker_errors(snapshot)
-    by_name = {broker: {setting.name: setting for setting in configs} for broker, configs in settings.items()}
-    return lambda snapshot: snapshot._replace(throttle_owners=owners, broker_settings=by_name)
+    by_name = {broker: {config.name: config for config in configs} for broker, configs in configs.items()}
+    return lambda snapshot: snapshot._replace(throttle_owners=owners, broker_configs=by_name)
 
 
 def quorum(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
@@ -231,17 +229,17 @@ def dead_letter_topics(admin: Admin, snapshot: Snapshot, failed: Failed) -> Upda
         if refused.code == ErrorCode.UNSUPPORTED_VERSION:  # such old brokers have no dead-letter topics either
             return no_update
         raise
-    groups = _successful(_values(admin, "group", group_ids, dead_letters.GROUP_SETTINGS), failed)
+    groups = _successful(_values(admin, "group", group_ids, dead_letters.GROUP_CONFIGS), failed)
     topic_of = {group: name for group, values in groups.items() if (name := values.get(dead_letters.TOPIC_NAME))}
     if not topic_of:
         return no_update
-    topics = _values(admin, "topic", sorted({*topic_of.values()}), dead_letters.TOPIC_SETTINGS)
+    topics = _values(admin, "topic", sorted({*topic_of.values()}), dead_letters.TOPIC_CONFIGS)
     setups = []
     for group, name in topic_of.items():
         setup = DeadLetterSetup(group, name, groups[group].get(dead_letters.COPIES) == "true")
         result = topics[name]
         if not isinstance(result, Refused):
-            setups.append(setup._replace(topic_settings=result))
+            setups.append(setup._replace(topic_configs=result))
         elif result.code in (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.INVALID_TOPIC_EXCEPTION):
             setups.append(setup._replace(is_legal_name=result.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION))
         else:
@@ -252,13 +250,13 @@ def dead_letter_topics(admin: Admin, snapshot: Snapshot, failed: Failed) -> Upda
 
 
 def _values(
-    admin: Admin, kind: str, resource_names: Sequence[str], setting_names: Sequence[str]
+    admin: Admin, kind: str, resource_names: Sequence[str], config_names: Sequence[str]
 ) -> dict[str, dict[str, str | None] | Refused]:
     """The effective values of some configs, for each resource."""
     resources = [ConfigResource(kind, name) for name in resource_names]
-    results = admin.describe_configs(resources, setting_names) if resources else {}
+    results = admin.describe_configs(resources, config_names) if resources else {}
     return {
-        resource.name: result if isinstance(result, Refused) else {setting.name: setting.value for setting in result}
+        resource.name: result if isinstance(result, Refused) else {config.name: config.value for config in result}
         for resource, result in results.items()
     }
 

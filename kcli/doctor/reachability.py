@@ -112,13 +112,13 @@ def _text(address: Address) -> str:
 
 def certificates(snapshot: Snapshot, connection: Connection) -> dict[int, int]:
     """The expiry times of the brokers' certificates, in ms, if they use TLS and accept this client."""
-    if not connection.settings.get("security.protocol", "").upper().endswith("SSL"):
+    if not connection.configs.get("security.protocol", "").upper().endswith("SSL"):
         return {}
 
     def expiry_ms(broker: Broker) -> int | None:
         address = (broker.host, broker.port)
         try:
-            opened = sockets.open_session(address, connection.settings, CERTIFICATE_TIMEOUT_S).socket
+            opened = sockets.open_session(address, connection.configs, CERTIFICATE_TIMEOUT_S).socket
         except Failure:
             return None  # `contact_brokers` has already reported it
         with opened:

@@ -43,14 +43,14 @@ QUERIES = {
     plan.DIRECTORIES: queries.directories,
     plan.RATES: queries.rates,
     plan.TOPIC_USE: queries.use_of_topics,
-    plan.SETTINGS: queries.settings,
+    plan.CONFIGS: queries.configs,
     plan.QUORUM: queries.quorum,
     plan.CLOCKS: queries.broker_clocks,
     plan.MACHINE: queries.machine,
 }
 # Parts that need responses from particular brokers. Any broker can serve the other parts.
 BROKER_PARTS = frozenset(
-    {plan.GROUPS, plan.TRANSACTIONS, plan.DIRECTORIES, plan.SETTINGS, plan.CLOCKS, plan.RATES, plan.TOPIC_USE}
+    {plan.GROUPS, plan.TRANSACTIONS, plan.DIRECTORIES, plan.CONFIGS, plan.CLOCKS, plan.RATES, plan.TOPIC_USE}
 )
 # Apache Kafka got the first two of these APIs together, in 1.0.
 
@@ -70,11 +70,11 @@ def take_snapshot(
     earlier: EarlierSnapshots = NO_EARLIER_SNAPSHOTS,
 ) -> Snapshot:
     """Take a snapshot of a cluster with the given `parts`, which are defined in `kcli.doctor.plan`."""
-    connection = connection._replace(settings={**TIMEOUTS, **connection.settings})
+    connection = connection._replace(configs={**TIMEOUTS, **connection.configs})
     snapshot = Snapshot(
         now_ms=wall_clock_ms(),
         seen_ms=time.monotonic_ns() // 1_000_000,
-        protocol=connection.settings.get("security.protocol", "PLAINTEXT").upper(),
+        protocol=connection.configs.get("security.protocol", "PLAINTEXT").upper(),
         earlier=earlier,
     )
 

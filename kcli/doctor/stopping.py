@@ -10,7 +10,7 @@ from typing import NamedTuple
 from kcli.access import hidden
 from kcli.brokers import outage_text
 from kcli.brokers.offered import is_not_offered, require_replicas
-from kcli.brokers.plan.outages import UNRELIABLE_VOTER_MS, Outage, predict_outage, rules_from_settings, silent_voters
+from kcli.brokers.plan.outages import UNRELIABLE_VOTER_MS, Outage, predict_outage, rules_from_configs, silent_voters
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection
 from kcli.command_line import options
@@ -114,8 +114,8 @@ def _require_visible_topics(connection: Connection, forecast: Forecast) -> None:
 
 
 def _open_admin(connection: Connection, snapshot: Snapshot) -> Admin:
-    settings = {**TIMEOUTS, **connection.settings}
-    return options.admin_factory()(connection._replace(bootstrap=snapshot.reachable_addresses, settings=settings))
+    configs = {**TIMEOUTS, **connection.configs}
+    return options.admin_factory()(connection._replace(bootstrap=snapshot.reachable_addresses, configs=configs))
 
 
 def _watch_quorum(connection: Connection, snapshot: Snapshot, stopped: Collection[int]) -> tuple[Snapshot, set[int]]:
@@ -153,7 +153,7 @@ def _predict(snapshot: Snapshot, ids: Collection[int], racks: Sequence[str], dea
         raise Failure(f"The {part} could not be read, so the answer is unknown: {reasons[0]}")
     topics = [description.topic for description in snapshot.topics or ()]
     require_replicas(topics, "the answer is unknown")
-    rules = {topic.name: rules_from_settings(snapshot.topic_settings.get(topic.name, {})) for topic in topics}
+    rules = {topic.name: rules_from_configs(snapshot.topic_configs.get(topic.name, {})) for topic in topics}
     # Brokers before Kafka 4.0 do not list those that are down.
     brokers = {broker.id for broker in snapshot.brokers}.union(
         *(partition.replicas for _, partition in snapshot.partitions)

@@ -10,7 +10,7 @@ from kcli.changes.undo import finish_undo
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection, sasl
 from kcli.client.model import ConfigResource
-from kcli.cluster.security_settings import NODE
+from kcli.cluster.security_configs import NODE
 from kcli.command_line import confirmation, suggestions
 from kcli.errors import Failure, Refused
 from kcli.manifests import files, journal, kinds, preview, render
@@ -58,7 +58,7 @@ class Target(NamedTuple):
 
 
 def target_of(admin: Admin, connection: Connection) -> Target:
-    identity = Authentication(sasl.principal(connection.settings), connection.settings.get("sasl.mechanism"))
+    identity = Authentication(sasl.principal(connection.configs), connection.configs.get("sasl.mechanism"))
     return Target(admin, admin.cluster_id(), connection.named, identity)
 
 
@@ -91,8 +91,8 @@ def _broker_identity(admin: Admin, plan: Plan) -> Authentication:
     if Resource(USERS, NODE) not in plan.seen:
         return Authentication(None)
     broker = ConfigResource("broker", str(admin.describe_cluster().brokers[0].id))
-    settings = admin.describe_configs([broker], [BROKERS_MECHANISM])[broker]
-    mechanism = None if isinstance(settings, Refused) else next((setting.value for setting in settings), None)
+    configs = admin.describe_configs([broker], [BROKERS_MECHANISM])[broker]
+    mechanism = None if isinstance(configs, Refused) else next((config.value for config in configs), None)
     return Authentication(names.USER_TYPE + NODE, mechanism)
 
 

@@ -7,11 +7,11 @@ from kcli.client.admin import Admin
 from kcli.client.model.acls import CLUSTER, ResourcePattern
 from kcli.command_line.unknown import short_reason
 from kcli.errors import Refused
+from kcli.manifests.configs_catalog import catalog
 from kcli.manifests.kinds import KINDS
 from kcli.manifests.kinds.kind import Query
 from kcli.manifests.model import Resource, Scope, State, Values
 from kcli.manifests.notation.acl_sentences import LITERAL
-from kcli.manifests.settings_catalog import catalog
 from kcli_protocol.errors import ErrorCode
 
 UNSUPPORTED = (ErrorCode.SECURITY_DISABLED, ErrorCode.UNSUPPORTED_VERSION)

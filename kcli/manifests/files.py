@@ -8,9 +8,9 @@ from kcli.client.connection import properties
 from kcli.client.model.quotas import NewScram
 from kcli.errors import Failure, Setup
 from kcli.manifests import render, yaml_nodes
+from kcli.manifests.configs_catalog import catalog
 from kcli.manifests.model import Change, Gap, Manifest, Node, Severity, Step
 from kcli.manifests.plan import layers, pruning, reading
-from kcli.manifests.settings_catalog import catalog
 from kcli.printing import print_message
 
 

@@ -42,11 +42,11 @@ class InitialManifest:
         """The number of brokers that the manifest's topics need."""
         return max((int(fields.get(REPLICAS, 1)) for fields in self._manifest.resources.values()), default=1)
 
-    def apply_to_local(self, report: Report, nodes: Sequence[LocalNode], settings_file: str | None) -> Report:
+    def apply_to_local(self, report: Report, nodes: Sequence[LocalNode], configs_file: str | None) -> Report:
         """Apply the manifest without prompting, and add the result to the report of `kcli cluster up`."""
         manifest = self._for_local_cluster()
         connection = connection_to(nodes)
-        use_cluster(connection.named, settings_file)
+        use_cluster(connection.named, configs_file)
         return self._apply(report, connection, manifest, Consent.ONLY_HARMLESS)
 
     def fill(self, cluster: LocalCluster) -> None:

@@ -77,7 +77,7 @@ def _read(entry: str, document: Document) -> Run:
     for section, name, field, old, new in document["changes"]:
         if field in values.SETS:
             # Entries of earlier releases have the items in the order in which they were written.
-            old, new = (value and values.exact_setting(field, value, "list") for value in (old, new))
+            old, new = (value and values.exact_config(field, value, "list") for value in (old, new))
         record.setdefault(Resource(section, name), {})[field] = old, new
     return Run(id=entry, record=record, **{name: document[name] for name in Run._fields if name in document})
 

@@ -131,13 +131,13 @@ class Step(IntEnum):
     """
 
     FEATURES = 1
-    BROKER_SETTINGS = 2
+    BROKER_CONFIGS = 2
     CREATE_TOPICS = 3
     ADD_REPLICAS = 4
-    TOPIC_SETTINGS = 5
+    TOPIC_CONFIGS = 5
     REMOVE_REPLICAS = 6
     ADD_PARTITIONS = 7
-    GROUP_SETTINGS = 8
+    GROUP_CONFIGS = 8
     SET_QUOTAS = 9
     DENY = 10
     GRANT = 11
@@ -151,7 +151,7 @@ class Step(IntEnum):
 
 # The requests of these steps are harmless if the cluster has their values already.
 IDEMPOTENT_STEPS = frozenset({
-    Step.BROKER_SETTINGS, Step.TOPIC_SETTINGS, Step.GROUP_SETTINGS, Step.SET_QUOTAS, Step.REMOVE_QUOTAS,
+    Step.BROKER_CONFIGS, Step.TOPIC_CONFIGS, Step.GROUP_CONFIGS, Step.SET_QUOTAS, Step.REMOVE_QUOTAS,
     Step.DENY, Step.GRANT, Step.REVOKE, Step.REMOVE_DENIALS,
 })  # fmt: skip
 

@@ -16,6 +16,7 @@ from kcli.changes.effects.retention import ConfigChanges
 from kcli.client.admin import Admin
 from kcli.errors import Failure, Refused
 from kcli.manifests import activity, render, replicas
+from kcli.manifests.configs_catalog import catalog
 from kcli.manifests.kinds import KINDS, config_resource, title
 from kcli.manifests.kinds.kind import Batch, Refusals
 from kcli.manifests.kinds.topics import moves_in_progress
@@ -23,15 +24,14 @@ from kcli.manifests.model import ACLS, REPLICAS, TOPICS, Change, Cost, Plan, Res
 from kcli.manifests.notation import values
 from kcli.manifests.plan import access, costs, diff
 from kcli.manifests.plan.access import Use
-from kcli.manifests.settings_catalog import catalog
 from kcli.reassignments.plan.preview import copy_warnings, preview
 from kcli.topics.plan import internal_topics
 from kcli.topics.plan.selection import MIN_ISR
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import LATEST
 
-SETTINGS_STEPS = (Step.TOPIC_SETTINGS, Step.GROUP_SETTINGS)
-RETENTION_STEPS = (Step.TOPIC_SETTINGS, Step.BROKER_SETTINGS)
+CONFIGS_STEPS = (Step.TOPIC_CONFIGS, Step.GROUP_CONFIGS)
+RETENTION_STEPS = (Step.TOPIC_CONFIGS, Step.BROKER_CONFIGS)
 DISRUPTIVE_STEPS = (Step.ADD_PARTITIONS, Step.DELETE_TOPICS)
 # The controller knows more than the broker that was read: the plan is outdated.
 OUTDATED = (ErrorCode.TOPIC_ALREADY_EXISTS, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.INVALID_PARTITIONS)
@@ -79,7 +79,7 @@ class _Preview:
         all_costs = self._replica_costs(inherited) | self._disruption_costs()
         for change in self._changes(*RETENTION_STEPS):
             of_change = losses.get(config_resource(change.resource), Losses())
-            all_costs[change.key] = costs.of_losses(of_change, names_topics=change.step == Step.BROKER_SETTINGS)
+            all_costs[change.key] = costs.of_losses(of_change, names_topics=change.step == Step.BROKER_CONFIGS)
         self._warnings += [*self._access_warnings(), *access.own_losses(principal, self._plan.changes)]
         self._warnings += access.unseen_losses(self._plan.seen, self._plan.changes)
         self._refuse_partitions_of_moving_topics()
@@ -97,18 +97,18 @@ class _Preview:
 
     def _inherited(self) -> State:
         """The values in effect now for the configs that change, and for those that their effects depend on."""
-        changes = self._changes(*SETTINGS_STEPS, *replicas.STEPS)
+        changes = self._changes(*CONFIGS_STEPS, *replicas.STEPS)
         resources = {config_resource(change.resource): change.resource for change in changes}
         names = sorted({MIN_ISR, *(name for change in changes for name in change.new)} - {REPLICAS})
         responses = self._admin.describe_configs([*resources], names) if resources else {}
         state = dict[Resource, dict[str, str]]()
-        for config_key, settings in responses.items():
+        for config_key, configs in responses.items():
             resource = resources[config_key]
-            for name, value, *_ in () if isinstance(settings, Refused) else settings:
+            for name, value, *_ in () if isinstance(configs, Refused) else configs:
                 # A value of another type than in Apache Kafka is not shown.
                 with suppress(ValueError):
                     if value is not None:
-                        exact = values.exact_setting(name, value, catalog().types[resource.section].get(name))
+                        exact = values.exact_config(name, value, catalog().types[resource.section].get(name))
                         state.setdefault(resource, {})[name] = exact
         return state
 
@@ -121,11 +121,11 @@ class _Preview:
         except Failure as failure:
             self._refusals.append(". ".join(failure.lines))
             return {}
-        settings_after = diff.outcome(self._changes(Step.TOPIC_SETTINGS), inherited)
+        configs_after = diff.outcome(self._changes(Step.TOPIC_CONFIGS), inherited)
         min_isr = {
             resource.name: int(count)
-            for resource, settings in settings_after.items()
-            if resource.section == TOPICS and (count := settings.get(MIN_ISR))
+            for resource, configs in configs_after.items()
+            if resource.section == TOPICS and (count := configs.get(MIN_ISR))
         }
         effects = preview(current.layout, moves, min_isr=min_isr)
         self._warnings += [*effects.warnings, *copy_warnings(current.layout, moves)]
@@ -152,7 +152,7 @@ class _Preview:
         """
         harmed = (
             change.resource.name
-            for change in self._changes(Step.ADD_PARTITIONS, Step.TOPIC_SETTINGS)
+            for change in self._changes(Step.ADD_PARTITIONS, Step.TOPIC_CONFIGS)
             if change.step == Step.ADD_PARTITIONS or internal_topics.ends_compaction(change.new)
         )
         advice = "Use kcli topics to add partitions to it, or kcli configs to disable its compaction."
@@ -195,5 +195,5 @@ class _Preview:
             uses += activity.producer_uses(self._admin, change.topics_at_risk(topics))
         except Failure as failure:
             yield f"Could not determine the affected producers: {failure.message}"
-        is_open = authorizer.settings(self._admin).allows_if_no_acl is not False
+        is_open = authorizer.configs(self._admin).allows_if_no_acl is not False
         yield from access.warnings(change, uses, may_allow_without_acl=is_open)

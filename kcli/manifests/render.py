@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from kcli.errors import Refused, few_lines, few_of
 from kcli.manifests.kinds import KINDS, shown, title
-from kcli.manifests.kinds.settings import SettingsKind
+from kcli.manifests.kinds.configs import ConfigsKind
 from kcli.manifests.model import ACLS, ID, USERS, Change, Cost, Plan, Problem, Severity, Step, Values
 from kcli.manifests.notation import acl_sentences
 from kcli.manifests.notation.values import in_order
@@ -21,7 +21,7 @@ ADD = "add"
 CHANGE = "change"
 REMOVE = "remove"
 SIGNS = {ADD: "+", CHANGE: "~", REMOVE: "-"}
-SETTINGS_STEPS = {kind.settings_step for kind in KINDS.values() if isinstance(kind, SettingsKind)}
+CONFIGS_STEPS = {kind.configs_step for kind in KINDS.values() if isinstance(kind, ConfigsKind)}
 ACTIVITIES = {step: activity for kind in KINDS.values() for step, activity in kind.activities.items()}
 
 
@@ -49,7 +49,7 @@ def action(change: Change) -> str:
 
 def _shown_action(change: Change) -> str:
     """Return the action to display: resetting a config is a CHANGE, so that it does not look like a deleted topic."""
-    return CHANGE if change.step in SETTINGS_STEPS else action(change)
+    return CHANGE if change.step in CONFIGS_STEPS else action(change)
 
 
 def plan_text(plan: Plan, cluster: str) -> str:

@@ -36,12 +36,12 @@ def send(document: Mapping[str, Any]) -> None:
         _send_mail(document["mail"], document["subject"], alert)
 
 
-def _send_mail(settings: Mapping[str, Any], subject: str, alert: bytes) -> None:
+def _send_mail(configs: Mapping[str, Any], subject: str, alert: bytes) -> None:
     message = EmailMessage()
     message["Subject"] = "".join(character if character.isprintable() else " " for character in subject)
-    message["From"], message["To"] = settings["sender"], ", ".join(settings["to"])
+    message["From"], message["To"] = configs["sender"], ", ".join(configs["to"])
     message.set_content(alert.decode())
-    host, _, port = settings["server"].rpartition(":")
+    host, _, port = configs["server"].rpartition(":")
     with smtplib.SMTP(host, int(port), timeout=SOCKET_TIMEOUT_S) as server:
         server.send_message(message)
 

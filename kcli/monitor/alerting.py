@@ -20,7 +20,7 @@ DEFAULT_LASTING_S = 30
 MAX_SENT = 100  # sent alerts that the page shows
 
 
-class MailSettings(NamedTuple):
+class MailConfig(NamedTuple):
     """Where alerts are mailed. `server` is the host:port of a mail server that needs no authentication."""
 
     server: str
@@ -28,18 +28,18 @@ class MailSettings(NamedTuple):
     to: Sequence[str]
 
 
-class AlertSettings(NamedTuple):
+class AlertConfig(NamedTuple):
     """The user's file: the rules, how long a condition must last, the receivers, and the quiet hours."""
 
     rules: tuple[AlertRule, ...]
     lasting_s: float = DEFAULT_LASTING_S
     webhook: str | None = None
     command: Sequence[str] | None = None
-    mail: MailSettings | None = None
+    mail: MailConfig | None = None
     quiet: Sequence[str] = ()
 
 
-def load_settings(path: str) -> AlertSettings:
+def load_configs(path: str) -> AlertConfig:
     """Read a file of rules, YAML or JSON. Raises Setup."""
     document = documents.load_yaml(path, "monitor-alerts")
     try:
@@ -47,12 +47,12 @@ def load_settings(path: str) -> AlertSettings:
     except re.error as error:
         raise Setup(f"{path} has an invalid regular expression: {error}") from error
     mail = document.get("mail")
-    return AlertSettings(
+    return AlertConfig(
         rules=rules,
         lasting_s=document.get("lasting", DEFAULT_LASTING_S),
         webhook=document.get("webhook"),
         command=document.get("command"),
-        mail=mail and MailSettings(mail.get("server", "localhost:25"), mail["from"], mail["to"]),
+        mail=mail and MailConfig(mail.get("server", "localhost:25"), mail["from"], mail["to"]),
         quiet=document.get("quiet", ()),
     )
 
@@ -60,8 +60,8 @@ def load_settings(path: str) -> AlertSettings:
 class Alerting:
     """Checks the rules after each poll. Deliveries run in threads that `PollLoop` starts."""
 
-    def __init__(self, settings: AlertSettings, cluster_name: str) -> None:
-        self.settings = settings
+    def __init__(self, config: AlertConfig, cluster_name: str) -> None:
+        self.configs = config
         self._cluster_name = cluster_name
         self.active: Mapping[Alert, ActiveAlert] = {}
         self.sent: tuple[AlertNews, ...] = ()  # alerts that at least one receiver has accepted; the newest last
@@ -82,15 +82,15 @@ class Alerting:
         conditions: alert_rules.Conditions = {}
         if error is not None:
             conditions = dict.fromkeys(self.active)
-            for rule in self.settings.rules:
+            for rule in self.configs.rules:
                 if rule.when == alert_rules.NO_ANSWER:
                     text = f"The cluster does not answer: {error.message}"
                     conditions[Alert(rule.when, lasting=rule.lasting)] = text
         elif state is not None:
-            conditions = alert_rules.find_conditions(self.settings.rules, state)
-        is_quiet = alert_rules.is_quiet_time(self.settings.quiet, time.strftime("%H:%M"))
+            conditions = alert_rules.find_conditions(self.configs.rules, state)
+        is_quiet = alert_rules.is_quiet_time(self.configs.quiet, time.strftime("%H:%M"))
         self.active, news = alert_rules.update_alerts(
-            self.active, conditions, wall_clock_ms(), self.settings.lasting_s, is_quiet=is_quiet
+            self.active, conditions, wall_clock_ms(), self.configs.lasting_s, is_quiet=is_quiet
         )
         for delivery in self.deliveries:
             delivery.add(news)
@@ -102,20 +102,20 @@ class Alerting:
                 self.sent = (*self.sent, news)[-MAX_SENT:]
 
     def _receivers(self) -> Iterator[AlertReceiver]:
-        webhook = self.settings.webhook
-        mail = self.settings.mail
+        webhook = self.configs.webhook
+        mail = self.configs.mail
         if webhook is not None:
             yield AlertReceiver(
                 "The webhook", SENDER, lambda news: orjson.dumps({"webhook": webhook, "alert": self._data(news)})
             )
-        if self.settings.command is not None:
+        if self.configs.command is not None:
             yield AlertReceiver(
-                "The command", self.settings.command, lambda news: orjson.dumps(self._data(news)) + b"\n"
+                "The command", self.configs.command, lambda news: orjson.dumps(self._data(news)) + b"\n"
             )
         if mail is not None:
             yield AlertReceiver("The mail", SENDER, lambda news: orjson.dumps(self._mail(mail, news)))
 
-    def _mail(self, mail: MailSettings, news: AlertNews) -> Mapping[str, Any]:
+    def _mail(self, mail: MailConfig, news: AlertNews) -> Mapping[str, Any]:
         return {"mail": mail._asdict(), "subject": f"{self._cluster_name}: {news.text}", "alert": self._data(news)}
 
     def _data(self, news: AlertNews) -> Mapping[str, Any]:

@@ -81,7 +81,7 @@ def read_endpoints(endpoints: Endpoints, released: ReleasedRoutes) -> Mapping[st
         "history": endpoints.history,
         "alerts": endpoints.alerts,
         "moves": endpoints.moves,
-        "settings": queries.settings,
+        "settings": queries.configs,
         "producers": queries.producers,
         "schemas": queries.schemas,
         "features": queries.features,

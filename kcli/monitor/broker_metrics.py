@@ -13,8 +13,8 @@ from kcli.errors import Failure, Refused
 from kcli.monitor import traffic
 from kcli.monitor.traffic import TrafficCounters
 
-SETTINGS_INTERVAL_MS = 60_000  # between two requests for the configs
-SETTINGS_TIMEOUT_MS, METRICS_TIMEOUT_S = 2_000, 2.0
+CONFIGS_INTERVAL_MS = 60_000  # between two requests for the configs
+CONFIGS_TIMEOUT_MS, METRICS_TIMEOUT_S = 2_000, 2.0
 
 
 class BrokerMetricsReader:
@@ -22,17 +22,17 @@ class BrokerMetricsReader:
         self._admin = admin
         self._brokers: Sequence[Broker] = ()
         self._ports: Mapping[int, int] = {}
-        self._settings_read_at: int | None = None
+        self._configs_read_at: int | None = None
 
     def request(self, brokers: Sequence[Broker], now_ms: int) -> Callable[[], dict[int, TrafficCounters]]:
         """Query all brokers in parallel. Returns a function that waits for the responses and omits missing brokers.
 
         Requests go only to the addresses that the brokers have in the cluster.
         """
-        last_read = self._settings_read_at
-        if last_read is None or now_ms - last_read >= SETTINGS_INTERVAL_MS or brokers != self._brokers:
+        last_read = self._configs_read_at
+        if last_read is None or now_ms - last_read >= CONFIGS_INTERVAL_MS or brokers != self._brokers:
             self._ports, is_complete = self._metrics_ports(brokers)
-            self._brokers, self._settings_read_at = brokers, now_ms if is_complete else None
+            self._brokers, self._configs_read_at = brokers, now_ms if is_complete else None
         requests = {
             broker.id: partial(_read_counters, broker.host, self._ports[broker.id])
             for broker in brokers
@@ -49,17 +49,17 @@ class BrokerMetricsReader:
     def _metrics_ports(self, brokers: Sequence[Broker]) -> tuple[dict[int, int], bool]:
         """The ports of the brokers' metrics listeners, and whether all brokers returned their configs."""
         resources = {ConfigResource("broker", str(broker.id)): broker for broker in brokers}
-        with self._admin.within(SETTINGS_TIMEOUT_MS):
+        with self._admin.within(CONFIGS_TIMEOUT_MS):
             results = self._admin.describe_configs([*resources], [jmx.LISTENER]) if brokers else {}
         ports = {}
-        for resource, settings in results.items():
+        for resource, configs in results.items():
             broker = resources[resource]
-            if not isinstance(settings, Refused):
+            if not isinstance(configs, Refused):
                 with suppress(Failure):  # it has no metrics listener
                     ports[broker.id] = jmx.metrics_address(
-                        broker, {config.name: config.value for config in settings}
+                        broker, {config.name: config.value for config in configs}
                     ).port
-        return ports, not any(isinstance(settings, Refused) for settings in results.values())
+        return ports, not any(isinstance(configs, Refused) for configs in results.values())
 
 
 def _read_counters(host: str, port: int) -> TrafficCounters | None:

@@ -9,14 +9,14 @@ from kcli.access import authorizer
 from kcli.access.plan import rights
 from kcli.brokers.plan.features import METADATA_VERSION
 from kcli.client.admin import Admin
-from kcli.client.model import ConfigResource, Setting, TopicPartition
+from kcli.client.model import ConfigEntry, ConfigResource, TopicPartition
 from kcli.client.model.acls import EVERY, OPERATIONS, ResourcePattern
 from kcli.client.model.features import Feature, Features
 from kcli.client.model.quotas import CLIENT, IP, USER
 from kcli.errors import Failure, Refused, Usage
 from kcli.groups import unread_records
 from kcli.groups.render.lag import partitions_data
-from kcli.monitor import poller, rates, security_rows, setting_rows
+from kcli.monitor import config_rows, poller, rates, security_rows
 from kcli.monitor.dead_letters import dead_letter_events
 from kcli.monitor.event_streams import Events, limited
 from kcli.monitor.forms.command import Fields, OutgoingRecord, choice, topic_name
@@ -40,7 +40,7 @@ MAX_SQL_QUERIES = 2
 
 MAX_LETTER_READS = 4
 QUOTA_ENTITIES = ((USER,), (USER, CLIENT), (CLIENT,), (IP,))
-SETTING_OPTIONS = {"topic": "--topic", "broker": "--broker", "broker-logger": "--broker-logger"}
+CONFIG_OPTIONS = {"topic": "--topic", "broker": "--broker", "broker-logger": "--broker-logger"}
 
 
 class NotFound(Failure):
@@ -61,18 +61,18 @@ class ClusterQueries:
         self._sql_queries = threading.Semaphore(MAX_SQL_QUERIES)
         self._letter_reads = threading.Semaphore(MAX_LETTER_READS)
 
-    def settings(self, fields: Fields) -> Row:
+    def configs(self, fields: Fields) -> Row:
         """All configs of a topic or broker, or the log levels of a broker."""
         kind = fields.get("kind", "")
         name = fields.get("name", "")
-        entity_option = choice(fields, "kind", SETTING_OPTIONS, "There are no configs of this kind")
+        entity_option = choice(fields, "kind", CONFIG_OPTIONS, "There are no configs of this kind")
         if kind != "topic" and name not in map(str, self._poll_loop.current_state().poll.alive):
             return {"rows": None, "refused": f"Broker {name} does not answer.", "line": None}
 
         def read(admin: Admin) -> list[Row]:
             resource = ConfigResource(kind, name)
-            settings = _unless_refused(admin.describe_configs([resource], synonyms=True)[resource])
-            return setting_rows.settings(kind, settings, server_files.setting_manuals(kind))
+            configs = _unless_refused(admin.describe_configs([resource], synonyms=True)[resource])
+            return config_rows.configs(kind, configs, server_files.config_manuals(kind))
 
         return self._table(read, "configs", "--describe", entity_option, name, "--all")
 
@@ -168,13 +168,13 @@ class ClusterQueries:
             resources = [ConfigResource("broker", str(broker)) for broker in alive]
             results = admin.describe_configs(resources) if alive else {}
             versions = {str(broker): _release(admin.describe_features(broker)) for broker in alive}
-        settings = {
+        configs = {
             int(resource.name): configs for resource, configs in results.items() if not isinstance(configs, Refused)
         }
         return {
             "versions": versions,
-            "rows": setting_rows.differing_settings(settings),
-            "silent": len(results) - len(settings),
+            "rows": config_rows.differing_configs(configs),
+            "silent": len(results) - len(configs),
         }
 
     def features(self, fields: Fields) -> Row:
@@ -201,7 +201,7 @@ class ClusterQueries:
         """Return whether a principal may perform an operation on a resource, as `kcli acls check` decides it."""
         question = access_question(fields)
         with self._admin() as admin:
-            verdict = authorizer.judge_access(admin, question, authorizer.settings(admin))
+            verdict = authorizer.judge_access(admin, question, authorizer.configs(admin))
         host = () if question.host == EVERY else ("--host", question.host)
         return {**security_rows.verdict(question, verdict), "line": self._line(*rights.check_command(question), *host)}
 
@@ -236,10 +236,10 @@ class ClusterQueries:
             return {"rows": None, "refused": refused.message, "line": self._line(*words)}
 
 
-def _unless_refused(settings: tuple[Setting, ...] | Refused) -> tuple[Setting, ...]:
-    if isinstance(settings, Refused):
-        raise settings
-    return settings
+def _unless_refused(configs: tuple[ConfigEntry, ...] | Refused) -> tuple[ConfigEntry, ...]:
+    if isinstance(configs, Refused):
+        raise configs
+    return configs
 
 
 def _feature(feature: Feature) -> Row:

@@ -43,9 +43,9 @@ def kcli_arguments(words: Sequence[str], connection: Connection, files: ExitStac
 
     connection  the monitor's own connection, so that a changed context cannot lead to another cluster
     """
-    settings = files.enter_context(unnamed_file(_properties(connection.settings))).fileno()
-    cluster = ("--bootstrap-server", connection.named, "--command-config", f"/dev/fd/{settings}")
-    return [sys.executable, "-P", "-m", "kcli", *words, *cluster], settings
+    configs = files.enter_context(unnamed_file(_properties(connection.configs))).fileno()
+    cluster = ("--bootstrap-server", connection.named, "--command-config", f"/dev/fd/{configs}")
+    return [sys.executable, "-P", "-m", "kcli", *words, *cluster], configs
 
 
 def unnamed_file(text: str) -> IO[bytes]:
@@ -85,7 +85,7 @@ class CommandProcess:
             termios.tcsetwinsize(process_end, (LINES, COLUMNS))
             secret = files.enter_context(unnamed_file(command.secret or "")).fileno()
             words = [word.replace(SECRET_FILE, f"@/dev/fd/{secret}") for word in command.words]
-            arguments, settings = kcli_arguments(words if command.secret else command.words, cluster.connection, files)
+            arguments, configs = kcli_arguments(words if command.secret else command.words, cluster.connection, files)
             variables = {RECEIPTS: f"/dev/fd/{receipts}", SHOWN_OPTIONS: shlex.join(cluster.cluster_options)}
             if (pin := cluster.connection.pin) and pin.cluster_id:
                 variables[PINNED] = pin.cluster_id
@@ -96,7 +96,7 @@ class CommandProcess:
                 stdin=process_end if command.stdin is None else files.enter_context(unnamed_file(f"{command.stdin}\n")),
                 stdout=process_end,
                 stderr=process_end,
-                pass_fds=[settings, secret, receipts],
+                pass_fds=[configs, secret, receipts],
                 start_new_session=True,
                 env={**os.environ, "TERM": "dumb", **variables},
             )
@@ -160,9 +160,9 @@ def visible_text(output: bytes) -> str:
     return "\n".join(line.rstrip("\r").rpartition("\r")[2] for line in text.split("\n"))
 
 
-def _properties(settings: Mapping[str, str]) -> str:
+def _properties(configs: Mapping[str, str]) -> str:
     """Configs in the format of a properties file."""
     escaped = {
-        name: value.replace("\\", "\\\\").replace("\n", "\\n").replace("\r", "\\r") for name, value in settings.items()
+        name: value.replace("\\", "\\\\").replace("\n", "\\n").replace("\r", "\\r") for name, value in configs.items()
     }
     return "".join(f"{name}={value}\n" for name, value in escaped.items())

@@ -26,10 +26,10 @@ def dead_letter_events(cluster: MonitoredCluster, fields: Fields) -> Events:
     yield {"line": shell_commands.line(words, cluster.cluster_options)}
     deadline_s = time.monotonic() + TIME_LIMIT_S
     with ExitStack() as resources:
-        arguments, settings = kcli_arguments((*words, "--yes", "--output", "json"), cluster.connection, resources)
+        arguments, configs = kcli_arguments((*words, "--yes", "--output", "json"), cluster.connection, resources)
         try:
             process = subprocess.Popen(
-                arguments, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, pass_fds=[settings]
+                arguments, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, pass_fds=[configs]
             )
         except OSError as error:
             raise Failure(f"kcli cannot be started: {error.strerror}") from error

@@ -158,7 +158,7 @@ class Endpoints:
         alerting = self.poll_loop.alerting
         if alerting is None:
             return {"rules": None, "start": self.command_line("monitor", "--alerts", "alerts.yaml")}
-        return json_output.alerts(alerting.settings.rules, alerting.active, alerting.sent)
+        return json_output.alerts(alerting.configs.rules, alerting.active, alerting.sent)
 
     def moves(self, query: QueryParams) -> Row:
         """The reassignments in progress."""

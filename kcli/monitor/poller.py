@@ -9,7 +9,7 @@ from typing import TypeVar
 
 from kcli.brokers.offered import real_failures
 from kcli.client.admin import Admin
-from kcli.client.model import ConfigResource, Quorum, Reassignment, Setting, Topic, TopicPartition
+from kcli.client.model import ConfigEntry, ConfigResource, Quorum, Reassignment, Topic, TopicPartition
 from kcli.client.model.groups import FailedItem, Group
 from kcli.client.model.moves import LogDirectory
 from kcli.clock import wall_clock_ms
@@ -40,7 +40,7 @@ class Poller:
         self._broker_metrics = BrokerMetricsReader(admin)
         self._slow_poll_at: int | None = None
         self._topic_ids: Mapping[str, str | None] = {}
-        self._settings: Mapping[str, tuple[Setting, ...]] = {}
+        self._configs: Mapping[str, tuple[ConfigEntry, ...]] = {}
         self._starts: Mapping[TopicPartition, int] = {}
         self._pieces: dict[TopicPartition, tuple[tuple[int, ...], list[LogPiece]]] = {}
 
@@ -90,7 +90,7 @@ class Poller:
             sizes=sizes,
             moves=moves,
             copied=copied,
-            settings=self._settings,
+            configs=self._configs,
             traffic=wait_for_traffic(),
             failed=failed,
         )
@@ -112,9 +112,9 @@ class Poller:
         clock_ms: int,
         failed: Failed,
     ) -> None:
-        is_complete = self._settings.keys() == {topic.name for topic in topics} and self._starts.keys() >= ends.keys()
+        is_complete = self._configs.keys() == {topic.name for topic in topics} and self._starts.keys() >= ends.keys()
         if self._slow_poll_at is None or clock_ms - self._slow_poll_at >= SLOW_INTERVAL_MS or not is_complete:
-            self._settings = _settings(admin, topics)
+            self._configs = _configs(admin, topics)
             self._starts = _offsets(admin, partitions, EARLIEST, failed)
             self._slow_poll_at = clock_ms
 
@@ -196,7 +196,7 @@ def _offsets(
     return offsets
 
 
-def _settings(admin: Admin, topics: Iterable[Topic]) -> dict[str, tuple[Setting, ...]]:
+def _configs(admin: Admin, topics: Iterable[Topic]) -> dict[str, tuple[ConfigEntry, ...]]:
     """Return the configs of each topic; empty for topics whose configs the user may not describe."""
     resources = [ConfigResource("topic", topic.name) for topic in topics]
     results = admin.describe_configs(resources, defaults=(MIN_ISR,)) if resources else {}

@@ -87,10 +87,10 @@ class ReleasedRoutes:
     def _topic(self, fields: Fields) -> Row:
         topic = self._endpoints.topic(fields)
         name = fields["name"]
-        settings = self._endpoints.poll_loop.current_state().poll.settings.get(name, ())
+        config_values = self._endpoints.poll_loop.current_state().poll.configs.get(name, ())
         configs = [
             {"name": config.name, "value": config.value, "source": config.source}
-            for config in settings
+            for config in config_values
             if not config.default
         ]
         describe = self._endpoints.command_line("configs", "--describe", "--topic", name)

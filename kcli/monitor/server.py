@@ -20,7 +20,7 @@ from starlette.types import ASGIApp
 
 from kcli.errors import Setup
 from kcli.files import documents, user_folders
-from kcli.monitor.alerting import Alerting, load_settings
+from kcli.monitor.alerting import Alerting, load_configs
 from kcli.monitor.application import Access, create_application
 from kcli.monitor.audit_log import AuditLog
 from kcli.monitor.connections import MAX_CONNECTIONS, ClosableConnection
@@ -68,7 +68,7 @@ def serve(
     access = _access(passwords, allow_changes=allow_changes)
     _check_certificate(address)
     _raise_file_limit()
-    alert_settings = load_settings(alert_file) if alert_file else None
+    alert_configs = load_configs(alert_file) if alert_file else None
     with _listen(address) as listener, ExitStack() as resources:
         endpoints = {}
         for cluster in clusters:
@@ -76,7 +76,7 @@ def serve(
                 resources.enter_context(cluster.connect()),
                 user_folders.state_folder(),
                 interval_s,
-                Alerting(alert_settings, cluster.name) if alert_settings else None,
+                Alerting(alert_configs, cluster.name) if alert_configs else None,
                 doctor_loop=DoctorLoop(cluster.take_snapshot),
                 cluster=cluster,
             )
@@ -85,7 +85,7 @@ def serve(
             resources.callback(endpoints[cluster.name].commands.runner.stop)
         hosts = {*LOOPBACK, address.host.lower(), f"[{address.host.lower()}]"} if passwords is None else None
         application = create_application(endpoints, access, lambda: server.should_exit)
-        server: uvicorn.Server = uvicorn.Server(server_settings(Guard(application, hosts, passwords), address))
+        server: uvicorn.Server = uvicorn.Server(server_configs(Guard(application, hosts, passwords), address))
         # Requests that still wait for the cluster are canceled at shutdown, which is not an error.
         logging.getLogger("uvicorn.error").addFilter(lambda record: not server.should_exit)
         url = address.url(listener.getsockname()[1]) + (f"#key={access.key}" if access.key else "")
@@ -104,7 +104,7 @@ def serve(
                 raise poll_loop.bug
 
 
-def server_settings(application: ASGIApp, address: ListenAddress | None = None) -> uvicorn.Config:
+def server_configs(application: ASGIApp, address: ListenAddress | None = None) -> uvicorn.Config:
     """Return uvicorn's configuration. The caller opens the socket."""
     return uvicorn.Config(
         application,

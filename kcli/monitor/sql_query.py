@@ -12,7 +12,7 @@ from collections.abc import Generator, Iterator, Mapping
 from contextlib import ExitStack
 from typing import IO
 
-from kcli.client.connection.registry_settings import URL
+from kcli.client.connection.registry_configs import URL
 from kcli.errors import OUT_OF_MEMORY, Failure, Usage
 from kcli.monitor import limited_process
 from kcli.monitor.command_process import kcli_arguments, unnamed_file
@@ -63,7 +63,7 @@ def query_events(cluster: MonitoredCluster, fields: Fields) -> Generator[Row, No
 
 
 def _start(cluster: MonitoredCluster, query: str, messages: IO[bytes], resources: ExitStack) -> subprocess.Popen[bytes]:
-    arguments, settings = kcli_arguments(
+    arguments, configs = kcli_arguments(
         ("sql", "--for-monitor", *LIMITS, "--output", "json", "-"), cluster.connection, resources
     )
     try:
@@ -75,8 +75,8 @@ def _start(cluster: MonitoredCluster, query: str, messages: IO[bytes], resources
             stdin=stdin,
             stdout=subprocess.PIPE,
             stderr=messages,
-            pass_fds=[settings],
-            env=query_environment(os.environ, cluster.connection.settings) | {"TMPDIR": folder},
+            pass_fds=[configs],
+            env=query_environment(os.environ, cluster.connection.configs) | {"TMPDIR": folder},
         )
     except OSError as error:
         raise Failure(f"kcli cannot be started: {error.strerror}") from error
@@ -85,9 +85,9 @@ def _start(cluster: MonitoredCluster, query: str, messages: IO[bytes], resources
     return process
 
 
-def query_environment(environment: Mapping[str, str], settings: Mapping[str, str]) -> dict[str, str]:
+def query_environment(environment: Mapping[str, str], configs: Mapping[str, str]) -> dict[str, str]:
     """The environment of a query, given the configs of the connection to the cluster."""
-    is_secured = settings.get("security.protocol", "PLAINTEXT").upper() != "PLAINTEXT" or URL in settings
+    is_secured = configs.get("security.protocol", "PLAINTEXT").upper() != "PLAINTEXT" or URL in configs
     # Without HOME, Python might not find what was installed with pip install --user.
     user_packages = {"PYTHONUSERBASE": site.getuserbase()} if site.ENABLE_USER_SITE else {}
     return (

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from kcli.client.model import Cluster, Partition, Quorum, Reassignment, Setting, Topic, TopicPartition
+from kcli.client.model import Cluster, ConfigEntry, Partition, Quorum, Reassignment, Topic, TopicPartition
 from kcli.client.model.groups import CommittedOffset, FailedItem, Group, GroupLag
 from kcli.doctor.model import Finding
 from kcli.errors import Refused
@@ -38,7 +38,7 @@ class Poll(NamedTuple):
     sizes               the bytes of the leader's replica, by partition, if the leader responded
     moves               the reassignments in progress; None: this user may not see them
     copied              the bytes of the replicas being added, by partition and broker, if the broker responded
-    settings            the configs of each topic: its overrides, and always min.insync.replicas
+    configs             the configs of each topic: its overrides, and always min.insync.replicas
     traffic             the traffic counters of the brokers that expose metrics
     failed              requests that failed, with the errors
     """
@@ -58,7 +58,7 @@ class Poll(NamedTuple):
     sizes: Mapping[TopicPartition, int]
     moves: tuple[Reassignment, ...] | None
     copied: Mapping[tuple[TopicPartition, int], int]
-    settings: Mapping[str, tuple[Setting, ...]]
+    configs: Mapping[str, tuple[ConfigEntry, ...]]
     traffic: Mapping[int, TrafficCounters]
     failed: Mapping[FailedItem, Refused]
 

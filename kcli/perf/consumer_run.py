@@ -12,10 +12,10 @@ from typing import NamedTuple
 from kcli.client.connection import Connection
 from kcli.client.consumer.fetched_counts import record_bytes
 from kcli.client.consumer.fetcher import Fetcher
+from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.consumer.group.group_reader import GroupReader
-from kcli.client.consumer.group.group_settings import GroupSettings
 from kcli.client.consumer.topic_subscription import Subscription, TopicSelection
-from kcli.client.pipeline.client_settings import FetchSettings, NetworkSettings
+from kcli.client.pipeline.client_configs import FetchConfig, NetworkConfig
 from kcli.client.pipeline.encoding import OpenBatch
 from kcli.client.pipeline.meter import CLIENT, Measurements
 from kcli.client.pipeline.network import Network
@@ -40,7 +40,7 @@ class ConsumerTask(NamedTuple):
     timeout_ms: float
     interval_ms: float
     from_latest: bool = False
-    group: GroupSettings | None = None
+    group: GroupConfig | None = None
     count_only: bool = False
     duration_ms: float = inf
 
@@ -191,7 +191,7 @@ class ConsumerRun:
         self,
         task: ConsumerTask,
         connection: Connection,
-        settings: FetchSettings,
+        configs: FetchConfig,
         *,
         on_window: Callable[[StatsWindow, int, int, int], None],
         notice: Callable[[str], None],
@@ -201,7 +201,7 @@ class ConsumerRun:
         self._metered = metered
         self._task = task
         self._connection = connection
-        self._settings = settings
+        self._config = configs
         self._on_window = on_window
         self._notice = notice
         self._on_progress = on_progress
@@ -211,8 +211,8 @@ class ConsumerRun:
     def run(self) -> ConsumerResult:
         """Run the benchmark. Raises Failure if it cannot start; later errors are in the result."""
         stopped: BaseException | None = None
-        network_settings = NetworkSettings.of(self._connection.settings)
-        with Network(self._connection, network_settings, notice=self._notice, metered=self._metered) as self._network:
+        network_configs = NetworkConfig.of(self._connection.configs)
+        with Network(self._connection, network_configs, notice=self._notice, metered=self._metered) as self._network:
             self._network.start()
             self._load_libraries()
             self._stats = ConsumerStats(
@@ -241,7 +241,7 @@ class ConsumerRun:
         """Read until there are enough records, the time is over, or no records come for too long."""
         network = self._network
         task = self._task
-        fetcher = Fetcher(network, self._settings)
+        fetcher = Fetcher(network, self._config)
         if task.group is None:
             start_offset: int = LATEST if task.from_latest else EARLIEST
             self._read_from(

@@ -63,15 +63,15 @@ def topic_storage(admin: Admin, names: Sequence[str]) -> list[TopicStorage]:
     """Return the storage parameters of each topic, using the brokers' defaults for a topic that does not exist."""
     existing = [topic for topic in admin.describe_topics(names) if topic.partitions]
     resources = [ConfigResource("topic", topic.name) for topic in existing]
-    settings = admin.describe_configs(resources, disk_use.TOPIC_SETTINGS) if resources else {}
+    config_values = admin.describe_configs(resources, disk_use.TOPIC_CONFIGS) if resources else {}
     storage = []
     for topic, resource in zip(existing, resources, strict=True):
-        configs = settings[resource]
+        configs = config_values[resource]
         values = {} if isinstance(configs, Refused) else {config.name: config.value for config in configs}
         storage.append(TopicStorage.of(len(topic.partitions), len(topic.partitions[0].replicas), values))
     if missing := sorted({*names} - {topic.name for topic in existing}):
         storage += [
-            TopicStorage.of(created.partitions, created.replication_factor, created.settings)
+            TopicStorage.of(created.partitions, created.replication_factor, created.configs)
             for created in admin.create_topics([NewTopic(name) for name in missing], validate_only=True)
             if not isinstance(created, Refused) and created.partitions > 0
         ]
@@ -81,8 +81,8 @@ def topic_storage(admin: Admin, names: Sequence[str]) -> list[TopicStorage]:
 def broker_number(admin: Admin, broker: Broker, name: str, default: int) -> int:
     """A numeric config of a broker; Kafka's default if this user may not read it."""
     resource = ConfigResource("broker", str(broker.id))
-    settings = admin.describe_configs([resource], [name])[resource]
-    values = [] if isinstance(settings, Refused) else [config.value for config in settings if config.name == name]
+    configs = admin.describe_configs([resource], [name])[resource]
+    values = [] if isinstance(configs, Refused) else [config.value for config in configs if config.name == name]
     return int(values[0]) if values and values[0] else default
 
 

@@ -17,7 +17,7 @@ TYPICAL_RATE = 10**8
 USABLE_SHARE = 0.9
 RETENTION_CHECK = "log.retention.check.interval.ms"
 DEFAULT_RETENTION_CHECK_MS = 300_000
-TOPIC_SETTINGS = ("cleanup.policy", "retention.bytes", "retention.ms", "segment.bytes")
+TOPIC_CONFIGS = ("cleanup.policy", "retention.bytes", "retention.ms", "segment.bytes")
 
 
 class Writing(NamedTuple):
@@ -58,11 +58,11 @@ class TopicStorage(NamedTuple):
     is_compacted: bool = False
 
     @classmethod
-    def of(cls, partitions: int, replication_factor: int, settings: Mapping[str, str | None]) -> Self:
-        policy = settings.get("cleanup.policy") or "delete"
-        retention = (settings.get(name) if "delete" in policy else None for name in ("retention.bytes", "retention.ms"))
+    def of(cls, partitions: int, replication_factor: int, configs: Mapping[str, str | None]) -> Self:
+        policy = configs.get("cleanup.policy") or "delete"
+        retention = (configs.get(name) if "delete" in policy else None for name in ("retention.bytes", "retention.ms"))
         retention_bytes, retention_ms = (int(value or -1) for value in retention)
-        segment_bytes = int(settings.get("segment.bytes") or 0)
+        segment_bytes = int(configs.get("segment.bytes") or 0)
         return cls(
             partitions,
             replication_factor,

@@ -65,7 +65,7 @@ def histogram(latencies: Latencies) -> dict[str, Any]:
     return {"unit": "us", "hdr": hdr_histogram.encoded(sorted(latencies.counts.items()))}
 
 
-def settings(texts: Mapping[str, str]) -> dict[str, str]:
+def configs(texts: Mapping[str, str]) -> dict[str, str]:
     """The client's configs without secrets."""
     return {name: HIDDEN if SECRET.search(name) else hide_url_passwords(text) for name, text in sorted(texts.items())}
 
@@ -93,7 +93,7 @@ def latency_result(run: LatencyResult, options: Mapping[str, object], client: Ma
     return {
         **machine_data(),
         "run": dict(options),
-        "client": settings(client),
+        "client": configs(client),
         "records": run.latencies.records,
         "elapsed_ms": round(run.elapsed_ms, 3),
         "records_per_s": finite_or_none(per_second(run.latencies.records, run.elapsed_ms)),
@@ -109,7 +109,7 @@ def producer_result(run: ProducerResult, options: Mapping[str, object], client: 
         "tool": "producer-perf-test",
         **machine_data(options.get("client")),
         "run": dict(options),
-        "client": settings(client),
+        "client": configs(client),
         "started_ms": run.started_ms,
         **rates(stats.latencies.records, stats.bytes, run.elapsed_ms),
         "failed": run.failed,
@@ -133,7 +133,7 @@ def consumer_result(run: ConsumerResult, options: Mapping[str, object], client: 
         "tool": "consumer-perf-test",
         **machine_data(options.get("client")),
         "run": dict(options),
-        "client": settings(client),
+        "client": configs(client),
         "started_ms": run.started_ms,
         **rates(run.records, run.bytes, run.elapsed_ms),
         "batches": run.batches,
@@ -158,7 +158,7 @@ def share_consumer_result(
         "tool": "share-consumer-perf-test",
         **machine_data(),
         "run": dict(options),
-        "client": settings(client),
+        "client": configs(client),
         **rates(records, size, run.elapsed_ms),
         "timed_out": run.timed_out,
         "latency_ms": latency_data(run.waits),

@@ -16,7 +16,7 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from kcli import __version__
-from kcli.client.consumer.group.group_settings import CLASSIC
+from kcli.client.consumer.group.group_configs import CLASSIC
 from kcli.client.pipeline.meter import CLIENT, NOTHING, Measurements
 
 NS_PER_MS = 1_000_000

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from kcli.client.connection import Connection
 from kcli.client.consumer.fetcher import Fetcher
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.client_settings import FetchSettings, NetworkSettings, ProducerSettings
+from kcli.client.pipeline.client_configs import FetchConfig, NetworkConfig, ProducerConfig
 from kcli.client.pipeline.encoding import Headers
 from kcli.client.pipeline.network import Network
 from kcli.client.producer.producer import Producer
@@ -49,8 +49,8 @@ class LatencyRun:
         topic: str,
         shape: RecordShape,
         connection: Connection,
-        producer: ProducerSettings,
-        fetch: FetchSettings,
+        producer: ProducerConfig,
+        fetch: FetchConfig,
         *,
         on_latency: Callable[[int, int], None],
         notice: Callable[[str], None],
@@ -58,7 +58,7 @@ class LatencyRun:
         self._topic = topic
         self._shape = shape
         self._connection = connection
-        self._settings = producer
+        self._configs = producer
         self._fetch = fetch
         self._on_latency = on_latency
         self._notice = notice
@@ -73,16 +73,16 @@ class LatencyRun:
         latencies = Latencies()
         total_ns = 0
         stopped: BaseException | None = None
-        network_settings = NetworkSettings.of(self._connection.settings)
+        network_configs = NetworkConfig.of(self._connection.configs)
         with (
-            Network(self._connection, network_settings, notice=self._notice) as network,
-            Network(self._connection, network_settings, notice=self._notice) as reader_network,
+            Network(self._connection, network_configs, notice=self._notice) as network,
+            Network(self._connection, network_configs, notice=self._notice) as reader_network,
         ):
             # A broker handles a connection's requests in order, so the reader needs a separate connection.
             for connection_loop in (network, reader_network):
                 connection_loop.start()
                 wait_for_topics(connection_loop, [self._topic])
-            producer = Producer(network, self._settings, failed=self._on_failed)
+            producer = Producer(network, self._configs, failed=self._on_failed)
             fetcher = Fetcher(reader_network, self._fetch)
             partitions = [
                 TopicPartition(self._topic, index) for index in reader_network.topology.topics[self._topic].leaders

@@ -116,7 +116,7 @@ def _child(pipe: Pipe, load: ProducerLoad, connection: Connection, new_run: RunF
                 result = run.run()
             finally:
                 if request_trace.tracer:
-                    pipe.send(("findings", (connection.settings, request_trace.tracer.findings)))
+                    pipe.send(("findings", (connection.configs, request_trace.tracer.findings)))
             pipe.send(("done", result))
         except Failure as failure:
             pipe.send(("failure", (failure.message, failure.advice)))
@@ -172,8 +172,8 @@ class _ProcessMessages:
             self._printed_notices.add(content)
             self._notice(content)
         elif kind == "findings" and request_trace.tracer:
-            settings, findings = content
-            request_trace.tracer.on_login(settings)
+            configs, findings = content
+            request_trace.tracer.on_login(configs)
             request_trace.tracer.findings |= findings
         elif kind == "failure":
             raise Failure(*content)

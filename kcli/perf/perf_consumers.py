@@ -153,9 +153,9 @@ def connect_to(shared: ConsumerOptions) -> Connection:
     return options.connect_to(shared.bootstrap_server, config, shared.command_property)
 
 
-def with_buffer_size(settings: Mapping[str, str], size: int | None) -> dict[str, str]:
+def with_buffer_size(configs: Mapping[str, str], size: int | None) -> dict[str, str]:
     """Return the configs with receive.buffer.bytes set to `size` (--socket-buffer-size), if that is given."""
-    return dict(settings) if size is None else {**settings, "receive.buffer.bytes": str(size)}
+    return dict(configs) if size is None else {**configs, "receive.buffer.bytes": str(size)}
 
 
 def start_and_end(elapsed_ms: float, date_format: str) -> str:

@@ -13,7 +13,7 @@ from typing import NamedTuple
 from kcli.client.connection import Connection
 from kcli.client.consumer.fetcher import Fetcher
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.client_settings import FetchSettings, NetworkSettings, ProducerSettings
+from kcli.client.pipeline.client_configs import FetchConfig, NetworkConfig, ProducerConfig
 from kcli.client.pipeline.decoding import FetchedBatch
 from kcli.client.pipeline.encoding import RECORD_OVERHEAD, Batch, RecordChunk
 from kcli.client.pipeline.network import Network
@@ -61,8 +61,8 @@ class ProduceAndConsumeRun:
         topic: str,
         size: int,
         connection: Connection,
-        producer: ProducerSettings,
-        fetch: FetchSettings,
+        producer: ProducerConfig,
+        fetch: FetchConfig,
         *,
         interval_ms: float,
         on_window: Callable[[StatsWindow], None],
@@ -73,7 +73,7 @@ class ProduceAndConsumeRun:
         self._topic = topic
         self._size = max(size, STAMP.size)
         self._connection = connection
-        self._settings = producer
+        self._configs = producer
         self._fetch = fetch
         self._interval_ms = interval_ms
         self._on_window = on_window
@@ -89,16 +89,16 @@ class ProduceAndConsumeRun:
         Raises Failure if it cannot start; later errors are in the result.
         """
         stopped: BaseException | None = None
-        network_settings = NetworkSettings.of(self._connection.settings)
+        network_configs = NetworkConfig.of(self._connection.configs)
         with (
-            Network(self._connection, network_settings, notice=self._notice) as self._network,
-            Network(self._connection, network_settings, notice=self._notice) as reader_network,
+            Network(self._connection, network_configs, notice=self._notice) as self._network,
+            Network(self._connection, network_configs, notice=self._notice) as reader_network,
         ):
             for network in (self._network, reader_network):
                 network.start()
                 wait_for_topics(network, [self._topic], create=True)
             crc32c(b"")
-            producer = Producer(self._network, self._settings, failed=self._on_failed, delivered=self._on_delivered)
+            producer = Producer(self._network, self._configs, failed=self._on_failed, delivered=self._on_delivered)
             fetcher = Fetcher(reader_network, self._fetch)
             partitions = [
                 TopicPartition(self._topic, index) for index in reader_network.topology.topics[self._topic].leaders
@@ -133,7 +133,7 @@ class ProduceAndConsumeRun:
         now_ms = self._network.now_ms
         max_count = count
         count = pace.records_in(duration_ms, count)
-        chunk = max(1, min(MAX_CHUNK, self._settings.batch_size // (self._size + RECORD_OVERHEAD)))
+        chunk = max(1, min(MAX_CHUNK, self._configs.batch_size // (self._size + RECORD_OVERHEAD)))
         deadline_ms = now_ms() + QUIET_MS
         # Records may be read before they are acknowledged.
         while self._read.records + self._failed < count or producer.has_pending:
@@ -189,5 +189,5 @@ class ProduceAndConsumeRun:
         if not self._failed:
             self._notice(failed.records[0][2])
         waited_ms = self._network.now_ms() - self._last_accepted_ms
-        self._brokers_failure = self._brokers_failure or brokers_failure(failed, waited_ms, self._settings.delivery_ms)
+        self._brokers_failure = self._brokers_failure or brokers_failure(failed, waited_ms, self._configs.delivery_ms)
         self._failed += len(failed.records)

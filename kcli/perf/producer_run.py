@@ -9,7 +9,7 @@ from math import inf
 from typing import NamedTuple
 
 from kcli.client.connection import Connection
-from kcli.client.pipeline.client_settings import NetworkSettings, ProducerSettings
+from kcli.client.pipeline.client_configs import NetworkConfig, ProducerConfig
 from kcli.client.pipeline.encoding import RECORD_OVERHEAD, Batch, Headers, MarkedRecords, merge_marks
 from kcli.client.pipeline.meter import CLIENT, Measurements, Meter, timing
 from kcli.client.pipeline.network import FOREVER_MS, Network
@@ -181,7 +181,7 @@ class ProducerRun:
         self,
         load: ProducerLoad,
         connection: Connection,
-        settings: ProducerSettings,
+        config: ProducerConfig,
         *,
         on_window: Callable[[StatsWindow, bool], None],
         notice: Callable[[str], None],
@@ -192,11 +192,11 @@ class ProducerRun:
         self._metered = metered
         self._load = load
         self._connection = connection
-        self._settings = settings._replace(transactional_id=load.transactional_id)
+        self._config = config._replace(transactional_id=load.transactional_id)
         self._on_window = on_window
         self._notice = notice
         self._pace = Pace(load.throughput)
-        records_per_chunk = max(settings.batch_size, CHUNK_BYTES) // (load.payloads.largest + RECORD_OVERHEAD)
+        records_per_chunk = max(config.batch_size, CHUNK_BYTES) // (load.payloads.largest + RECORD_OVERHEAD)
         self._chunk = max(1, min(MAX_CHUNK, records_per_chunk))
         self._batch_bytes = 0
         self._is_aborting = False
@@ -208,8 +208,8 @@ class ProducerRun:
     def run(self) -> ProducerResult:
         """Send the load. Raises Failure if the run cannot start; later errors are in the result."""
         stopped: BaseException | None = None
-        network_settings = NetworkSettings.of(self._connection.settings)
-        with Network(self._connection, network_settings, notice=self._notice, metered=self._metered) as self._network:
+        network_configs = NetworkConfig.of(self._connection.configs)
+        with Network(self._connection, network_configs, notice=self._notice, metered=self._metered) as self._network:
             self._network.start()
             self._now = self._network.now_ms
             self._meter = self._network.meter
@@ -218,7 +218,7 @@ class ProducerRun:
             crc32c(b"")  # importing it must not be measured
             transactions = PeriodicTransactions(
                 self._network,
-                self._settings,
+                self._config,
                 self._load.transaction_ms,
                 failed=self._on_failed,
                 delivered=self._on_delivered,
@@ -250,7 +250,7 @@ class ProducerRun:
     def _measure_end_state(self, producer: Producer, now_ms: float) -> None:
         """Record the final buffer, connection and metadata metrics, if the run is metered."""
         if self._meter:
-            buffer_memory = self._settings.buffer_memory
+            buffer_memory = self._config.buffer_memory
             network = self._network
             self._meter.close()
             self._meter.add(CLIENT, "buffer-total", buffer_memory)
@@ -334,9 +334,7 @@ class ProducerRun:
         if self._brokers_failure:
             self._stats.failed += len(failed.records)
             return
-        self._brokers_failure = brokers_failure(
-            failed, self._now() - self._last_accepted_ms, self._settings.delivery_ms
-        )
+        self._brokers_failure = brokers_failure(failed, self._now() - self._last_accepted_ms, self._config.delivery_ms)
         prefix = f"{exception_class(failed.error)}: " if is_script_call() else ""
         for _, _, reason in failed.records:
             self._stats.add_failed(None if self._is_aborting and reason == ABANDONED else prefix + reason)
@@ -386,7 +384,7 @@ def wait_for_topics(network: Network, topics: Sequence[str], *, create: bool = F
         if errors and waited_ms > NEW_TOPIC_MS:
             name, error = errors[0]
             raise Refused(error, f"Topic {name}: {error_message(error)}")
-        if waited_ms > network.settings.request_timeout_ms:
+        if waited_ms > network.configs.request_timeout_ms:
             raise Failure("The brokers report no leader for the topic", "Are they running? Try 'kcli cluster status'.")
         network.refresh_metadata()
-        network.poll(min(FOREVER_MS, network.settings.retry_backoff_ms))
+        network.poll(min(FOREVER_MS, network.configs.retry_backoff_ms))

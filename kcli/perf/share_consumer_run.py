@@ -11,8 +11,8 @@ from typing import NamedTuple
 
 from kcli.client.connection import Connection
 from kcli.client.consumer.shares.acquired_records import ACCEPT
+from kcli.client.consumer.shares.share_configs import ShareConfig
 from kcli.client.consumer.shares.share_reader import ShareReader
-from kcli.client.consumer.shares.share_settings import ShareSettings
 from kcli.client.pipeline.meter import CLIENT, Measurements
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.stop_signals import CHECK_MS
@@ -71,7 +71,7 @@ class ShareConsumerRun:
         self,
         task: ShareConsumerTask,
         connection: Connection,
-        settings: ShareSettings,
+        config: ShareConfig,
         *,
         on_window: OnWindow,
         notice: Callable[[str], None],
@@ -79,7 +79,7 @@ class ShareConsumerRun:
     ) -> None:
         self._task = task
         self._connection = connection
-        self._settings = settings
+        self._config = config
         self._on_window = on_window
         self._notice = notice
         self._metered = metered
@@ -126,15 +126,15 @@ class ShareConsumerRun:
 
     def _run_consumer(self, index: int) -> None:
         """Run one consumer, in its thread."""
-        client_id = self._connection.settings["client.id"]
+        client_id = self._connection.configs["client.id"]
         client_id = client_id if self._task.consumers == 1 else f"{client_id}-{index + 1}"
-        connection = self._connection._replace(settings={**self._connection.settings, "client.id": client_id})
+        connection = self._connection._replace(configs={**self._connection.configs, "client.id": client_id})
         bytes_read = 0
         measurements: Measurements = {}
         try:
             with Network(connection, notice=self._notice, metered=self._metered) as network:
                 network.start()
-                reader = ShareReader(network, self._settings, self._task.topic)
+                reader = ShareReader(network, self._config, self._task.topic)
                 try:
                     bytes_read = self._read(index, reader, network)
                 finally:

@@ -8,7 +8,7 @@ from kcli.brokers.cordons import cordoned_log_dirs
 from kcli.brokers.offered import NOT_OFFERED
 from kcli.brokers.plan.features import METADATA_VERSION
 from kcli.client.admin import Admin
-from kcli.client.model import ConfigResource, SettingChange, TopicPartition
+from kcli.client.model import ConfigChange, ConfigResource, TopicPartition
 from kcli.client.model.moves import ALL_LOG_DIRS, CORDONED_LOG_DIRS, Cordons
 from kcli.errors import Failure, Refused, Unreachable, few_of
 from kcli.polling import Polling
@@ -187,11 +187,11 @@ def reassign_after_lift(
 
 
 def _set_cordons(admin: Admin, change: CordonChange) -> None:
-    setting = SettingChange(CORDONED_LOG_DIRS, ",".join(change.after) or None, "set" if change.after else "delete")
-    changes = {ConfigResource("broker", str(change.broker)): [setting]}
+    config = ConfigChange(CORDONED_LOG_DIRS, ",".join(change.after) or None, "set" if change.after else "delete")
+    changes = {ConfigResource("broker", str(change.broker)): [config]}
     try:
-        queries.change_settings(admin, changes)
+        queries.change_configs(admin, changes)
     except (Refused, Unreachable) as failure:
         if not queries.is_transient(failure):
             raise
-        queries.change_settings(admin, changes)  # the request is idempotent, so it can be repeated
+        queries.change_configs(admin, changes)  # the request is idempotent, so it can be repeated

@@ -47,14 +47,14 @@ def _context_with(key: str, connection: Connection) -> tuple[str, str] | None:
 
     A context also applies if the user types its address instead of its name.
     """
-    for name, settings in sorted(contexts.contexts_with(key).items()):
-        if name == connection.context or (connection.context is None and _has_address(settings, connection)):
-            return name, settings[key]
+    for name, configs in sorted(contexts.contexts_with(key).items()):
+        if name == connection.context or (connection.context is None and _has_address(configs, connection)):
+            return name, configs[key]
     return None
 
 
-def _has_address(settings: Mapping[str, str], connection: Connection) -> bool:
-    addresses = parse_addresses(settings["bootstrap-server"]) if "bootstrap-server" in settings else ()
+def _has_address(configs: Mapping[str, str], connection: Connection) -> bool:
+    addresses = parse_addresses(configs["bootstrap-server"]) if "bootstrap-server" in configs else ()
     return not {*addresses}.isdisjoint(connection.bootstrap)
 
 

@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterable, Mapping
 
 from kcli.brokers.offered import is_not_offered
 from kcli.client.admin import Admin
-from kcli.client.model import Cluster, ConfigResource, Reassignment, SettingChange, Topic, TopicPartition
+from kcli.client.model import Cluster, ConfigChange, ConfigResource, Reassignment, Topic, TopicPartition
 from kcli.client.model.moves import CopyProgress, LogDirectory, ReassignmentPlan
 from kcli.client.model.uncertain_errors import UNCERTAIN
 from kcli.errors import AuthenticationUnavailable, Failure, Refused, Unreachable, few_of
@@ -77,8 +77,8 @@ def log_dirs_of_replicas(admin: Admin, cluster: Cluster, replicas: Iterable[Repl
     return describe_log_dirs(admin, alive & {broker for brokers in replicas for broker in brokers})
 
 
-def change_settings(
-    admin: Admin, changes: Mapping[ConfigResource, list[SettingChange]], *, ignored: ErrorCode | None = None
+def change_configs(
+    admin: Admin, changes: Mapping[ConfigResource, list[ConfigChange]], *, ignored: ErrorCode | None = None
 ) -> None:
     """Make these changes, and raise the first rejection whose code is not `ignored`."""
     if changes:
@@ -92,11 +92,11 @@ def min_in_sync_replicas(admin: Admin, topics: Collection[str]) -> dict[str, int
     resources = [ConfigResource("topic", name) for name in sorted(topics)]
     configs = admin.describe_configs(resources, [MIN_ISR]) if topics else {}
     return {
-        resource.name: int(setting.value)
-        for resource, settings in configs.items()
-        if isinstance(settings, tuple)
-        for setting in settings
-        if setting.name == MIN_ISR and setting.value is not None
+        resource.name: int(config.value)
+        for resource, configs in configs.items()
+        if isinstance(configs, tuple)
+        for config in configs
+        if config.name == MIN_ISR and config.value is not None
     }
 
 

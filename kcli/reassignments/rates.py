@@ -103,10 +103,10 @@ def _compacted_and_tiered(admin: Admin, topics: Collection[str]) -> tuple[set[st
     resources = [ConfigResource("topic", name) for name in sorted(topics)]
     configs = admin.describe_configs(resources, [CLEANUP_POLICY, REMOTE_STORAGE]) if resources else {}
     values = {
-        (resource.name, setting.name): setting.value or ""
-        for resource, settings in configs.items()
-        if isinstance(settings, tuple)
-        for setting in settings
+        (resource.name, config.name): config.value or ""
+        for resource, configs in configs.items()
+        if isinstance(configs, tuple)
+        for config in configs
     }
     compacted = {topic for topic in topics if "compact" in values.get((topic, CLEANUP_POLICY), "")}
     return compacted, {topic for topic in topics if values.get((topic, REMOTE_STORAGE)) == "true"}

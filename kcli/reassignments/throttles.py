@@ -7,7 +7,7 @@ from typing import NamedTuple
 from kcli import guard
 from kcli.brokers.offered import NOT_OFFERED, is_not_offered
 from kcli.client.admin import Admin
-from kcli.client.model import ConfigResource, Setting, SettingChange, TopicPartition
+from kcli.client.model import ConfigChange, ConfigEntry, ConfigResource, TopicPartition
 from kcli.client.model.moves import ConfigKey, LeftoverThrottles, ReassignmentPlan, RecordedReassignment
 from kcli.command_line import dry_runs, suggestions
 from kcli.errors import Failure, Refused, Unreachable, few_lines
@@ -19,7 +19,7 @@ from kcli.reassignments.plan.copies import Copy, joint_throttle_warnings
 from kcli.reassignments.plan.partition_status import leaders_by_partition
 from kcli.reassignments.plan.throttle_claims import NO_CLAIMS, Claims, ConfigChanges
 from kcli.reassignments.plan.throttles import Routes, ThrottleConfigs
-from kcli.reassignments.queries import QUERY_TIMEOUT_MS, change_settings, is_transient
+from kcli.reassignments.queries import QUERY_TIMEOUT_MS, change_configs, is_transient
 from kcli.reassignments.rates import current_write_rates
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
@@ -29,28 +29,28 @@ NOWHERE = LeftoverThrottles((), ())
 
 def read_throttles(admin: Admin, brokers: Collection[int], topics: Collection[str]) -> tuple[ThrottleConfigs, set[int]]:
     """Return the throttles that the user may read, and the brokers that did not respond. A deleted topic has none."""
-    settings = _describe(admin, brokers, topics)
+    configs = _describe(admin, brokers, topics)
     unresponsive = set[int]()
-    for resource, refusal in settings.items():
+    for resource, refusal in configs.items():
         if isinstance(refusal, Refused) and refusal.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
-            settings[resource] = ()
+            configs[resource] = ()
         elif isinstance(refusal, Refused) and is_transient(refusal):
             if resource.kind == "topic":
                 raise refusal
             unresponsive.add(int(resource.name))
-    return throttles.throttle_configs(settings), unresponsive
+    return throttles.throttle_configs(configs), unresponsive
 
 
 def _describe(
     admin: Admin, brokers: Collection[int], topics: Collection[str]
-) -> dict[ConfigResource, tuple[Setting, ...] | Refused]:
+) -> dict[ConfigResource, tuple[ConfigEntry, ...] | Refused]:
     resources = [ConfigResource("broker", str(broker)) for broker in sorted(brokers)]
     resources += [ConfigResource("topic", topic) for topic in sorted(topics)]
     if not resources:
         return {}
     try:
         with admin.within(QUERY_TIMEOUT_MS):
-            return dict(admin.describe_configs(resources, [*throttles.BROKER_SETTINGS, *throttles.TOPIC_SETTINGS]))
+            return dict(admin.describe_configs(resources, [*throttles.BROKER_CONFIGS, *throttles.TOPIC_CONFIGS]))
     except Refused as refusal:
         return dict.fromkeys(resources, refusal)
 
@@ -62,9 +62,9 @@ def check_readable(admin: Admin, keys: Collection[ConfigKey], alive: Collection[
     """
     brokers, topics = throttle_claims.places(keys)
     live_brokers = {*brokers} & {*alive}
-    for settings in _describe(admin, live_brokers, topics).values():
-        if isinstance(settings, Refused):
-            raise settings if is_transient(settings) else rejected_throttle(admin, settings)
+    for configs in _describe(admin, live_brokers, topics).values():
+        if isinstance(configs, Refused):
+            raise configs if is_transient(configs) else rejected_throttle(admin, configs)
     if live_brokers or topics:
         raise Refused(ErrorCode.REQUEST_TIMED_OUT, "The current throttles could not be read.")
 
@@ -74,7 +74,7 @@ def change_throttles(admin: Admin, changes: ConfigChanges) -> dict[ConfigKey, Re
 
     A failed change does not stop the others. Errors for deleted topics are ignored.
     """
-    by_resource = defaultdict[ConfigResource, list[SettingChange]](list)
+    by_resource = defaultdict[ConfigResource, list[ConfigChange]](list)
     for key, change in changes.items():
         by_resource[ConfigResource(key.kind, key.name)].append(change)
     try:
@@ -104,7 +104,7 @@ def set_throttles(admin: Admin, values: Mapping[ConfigKey, str], alive: Collecti
     """
     brokers = {*throttle_claims.places(values).brokers}
     reachable = {key: value for key, value in values.items() if key.kind == "topic" or int(key.name) in alive}
-    refusals = change_throttles(admin, {key: SettingChange(key.config, value) for key, value in reachable.items()})
+    refusals = change_throttles(admin, {key: ConfigChange(key.config, value) for key, value in reachable.items()})
     for refusal in refusals.values():
         raise refusal if is_transient(refusal) else rejected_throttle(admin, refusal)
     for broker in sorted(brokers - {*alive}):
@@ -183,11 +183,11 @@ def clear_throttles(
     throttled = set[int]()
     if topics and not controllers:
         resources = [ConfigResource("topic", name) for name in topics]
-        throttled = throttles.throttled_brokers(admin.describe_configs(resources, throttles.TOPIC_SETTINGS))
+        throttled = throttles.throttled_brokers(admin.describe_configs(resources, throttles.TOPIC_CONFIGS))
     print_result(render.clearing_brokers(brokers), nl=False, text_only=True)
     cleared = _clear(admin, reachable, ())
     print_result(render.clearing_topics(topics), nl=False, text_only=True)
-    change_settings(admin, throttles.clear_throttles((), topics)[1])
+    change_configs(admin, throttles.clear_throttles((), topics)[1])
     for broker in sorted((brokers | throttled) - reachable):  # its configs will be in force again when it is back
         print_message(render.throttle_of_dead_broker(broker, _unthrottle_command()))
     places = LeftoverThrottles(cleared.places.brokers, tuple(topics))
@@ -285,11 +285,11 @@ def _unthrottle_command(*options: str) -> str:
     return suggestions.suggest_command("reassign", "unthrottle", *options)
 
 
-def _all_throttles(admin: Admin) -> dict[ConfigResource, tuple[Setting, ...] | Refused]:
+def _all_throttles(admin: Admin) -> dict[ConfigResource, tuple[ConfigEntry, ...] | Refused]:
     brokers = [ConfigResource("broker", str(broker.id)) for broker in admin.describe_cluster().brokers]
     topics = [ConfigResource("topic", topic.name) for topic in admin.list_topics()]
-    of_topics = admin.describe_configs(topics, throttles.TOPIC_SETTINGS) if topics else {}
-    return {**of_topics, **admin.describe_configs(brokers, throttles.BROKER_SETTINGS)}
+    of_topics = admin.describe_configs(topics, throttles.TOPIC_CONFIGS) if topics else {}
+    return {**of_topics, **admin.describe_configs(brokers, throttles.BROKER_CONFIGS)}
 
 
 def find_throttles(admin: Admin) -> LeftoverThrottles:
@@ -328,8 +328,8 @@ def unthrottle_cluster(admin: Admin, *, force: bool, dry_run: bool = False) -> R
             "1 reassignment is still in progress" if count == 1 else f"{count} reassignments are still in progress",
             "Wait until --verify clears the throttles, or clear them now with --force.",
         )
-    settings = _all_throttles(admin)
-    leftover = throttles.find_leftover(settings)
+    configs = _all_throttles(admin)
+    leftover = throttles.find_leftover(configs)
     if dry_run:
         return dry_runs.report(render.planned_releases(leftover))
     # A run in progress would set its throttle again.
@@ -343,7 +343,7 @@ def unthrottle_cluster(admin: Admin, *, force: bool, dry_run: bool = False) -> R
             print_message(render.throttle_of_dead_broker(broker.id, _unthrottle_command()))
     unread = [
         f"The throttle of {resource.kind} {resource.name} is unknown: {refusal.message}"
-        for resource, refusal in settings.items()
+        for resource, refusal in configs.items()
         if isinstance(refusal, Refused) and refusal.code not in (*NOT_OFFERED, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
     ]
     return _unthrottle_report(cleared._replace(remaining=(*cleared.remaining, *few_lines(unread, render.MAX_LINES))))

@@ -9,19 +9,19 @@ import os
 from collections.abc import Collection, Iterable, Mapping
 from typing import TYPE_CHECKING
 
-from kcli.client.model import SettingManual
+from kcli.client.model import ConfigManual
 from kcli.errors import Failure
-from kcli.text.quantities import explain_setting_units, plain_setting
+from kcli.text.quantities import explain_config_units, plain_config
 from kcli.text.spelling import did_you_mean
 
 if TYPE_CHECKING:
-    from kcli_server.model.settings.definition import Table
+    from kcli_server.model.configs.definition import Table
 
 
 def check_topic_configs(configs: Mapping[str, str]) -> None:
     """Check a new topic's configs as Kafka's tool does before its request. Raises Failure with Kafka's message."""
     from kcli_protocol.errors import Rejected
-    from kcli_server.model.settings import topic
+    from kcli_server.model.configs import topic
 
     try:
         topic.check(dict(configs))
@@ -30,33 +30,33 @@ def check_topic_configs(configs: Mapping[str, str]) -> None:
         suggestion = (
             (name_for_topics(unknown_name) or did_you_mean(unknown_name, list(topic.TOPIC))) if unknown_name else None
         )
-        raise Failure(error.message or error.code.name, suggestion or explain_setting_units(configs)) from error
+        raise Failure(error.message or error.code.name, suggestion or explain_config_units(configs)) from error
 
 
-def without_units(settings: Mapping[str, str]) -> dict[str, str]:
+def without_units(configs: Mapping[str, str]) -> dict[str, str]:
     """Return topic, broker, group or quota configs with values such as 7d and 1GiB converted to plain numbers.
 
     A plugin's config is left unchanged, since the plugin may accept such a value itself.
     """
-    plain = {name: plain_setting(name, value) for name, value in settings.items()}
-    return {name: plain[name] if plain[name] == value or _is_known(name) else value for name, value in settings.items()}
+    plain = {name: plain_config(name, value) for name, value in configs.items()}
+    return {name: plain[name] if plain[name] == value or _is_known(name) else value for name, value in configs.items()}
 
 
 def _is_known(name: str) -> bool:
     from kcli.client.model.quotas import CLIENT_QUOTAS
-    from kcli_server.model.settings.broker import BROKER, DYNAMIC
-    from kcli_server.model.settings.group import GROUP
-    from kcli_server.model.settings.topic import TOPIC
+    from kcli_server.model.configs.broker import BROKER, DYNAMIC
+    from kcli_server.model.configs.group import GROUP
+    from kcli_server.model.configs.topic import TOPIC
 
     return any(name in table for table in (TOPIC, BROKER, DYNAMIC, GROUP, CLIENT_QUOTAS)) or name == "interval.ms"
 
 
 def is_plain_config(name: str, *, of_listener: bool = True) -> bool:
     """Whether a config is known to brokers and is not a password. With `of_listener`, a listener prefix is allowed."""
-    from kcli_server.model.settings.broker import BROKER, DYNAMIC
-    from kcli_server.model.settings.definition import Type
-    from kcli_server.model.settings.group import CLIENT_METRICS, GROUP
-    from kcli_server.model.settings.topic import TOPIC
+    from kcli_server.model.configs.broker import BROKER, DYNAMIC
+    from kcli_server.model.configs.definition import Type
+    from kcli_server.model.configs.group import CLIENT_METRICS, GROUP
+    from kcli_server.model.configs.topic import TOPIC
 
     if of_listener and name.startswith("listener.name."):
         name = name.split(".", 3)[-1]
@@ -74,20 +74,20 @@ def name_for_topics(name: str) -> str | None:
     """Return a hint with the topic config that corresponds to the broker config `name`; None if there is no such
     config.
     """
-    from kcli_server.model.settings.topic import TOPIC
+    from kcli_server.model.configs.topic import TOPIC
 
-    for setting in TOPIC.values():
-        for synonym, factor in setting.synonyms:
-            if synonym == name != setting.name:
-                return f"For a topic it is {setting.name}{'' if factor == 1 else ', in milliseconds'}."
+    for config in TOPIC.values():
+        for synonym, factor in config.synonyms:
+            if synonym == name != config.name:
+                return f"For a topic it is {config.name}{'' if factor == 1 else ', in milliseconds'}."
     return None
 
 
 def name_for_brokers(name: str) -> str | None:
     """Return a hint for a name that is not a broker config; None if it is a valid broker config."""
     from kcli_server.config import knows
-    from kcli_server.model.settings.broker import DYNAMIC
-    from kcli_server.model.settings.topic import TOPIC
+    from kcli_server.model.configs.broker import DYNAMIC
+    from kcli_server.model.configs.topic import TOPIC
 
     if knows(name) or name in DYNAMIC:
         return None
@@ -96,14 +96,14 @@ def name_for_brokers(name: str) -> str | None:
     return did_you_mean(name, list(DYNAMIC)) or "Does it belong to a plugin?"
 
 
-def unknown_node_settings(settings: Mapping[str, str]) -> tuple[str, ...]:
+def unknown_node_configs(configs: Mapping[str, str]) -> tuple[str, ...]:
     """Return a warning for each unknown config (misspelled, or from another release), which nodes will ignore."""
     from kcli_server.config import knows
-    from kcli_server.model.settings.broker import BROKER
-    from kcli_server.model.settings.topic import TOPIC
+    from kcli_server.model.configs.broker import BROKER
+    from kcli_server.model.configs.topic import TOPIC
 
     lines = []
-    for name, value in settings.items():
+    for name, value in configs.items():
         if not knows(name):
             suggestion = (
                 f"Did you mean {TOPIC[name].synonyms[0][0]}?" if name in TOPIC and TOPIC[name].synonyms else None
@@ -135,43 +135,43 @@ def id_error(text: str) -> str | None:
     return None
 
 
-def broker_settings() -> Collection[str]:
+def broker_configs() -> Collection[str]:
     """Return the names of the broker configs, excluding internal configs."""
-    from kcli_server.model.settings.broker import BROKER
+    from kcli_server.model.configs.broker import BROKER
 
     return _listed(BROKER)
 
 
-def topic_settings() -> Collection[str]:
-    from kcli_server.model.settings.topic import TOPIC
+def topic_configs() -> Collection[str]:
+    from kcli_server.model.configs.topic import TOPIC
 
     return _listed(TOPIC)
 
 
-def group_settings() -> Collection[str]:
-    from kcli_server.model.settings.group import GROUP
+def group_configs() -> Collection[str]:
+    from kcli_server.model.configs.group import GROUP
 
     return _listed(GROUP)
 
 
-def setting_manuals(kind: str) -> dict[str, SettingManual]:
+def config_manuals(kind: str) -> dict[str, ConfigManual]:
     """What the configs of a topic or of a broker mean, by name; empty for other kinds."""
-    from kcli_server.model.settings.broker import BROKER
-    from kcli_server.model.settings.definition import REQUIRED, Type, text_of
-    from kcli_server.model.settings.topic import TOPIC
-    from kcli_server.model.settings.validators import OneOf
+    from kcli_server.model.configs.broker import BROKER
+    from kcli_server.model.configs.definition import REQUIRED, Type, text_of
+    from kcli_server.model.configs.topic import TOPIC
+    from kcli_server.model.configs.validators import OneOf
 
     manuals = {}
-    for name, setting in {"topic": TOPIC, "broker": BROKER}.get(kind, {}).items():
-        words = setting.valid.words if isinstance(setting.valid, OneOf) else ()
-        manuals[name] = SettingManual(
-            setting.doc,
-            None if setting.default is REQUIRED else text_of(setting.default),
-            ("true", "false") if setting.type is Type.BOOLEAN else words,
-            dict(setting.synonyms),
+    for name, config in {"topic": TOPIC, "broker": BROKER}.get(kind, {}).items():
+        words = config.valid.words if isinstance(config.valid, OneOf) else ()
+        manuals[name] = ConfigManual(
+            config.doc,
+            None if config.default is REQUIRED else text_of(config.default),
+            ("true", "false") if config.type is Type.BOOLEAN else words,
+            dict(config.synonyms),
         )
     return manuals
 
 
 def _listed(table: "Table") -> Collection[str]:
-    return [name for name, setting in table.items() if not setting.internal]
+    return [name for name, config in table.items() if not config.internal]

@@ -13,8 +13,8 @@ from kcli.server_files.metadata_node import MetadataDirectory, Node
 from kcli_protocol.ids import uuid_text
 from kcli_server.metadata import metadata_records as r
 from kcli_server.metadata.image import RECOVERED, Broker, Controller, Image, Partition, Resource, Topic
+from kcli_server.model.configs.definition import ResourceType
 from kcli_server.model.features import METADATA_VERSION, NAMES
-from kcli_server.model.settings.definition import ResourceType
 
 COMMIT = "1156b2752aaa28ea"  # of Apache Kafka 4.4.0, which its shell shows
 LEVEL = "finalized_"

@@ -39,8 +39,8 @@ DURATION_EXAMPLES = "500ms, 45s, 30m, 12h, 7d, 1h30m"
 SIZE_EXAMPLES = "500kB, 20MB, 1GiB"
 
 # A config name's suffix gives its unit. These are the milliseconds per unit for duration configs.
-DURATION_SETTINGS = {".ms": 1, ".millis": 1, ".seconds": 1000, ".secs": 1000, ".minutes": 60_000, ".hours": 3_600_000}
-SIZE_SETTINGS = (
+DURATION_CONFIGS = {".ms": 1, ".millis": 1, ".seconds": 1000, ".secs": 1000, ".minutes": 60_000, ".hours": 3_600_000}
+SIZE_CONFIGS = (
     *(".bytes", ".bytes.per.second", ".bytes.between.snapshots", ".throttled.rate", "_byte_rate"),
     *("buffer.size", "batch.size", "buffer.memory", "max.request.size", "max.receive.size"),
 )
@@ -106,7 +106,7 @@ def plain_record_rate(text: str) -> str:
     return str(scaled / scale if scaled % scale else scaled // scale)
 
 
-def plain_setting(name: str, value: str) -> str:
+def plain_config(name: str, value: str) -> str:
     """The value of a numeric config as Kafka reads it: 604800000 for retention.ms=7d.
 
     A value without a unit that fits the config is returned as it is, so that Kafka's own checks report it.
@@ -114,9 +114,9 @@ def plain_setting(name: str, value: str) -> str:
     if not value.rstrip()[-1:].isalpha():
         return value
     try:
-        if name.endswith(SIZE_SETTINGS):
+        if name.endswith(SIZE_CONFIGS):
             return str(parse_rate(value))
-        for suffix, unit_ms in DURATION_SETTINGS.items():
+        for suffix, unit_ms in DURATION_CONFIGS.items():
             if name.endswith(suffix):
                 count, rest = divmod(parse_duration_ms(value), unit_ms)
                 return value if rest else str(count)
@@ -125,31 +125,31 @@ def plain_setting(name: str, value: str) -> str:
     return value
 
 
-def explain_setting_units(settings: Mapping[str, str]) -> str | None:
-    """Return advice for the first config whose unit `plain_setting` could not convert, or None if there is no such
+def explain_config_units(configs: Mapping[str, str]) -> str | None:
+    """Return advice for the first config whose unit `plain_config` could not convert, or None if there is no such
     config.
     """
-    for name, value in settings.items():
+    for name, value in configs.items():
         if value[:1].isdigit() and value[-1:].isalpha():
-            if name.endswith(SIZE_SETTINGS):
+            if name.endswith(SIZE_CONFIGS):
                 return f"Write {name} as {SIZE_EXAMPLES}."
-            if name.endswith(tuple(DURATION_SETTINGS)):
+            if name.endswith(tuple(DURATION_CONFIGS)):
                 return f"Write {name} as {DURATION_EXAMPLES}."
     return None
 
 
-def setting_with_unit(name: str, value: str) -> str:
-    """Format a numeric config value with a unit, such as 7d for retention.ms. This is the inverse of `plain_setting`.
+def config_with_unit(name: str, value: str) -> str:
+    """Format a numeric config value with a unit, such as 7d for retention.ms. This is the inverse of `plain_config`.
 
     Nothing is rounded. Other configs, and values that are not positive, stay as they are.
     """
     number = re.fullmatch(r"([1-9][0-9]{0,18})(\.0)?", value)
     if not number:
         return value
-    if name.endswith(SIZE_SETTINGS):
+    if name.endswith(SIZE_CONFIGS):
         per_second = "/s" if name.endswith(("second", "rate")) else ""
         return (in_exact_unit(int(number[1]), SHOWN_SIZE_UNITS) or f"{number[1]}B") + per_second
-    for suffix, unit_ms in DURATION_SETTINGS.items():
+    for suffix, unit_ms in DURATION_CONFIGS.items():
         if name.endswith(suffix):
             duration_ms = int(number[1]) * unit_ms
             return in_exact_unit(duration_ms, SHOWN_DURATION_UNITS) or f"{duration_ms}ms"

@@ -29,31 +29,31 @@ class ValueSources(NamedTuple):
 
 
 class BadProvider(ValueError):
-    """A provider is not available, or has no such value. `setting` is the name of the config that is wrong."""
+    """A provider is not available, or has no such value. `config` is the name of the config that is wrong."""
 
-    def __init__(self, setting: str, message: str) -> None:
+    def __init__(self, config: str, message: str) -> None:
         super().__init__(message)
-        self.setting = setting
+        self.config = config
 
 
 _Look = Callable[[ValueSources, str, str, Mapping[str, str]], str | None]
 
 
-def resolve_values(settings: Mapping[str, str], sources: ValueSources) -> Mapping[str, str]:
+def resolve_values(configs: Mapping[str, str], sources: ValueSources) -> Mapping[str, str]:
     """Return the configs with placeholders resolved and `config.providers*` removed. Raises BadProvider."""
-    names = [name.strip() for name in settings.get("config.providers", "").split(",") if name.strip()]
+    names = [name.strip() for name in configs.get("config.providers", "").split(",") if name.strip()]
     if not names:
-        return settings
-    providers = {name: _provider(name, settings) for name in names}
+        return configs
+    providers = {name: _provider(name, configs) for name in names}
     return {
         name: _resolve_placeholders(name, text, providers, sources)
-        for name, text in settings.items()
+        for name, text in configs.items()
         if not name.startswith("config.providers")
     }
 
 
 def _resolve_placeholders(
-    setting: str, text: str, providers: Mapping[str, tuple[_Look, Mapping[str, str]]], sources: ValueSources
+    config: str, text: str, providers: Mapping[str, tuple[_Look, Mapping[str, str]]], sources: ValueSources
 ) -> str:
     def value(match: re.Match[str]) -> str:
         provider, path, key = match[1], match[2] or "", match[3]
@@ -64,28 +64,28 @@ def _resolve_placeholders(
             text_value = read_value(sources, path, key, parameters)
         except (OSError, ValueError) as error:  # BadProperties, or an invalid allowlist.pattern
             reason = error.strerror if isinstance(error, OSError) else error
-            raise BadProvider(setting, f"{setting}: cannot read the value of {match[0]}: {reason}") from error
+            raise BadProvider(config, f"{config}: cannot read the value of {match[0]}: {reason}") from error
         if text_value is None:
-            raise BadProvider(setting, f"{setting}: there is no value for {match[0]}")
+            raise BadProvider(config, f"{config}: there is no value for {match[0]}")
         return text_value
 
     return _VARIABLE.sub(value, text)
 
 
-def _provider(name: str, settings: Mapping[str, str]) -> tuple[_Look, Mapping[str, str]]:
-    setting = f"config.providers.{name}.class"
-    class_name = settings.get(setting, "").strip()
+def _provider(name: str, configs: Mapping[str, str]) -> tuple[_Look, Mapping[str, str]]:
+    config = f"config.providers.{name}.class"
+    class_name = configs.get(config, "").strip()
     if class_name not in _PROVIDERS:
         supported = f"Supported are {', '.join(sorted(_PROVIDERS))}"
         raise BadProvider(
-            setting if class_name else "config.providers",
-            f"{setting}={class_name} is not supported. {supported}"
+            config if class_name else "config.providers",
+            f"{config}={class_name} is not supported. {supported}"
             if class_name
-            else f"{setting} is missing. {supported}",
+            else f"{config} is missing. {supported}",
         )
     prefix = f"config.providers.{name}.param."
     return _PROVIDERS[class_name], {
-        key.removeprefix(prefix): value for key, value in settings.items() if key.startswith(prefix)
+        key.removeprefix(prefix): value for key, value in configs.items() if key.startswith(prefix)
     }
 
 

@@ -168,18 +168,18 @@ class _Writer:
         return self._is_proto2 and field.type == field.TYPE_GROUP
 
     def _field(self, field: FieldDescriptorProto, label: str) -> Lines:
-        settings = list(self._options(field.options))
+        configs = list(self._options(field.options))
         if field.HasField("default_value"):
-            settings.append(f"default = {_default(field)}")
+            configs.append(f"default = {_default(field)}")
         if field.json_name not in ("", _camel_case(field.name)):
-            settings.append(f"json_name = {_quoted(field.json_name)}")
+            configs.append(f"json_name = {_quoted(field.json_name)}")
         if self._is_group(field):
             head = f"{label}group {self._messages[field.type_name].name} = {field.number}"
-            return _block(f"{head} [{', '.join(settings)}]" if settings else head, self._message_body(field.type_name))
+            return _block(f"{head} [{', '.join(configs)}]" if configs else head, self._message_body(field.type_name))
         if field.type_name in self._written_in_fields:
             key, value = map(_type_name, self._messages[field.type_name].field)
-            return _statement(f"map<{key}, {value}> {field.name} = {field.number}", settings)
-        return _statement(f"{label}{_type_name(field)} {field.name} = {field.number}", settings)
+            return _statement(f"map<{key}, {value}> {field.name} = {field.number}", configs)
+        return _statement(f"{label}{_type_name(field)} {field.name} = {field.number}", configs)
 
     def _extensions(self, fields: Iterable[FieldDescriptorProto]) -> Lines:
         lines = []
@@ -213,7 +213,7 @@ class _Writer:
         ]
 
     def _option_lines(self, options: Message) -> Lines:
-        return [f"option {setting};" for setting in self._options(options)]
+        return [f"option {config};" for config in self._options(options)]
 
     def _options(self, options: Message) -> Iterator[str]:
         """Each option as `name = value`. Custom options are only known to the pool of the schema that imports them."""
@@ -288,10 +288,10 @@ def _range(first: int, last: int, largest: int) -> str:
     return str(first) if first == last else f"{first} to {'max' if last >= largest else last}"
 
 
-def _statement(head: str, settings: Sequence[str]) -> Lines:
-    if len(settings) > 1:
-        return [f"{head} [", *(f"  {setting}," for setting in settings[:-1]), f"  {settings[-1]}", "];"]
-    return [f"{head} [{settings[0]}];" if settings else f"{head};"]
+def _statement(head: str, configs: Sequence[str]) -> Lines:
+    if len(configs) > 1:
+        return [f"{head} [", *(f"  {config}," for config in configs[:-1]), f"  {configs[-1]}", "];"]
+    return [f"{head} [{configs[0]}];" if configs else f"{head};"]
 
 
 def _block(head: str, body: Lines) -> Lines:

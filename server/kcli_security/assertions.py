@@ -9,8 +9,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from kcli_security import web_token
+from kcli_security.config_values import file_text, number
 from kcli_security.security_error import SecurityError
-from kcli_security.setting_values import file_text, number
 
 FILE, TEMPLATE = "sasl.oauthbearer.assertion.file", "sasl.oauthbearer.assertion.template.file"
 KEY_FILE = "sasl.oauthbearer.assertion.private.key.file"
@@ -23,22 +23,22 @@ CLAIMS = {
 }
 
 
-def is_set(settings: Mapping[str, str]) -> bool:
+def is_set(configs: Mapping[str, str]) -> bool:
     """Whether a client authenticates by an assertion."""
-    return bool(settings.get(FILE) or settings.get(CLAIMS["iss"]))
+    return bool(configs.get(FILE) or configs.get(CLAIMS["iss"]))
 
 
-def create_assertion(settings: Mapping[str, str]) -> str:
+def create_assertion(configs: Mapping[str, str]) -> str:
     """Return the client's JWT assertion: read from its file, or else newly signed. Raises SecurityError."""
-    if path := settings.get(FILE):
+    if path := configs.get(FILE):
         return file_text(path, FILE).strip()
-    key_file = settings.get(KEY_FILE)
+    key_file = configs.get(KEY_FILE)
     if not key_file:
         raise SecurityError(f"{KEY_FILE} is not set", f"Or set {FILE} to a file with an assertion.")
-    key, algorithm = _private_key(file_text(key_file, KEY_FILE), settings), settings.get(ALGORITHM, "RS256").upper()
+    key, algorithm = _private_key(file_text(key_file, KEY_FILE), configs), configs.get(ALGORITHM, "RS256").upper()
     import jwt  # imported late, as the import is slow
 
-    header, claims = _template(settings)
+    header, claims = _template(configs)
     try:
         return jwt.encode(claims, key, algorithm, {name: header[name] for name in header if name not in ("alg", "typ")})
     except (jwt.PyJWTError, TypeError, ValueError, NotImplementedError) as error:
@@ -47,13 +47,13 @@ def create_assertion(settings: Mapping[str, str]) -> str:
         ) from error
 
 
-def _template(settings: Mapping[str, str]) -> tuple[dict[str, Any], dict[str, Any]]:
+def _template(configs: Mapping[str, str]) -> tuple[dict[str, Any], dict[str, Any]]:
     """Return the JWT header and claims.
 
     Template claims override configured claims, but iat, nbf and exp are always set.
     """
     template: dict[str, Any] = {}
-    if path := settings.get(TEMPLATE):
+    if path := configs.get(TEMPLATE):
         try:
             template = web_token.json_object(file_text(path, TEMPLATE))
         except ValueError as error:
@@ -62,25 +62,25 @@ def _template(settings: Mapping[str, str]) -> tuple[dict[str, Any], dict[str, An
     if not isinstance(header, dict) or not isinstance(payload, dict):
         raise SecurityError(f'{TEMPLATE}: "header" and "payload" must be JSON objects')
     now_s = time.time_ns() // 10**9
-    claims: dict[str, Any] = {claim: settings[name] for claim, name in CLAIMS.items() if name in settings}
+    claims: dict[str, Any] = {claim: configs[name] for claim, name in CLAIMS.items() if name in configs}
     claims |= payload
     claims |= {
         "iat": now_s,
-        "nbf": now_s - number(settings, "sasl.oauthbearer.assertion.claim.nbf.seconds", 60),
-        "exp": now_s + number(settings, "sasl.oauthbearer.assertion.claim.exp.seconds", 300),
+        "nbf": now_s - number(configs, "sasl.oauthbearer.assertion.claim.nbf.seconds", 60),
+        "exp": now_s + number(configs, "sasl.oauthbearer.assertion.claim.exp.seconds", 300),
     }
-    if settings.get("sasl.oauthbearer.assertion.claim.jti.include", "false").lower() == "true":
+    if configs.get("sasl.oauthbearer.assertion.claim.jti.include", "false").lower() == "true":
         import uuid
 
         claims["jti"] = str(uuid.uuid4())
     return header, claims
 
 
-def _private_key(text: str, settings: Mapping[str, str]) -> Any:
+def _private_key(text: str, configs: Mapping[str, str]) -> Any:
     from cryptography.exceptions import UnsupportedAlgorithm
     from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
-    passphrase = settings.get(PASSPHRASE)
+    passphrase = configs.get(PASSPHRASE)
     try:
         return load_pem_private_key(text.encode(), passphrase.encode() if passphrase else None)
     except (ValueError, TypeError, UnsupportedAlgorithm) as error:

@@ -10,7 +10,7 @@ import ssl
 from kcli_security.security_error import SecurityError
 
 OF_TLS_1_3 = frozenset(("TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256", "TLS_AES_128_GCM_SHA256"))
-SETTING = "ssl.cipher.suites"
+CONFIG = "ssl.cipher.suites"
 
 
 def choose(context: ssl.SSLContext, text: str) -> None:
@@ -26,7 +26,7 @@ def choose(context: ssl.SSLContext, text: str) -> None:
         context.set_ciphersuites(":".join(name for name in names if name in tls_1_3))
     elif tls_1_3 != OF_TLS_1_3:
         raise SecurityError(
-            f"{SETTING} lists only some TLS 1.3 cipher suites, but this Python can only enable all of them or none",
+            f"{CONFIG} lists only some TLS 1.3 cipher suites, but this Python can only enable all of them or none",
             f"List all: {','.join(sorted(OF_TLS_1_3))}; or none.",
         )
     if not tls_1_2:
@@ -36,7 +36,7 @@ def choose(context: ssl.SSLContext, text: str) -> None:
         context.set_ciphers(":".join(map(_openssl, tls_1_2)))
     except ssl.SSLError as error:
         raise SecurityError(
-            f"{SETTING}: OpenSSL supports none of {', '.join(tls_1_2)}", "See: openssl ciphers -stdname"
+            f"{CONFIG}: OpenSSL supports none of {', '.join(tls_1_2)}", "See: openssl ciphers -stdname"
         ) from error
 
 

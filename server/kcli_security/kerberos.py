@@ -27,9 +27,9 @@ def _library() -> Any:
     return gssapi
 
 
-def service(settings: Mapping[str, str], options: Mapping[str, str]) -> str:
+def service(configs: Mapping[str, str], options: Mapping[str, str]) -> str:
     """The Kerberos service name of the brokers. Raises SecurityError."""
-    name = settings.get("sasl.kerberos.service.name") or options.get("serviceName")
+    name = configs.get("sasl.kerberos.service.name") or options.get("serviceName")
     if not name:
         raise SecurityError(
             "sasl.kerberos.service.name is not set",

@@ -12,19 +12,19 @@ from kcli_security.security_error import SecurityError
 MECHANISMS = ("PLAIN", *scram.MECHANISMS, oauthbearer.MECHANISM, kerberos.MECHANISM)
 
 
-def conversation(mechanism: str, options: Mapping[str, str], settings: Mapping[str, str], host: str) -> Conversation:
+def conversation(mechanism: str, options: Mapping[str, str], configs: Mapping[str, str], host: str) -> Conversation:
     """Return a generator that yields the client's SASL messages and is sent the server's responses until done.
 
     options   the options of the JAAS entry
-    settings  for the source of bearer tokens, and for the Kerberos service name. Tokens and tickets are requested while
+    configs   for the source of bearer tokens, and for the Kerberos service name. Tokens and tickets are requested while
               the generator runs, which may take a while
     host      the broker's host name
     raises    SecurityError if the username or password is missing; during the exchange, for no token or a bad response
     """
     if mechanism == oauthbearer.MECHANISM:
-        return _bearer(options, settings)
+        return _bearer(options, configs)
     if mechanism == kerberos.MECHANISM:
-        return kerberos.client(kerberos.service(settings, options), host, options)
+        return kerberos.client(kerberos.service(configs, options), host, options)
     if "username" not in options or "password" not in options:
         raise SecurityError(
             "sasl.jaas.config has no username and password",
@@ -42,14 +42,14 @@ def _plain(user: str, password: str) -> Conversation:
     yield f"\0{user}\0{password}".encode()
 
 
-def _bearer(options: Mapping[str, str], settings: Mapping[str, str]) -> Conversation:
+def _bearer(options: Mapping[str, str], configs: Mapping[str, str]) -> Conversation:
     from kcli_security import token_sources  # here, as it imports HTTP
 
-    token_sources.token_source(settings, options)  # raises now if a config is wrong
+    token_sources.token_source(configs, options)  # raises now if a config is wrong
 
     def exchange() -> Conversation:
         yield from oauthbearer.client(
-            token_sources.TOKENS.get(settings, options), token_sources.extensions(settings, options)
+            token_sources.TOKENS.get(configs, options), token_sources.extensions(configs, options)
         )
 
     return exchange()

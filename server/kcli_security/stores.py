@@ -129,7 +129,7 @@ def _unknown_format(path: str) -> SecurityError:
     )
 
 
-def _pkcs12(path: str, data: bytes, password: str | None, setting: str) -> Any:
+def _pkcs12(path: str, data: bytes, password: str | None, config: str) -> Any:
     from cryptography.exceptions import (
         UnsupportedAlgorithm,  # here, as the import takes 40 ms, and few commands need it
     )
@@ -140,7 +140,7 @@ def _pkcs12(path: str, data: bytes, password: str | None, setting: str) -> Any:
     except UnsupportedAlgorithm as error:
         raise SecurityError(f"Cannot use the TLS files {path}: {error}") from error
     except ValueError as error:
-        raise _wrong_password_error(path, setting) from error
+        raise _wrong_password_error(path, config) from error
 
 
 def _pkcs12_identity(store: Any) -> Identity:
@@ -187,14 +187,14 @@ def _jks_identity(path: str, data: bytes, password: str | None, key_password: st
     return Identity(_pem("PRIVATE KEY", [plain]), _pem("CERTIFICATE", key.chain))
 
 
-def _read_jks(path: str, read: Callable[[], Any], setting: str) -> Any:
+def _read_jks(path: str, read: Callable[[], Any], config: str) -> Any:
     try:
         return read()
     except jks.WrongPassword as error:
-        raise _wrong_password_error(path, setting) from error
+        raise _wrong_password_error(path, config) from error
     except jks.Damaged as error:
         raise SecurityError(f"Cannot use the TLS files {path}: {error}") from error
 
 
-def _wrong_password_error(path: str, setting: str) -> SecurityError:
-    return SecurityError(f"{path} cannot be opened with this password", f"Check {setting}.")
+def _wrong_password_error(path: str, config: str) -> SecurityError:
+    return SecurityError(f"{path} cannot be opened with this password", f"Check {config}.")

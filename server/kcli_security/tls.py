@@ -81,20 +81,20 @@ class ServerContext(ssl.SSLContext):
 Context = TypeVar("Context", bound=ssl.SSLContext)
 
 
-def client_context(settings: Mapping[str, str]) -> ssl.SSLContext:
+def client_context(configs: Mapping[str, str]) -> ssl.SSLContext:
     """A TLS context for clients. Raises SecurityError: a config is invalid, or a keystore cannot be opened."""
-    _check(settings)
+    _check(configs)
     try:
-        context = ssl.create_default_context(cadata=_trusted(settings))
+        context = ssl.create_default_context(cadata=_trusted(configs))
     except OSError as error:  # an SSLError, too
-        raise _trust_error(settings, error) from error
-    context.check_hostname = _verifies_hostname(settings)
-    return _configure(context, settings)
+        raise _trust_error(configs, error) from error
+    context.check_hostname = _verifies_hostname(configs)
+    return _configure(context, configs)
 
 
-def _verifies_hostname(settings: Mapping[str, str]) -> bool:
+def _verifies_hostname(configs: Mapping[str, str]) -> bool:
     """Whether the broker's certificate must match its host name. Raises SecurityError."""
-    algorithm = settings.get(IDENTIFICATION, "https").strip()
+    algorithm = configs.get(IDENTIFICATION, "https").strip()
     if algorithm.lower() not in ("", "https", "ldaps"):  # all values that Java supports
         raise SecurityError(
             f"{IDENTIFICATION}={algorithm}: unknown identification algorithm",
@@ -103,43 +103,43 @@ def _verifies_hostname(settings: Mapping[str, str]) -> bool:
     return algorithm != ""
 
 
-def server_context(settings: Mapping[str, str]) -> ServerContext:
+def server_context(configs: Mapping[str, str]) -> ServerContext:
     """A TLS context for a listener. Raises SecurityError."""
-    _check(settings)
-    if not any(settings.get(f"ssl.keystore.{name}") for name in ("location", "key", "certificate.chain")):
+    _check(configs)
+    if not any(configs.get(f"ssl.keystore.{name}") for name in ("location", "key", "certificate.chain")):
         raise SecurityError("ssl.keystore.location is not set", "A TLS listener needs a keystore.")
     context = ServerContext(ssl.PROTOCOL_TLS_SERVER)
-    context.verify_mode = CLIENT_AUTH[settings.get("ssl.client.auth", "none")]
+    context.verify_mode = CLIENT_AUTH[configs.get("ssl.client.auth", "none")]
     if context.verify_mode != ssl.CERT_NONE:
         if hasattr(context, "_msg_callback"):  # internal to Python; without it, log lines lack the client's certificate
             context._msg_callback = _on_handshake_message
-        trusted = _trusted(settings)
+        trusted = _trusted(configs)
         try:
             if trusted is None:
                 context.load_default_certs(ssl.Purpose.CLIENT_AUTH)
             else:
                 context.load_verify_locations(cadata=trusted)
         except OSError as error:
-            raise _trust_error(settings, error) from error
-    return _configure(context, settings)
+            raise _trust_error(configs, error) from error
+    return _configure(context, configs)
 
 
-def _check(settings: Mapping[str, str]) -> None:
+def _check(configs: Mapping[str, str]) -> None:
     for key in ("ssl.engine.factory.class", "ssl.provider"):
-        if settings.get(key):
+        if configs.get(key):
             raise SecurityError(f"{key} is not supported", "Remove it: kcli uses OpenSSL.")
     for key in ("ssl.truststore.type", "ssl.keystore.type"):
-        if settings.get(key, "JKS").upper() not in STORES:
+        if configs.get(key, "JKS").upper() not in STORES:
             raise SecurityError(
-                f"{key}={settings[key]} is not supported",
+                f"{key}={configs[key]} is not supported",
                 f"Choose from {', '.join(STORES)}; Java's keytool -importkeystore converts a store.",
             )
 
 
-def _trust_error(settings: Mapping[str, str], error: OSError) -> SecurityError:
-    if settings.get(CERTIFICATES):
+def _trust_error(configs: Mapping[str, str], error: OSError) -> SecurityError:
+    if configs.get(CERTIFICATES):
         return SecurityError(f"{CERTIFICATES} contains a corrupt certificate: {error}", "Copy the PEM text again.")
-    return SecurityError(f"Cannot use the TLS files {settings.get('ssl.truststore.location', '')}: {error}")
+    return SecurityError(f"Cannot use the TLS files {configs.get('ssl.truststore.location', '')}: {error}")
 
 
 def certificate_advice(error: ssl.SSLCertVerificationError) -> str | None:
@@ -159,30 +159,30 @@ def certificate_advice(error: ssl.SSLCertVerificationError) -> str | None:
     return None
 
 
-def _configure(context: Context, settings: Mapping[str, str]) -> Context:
+def _configure(context: Context, configs: Mapping[str, str]) -> Context:
     """Apply the configs that clients and listeners share: verification, TLS versions, ciphers, own certificate."""
     # Like Java, trust all certificates in the truststore, including those of intermediate CAs. Certificates may lack
     # extensions that Python requires since 3.13.
     context.verify_flags = (context.verify_flags | ssl.VERIFY_X509_PARTIAL_CHAIN) & ~ssl.VERIFY_X509_STRICT
-    versions = _versions(settings)
+    versions = _versions(configs)
     context.minimum_version, context.maximum_version = (
         ssl.TLSVersion[name.replace(".", "_")] for name in (versions[0], versions[-1])
     )
-    identity = _identity(settings)
-    if identity or any(settings.get(name) for name in ("ssl.truststore.location", "ssl.truststore.certificates")):
+    identity = _identity(configs)
+    if identity or any(configs.get(name) for name in ("ssl.truststore.location", "ssl.truststore.certificates")):
         context.set_ciphers(OF_OWN_AUTHORITIES)
-    ciphers.choose(context, settings.get(ciphers.SETTING, ""))
+    ciphers.choose(context, configs.get(ciphers.CONFIG, ""))
     if identity:
-        _load_identity(context, identity, settings)
+        _load_identity(context, identity, configs)
         if isinstance(context, ServerContext):
             context.chain = identity.chain
     return context
 
 
-def _versions(settings: Mapping[str, str]) -> list[str]:
+def _versions(configs: Mapping[str, str]) -> list[str]:
     """The enabled TLS versions, oldest first. Raises SecurityError: none of them is supported."""
-    enabled = [name.strip() for name in settings.get("ssl.enabled.protocols", ",".join(VERSIONS)).split(",")]
-    only_1_2 = settings.get("ssl.protocol") == VERSIONS[0]  # in Java this is the newest version to use
+    enabled = [name.strip() for name in configs.get("ssl.enabled.protocols", ",".join(VERSIONS)).split(",")]
+    only_1_2 = configs.get("ssl.protocol") == VERSIONS[0]  # in Java this is the newest version to use
     versions = [name for name in (VERSIONS[:1] if only_1_2 else VERSIONS) if name in enabled]
     if not versions:
         why = " with ssl.protocol=TLSv1.2" if only_1_2 else ""
@@ -193,39 +193,39 @@ def _versions(settings: Mapping[str, str]) -> list[str]:
     return versions
 
 
-def _trusted(settings: Mapping[str, str]) -> str | None:
+def _trusted(configs: Mapping[str, str]) -> str | None:
     """Return the trusted certificates as PEM text, or None to use the system's CA certificates."""
-    text = settings.get(CERTIFICATES)
-    path = settings.get("ssl.truststore.location")
+    text = configs.get(CERTIFICATES)
+    path = configs.get("ssl.truststore.location")
     if text:
         certificates = stores.certificates(text)
         if not certificates:
             raise SecurityError(f"{CERTIFICATES} has no certificate", "It must be in PEM: -----BEGIN CERTIFICATE-")
         return certificates
-    return stores.trusted_certificates(path, settings.get("ssl.truststore.password")) if path else None
+    return stores.trusted_certificates(path, configs.get("ssl.truststore.password")) if path else None
 
 
-def _identity(settings: Mapping[str, str]) -> stores.Identity | None:
+def _identity(configs: Mapping[str, str]) -> stores.Identity | None:
     """The private key and certificates of this client or listener; None if there are none."""
-    key = settings.get("ssl.keystore.key")
-    chain = settings.get("ssl.keystore.certificate.chain")
+    key = configs.get("ssl.keystore.key")
+    chain = configs.get("ssl.keystore.certificate.chain")
     if key or chain:
         result = stores.Identity(stores.private_key(key or ""), stores.certificates(chain or ""))
         if not result.key or not result.chain:
             missing = "ssl.keystore.certificate.chain" if result.key else "ssl.keystore.key"
             raise SecurityError(f"{missing} contains no PEM data", "Both a key and its certificates are needed.")
         return result
-    path = settings.get("ssl.keystore.location")
-    password = settings.get("ssl.keystore.password")
-    key_password = settings.get("ssl.key.password")
+    path = configs.get("ssl.keystore.location")
+    password = configs.get("ssl.keystore.password")
+    key_password = configs.get("ssl.key.password")
     return stores.identity(path, password, key_password) if path else None
 
 
-def _load_identity(context: ssl.SSLContext, identity: stores.Identity, settings: Mapping[str, str]) -> None:
-    location = settings.get("ssl.keystore.location") or "in ssl.keystore.key"
+def _load_identity(context: ssl.SSLContext, identity: stores.Identity, configs: Mapping[str, str]) -> None:
+    location = configs.get("ssl.keystore.location") or "in ssl.keystore.key"
     with _as_file((identity.key + identity.chain).encode("latin-1")) as path:
         try:
-            context.load_cert_chain(path, password=settings.get("ssl.key.password", lambda: ""))
+            context.load_cert_chain(path, password=configs.get("ssl.key.password", lambda: ""))
         except OSError as error:
             raise SecurityError(f"Cannot use the TLS files {location}: {error}", "Check ssl.key.password.") from error
 

@@ -17,8 +17,8 @@ from urllib.parse import quote_plus, urlsplit
 from urllib.request import url2pathname
 
 from kcli_security import assertions
+from kcli_security.config_values import file_text, number
 from kcli_security.security_error import ProviderUnavailable, SecurityError
-from kcli_security.setting_values import file_text, number
 from kcli_security.token_endpoint import TIMEOUT_S, Token, TokenEndpoint, parse_token, scheme
 
 Texts = Mapping[str, str]
@@ -53,14 +53,14 @@ class TokenCache:
         self._tokens: dict[object, tuple[Token, float]] = {}
         self._lock = Lock()
 
-    def get(self, settings: Texts, options: Texts) -> str:
+    def get(self, configs: Texts, options: Texts) -> str:
         """The current token for the options of a JAAS entry. Raises SecurityError."""
-        key = frozenset(settings.items()), frozenset(options.items())
+        key = frozenset(configs.items()), frozenset(options.items())
         with self._lock:
             token, until_s = self._tokens.get(key, (None, 0.0))
             if token is None or time.monotonic() >= until_s:
                 try:
-                    token = token_source(settings, options)()
+                    token = token_source(configs, options)()
                 except ProviderUnavailable:
                     # As in Kafka's client, a token is used until it expires, and its renewal is tried again.
                     remaining_s = (token.ends_s or 0) - time.time_ns() / 1e9 - MIN_REMAINING_S if token else 0
@@ -76,33 +76,33 @@ class TokenCache:
 TOKENS = TokenCache()
 
 
-def extensions(settings: Texts, options: Texts) -> dict[str, str]:
-    prefix = EXTENSIONS.get(_handler(settings), "extension_")
+def extensions(configs: Texts, options: Texts) -> dict[str, str]:
+    prefix = EXTENSIONS.get(_handler(configs), "extension_")
     return {name.removeprefix(prefix): text for name, text in options.items() if name.startswith(prefix)}
 
 
-def _handler(settings: Texts) -> str:
+def _handler(configs: Texts) -> str:
     """Return the login callback handler's class name without its package, which Kafka has changed twice."""
-    return settings.get(HANDLER, "").rpartition(".")[2]
+    return configs.get(HANDLER, "").rpartition(".")[2]
 
 
-def token_source(settings: Texts, options: Texts) -> Source:
+def token_source(configs: Texts, options: Texts) -> Source:
     """A function that obtains a token. Raises SecurityError: a config is missing or not supported."""
-    match _handler(settings):
+    match _handler(configs):
         case "" | "OAuthBearerUnsecuredLoginCallbackHandler":
             _unsecured(options)  # raises now if an option is invalid
             return lambda: _unsecured(options)
         case "OAuthBearerLoginCallbackHandler":
-            return _kafka_source(settings, options)
+            return _kafka_source(configs, options)
         case "JaasClientOauthLoginCallbackHandler":
-            return _strimzi_source(settings, options)
+            return _strimzi_source(configs, options)
         case "IAMClientCallbackHandler" | "IAMOAuthBearerLoginCallbackHandler":
-            return lambda: _amazon_token(settings, options)
+            return lambda: _amazon_token(configs, options)
         case "GcpLoginCallbackHandler":
             advice = f"Run Google's local authentication server, and use {KAFKAS} with its address as {ENDPOINT}."
         case _:
             advice = f"{KAFKAS} works with any provider; {ENDPOINT} may be a file: file:///run/secrets/token."
-    raise SecurityError(f"{HANDLER}={settings[HANDLER]} cannot be loaded here", advice)
+    raise SecurityError(f"{HANDLER}={configs[HANDLER]} cannot be loaded here", advice)
 
 
 def _unsecured(options: Texts) -> Token:
@@ -140,39 +140,39 @@ def _claim(option: str, kind: str, text: str) -> object:
     return value
 
 
-def _kafka_source(settings: Texts, options: Texts) -> Source:
+def _kafka_source(configs: Texts, options: Texts) -> Source:
     """Return the token source for Kafka's OAuthBearerLoginCallbackHandler.
 
     By default, the URL selects the retriever.
     """
-    url = settings.get(ENDPOINT, "")
-    retriever = settings.get(RETRIEVER, "DefaultJwtRetriever").rpartition(".")[2]
+    url = configs.get(ENDPOINT, "")
+    retriever = configs.get(RETRIEVER, "DefaultJwtRetriever").rpartition(".")[2]
     if not url:
         raise SecurityError(f"{ENDPOINT} is not set", "It is the URL of the authorization server, or of a file.")
     is_file = scheme(url) == "file"
     if retriever == "FileJwtRetriever" or (retriever == "DefaultJwtRetriever" and is_file):
         return lambda: parse_token(file_text(url2pathname(urlsplit(url).path), ENDPOINT))
-    endpoint = _endpoint(settings, url, {name: text for name, text in options.items() if name.startswith("ssl.")})
+    endpoint = _endpoint(configs, url, {name: text for name, text in options.items() if name.startswith("ssl.")})
     if retriever == "JwtBearerJwtRetriever":
-        form = {"grant_type": JWT_BEARER, **_scope(settings.get(SCOPE))}
-        return lambda: endpoint.token({**form, "assertion": assertions.create_assertion(settings)})
+        form = {"grant_type": JWT_BEARER, **_scope(configs.get(SCOPE))}
+        return lambda: endpoint.token({**form, "assertion": assertions.create_assertion(configs)})
     if retriever not in ("DefaultJwtRetriever", "ClientCredentialsJwtRetriever"):
         supported = "DefaultJwtRetriever, ClientCredentialsJwtRetriever, FileJwtRetriever, JwtBearerJwtRetriever"
         raise SecurityError(
-            f"{RETRIEVER}={settings[RETRIEVER]} cannot be loaded here", f"Choose one of Kafka's: {supported}."
+            f"{RETRIEVER}={configs[RETRIEVER]} cannot be loaded here", f"Choose one of Kafka's: {supported}."
         )
-    client_id = settings.get(CLIENT_ID, options.get("clientId"))
-    scope = settings.get(SCOPE, options.get("scope"))
-    if assertions.is_set(settings):
-        return _by_assertion(endpoint, settings, client_id, scope)
-    secret = settings.get(CLIENT_SECRET, options.get("clientSecret"))
-    if settings.get("sasl.oauthbearer.header.urlencode", "false").lower() == "true":
+    client_id = configs.get(CLIENT_ID, options.get("clientId"))
+    scope = configs.get(SCOPE, options.get("scope"))
+    if assertions.is_set(configs):
+        return _by_assertion(endpoint, configs, client_id, scope)
+    secret = configs.get(CLIENT_SECRET, options.get("clientSecret"))
+    if configs.get("sasl.oauthbearer.header.urlencode", "false").lower() == "true":
         client_id = quote_plus(client_id or "")
         secret = quote_plus(secret or "")
     return _by_secret(endpoint, client_id, secret, scope, 'clientId="..." clientSecret')
 
 
-def _strimzi_source(settings: Texts, options: Texts) -> Source:
+def _strimzi_source(configs: Texts, options: Texts) -> Source:
     """Return the token source for Strimzi's callback handler, which has its own options in the JAAS entry."""
     if token := options.get("oauth.access.token"):
         return lambda: parse_token(token)
@@ -180,7 +180,7 @@ def _strimzi_source(settings: Texts, options: Texts) -> Source:
     if not url:
         raise SecurityError("sasl.jaas.config has neither oauth.token.endpoint.uri nor oauth.access.token")
     trust = {name.removeprefix("oauth."): text for name, text in options.items() if name.startswith("oauth.ssl.")}
-    endpoint = _endpoint(settings, url, trust)
+    endpoint = _endpoint(configs, url, trust)
     client_id = options.get("oauth.client.id")
     secret = options.get("oauth.client.secret")
     if refresh := options.get("oauth.refresh.token"):
@@ -190,7 +190,7 @@ def _strimzi_source(settings: Texts, options: Texts) -> Source:
     return _by_secret(endpoint, client_id, secret, options.get("oauth.scope"), advice)
 
 
-def _amazon_token(settings: Texts, options: Texts) -> Token:
+def _amazon_token(configs: Texts, options: Texts) -> Token:
     """Create an MSK IAM token: a signed AWS request, which the broker forwards to AWS to identify the client."""
     try:
         from aws_msk_iam_sasl_signer import MSKAuthTokenProvider as Signer
@@ -200,7 +200,7 @@ def _amazon_token(settings: Texts, options: Texts) -> Token:
             "AWS_MSK_IAM needs the package aws-msk-iam-sasl-signer-python",
             "Install it with kcli: pipx inject kcli-kafka aws-msk-iam-sasl-signer-python, or kcli-kafka[msk] by pip.",
         ) from error
-    region_match = _REGION.search(settings.get("bootstrap.servers", ""))
+    region_match = _REGION.search(configs.get("bootstrap.servers", ""))
     region = region_match[1] if region_match else os.environ.get("AWS_REGION", os.environ.get("AWS_DEFAULT_REGION"))
     if not region:
         raise SecurityError("The region of the cluster is unknown", "Set AWS_REGION, for example to eu-west-1.")
@@ -229,26 +229,24 @@ def _by_secret(
     return lambda: endpoint.token(form, (client_id, secret))
 
 
-def _by_assertion(endpoint: TokenEndpoint, settings: Texts, client_id: str | None, scope: str | None) -> Source:
+def _by_assertion(endpoint: TokenEndpoint, configs: Texts, client_id: str | None, scope: str | None) -> Source:
     form = {"grant_type": "client_credentials", "client_assertion_type": CLIENT_ASSERTION, **_scope(scope)}
     if client_id:
         form["client_id"] = client_id
-    return lambda: endpoint.token({**form, "client_assertion": assertions.create_assertion(settings)})
+    return lambda: endpoint.token({**form, "client_assertion": assertions.create_assertion(configs)})
 
 
 def _scope(scope: str | None) -> dict[str, str]:
     return {"scope": scope.strip()} if scope and scope.strip() else {}
 
 
-def _endpoint(settings: Texts, url: str, trust: Texts) -> TokenEndpoint:
+def _endpoint(configs: Texts, url: str, trust: Texts) -> TokenEndpoint:
     """Build the token endpoint from configs. The sum of Kafka's connect and read timeouts limits each request."""
-    timeouts_ms = [
-        number(settings, name, 0) for name in ("sasl.login.connect.timeout.ms", "sasl.login.read.timeout.ms")
-    ]
+    timeouts_ms = [number(configs, name, 0) for name in ("sasl.login.connect.timeout.ms", "sasl.login.read.timeout.ms")]
     return TokenEndpoint(
         url,
         trust,
-        number(settings, "sasl.login.retry.backoff.ms", 100),
-        number(settings, "sasl.login.retry.backoff.max.ms", 10_000),
+        number(configs, "sasl.login.retry.backoff.ms", 100),
+        number(configs, "sasl.login.retry.backoff.max.ms", 10_000),
         sum(timeouts_ms) / 1000 or TIMEOUT_S,
     )

@@ -15,14 +15,14 @@ from kcli_protocol.config_providers import ValueSources
 from kcli_protocol.errors import Rejected
 from kcli_protocol.ids import NodeId
 from kcli_protocol.values import value_class
+from kcli_server.model.configs.broker import BROKER
+from kcli_server.model.configs.broker_replication import REPLICA_SELECTORS
+from kcli_server.model.configs.definition import REQUIRED, Type, Value, parse
+from kcli_server.model.configs.effective import BrokerConfig, default_of, log_defaults
+from kcli_server.model.configs.group_bounds import contradictions
+from kcli_server.model.configs.validators import host_and_port
 from kcli_server.model.connection_overrides import OVERRIDES, names, overrides
-from kcli_server.model.listener_config import BadSetting, Listener, resolve
-from kcli_server.model.settings.broker import BROKER
-from kcli_server.model.settings.broker_replication import REPLICA_SELECTORS
-from kcli_server.model.settings.definition import REQUIRED, Type, Value, parse
-from kcli_server.model.settings.effective import BrokerSettings, default_of, log_defaults
-from kcli_server.model.settings.group_bounds import contradictions
-from kcli_server.model.settings.validators import host_and_port
+from kcli_server.model.listener_config import BadConfig, Listener, resolve
 from kcli_server.model.zookeeper_advice import kraft_advice
 
 BROKER_ROLE = "broker"
@@ -97,9 +97,9 @@ class NodeConfig:
         return CONTROLLER_ROLE in self.process_roles
 
     @property
-    def settings(self) -> BrokerSettings:
+    def configs(self) -> BrokerConfig:
         """The static layer of the broker configs; the dynamic layers are in the metadata."""
-        return BrokerSettings(self.static)
+        return BrokerConfig(self.static)
 
     def listener(self, name: str) -> Listener | None:
         return next((listener for listener in self.listeners if listener.name == name), None)
@@ -140,15 +140,15 @@ def load(
 
     Raises ConfigError, with all invalid values, or else with the first contradiction between configs.
     """
-    settings, encoding_note = _read_user_values(text, path, overrides or {}, places, override_option)
-    config = _ConfigValidator(path, settings, _values(path, settings)).config()
+    configs, encoding_note = _read_user_values(text, path, overrides or {}, places, override_option)
+    config = _ConfigValidator(path, configs, _values(path, configs)).config()
     return config if encoding_note is None else replace(config, warnings=(encoding_note, *config.warnings))
 
 
 def check_together(config: NodeConfig, texts: Mapping[str, str]) -> None:
     """Check that a node could start with the configs `texts` instead of its current ones.
 
-    Raises BadSetting or ConfigError.
+    Raises BadConfig or ConfigError.
     """
     user_values = {name: _UserValue(text, name) for name, text in texts.items()}
     _ConfigValidator(config.path, user_values, _values(config.path, user_values)).checked()
@@ -197,16 +197,16 @@ def _read_user_values(
     if places is not None:
         try:
             resolved = config_providers.resolve_values(
-                {name: setting.value for name, setting in user_values.items()}, places
+                {name: config.value for name, config in user_values.items()}, places
             )
         except config_providers.BadProvider as bad:
-            raise ConfigError(f"{user_values[bad.setting].where}: {bad}") from None
+            raise ConfigError(f"{user_values[bad.config].where}: {bad}") from None
         user_values = {name: replace(user_values[name], value=value) for name, value in resolved.items()}
-    for name, setting in user_values.items():
+    for name, config in user_values.items():
         if name in BROKER and BROKER[name].type is Type.LIST:
-            parts = [part.strip() for part in setting.value.split(",")]
+            parts = [part.strip() for part in config.value.split(",")]
             if len(set(parts)) < len(parts):
-                user_values[name] = _UserValue(",".join(dict.fromkeys(parts)), setting.where, repeats=True)
+                user_values[name] = _UserValue(",".join(dict.fromkeys(parts)), config.where, repeats=True)
     for new, old in (("node.id", "broker.id"), ("broker.id", "node.id")):
         if old in user_values and new not in user_values:
             user_values[new] = replace(user_values[old], is_alias=True)
@@ -223,13 +223,13 @@ def _values(path: str, user_values: Mapping[str, _UserValue]) -> dict[str, Value
     errors: list[tuple[int, str]] = []  # with their positions in the file
     position = {name: at for at, name in enumerate(user_values)}
     values: dict[str, Value] = {}
-    for name, setting in BROKER.items():
+    for name, config in BROKER.items():
         user_value = user_values.get(name)
-        if user_value is None and setting.default is REQUIRED:
+        if user_value is None and config.default is REQUIRED:
             errors.append((-1, f'{path}: Missing required configuration "{name}" which has no default value.'))
             continue
         try:
-            values[name] = default_of(setting) if user_value is None else parse(setting, user_value.value)
+            values[name] = default_of(config) if user_value is None else parse(config, user_value.value)
         except Rejected as refused:
             assert user_value is not None, name
             if not user_value.is_alias:
@@ -280,12 +280,12 @@ class _ConfigValidator:
 
     def require(self, name: str, holds: bool, message: str) -> None:
         if not holds:
-            raise BadSetting(name, message)
+            raise BadConfig(name, message)
 
     def config(self) -> NodeConfig:
         try:
             return self.checked()
-        except BadSetting as error:
+        except BadConfig as error:
             where = self.given[error.name].where if error.name in self.given else self.path
             raise ConfigError(f"{where}: {error}") from None
 
@@ -323,7 +323,7 @@ class _ConfigValidator:
             metadata_log_dir=self.word("metadata.log.dir") or dirs[0],
             rack=self.word("broker.rack"),
             values=self.values,
-            static={name: setting.value for name, setting in self.given.items() if knows(name)},
+            static={name: config.value for name, config in self.given.items() if knows(name)},
             warnings=tuple(self.warnings()),
             notices=tuple(self.notices()),
             protocols=listeners.protocols,
@@ -381,7 +381,7 @@ class _ConfigValidator:
         try:
             overrides(self.word(OVERRIDES) or "")
         except ValueError as bad:
-            raise BadSetting(OVERRIDES, str(bad)) from None
+            raise BadConfig(OVERRIDES, str(bad)) from None
 
     def log_dirs(self) -> tuple[str, ...]:
         for name in ("log.dirs", "log.dir", "metadata.log.dir"):
@@ -402,7 +402,7 @@ class _ConfigValidator:
     def check_numbers(self) -> None:
         """Check the constraints between numeric configs. The error messages are Kafka's."""
         log = log_defaults(
-            BrokerSettings({name: user_value.value for name, user_value in self.given.items() if name in BROKER})
+            BrokerConfig({name: user_value.value for name, user_value in self.given.items() if name in BROKER})
         )
         wait = "replica.fetch.wait.max.ms"
         lag = "replica.lag.time.max.ms"
@@ -445,7 +445,7 @@ class _ConfigValidator:
         ):  # fmt: skip
             self.require(name, holds, message)
         for contradiction in contradictions(self.number):
-            raise BadSetting(
+            raise BadConfig(
                 next(filter(self.given.__contains__, contradiction.names), contradiction.names[0]),
                 contradiction.message,
             )
@@ -457,33 +457,33 @@ class _ConfigValidator:
 
     def warnings(self) -> Iterator[str]:
         """Yield warnings about unknown config names, lists with duplicates, and other likely mistakes."""
-        for name, setting in self.given.items():
-            if setting.repeats:
-                yield f"{setting.where}: {name} contains duplicates"
-            if name == "broker.id" and not setting.is_alias:
+        for name, config in self.given.items():
+            if config.repeats:
+                yield f"{config.where}: {name} contains duplicates"
+            if name == "broker.id" and not config.is_alias:
                 yield (
-                    f"{setting.where}: The 'broker.id' configuration is deprecated and will be removed in Apache Kafka "
+                    f"{config.where}: The 'broker.id' configuration is deprecated and will be removed in Apache Kafka "
                     "5.0. Please use 'node.id' instead."
                 )
-            if setting.lost:
-                yield f"{setting.where}: {name} lost the backslash before {setting.lost!r}; escape it with a second one"
-            if name == SUPER_USERS and re.search(r",\s*User:", setting.value):
-                yield f"{setting.where}: {name} is read as a single user, {setting.value}; separate users with ';'"
+            if config.lost:
+                yield f"{config.where}: {name} lost the backslash before {config.lost!r}; escape it with a second one"
+            if name == SUPER_USERS and re.search(r",\s*User:", config.value):
+                yield f"{config.where}: {name} is read as a single user, {config.value}; separate users with ';'"
             if not knows(name):
-                yield f"{setting.where}: unknown config {name} is ignored"
-            for host in names(overrides(setting.value)) if name == OVERRIDES else ():
-                yield f"{setting.where}: {name} accepts only IP addresses, so {host} is ignored"
+                yield f"{config.where}: unknown config {name} is ignored"
+            for host in names(overrides(config.value)) if name == OVERRIDES else ():
+                yield f"{config.where}: {name} accepts only IP addresses, so {host} is ignored"
 
     def notices(self) -> Iterator[str]:
         """Yield a notice for each Kafka config that has no effect here and differs from its default."""
         for name, user_value in self.given.items():
-            setting = BROKER.get(_plain_name(name))
-            if setting is None or (
-                setting.honoured and (name in BROKER or setting.name.startswith(PER_LISTENER_PREFIXES))
+            config = BROKER.get(_plain_name(name))
+            if config is None or (
+                config.honoured and (name in BROKER or config.name.startswith(PER_LISTENER_PREFIXES))
             ):
                 continue
-            if name not in BROKER or self.values[name] != setting.default:
-                yield f"{user_value.where}: {name} has no effect here. {setting.doc}"
+            if name not in BROKER or self.values[name] != config.default:
+                yield f"{user_value.where}: {name} has no effect here. {config.doc}"
 
 
 def knows(name: str) -> bool:

@@ -8,12 +8,12 @@ from collections.abc import Callable
 
 from kcli_server import apis, authentication
 from kcli_server.broker.broker import Broker
-from kcli_server.broker.settings import connection_limits
-from kcli_server.broker.settings.listener_security import ListenerSecurity
+from kcli_server.broker.configs import connection_limits
+from kcli_server.broker.configs.listener_security import ListenerSecurity
 from kcli_server.config import NodeConfig
 from kcli_server.metadata.metadata_records import EndPoint
+from kcli_server.model.configs.effective import BrokerConfig
 from kcli_server.model.listener_config import Listener
-from kcli_server.model.settings.effective import BrokerSettings
 from kcli_server.net import advertised_addresses
 from kcli_server.net.connection import ConnectionOptions
 from kcli_server.net.connection_limits import ConnectionLimits
@@ -43,7 +43,7 @@ class Listeners:
         self._entrances = security
         self._broker = broker
         self._most_connections = max_connections
-        limits = self._limits(broker.settings)
+        limits = self._limits(broker.configs)
         self._registries = {
             plane: ConnectionRegistry(limits, broker.quotas.seconds_to_hold) for plane in (apis.BROKER, apis.CONTROLLER)
         }
@@ -107,16 +107,16 @@ class Listeners:
             for name, address in advertised.items()
         }
 
-    def follow(self, settings: BrokerSettings) -> None:
+    def follow(self, config: BrokerConfig) -> None:
         """Apply changed configs. New limits also apply to open connections, which may be the reason for the change."""
-        limits = self._limits(settings)
+        limits = self._limits(config)
         for registry in self._registries.values():
             registry.limits = limits
-        self._entrances.reload_stores(settings)
+        self._entrances.reload_stores(config)
 
-    def _limits(self, settings: BrokerSettings) -> ConnectionLimits:
+    def _limits(self, config: BrokerConfig) -> ConnectionLimits:
         names = (listener.name for listener in self._config.listeners)
-        return connection_limits.limits(settings, names, self._most_connections)
+        return connection_limits.limits(config, names, self._most_connections)
 
     def close(self) -> None:
         for listening in self._listening.values():

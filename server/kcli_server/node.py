@@ -26,22 +26,22 @@ from kcli_server.active_controller.leaderless_partitions import LeaderlessPartit
 from kcli_server.active_controller.unclean_recovery import UncleanRecovery
 from kcli_server.background.loop_turns import run_in_steps
 from kcli_server.broker.broker import Broker
+from kcli_server.broker.configs.listener_security import ListenerSecurity
 from kcli_server.broker.environment import BrokerEnvironment
 from kcli_server.broker.event_loop_delay import EventLoopDelay
 from kcli_server.broker.metadata_cache import MetadataCache
-from kcli_server.broker.settings.listener_security import ListenerSecurity
 from kcli_server.config import NodeConfig
 from kcli_server.fast_paths.enabled_hooks import enabled_hooks
 from kcli_server.listeners import Listeners
 from kcli_server.log.log_dir import LogDir
-from kcli_server.log.log_manager import LogManager, LogManagerSettings
+from kcli_server.log.log_manager import LogManager, LogManagerConfig
 from kcli_server.log.log_owner import StorageFailed
 from kcli_server.log.open_files import MAX_OPEN_FILES
 from kcli_server.metadata.delta import Delta
 from kcli_server.metadata.image import Image
+from kcli_server.model.configs.definition import ResourceType
+from kcli_server.model.configs.validators import host_and_port
 from kcli_server.model.features import METADATA_VERSION, unsupported_level
-from kcli_server.model.settings.definition import ResourceType
-from kcli_server.model.settings.validators import host_and_port
 from kcli_server.net.connection_limits import INT_MAX
 from kcli_server.net.service import Service
 from kcli_server.ports import Clock, Disk, Network, Rng, Tls, Workers
@@ -110,7 +110,7 @@ class Node:
             rng,
             config.log_dirs,
             metadata_dir=config.metadata_log_dir,
-            settings=LogManagerSettings(
+            config=LogManagerConfig(
                 max_open_files=max_open_files,
                 checkpoint_ms=config.number("log.flush.offset.checkpoint.interval.ms"),
                 retention_check_ms=config.number("log.retention.check.interval.ms"),
@@ -235,18 +235,18 @@ class Node:
         url = await self._listen("schema.registry.listener", registry.server, registry.access.tls)
         logger.info("the schema registry is at %s", url)
 
-    async def _listen(self, setting: str, server: "HttpServer", tls: Tls | None = None) -> str:
+    async def _listen(self, config: str, server: "HttpServer", tls: Tls | None = None) -> str:
         """Open an HTTP server at the address of a config, and return its URL. Raises CannotStart."""
-        address = host_and_port(self.config.word(setting))
+        address = host_and_port(self.config.word(config))
         assert address is not None
         host, port = address
         try:
             await server.open(self._network, host, port, tls)
         except OSError as e:
-            raise CannotStart(f"Cannot listen on {setting}={self.config.word(setting)}: {e.strerror or e}.") from e
+            raise CannotStart(f"Cannot listen on {config}={self.config.word(config)}: {e.strerror or e}.") from e
         bound_address = f"[{host}]:{server.port}" if ":" in host else f"{host}:{server.port}"
         if port == 0:  # clients find the chosen port in the configs
-            self.broker.set_static_setting(setting, bound_address)
+            self.broker.set_static_config(config, bound_address)
         return f"{'http' if tls is None else 'https'}://{bound_address}"
 
     @property
@@ -264,7 +264,7 @@ class Node:
         """Load the logs, and take part in the quorum meanwhile."""
         began_ms = self._clock.now_ms()
         self._recovering = True
-        await run_in_steps(self.logs.load_in_steps(self.broker.log_settings))
+        await run_in_steps(self.logs.load_in_steps(self.broker.log_configs))
         self._recovering = False
         took_s = (self._clock.now_ms() - began_ms) / 1000
         count = sum(1 for _ in self.logs)
@@ -294,7 +294,7 @@ class Node:
         self._leaderless_partitions.published(delta, image)
         self._election_counts.published(delta, image)
         if any(resource.type == ResourceType.BROKER for resource in delta.configs_changed):
-            self._listeners.follow(self.broker.settings)
+            self._listeners.follow(self.broker.configs)
 
     def lead(self) -> None:
         self._activation = asyncio.get_running_loop().create_task(self._lead())

@@ -6,7 +6,7 @@ from kcli.command_line.missing_rights import API_KEYS
 from kcli_protocol.acls import CLUSTER_NAME, WILDCARD, Operation, Pattern, Resource
 from kcli_protocol.acls import Permission as PermissionType
 from kcli_protocol.messages.create_acls import AclCreation
-from kcli_server.model.settings.definition import ResourceType
+from kcli_server.model.configs.definition import ResourceType
 from tests.awkward.cluster import USER
 from tests.interference.wire import NAMES
 

@@ -18,7 +18,7 @@ from tests.support.nodes import HOST, Node
 from tests.support.secured import Secured
 from tests.support.waiting import free_port, until
 
-SETTINGS = {
+CONFIGS = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users": "User:ANONYMOUS;User:admin;User:carl",
     "delegation.token.secret.key": "key",
@@ -31,7 +31,7 @@ class SecuredCluster(Cluster):
     """A secured cluster. Tests use the unauthenticated listeners; the monitor uses TLS and SASL, with `options`."""
 
     def __init__(self, folder: Path, kind: type[Node]) -> None:
-        super().__init__(folder, properties=SETTINGS, make=kind)
+        super().__init__(folder, properties=CONFIGS, make=kind)
         self.secured = Secured(folder)
         self.has_registry = kind is Broker
         for node in self.nodes:

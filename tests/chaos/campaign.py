@@ -114,7 +114,7 @@ class Campaign:
             load = Workload(
                 self.cluster.bootstrap, TOPIC, self.plan.partitions, PRODUCERS, VALUE_BYTES,
                 rate=self.plan.rate, max_unanswered=MAX_UNACKNOWLEDGED,
-                settings={"enable.idempotence": self.plan.compacted},
+                configs={"enable.idempotence": self.plan.compacted},
             )  # fmt: skip
             admin = Administrator(self.cluster.bootstrap, Random(self.rng.random()))
             load.start()

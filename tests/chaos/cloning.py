@@ -119,9 +119,9 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=0, help="The first one.")
     args = parser.parse_args()
     folder, deadline, seed = Path(tempfile.mkdtemp(prefix="kcli-cloning-")), monotonic() + args.seconds, args.seed
-    settings = clones.QUICK_CLEANER | {"offsets.topic.num.partitions": "2", "transaction.state.log.num.partitions": "2"}
+    configs = clones.QUICK_CLEANER | {"offsets.topic.num.partitions": "2", "transaction.state.log.num.partitions": "2"}
     sys.stdout.write(f"The files stay in {folder} if a seed fails.\n")
-    with Cluster(folder / "source", brokers=3, config=settings) as source:
+    with Cluster(folder / "source", brokers=3, config=configs) as source:
         while seed == args.seed or monotonic() < deadline:
             sys.stdout.write(f"seed {seed}: {Trial(source, folder, seed).run()}: the same as the source\n")
             sys.stdout.flush()

@@ -37,8 +37,8 @@ def fill(cluster: Cluster, rng: Random) -> str:
     """Create a topic filled with all codecs and every third transaction aborted. Values begin with their partition."""
     topic = create_topic(cluster.bootstrap, partitions=PARTITIONS, replicas=REPLICAS)
     for codec in CODECS:
-        settings = {"transactional.id": codec, "compression.type": codec, "batch.size": 20_000, "log_level": 0}
-        producer = confluent_kafka.Producer({"bootstrap.servers": cluster.bootstrap, **settings})
+        configs = {"transactional.id": codec, "compression.type": codec, "batch.size": 20_000, "log_level": 0}
+        producer = confluent_kafka.Producer({"bootstrap.servers": cluster.bootstrap, **configs})
         producer.init_transactions(WAIT_S)
         for transaction in range(TRANSACTIONS // len(CODECS)):
             producer.begin_transaction()

@@ -95,8 +95,8 @@ class Moving(Campaign):
 
 def admin_of(cluster: Cluster) -> KafkaAdmin:
     places = tuple((HOST, node.port) for node in cluster.brokers)
-    settings = {"request.timeout.ms": str(REQUEST_TIMEOUT_MS), "default.api.timeout.ms": str(REQUEST_TIMEOUT_MS)}
-    return connect(Connection(places, settings))
+    configs = {"request.timeout.ms": str(REQUEST_TIMEOUT_MS), "default.api.timeout.ms": str(REQUEST_TIMEOUT_MS)}
+    return connect(Connection(places, configs))
 
 
 def campaign(folder: Path, seed: int, seconds: float) -> int:

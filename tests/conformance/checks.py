@@ -46,9 +46,9 @@ class Bench:
         """A kcli broker and a Kafka broker, both allowing short sessions, for clients that must behave alike on
         both.
         """
-        settings = {"group.min.session.timeout.ms": "1000", "num.partitions": "4"}
+        configs = {"group.min.session.timeout.ms": "1000", "num.partitions": "4"}
         folder = Path(tempfile.mkdtemp(dir=self.folder))  # a new one when the last try failed
-        ours, theirs = (kind(folder / kind.__name__, settings) for kind in (Broker, kafka.KafkaBroker))
+        ours, theirs = (kind(folder / kind.__name__, configs) for kind in (Broker, kafka.KafkaBroker))
         return self.stack.enter_context(ours), self.stack.enter_context(theirs)
 
     def mixed(self, arrangement: Arrangement) -> Mixed:

@@ -48,8 +48,8 @@ def of_frameworks(bench: Bench) -> str:
         create_topic(node.bootstrap, topic, partitions=2)
         create_topic(node.bootstrap, f"dlq.{topic}", errors_deadletterqueue_group_enable="true")
         produce(node.bootstrap, topic, [b"{broken"], partition=1, key=b"ann", headers=[("trace", b"7")])
-    group_settings = "share.auto.offset.reset=earliest,errors.deadletterqueue.topic.name=dlq.share"
-    call("configs", "--alter", "--group", "share", "--add-config", group_settings)
+    group_configs = "share.auto.offset.reset=earliest,errors.deadletterqueue.topic.name=dlq.share"
+    call("configs", "--alter", "--group", "share", "--add-config", group_configs)
     with _running(_connect(node, folder), folder), _running(_others(node, folder), folder):
         for topic, expected in EXPECTED.items():
             group = dead_letter_group(topic, 1)
@@ -88,8 +88,8 @@ def _connect(node: Node, folder: Path) -> list[str]:
             "errors.deadletterqueue.context.headers.enable": "true",
         },
     }
-    for name, settings in files.items():
-        (folder / name).write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
+    for name, configs in files.items():
+        (folder / name).write_text("".join(f"{key}={value}\n" for key, value in configs.items()))
     source, services = SOURCES / "dead_letters" / "Sink.java", folder / "META-INF" / "services"
     built(program("javac"), "-cp", f"{kafka.libs()}/*", "-d", str(folder), str(source), folder=folder)
     services.mkdir(parents=True)

@@ -78,10 +78,10 @@ def random_faults(bench: Bench) -> str:
 
 def _write_and_read_with_librdkafka(cluster: Cluster) -> None:
     """Produce idempotently until leaders have changed several times, and check that a group reads every record."""
-    settings = {"bootstrap.servers": cluster.bootstrap, "log_level": 0}
+    configs = {"bootstrap.servers": cluster.bootstrap, "log_level": 0}
     # With more requests in flight, librdkafka may retry a stored batch under a new epoch, which duplicates it.
-    producer = Producer(settings | {"enable.idempotence": True, "max.in.flight": 1})
-    consumer = Consumer(settings | {"group.id": "numbers", "auto.offset.reset": "earliest"})
+    producer = Producer(configs | {"enable.idempotence": True, "max.in.flight": 1})
+    consumer = Consumer(configs | {"group.id": "numbers", "auto.offset.reset": "earliest"})
     consumer.subscribe(["numbers"])
     written, read, errors = list[bytes](), set[bytes](), list[Any]()
     last_change = _leader_changes(cluster) + LEADER_CHANGES

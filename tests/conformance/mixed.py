@@ -255,9 +255,9 @@ class Mixed:
     def create(self, node: Node, prefix: str, partitions: int = 3, replicas: int = 3, **config: str) -> str:
         """Create a topic through `node` with librdkafka, and return its name."""
         name = f"{prefix}-{uuid4().hex[:6]}"
-        settings = {key.replace("_", "."): value for key, value in config.items()}
+        configs = {key.replace("_", "."): value for key, value in config.items()}
         admin = _admin(node)  # keep a reference, or the client is destroyed before its response arrives
-        for future in admin.create_topics([rdkafka.NewTopic(name, partitions, replicas, config=settings)]).values():
+        for future in admin.create_topics([rdkafka.NewTopic(name, partitions, replicas, config=configs)]).values():
             future.result(WAIT_S)
         if replicas == len(self.nodes):
             self.topics.append(name)

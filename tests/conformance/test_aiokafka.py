@@ -17,8 +17,8 @@ WAIT_S = 60
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node]) -> Iterator[Node]:
-    settings = {"offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "3"}
-    with broker_kind(tmp_path_factory.mktemp("aiokafka"), settings) as running:
+    configs = {"offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "3"}
+    with broker_kind(tmp_path_factory.mktemp("aiokafka"), configs) as running:
         yield running
 
 

@@ -94,8 +94,8 @@ def test_deleting_an_acl_applies_to_an_incremental_fetch_session(node: Node, sec
     """kafka-python lists its partitions in the first fetch, and after that sends only changes."""
     topic = create_topic(node.bootstrap, partitions=50)
     allow(node, binding(TOPIC, topic, READ))
-    settings = secured.python("ann") | {"ssl_cafile": secured.trust, "auto_offset_reset": "earliest"}
-    with closing(kafka.KafkaConsumer(group_id=None, fetch_max_wait_ms=50, **settings)) as consumer:
+    configs = secured.python("ann") | {"ssl_cafile": secured.trust, "auto_offset_reset": "earliest"}
+    with closing(kafka.KafkaConsumer(group_id=None, fetch_max_wait_ms=50, **configs)) as consumer:
         consumer.assign([kafka.TopicPartition(topic, index) for index in range(50)])
         for value in (b"first", b"second"):
             assert not produce(node.bootstrap, topic, [value]).errors

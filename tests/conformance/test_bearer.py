@@ -83,7 +83,7 @@ def test_librdkafka_authenticates_with_an_unsigned_token(node: Node) -> None:
     consumer.close()
 
 
-def settings(folder: Path, url: str, secret: str = SECRET) -> Path:
+def configs(folder: Path, url: str, secret: str = SECRET) -> Path:
     """Write a client.properties file for Kafka's tools, and return its path."""
     path = folder / "client.properties"
     path.write_text(
@@ -97,10 +97,10 @@ def settings(folder: Path, url: str, secret: str = SECRET) -> Path:
 def test_kcli_authenticates_with_a_token_from_the_authorization_server(
     node: Node, server: AuthorizationServer, tmp_path: Path
 ) -> None:
-    topic, auth_options = create_topic(node.bootstrap), ["--command-config", str(settings(tmp_path, server.url))]
+    topic, auth_options = create_topic(node.bootstrap), ["--command-config", str(configs(tmp_path, server.url))]
     listed = kcli("topics", "--list", "--bootstrap-server", at(node, "SIGNED"), *auth_options)
     assert topic in listed.stdout.decode().split(), listed.stderr
-    wrong = ["--command-config", str(settings(tmp_path, server.url, "wrong"))]
+    wrong = ["--command-config", str(configs(tmp_path, server.url, "wrong"))]
     refused = kcli("topics", "--list", "--bootstrap-server", at(node, "SIGNED"), *wrong)
     assert refused.returncode == 1
     assert b"rejected the request: invalid_client: wrong secret" in refused.stderr
@@ -109,7 +109,7 @@ def test_kcli_authenticates_with_a_token_from_the_authorization_server(
 def test_a_performance_test_with_kafka_python_authenticates_with_a_token(
     node: Node, server: AuthorizationServer, tmp_path: Path
 ) -> None:
-    connection = "-b", at(node, "SIGNED"), "--command-config", str(settings(tmp_path, server.url))
+    connection = "-b", at(node, "SIGNED"), "--command-config", str(configs(tmp_path, server.url))
     options = "--client", "kafka-python", "--num-records", "5"
     result = kcli("producer-perf-test", create_topic(node.bootstrap), *options, *connection)
     assert result.stdout.startswith(b"5 records sent, "), result.stderr
@@ -128,7 +128,7 @@ def test_unsigned_token_is_rejected_by_a_validating_listener(node: Node) -> None
 def test_kafkas_topics_tool_authenticates_with_oauthbearer(
     node: Node, server: AuthorizationServer, tmp_path: Path
 ) -> None:
-    topic, config_file = create_topic(node.bootstrap), settings(tmp_path, server.url)
+    topic, config_file = create_topic(node.bootstrap), configs(tmp_path, server.url)
     try:
         result = kafka.tool(
             "topics", "--list", "--bootstrap-server", at(node, "SIGNED"), "--command-config", str(config_file)

@@ -117,8 +117,8 @@ def test_replay_keeps_newer_values_of_a_compacted_topic_without_overwrite(broker
 
 
 def test_replay_with_only_write_permission_reports_broker_rejections(calls, broker_kind, tmp_path) -> None:
-    settings = OPEN_WITH_ACLS | {"super.users": "User:other", "allow.everyone.if.no.acl.found": "true"}
-    with broker_kind(tmp_path / "broker", settings) as broker:
+    configs = OPEN_WITH_ACLS | {"super.users": "User:other", "allow.everyone.if.no.acl.found": "true"}
+    with broker_kind(tmp_path / "broker", configs) as broker:
 
         def call(line: str):
             return calls.kcli([*line.split(), "--bootstrap-server", broker.bootstrap], b"", tmp_path)

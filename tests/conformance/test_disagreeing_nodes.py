@@ -27,8 +27,8 @@ def errors(node: Node) -> list[str]:
 def test_mismatched_cluster_id_or_voters_are_logged_as_errors(cluster: DescribedCluster, tmp_path: Path) -> None:
     first, _, third = cluster.nodes
     voters = first.properties["controller.quorum.voters"]
-    settings = {"controller.quorum.voters": voters, "process.roles": "broker"}
-    stranger = Broker(tmp_path / "stranger", settings, node_id=7)
+    configs = {"controller.quorum.voters": voters, "process.roles": "broker"}
+    stranger = Broker(tmp_path / "stranger", configs, node_id=7)
     stranger.properties["listeners"] = f"PLAINTEXT://{HOST}:{stranger.port}"
     stranger.write_config()
     formatted = kcli("storage", "format", "-t", OTHER_CLUSTER, "-c", str(stranger.config), cwd=stranger.folder)

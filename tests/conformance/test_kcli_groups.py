@@ -187,9 +187,9 @@ def test_kcli_consumer_shares_partitions_with_a_librdkafka_consumer(
 ) -> None:
     topic = create_topic(node.bootstrap, partitions=4)
     new = {"group.protocol": "consumer"} if protocol == "consumer" else {"partition.assignment.strategy": protocol}
-    settings = {"bootstrap.servers": node.bootstrap, "group.id": f"g-{topic}", "auto.offset.reset": "earliest", **new}
+    configs = {"bootstrap.servers": node.bootstrap, "group.id": f"g-{topic}", "auto.offset.reset": "earliest", **new}
     quick = {"fetch.wait.max.ms": 50} | ({} if protocol == "consumer" else {"heartbeat.interval.ms": 200})
-    reader = confluent_kafka.Consumer(settings | quick)
+    reader = confluent_kafka.Consumer(configs | quick)
     values: list[bytes] = []
 
     def read() -> int:

@@ -7,7 +7,7 @@ import confluent_kafka
 import pytest
 
 from kcli.client.connection import Connection
-from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.pipeline.encoding import RecordChunk
 from kcli.client.pipeline.network import Network
 from kcli.client.producer.sender import FailedRecords
@@ -38,12 +38,12 @@ def broker(
 
 
 @contextmanager
-def producer(node: Node, name: str, **settings: str) -> Iterator[TransactionalProducer]:
-    texts = {"transactional.id": name} | {key.replace("_", "."): value for key, value in settings.items()}
+def producer(node: Node, name: str, **configs: str) -> Iterator[TransactionalProducer]:
+    texts = {"transactional.id": name} | {key.replace("_", "."): value for key, value in configs.items()}
     failed: list[FailedRecords] = []
     with Network(Connection(((HOST, node.port),), texts)) as network:
         network.start()
-        producer = TransactionalProducer(network, ProducerSettings.of(texts, transactions=True), failed=failed.append)
+        producer = TransactionalProducer(network, ProducerConfig.of(texts, transactions=True), failed=failed.append)
         producer.start()
         yield producer
 

@@ -51,14 +51,14 @@ def cluster(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node]) -
         for partition in (0, 1):
             record = {"key": TRAP, "headers": [(TRAP, TRAP.encode())]}
             assert produce(cluster.bootstrap, "orders", [TRAP.encode()], partition=partition, **record).errors == {}
-        settings = {
+        configs = {
             "bootstrap.servers": cluster.bootstrap,
             "group.id": TRAP,
             "client.id": TRAP,
             "auto.offset.reset": "earliest",
             "enable.auto.commit": False,
         }
-        with closing(confluent_kafka.Consumer(settings)) as consumer:
+        with closing(confluent_kafka.Consumer(configs)) as consumer:
             consumer.subscribe(["orders"])
             until(lambda: consumer.poll(0.1) is not None, WAIT_S, "a record")
             consumer.commit(offsets=[confluent_kafka.TopicPartition("orders", 0, 0)], asynchronous=False)

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.support import kafka
-from tests.support.token_table import SETTING, TABLE, UNSECURED, UNVERIFIED, Row, key_set, token
+from tests.support.token_table import CONFIG, TABLE, UNSECURED, UNVERIFIED, Row, key_set, token
 
 JUDGE = Path(__file__).with_name("clients") / "tokens" / "Judge.java"
 ALLOWED = "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls="
@@ -19,8 +19,8 @@ def test_apache_kafka_accepts_the_same_oauth_tokens(tmp_path: Path) -> None:
         keys = tmp_path / str(number)
         keys.write_text(key_set(case.keys))
         urls.append(keys.as_uri())
-        lines.append(line({f"{SETTING}jwks.endpoint.url": keys.as_uri(), **UNVERIFIED, **case.settings}, case))
-    lines += [line({"unsecured": "", **case.settings}, case) for case in UNSECURED.values()]
+        lines.append(line({f"{CONFIG}jwks.endpoint.url": keys.as_uri(), **UNVERIFIED, **case.configs}, case))
+    lines += [line({"unsecured": "", **case.configs}, case) for case in UNSECURED.values()]
     try:
         command = kafka.java(str(JUDGE), *kafka.SHORT_RUN, ALLOWED + ",".join(urls))
     except kafka.Unavailable as error:
@@ -36,5 +36,5 @@ def test_apache_kafka_accepts_the_same_oauth_tokens(tmp_path: Path) -> None:
     }
 
 
-def line(settings: dict[str, str], case: Row) -> str:
-    return ";".join(f"{name}={text}" for name, text in settings.items()) + "\t" + token(case, time.time_ns() / 1e9)
+def line(configs: dict[str, str], case: Row) -> str:
+    return ";".join(f"{name}={text}" for name, text in configs.items()) + "\t" + token(case, time.time_ns() / 1e9)

@@ -36,8 +36,8 @@ def ended(node: Node, transactional_id: str) -> bool:
 
 @pytest.fixture(scope="module")
 def broker(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node]) -> Iterator[Node]:
-    settings = {"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1", **EXPIRY}
-    with broker_kind(tmp_path_factory.mktemp("upkeep"), settings) as node:
+    configs = {"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1", **EXPIRY}
+    with broker_kind(tmp_path_factory.mktemp("upkeep"), configs) as node:
         yield node
 
 
@@ -87,8 +87,8 @@ def test_expired_transactional_id_gets_an_error_and_can_be_reused(broker: Node) 
 def test_transaction_state_log_is_compacted_while_transactions_run(
     tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node]
 ) -> None:
-    settings = {"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1", **COMPACTION}
-    with broker_kind(tmp_path_factory.mktemp("compacted"), settings) as node:
+    configs = {"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1", **COMPACTION}
+    with broker_kind(tmp_path_factory.mktemp("compacted"), configs) as node:
         topic = create_topic(node.bootstrap)
         writers = [producer(node, f"writer-{number}") for number in range(3)]
 

@@ -109,9 +109,9 @@ def from_release(commit: str, *, node_by_node: bool) -> Callable[[Bench], str]:
     """Return a check that updates three nodes of an earlier kcli release under load, and upgrades their features."""
 
     def check(bench: Bench) -> str:
-        settings = {"min.insync.replicas": "2", "offsets.topic.replication.factor": "3"}
+        configs = {"min.insync.replicas": "2", "offsets.topic.replication.factor": "3"}
         make = _release(commit, bench.folder / f"source-{commit}")
-        with Cluster(bench.folder / f"release-{commit}", properties=settings, make=make) as cluster:
+        with Cluster(bench.folder / f"release-{commit}", properties=configs, make=make) as cluster:
             topic = create_topic(cluster.bootstrap, "codecs", partitions=3, replicas=3)
             for number, group in enumerate(moving.GROUPS[:8]):
                 moving.commit(cluster.nodes[0], group, number)
@@ -258,13 +258,13 @@ def _format(node: Node, *options: str) -> None:
 
 
 def _authenticate(node: Node, user: str) -> None:
-    settings = node.folder / "client.properties"
-    settings.write_text(
+    configs = node.folder / "client.properties"
+    configs.write_text(
         f"security.protocol=SASL_PLAINTEXT\nsasl.mechanism={SCRAM}\n"
         f'sasl.jaas.config={LOGIN_MODULE} username="{user}" password="{user}";\n'
     )
     address = node.properties["listeners"].rpartition("://")[2]
-    result = kcli("topics", "--list", "--bootstrap-server", address, "--command-config", str(settings))
+    result = kcli("topics", "--list", "--bootstrap-server", address, "--command-config", str(configs))
     assert result.returncode == 0, f"{user} cannot log in: {result.stderr.decode()}"
 
 

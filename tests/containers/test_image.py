@@ -122,8 +122,8 @@ def test_testcontainers_kafka_modules_can_start_the_image(docker: Engine, langua
     at = f"--bootstrap-server localhost:{port}"
     docker.sh(f"kcli topics {at} --create --topic a; echo hello | kcli console-producer {at} --topic a")
     assert docker.sh(f"kcli console-consumer {at} --topic a --from-beginning --max-messages 1") == "hello\n"
-    settings = kafka.sh("cat $(ls /etc/kafka/kafka.properties /opt/kafka/config/server.properties 2>/dev/null)")
-    assert "listener.name.secure.scram-sha-512.sasl.jaas.config=ScramLoginModule required;" in settings
+    configs = kafka.sh("cat $(ls /etc/kafka/kafka.properties /opt/kafka/config/server.properties 2>/dev/null)")
+    assert "listener.name.secure.scram-sha-512.sasl.jaas.config=ScramLoginModule required;" in configs
     users = docker.sh(f"kcli configs {at} --describe --entity-type users")
     assert ("ann" in users) == (language == "node")
     check_control_commands(docker, kafka, at)

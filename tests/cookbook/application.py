@@ -16,8 +16,8 @@ READER = SHORT_PAUSES | {"enable.auto.commit": False, "fetch.wait.max.ms": 20, "
 class Shop:
     """A producer. `errors` has the names of the errors with which it has given up on records."""
 
-    def __init__(self, cluster, **settings):
-        self.producer = Producer({**cluster.client_config(), **SHORT_PAUSES, "client.id": "shop", **_dotted(settings)})
+    def __init__(self, cluster, **configs):
+        self.producer = Producer({**cluster.client_config(), **SHORT_PAUSES, "client.id": "shop", **_dotted(configs)})
         self.errors = []
 
     def send(self, topic, *values, **fields):
@@ -34,17 +34,17 @@ class Shop:
 class Worker:
     """A member of the group `billing`, which commits each record after it has processed it."""
 
-    def __init__(self, cluster, topic, **settings):
-        self._settings = {**cluster.client_config(), **READER, "group.id": "billing", "client.id": "billing"}
-        self._settings |= {"auto.offset.reset": "earliest", "heartbeat.interval.ms": 50, **_dotted(settings)}
-        if self._settings.get("group.protocol") == "consumer":
-            del self._settings["heartbeat.interval.ms"]
+    def __init__(self, cluster, topic, **configs):
+        self._configs = {**cluster.client_config(), **READER, "group.id": "billing", "client.id": "billing"}
+        self._configs |= {"auto.offset.reset": "earliest", "heartbeat.interval.ms": 50, **_dotted(configs)}
+        if self._configs.get("group.protocol") == "consumer":
+            del self._configs["heartbeat.interval.ms"]
         self._topic, self._stop = topic, Event()
         self.processed = []
 
     def run(self):
         """Process records until the end of `running`. Raises KafkaException if a commit fails."""
-        with closing(Consumer(self._settings)) as consumer:
+        with closing(Consumer(self._configs)) as consumer:
             consumer.subscribe([self._topic])
             while not self._stop.is_set():
                 record = consumer.poll(0.02)
@@ -66,8 +66,8 @@ class Worker:
 
 def read(cluster, topic):
     """Return the committed values in the first partition of a topic. A tombstone's value is None."""
-    settings = {**cluster.client_config(), **READER, "group.id": "unused", "enable.partition.eof": True}
-    with closing(Consumer(settings)) as consumer:
+    configs = {**cluster.client_config(), **READER, "group.id": "unused", "enable.partition.eof": True}
+    with closing(Consumer(configs)) as consumer:
         consumer.assign([TopicPartition(topic, 0, OFFSET_BEGINNING)])
         values = []
         while not (record := consumer.poll(WAIT_S)).error():
@@ -77,5 +77,5 @@ def read(cluster, topic):
         return values
 
 
-def _dotted(settings):
-    return {name.replace("_", "."): value for name, value in settings.items()}
+def _dotted(configs):
+    return {name.replace("_", "."): value for name, value in configs.items()}

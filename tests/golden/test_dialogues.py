@@ -24,7 +24,7 @@ PROPERTIES = {
     "offsets.topic.num.partitions": "1",
     "offsets.topic.replication.factor": "1",
 }
-SETTING = re.compile(r"^# ([a-z.]+)=(\S+)$", re.MULTILINE)
+CONFIG = re.compile(r"^# ([a-z.]+)=(\S+)$", re.MULTILINE)
 
 
 class Brokers:
@@ -35,13 +35,13 @@ class Brokers:
         self._running: dict[tuple[tuple[str, str], ...], Node] = {}
 
     def of(self, text: str) -> Node:
-        settings = tuple(SETTING.findall(text))
-        if settings not in self._running:
-            node = self._kind(self._folder / str(len(self._running)), PROPERTIES | dict(settings))
-            self._running[settings] = self._stack.enter_context(node)
+        configs = tuple(CONFIG.findall(text))
+        if configs not in self._running:
+            node = self._kind(self._folder / str(len(self._running)), PROPERTIES | dict(configs))
+            self._running[configs] = self._stack.enter_context(node)
             for topic, partitions in TOPICS.items():
                 create_topic(node.bootstrap, topic, partitions=partitions)
-        return self._running[settings]
+        return self._running[configs]
 
 
 @pytest.fixture(scope="module")

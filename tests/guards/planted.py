@@ -142,8 +142,8 @@ PROTECTION = (
     GuardBug(
         name="a-mistyped-mark-only-protects",
         file="kcli/client/connection/marks.py",
-        old="PROTECTED if settings[contexts.PROTECTION] == PROTECTED else READ_ONLY",
-        new="READ_ONLY if settings[contexts.PROTECTION] == READ_ONLY else PROTECTED",
+        old="PROTECTED if configs[contexts.PROTECTION] == PROTECTED else READ_ONLY",
+        new="READ_ONLY if configs[contexts.PROTECTION] == READ_ONLY else PROTECTED",
         harm="a typo in the file allows changes",
         tests=(MARK_TESTS,),
     ),

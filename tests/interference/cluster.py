@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from kcli import cli
 from kcli_protocol.messages import describe_share_group_offsets, list_groups, offset_fetch
-from kcli_server.model.settings.definition import ResourceType
+from kcli_server.model.configs.definition import ResourceType
 from kcli_server.node import Node
 from tests.sim.doors import BIRTH_MS
 from tests.sim.monitor import get

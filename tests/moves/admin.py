@@ -3,7 +3,7 @@
 import contextlib
 import functools
 
-from kcli.client.model import Broker, Cluster, Partition, Reassignment, Setting, Topic, TopicListing
+from kcli.client.model import Broker, Cluster, ConfigEntry, Partition, Reassignment, Topic, TopicListing
 from kcli.client.model.moves import LogDirectory, StoredReplica
 from kcli.client.model.offsets import LogPosition
 from kcli.errors import Refused, Unreachable
@@ -189,7 +189,7 @@ class ModelAdmin:
         return {
             resource: self._refusal(resource)
             or tuple(
-                Setting(name, value, SOURCES[resource.kind])
+                ConfigEntry(name, value, SOURCES[resource.kind])
                 for name, value in (DEFAULTS[resource.kind] | self.cluster.configs[resource]).items()
                 if name in names
             )

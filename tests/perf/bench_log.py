@@ -20,12 +20,12 @@ from kcli_server.log.log_owner import LogContext
 from kcli_server.log.open_files import OpenFiles
 from kcli_server.log.os_disk import OsDisk
 from kcli_server.log.partition_log import PartitionLog
-from kcli_server.model.log_settings import LogSettings
+from kcli_server.model.log_configs import LogConfig
 from tests.support.logs import NoOwner
 
 NOW = 1_700_000_000_000
 MB = 1_000_000
-SETTINGS = LogSettings(segment_bytes=(1 << 31) - 1)
+CONFIGS = LogConfig(segment_bytes=(1 << 31) - 1)
 ROUNDS = 5
 
 
@@ -33,7 +33,7 @@ def opened(folder: str, *, clean: bool = False, leo: int = 0) -> PartitionLog:
     return PartitionLog.open(
         LogContext(OpenFiles(OsDisk()), NoOwner()),
         folder,
-        SETTINGS,
+        CONFIGS,
         now_ms=0,
         timestamp_ms=NOW,
         checkpoint=LogCheckpoint(leo, clean=clean),

@@ -27,12 +27,12 @@ def cloning(bench: Bench) -> Iterator[Row]:
         shutil.rmtree(clone)
         return ran
 
-    for batches, settings in BATCHES.items():
+    for batches, configs in BATCHES.items():
         with topic(node) as name:
             source = ("--from-bootstrap-server", node.bootstrap, "--topic", name)
             process(tools.ours("cluster", "up", *source, "--dir", str(empty), "--port", "0"))
             process(tools.ours("cluster", "down", "--dir", str(empty)))
-            tools.produce(tools.ours, node.bootstrap, name, count, settings)
+            tools.produce(tools.ours, node.bootstrap, name, count, configs)
             reading = ("--bootstrap-server", node.bootstrap, "--topic", name, "--num-records", str(count))
             consume = partial(process, tools.ours("consumer-perf-test", *reading))
             runs = in_turn(bench.rounds, pull, consume, written=count * RECORD_BYTES)

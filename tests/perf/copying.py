@@ -31,9 +31,9 @@ def copy(bench: Bench) -> Iterator[Row]:
     def consumed(source: str) -> float:
         return tools.consume(tools.ours, node.bootstrap, source, count).records_per_s / 1000
 
-    for name, settings in {**BATCHES, "zstd": {**LARGE, "compression.type": "zstd"}}.items():
+    for name, configs in {**BATCHES, "zstd": {**LARGE, "compression.type": "zstd"}}.items():
         with topic(node, PARTITIONS) as source:
-            tools.produce(tools.ours, node.bootstrap, source, count, settings, payload=("--payload-file", str(file)))
+            tools.produce(tools.ours, node.bootstrap, source, count, configs, payload=("--payload-file", str(file)))
             for options in ((), ("--no-verify",)):
                 sides = partial(copied, source, options), partial(consumed, source)
                 figures = in_turn(bench.rounds, *sides, written=count * RECORD_BYTES)

@@ -61,10 +61,10 @@ def write(cluster: Cluster, scale: float) -> Figures:
     replicas = len(cluster.nodes)
     count, acks = int((WRITTEN if replicas == 1 else REPLICATED) * scale), 1 if replicas == 1 else "all"
     figures = Figures()
-    for label, settings in BATCHES.items():
+    for label, configs in BATCHES.items():
         with topic(cluster.nodes[0], replicas=replicas) as name:
             start = cluster.cpu_s
-            tools.produce(tools.ours, cluster.bootstrap, name, count, {**settings, "acks": acks})
+            tools.produce(tools.ours, cluster.bootstrap, name, count, {**configs, "acks": acks})
             figures[f"produce, {label}, {replicas} replicas: CPU s/GB"] = (cluster.cpu_s - start) / _gb(count)
     return figures
 
@@ -109,12 +109,12 @@ def measured(work: Work, rounds: int, scale: float, folder: Path) -> Iterator[di
     with ExitStack() as stack:
         clusters: dict[str, Cluster] = {}
         for off in (AS_IT_IS, *work.paths):
-            settings = {**AT_ONCE, "fast.paths.off": off}
+            configs = {**AT_ONCE, "fast.paths.off": off}
             if work.nodes == 1:
-                node = stack.enter_context(Broker(folder / f"without-{off}", settings))
+                node = stack.enter_context(Broker(folder / f"without-{off}", configs))
                 clusters[off] = Cluster([node], node.bootstrap)
             else:
-                trio = stack.enter_context(Trio(Broker, folder / f"without-{off}", settings))
+                trio = stack.enter_context(Trio(Broker, folder / f"without-{off}", configs))
                 clusters[off] = Cluster(trio.nodes, trio.bootstrap)
             work.prepare(clusters[off], scale)
         sleep(SETTLED_S)

@@ -43,8 +43,8 @@ def first_record(bench: Bench) -> Iterator[Row]:
 
 def _write_and_read(bootstrap: str) -> None:
     produce(bootstrap, "first", [b"record"])
-    settings = {"bootstrap.servers": bootstrap, "group.id": "first", "auto.offset.reset": "earliest", "log_level": 0}
-    with closing(Consumer(settings | {"enable.auto.commit": False})) as consumer:
+    configs = {"bootstrap.servers": bootstrap, "group.id": "first", "auto.offset.reset": "earliest", "log_level": 0}
+    with closing(Consumer(configs | {"enable.auto.commit": False})) as consumer:
         consumer.subscribe(["first"])
         record = consumer.poll(WAIT_S)
         assert record is not None

@@ -144,12 +144,12 @@ def share(node: Node, config: dict[str, Any]) -> tuple[float, float]:
     killed.
     """
     group = f"group-{uuid4().hex[:8]}"
-    settings = {"bootstrap.servers": node.bootstrap, "group.id": group, "log_level": 0, **config}
-    command = [sys.executable, "-c", VICTIM, json.dumps(settings)]
+    configs = {"bootstrap.servers": node.bootstrap, "group.id": group, "log_level": 0, **config}
+    command = [sys.executable, "-c", VICTIM, json.dumps(configs)]
     victim = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
     assert victim.stdin is not None
     assert victim.stdout is not None
-    consumers = [confluent_kafka.Consumer(settings) for _ in range(CONSUMERS - 1)]
+    consumers = [confluent_kafka.Consumer(configs) for _ in range(CONSUMERS - 1)]
     try:
         victim.stdout.readline()
         started = perf_counter()

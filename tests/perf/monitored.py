@@ -56,8 +56,8 @@ def measured(rounds: int, scale: float, folder: Path) -> Iterator[dict[str, Figu
     with ExitStack() as stack:
         port = free_port()
         clusters: dict[str, Cluster] = {}
-        for kind, settings in {AS_IT_IS: {"metrics.listener": f"localhost:{port}"}, MONITOR: {}}.items():
-            node = stack.enter_context(Broker(folder / f"node-{len(clusters)}", {**AT_ONCE, **settings}))
+        for kind, configs in {AS_IT_IS: {"metrics.listener": f"localhost:{port}"}, MONITOR: {}}.items():
+            node = stack.enter_context(Broker(folder / f"node-{len(clusters)}", {**AT_ONCE, **configs}))
             clusters[kind] = Cluster([node], node.bootstrap)
             fill(clusters[kind], scale)
         stack.enter_context(monitor(port))

@@ -33,7 +33,7 @@ def producer_tools(bench: Bench) -> Iterator[Row]:
     kafka_broker = System(bench.stack.enter_context(StockKafka(bench.folder / "kafka", QUICK_DELETION)), warm_jvm)
     kcli_broker = System(bench.stack.enter_context(Broker(bench.folder / "kcli", QUICK_DELETION)), tools.ours)
 
-    def perf_test(system: System, tool: Tool, configs: librdkafka.Settings) -> Callable[[], Measurement]:
+    def perf_test(system: System, tool: Tool, configs: librdkafka.Configs) -> Callable[[], Measurement]:
         return partial(librdkafka.write_with_perf_test, system, tool, records, configs)
 
     kcli_on_kafka = perf_test(kafka_broker, tools.ours, DEFAULTS)

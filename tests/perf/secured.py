@@ -29,8 +29,8 @@ def secured(bench: Bench) -> Iterator[Row]:
 
     def once(listener: str, tool: Command, node: Node, stores: Secured) -> tuple[Measurement, Measurement]:
         certificate = {"ssl.keystore.type": "PEM", "ssl.keystore.location": stores.client} if listener == "SSL" else {}
-        settings = stores.kcli(listener, mechanism=MECHANISM) | certificate
-        config_options = ["--command-config", stores.written("client.properties", settings)]
+        configs = stores.kcli(listener, mechanism=MECHANISM) | certificate
+        config_options = ["--command-config", stores.written("client.properties", configs)]
         payload, bootstrap = ["--record-size", str(RECORD_BYTES), *config_options], stores.bootstrap(listener)
         with topic(node) as name:
             start = cpu_s(node.pid)
@@ -60,12 +60,12 @@ def replicated(bench: Bench) -> Iterator[Row]:
                 stores.ports = {listener: free_port() for listener in stores.ports}
                 node.properties |= stores.properties(node) | {"inter.broker.listener.name": "SSL"}
                 bootstrap.append(stores.bootstrap("SSL"))
-            settings = stores.kcli("SSL", ssl_keystore_type="PEM", ssl_keystore_location=stores.client)
+            configs = stores.kcli("SSL", ssl_keystore_type="PEM", ssl_keystore_location=stores.client)
             payload = [
                 "--record-size",
                 str(RECORD_BYTES),
                 "--command-config",
-                stores.written("client.properties", settings),
+                stores.written("client.properties", configs),
             ]
             with trio:
                 trio.create([name], 1)

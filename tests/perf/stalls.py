@@ -69,7 +69,7 @@ def stalls(bench: Bench) -> Iterator[Row]:
         ("30,000 credentials, and snapshots of them", partial(_credentials, 30_000)),
         ("a topic deleted that 5,000 groups have read", partial(_topic_deletion, 5_000)),
         ("Metadata of 2,000 topics, for 50 clients at once", partial(thousands.metadata, 2_000, 50)),
-        ("settings of 2,000 topics, read and changed", partial(thousands.settings, 2_000)),
+        ("settings of 2,000 topics, read and changed", partial(thousands.configs, 2_000)),
         ("10,000 topics validated", partial(thousands.validation, 10_000)),
         ("the coordinators of 100,000 groups looked up", partial(thousands.coordinators, 100_000)),
         ("500 members connect and join a group at once", partial(thousands.members, 500)),
@@ -134,8 +134,8 @@ def _times(count: int, node: Node) -> ProbedWork:
         records = _small(count // LOOKED_UP, count)
         write(node, topic, records, partition, **{"compression.type": "zstd", "batch.size": 1 << 20})
     middle = time_ns() // 1_000_000 - 1
-    settings = {"bootstrap.servers": node.bootstrap, "group.id": topic, "log_level": WARNINGS}
-    with closing(confluent_kafka.Consumer(settings)) as consumer:
+    configs = {"bootstrap.servers": node.bootstrap, "group.id": topic, "log_level": WARNINGS}
+    with closing(confluent_kafka.Consumer(configs)) as consumer:
         consumer.list_topics(topic, timeout=WAIT_S)
         partitions = [confluent_kafka.TopicPartition(topic, index, middle - 60_000) for index in range(LOOKED_UP)]
         with LatencyProbe(node) as asker:

@@ -46,7 +46,7 @@ def metadata(topics: int, clients: int, node: Node) -> ProbedWork:
         return _send_concurrently(node, [MetadataRequest(None)] * clients)
 
 
-def settings(topics: int, node: Node) -> ProbedWork:
+def configs(topics: int, node: Node) -> ProbedWork:
     with _topics(node, topics) as names:
         request = DescribeConfigsRequest([DescribeConfigsResource(TOPIC, name, None) for name in names])
         set_ = [AlterConfigsResource(TOPIC, name, [AlterableConfig("retention.ms", 0, "1000000")]) for name in names]

@@ -55,7 +55,7 @@ def both_ways(
     bench: Bench,
     what: str,
     sides: Sides,
-    settings: Mapping[str, object],
+    configs: Mapping[str, object],
     records: int = RECORDS,
     payload: Sequence[str] = ("--record-size", str(RECORD_BYTES)),
 ) -> Iterator[Row]:
@@ -65,7 +65,7 @@ def both_ways(
     def once(tool: Command, node: Node) -> tuple[Measurement, Measurement, Measurement]:
         with topic(node) as name:
             start = cpu_s(node.pid)
-            written = tools.produce(tool, node.bootstrap, name, count, settings, payload=payload)
+            written = tools.produce(tool, node.bootstrap, name, count, configs, payload=payload)
             middle = cpu_s(node.pid)
             read = tools.consume(tool, node.bootstrap, name, count)
             read = read._replace(broker_s=cpu_s(node.pid) - middle)
@@ -79,8 +79,8 @@ def both_ways(
 
 def produce(bench: Bench) -> Iterator[Row]:
     """Measure each system's tools against that system's broker."""
-    for name, settings in BATCHES.items():
-        yield from both_ways(bench, name, _own(bench), settings)
+    for name, configs in BATCHES.items():
+        yield from both_ways(bench, name, _own(bench), configs)
     memory = [resident_mb(bench.ours.pid)], [resident_mb(bench.theirs.pid)]
     yield Row(f"broker's memory after {2 * bench.rounds} times {bench.records(RECORDS):,} records", "MB", memory)
 
@@ -88,8 +88,8 @@ def produce(bench: Bench) -> Iterator[Row]:
 def against_kafka(bench: Bench) -> Iterator[Row]:
     """Compare our tools with Kafka's, both against Kafka's broker, to see whether the tool is the bottleneck."""
     sides = (tools.ours, bench.theirs), (tools.theirs, bench.theirs)
-    for name, settings in BATCHES.items():
-        yield from both_ways(bench, f"{name}, on Kafka's broker", sides, settings)
+    for name, configs in BATCHES.items():
+        yield from both_ways(bench, f"{name}, on Kafka's broker", sides, configs)
 
 
 def compression(bench: Bench) -> Iterator[Row]:
@@ -97,9 +97,9 @@ def compression(bench: Bench) -> Iterator[Row]:
     file, sides = bench.folder / "lines.txt", _own(bench)
     file.write_text("\n".join(lines()))
     for codec in ("gzip", "snappy", "lz4", "zstd"):
-        settings = {"acks": 1, "compression.type": codec}
+        configs = {"acks": 1, "compression.type": codec}
         payload = ("--payload-file", str(file))
-        yield from both_ways(bench, f"{codec}, compressible", sides, settings, RECORDS // 5, payload)
+        yield from both_ways(bench, f"{codec}, compressible", sides, configs, RECORDS // 5, payload)
 
 
 def _own(bench: Bench) -> Sides:

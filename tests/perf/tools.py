@@ -52,14 +52,14 @@ def produce(
     bootstrap: str,
     topic: str,
     records: int,
-    settings: Mapping[str, object],
+    configs: Mapping[str, object],
     *,
     payload: Sequence[str] = ("--record-size", "1000"),
     throughput: int = -1,
 ) -> Measurement:
     """Run a producer-perf-test; all records have to arrive."""
     warmup = records // WARMUP_SHARE
-    properties = (f"{name}={value}" for name, value in settings.items())
+    properties = (f"{name}={value}" for name, value in configs.items())
     text, cpu_s = _run(
         tool,
         "producer-perf-test",

@@ -77,9 +77,9 @@ class Trio:
         """Create topics and wait for them, in several requests: Kafka's controller accepts at most 10,000 records at
         once.
         """
-        settings = {key.replace("_", "."): value for key, value in config.items()}
+        configs = {key.replace("_", "."): value for key, value in config.items()}
         topics = [
-            rdkafka.NewTopic(name, num_partitions=partitions, replication_factor=3, config=settings) for name in names
+            rdkafka.NewTopic(name, num_partitions=partitions, replication_factor=3, config=configs) for name in names
         ]
         admin = librdkafka_admin(self.bootstrap)
         for at in range(0, len(topics), TOPICS_A_REQUEST):

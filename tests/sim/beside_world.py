@@ -27,8 +27,8 @@ class World(replicated_world.World):
     def __init__(self, seed: int, seconds: float, trace: Callable[[str], None]) -> None:
         super().__init__(seed, seconds, trace)
         self.topics = {
-            name: settings | {"compression.type": self.rng.choice(["lz4", "zstd", "uncompressed"])}
-            for name, settings in replicated_world.TOPICS.items()
+            name: configs | {"compression.type": self.rng.choice(["lz4", "zstd", "uncompressed"])}
+            for name, configs in replicated_world.TOPICS.items()
         }
 
 

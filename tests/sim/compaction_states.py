@@ -17,11 +17,11 @@ from kcli_protocol.records import batch, body, build
 from kcli_protocol.records.batch import Record
 from kcli_server.log.compaction_round import CompactionRound, RoundLimits
 from kcli_server.log.log_cleaner import CleanerLimits
-from kcli_server.log.log_manager import LogManager, LogManagerSettings
+from kcli_server.log.log_manager import LogManager, LogManagerConfig
 from kcli_server.log.log_reader import first_since
 from kcli_server.log.meta_properties import MetaProperties, format
 from kcli_server.log.partition_log import PartitionLog
-from kcli_server.model.log_settings import LogSettings
+from kcli_server.model.log_configs import LogConfig
 from kcli_server.ports import SYNCS, ProcessJob, ThreadJob, WorkerDied
 from tests.sim.disk import MemoryDisk
 from tests.sim.inodes import Temper
@@ -76,7 +76,7 @@ class KeyedLife:
     def __init__(self, seed: int, images: float) -> None:
         self.seed, self.judged, self._images = seed, 0, images
         self.rng, self.clock = Random(seed), FixedClock()
-        self.settings = LogSettings(
+        self.configs = LogConfig(
             cleanup_policy=frozenset(self.rng.choice([{"compact"}, {"compact", "delete"}])),
             retention_ms=800,
             segment_bytes=self.rng.choice([450, 900]),
@@ -98,16 +98,16 @@ class KeyedLife:
         self.cleaned_to = 0
         self._sequence = 0
         self._dirs = self._start(self.disk)
-        self._dirs.create_log("t", 0, TopicId(UUID(int=1 << 90)), self.settings)
+        self._dirs.create_log("t", 0, TopicId(UUID(int=1 << 90)), self.configs)
         self.log.flush()
         self._judging = False
         self.disk.before = self._maybe_crash
 
     def _start(self, disk: MemoryDisk) -> LogManager:
-        dirs = LogManager(disk, self.clock, CountingRng(), [DATA], settings=LogManagerSettings(retention_check_ms=300))
+        dirs = LogManager(disk, self.clock, CountingRng(), [DATA], config=LogManagerConfig(retention_check_ms=300))
         dirs.compaction = CleanerLimits(threads=0)
         dirs.claim(1)
-        dirs.load(lambda topic: self.settings)
+        dirs.load(lambda topic: self.configs)
         return dirs
 
     @property

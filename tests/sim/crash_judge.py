@@ -7,7 +7,7 @@ from kcli_protocol.records.batch import Header
 from kcli_server.log.partition_log import PartitionLog
 from kcli_server.log.producer_state_manager import ProducerStateManager
 from kcli_server.log.txn_index import AbortedTxn
-from kcli_server.model.log_settings import LogSettings
+from kcli_server.model.log_configs import LogConfig
 from tests.sim.inodes import Temper
 from tests.support.logs import at_time
 
@@ -30,8 +30,8 @@ class Truth:
 class Judge:
     """Compares a recovered log with the batches that were written, by the simplest possible code."""
 
-    def __init__(self, seed: int, truth: Truth, settings: LogSettings, log: PartitionLog, temper: Temper) -> None:
-        self.truth, self.settings, self.log = truth, settings, log
+    def __init__(self, seed: int, truth: Truth, config: LogConfig, log: PartitionLog, temper: Temper) -> None:
+        self.truth, self.configs, self.log = truth, config, log
         self.words = f"seed {seed}, {temper.name}"
         self.least = truth.written if temper is Temper.KEEP else truth.synced
 

@@ -23,10 +23,10 @@ from kcli_protocol.records import batch, build
 from kcli_protocol.records.batch import Record
 from kcli_server.log.log_cleaner import CleanerLimits
 from kcli_server.log.log_dir import LogDir
-from kcli_server.log.log_manager import LogManager, LogManagerSettings
+from kcli_server.log.log_manager import LogManager, LogManagerConfig
 from kcli_server.log.meta_properties import MetaProperties, format
 from kcli_server.log.partition_log import AppendOrigin, PartitionLog
-from kcli_server.model.log_settings import LogSettings
+from kcli_server.model.log_configs import LogConfig
 from kcli_server.ports import SYNCS, ThreadJob
 from tests.sim.crash_judge import END, Judge, Truth
 from tests.sim.disk import MemoryDisk
@@ -72,7 +72,7 @@ class Life:
         self.seed, self.judged = seed, 0
         self.rng = Random(seed)
         self._images = images
-        self.settings = self._draw_settings()
+        self.configs = self._draw_configs()
         self.clock = _Clock()
         self.disk = MemoryDisk(self.clock.timestamp_ms)
         self.disk.make_dirs(DATA)
@@ -87,9 +87,9 @@ class Life:
         self.disk.before = self._maybe_crash
         self._create()
 
-    def _draw_settings(self) -> LogSettings:
+    def _draw_configs(self) -> LogConfig:
         rng = self.rng
-        return LogSettings(
+        return LogConfig(
             cleanup_policy=frozenset({rng.choice(["delete", "delete", "compact"])}),
             segment_bytes=rng.choice([700, 1500, 4000]),
             segment_index_bytes=rng.choice([48, 10_000]),
@@ -106,13 +106,13 @@ class Life:
             self.clock,
             _Rng(self.rng),
             [DATA],
-            settings=LogManagerSettings(folders_a_tick=self.seed % 2),
+            config=LogManagerConfig(folders_a_tick=self.seed % 2),
             workers=self,
             on_offline=_never,
         )
         dirs.compaction = CleanerLimits(threads=0)
         dirs.claim(1)
-        for _ in dirs.load_in_steps(lambda topic: self.settings):  # loading waits for its background jobs
+        for _ in dirs.load_in_steps(lambda topic: self.configs):  # loading waits for its background jobs
             while self.jobs:
                 job = self.jobs.pop(0)
                 job.run()
@@ -124,7 +124,7 @@ class Life:
 
     def _create(self) -> None:
         self.truth = Truth()
-        self.dirs.create_log(TOPIC, 0, TopicId(_Rng(self.rng).uuid()), self.settings)
+        self.dirs.create_log(TOPIC, 0, TopicId(_Rng(self.rng).uuid()), self.configs)
         self.producers = [Producer(producer_id) for producer_id in self.rng.sample(range(1000), 2)]
         self.epoch = 0
 
@@ -168,7 +168,7 @@ class Life:
         truth.start = (max(truth.start[0], log.segments[0].base), max(latest, log.log_start_offset))
         truth.started_anew = False
         if self.rng.random() < 0.2:
-            Judge(self.seed, truth, self.settings, log, Temper.KEEP).judge()  # check the running log too
+            Judge(self.seed, truth, self.configs, log, Temper.KEEP).judge()  # check the running log too
 
     def _append(self) -> None:
         for _ in range(self.rng.randrange(1, 4)):
@@ -194,7 +194,7 @@ class Life:
         if producer is not None and producer.open and rng.random() < 0.4:
             producer.open = False
             return self._marker(producer, rng.randrange(2)), AppendOrigin.COORDINATOR
-        key = b"k" if "compact" in self.settings.cleanup_policy else None
+        key = b"k" if "compact" in self.configs.cleanup_policy else None
         records = [
             Record(0, now - rng.randrange(200), key, rng.randbytes(rng.randrange(120)))
             for _ in range(rng.randrange(1, 5))
@@ -366,7 +366,7 @@ class Life:
             assert not truth.exists, self.seed
             self._create()
             return
-        Judge(self.seed, truth, self.settings, self.log, temper).judge()
+        Judge(self.seed, truth, self.configs, self.log, temper).judge()
         truth.batches = [data for data in truth.batches if batch.header(data).next_offset <= self.log.leo]
         if self.log.size == 0:
             self._now_empty(self.log.leo)
@@ -395,7 +395,7 @@ class Life:
         if log is None:
             assert not self.truth.exists, f"seed {self.seed}: the log is gone"
             return
-        Judge(self.seed, self.truth, self.settings, log, temper).judge()
+        Judge(self.seed, self.truth, self.configs, log, temper).judge()
 
 
 def _nothing(operation: str, path: str) -> None:

@@ -2,7 +2,7 @@
 
 from random import Random
 
-from kcli_server.model.settings.broker_extensions import FAST_PATHS
+from kcli_server.model.configs.broker_extensions import FAST_PATHS
 
 
 def switched_off(rng: Random) -> str:

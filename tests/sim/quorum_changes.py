@@ -15,10 +15,10 @@ from kcli_protocol.messages.incremental_alter_configs import (
     IncrementalAlterConfigsRequest,
 )
 from kcli_server.metadata.image import Image
-from kcli_server.model.settings.definition import ResourceType
+from kcli_server.model.configs.definition import ResourceType
 from tests.sim.client import Client
 
-SETTING, SET = "retention.ms", 0
+CONFIG, SET = "retention.ms", 0
 TOPIC = 2
 MOST_PARTITIONS = 5
 
@@ -26,14 +26,14 @@ MOST_PARTITIONS = 5
 class Changes:
     def __init__(self) -> None:
         self.open: set[str] = set()  # topics that are being changed, or whose change had no response
-        self._settings: dict[str, set[str | None]] = {}
+        self._configs: dict[str, set[str | None]] = {}
         self._counts: dict[str, set[int]] = {}
 
     def __contains__(self, topic: str) -> bool:
         return topic in self._counts
 
     def made(self, topic: str, partitions: int) -> None:
-        self._settings[topic], self._counts[topic] = {None}, {partitions}
+        self._configs[topic], self._counts[topic] = {None}, {partitions}
 
     async def change(self, client: Client, rng: Random, topic: str) -> bool:
         """Change a topic that no other client is changing; return whether the change was acknowledged. Raises
@@ -51,13 +51,13 @@ class Changes:
 
     async def _set(self, client: Client, topic: str, number: int) -> bool:
         value = str(3_600_000 + number)
-        self._settings[topic].add(value)
-        resource = AlterConfigsResource(TOPIC, topic, [AlterableConfig(SETTING, SET, value)])
+        self._configs[topic].add(value)
+        resource = AlterConfigsResource(TOPIC, topic, [AlterableConfig(CONFIG, SET, value)])
         client.use_newest(ApiKey.INCREMENTAL_ALTER_CONFIGS)
         response = await client.call(ApiKey.INCREMENTAL_ALTER_CONFIGS, IncrementalAlterConfigsRequest([resource]))
         succeeded: bool = response.responses[0].error_code == ErrorCode.NONE
         if succeeded:
-            self._settings[topic] = {value}
+            self._configs[topic] = {value}
         return succeeded
 
     async def _grow(self, client: Client, topic: str, count: int) -> bool:
@@ -72,12 +72,12 @@ class Changes:
 
     def problems(self, image: Image, topic: str) -> list[str]:
         """The differences between an existing topic and its acknowledged state."""
-        value = image.config(ResourceType.TOPIC, topic).get(SETTING)
+        value = image.config(ResourceType.TOPIC, topic).get(CONFIG)
         count = len(image.topics[topic].partitions)
         return [
             f"{topic} has {what} {actual}, which must be one of {sorted(map(str, allowed))}"
             for what, actual, allowed in (
-                (SETTING, value, self._settings[topic]),
+                (CONFIG, value, self._configs[topic]),
                 ("partitions", count, self._counts[topic]),
             )
             if actual not in allowed

@@ -16,7 +16,7 @@ def run_scenario(world: World) -> None:
             world.judge_voters()
     world.heal()
     # Allow for the longest message delay, several election rounds, and time to fetch.
-    times = world.weather.settings
+    times = world.weather.configs
     world.run(world.now_ms + world.weather.latest_ms + 4 * times.fetch_timeout_ms)
     for node in world.leading():
         world.append(node, 1)

@@ -6,14 +6,14 @@ from dataclasses import dataclass
 from random import Random
 
 from kcli_protocol.ids import NodeId
-from kcli_server.raft.raft_settings import RaftSettings
+from kcli_server.raft.raft_configs import RaftConfig
 
 
 @dataclass(frozen=True)
 class Weather:
     """The probabilities of faults, and the longest delays."""
 
-    settings: RaftSettings
+    configs: RaftConfig
     lost: float
     repeated: float
     late: float
@@ -25,9 +25,9 @@ class Weather:
 
 
 # Kafka's default timeouts: the quorum makes much progress between faults.
-GUSTY = Weather(RaftSettings(request_timeout_ms=700), 0.05, 0.05, 0.05, 3000, 0.001, 4000, 1500, 120)
+GUSTY = Weather(RaftConfig(request_timeout_ms=700), 0.05, 0.05, 0.05, 3000, 0.001, 4000, 1500, 120)
 # Timeouts as short as the message latency: constant elections, and responses more than three epochs old.
-STORM = Weather(RaftSettings(40, 40, 80, 60, 5, 20), 0.1, 0.15, 0.2, 300, 0.01, 60, 60, 12)
+STORM = Weather(RaftConfig(40, 40, 80, 60, 5, 20), 0.1, 0.15, 0.2, 300, 0.01, 60, 60, 12)
 
 
 class Wire:

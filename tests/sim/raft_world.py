@@ -123,7 +123,7 @@ class World(Wire, Judges):
             log,
             history,
             jitter=self.rng.randrange,
-            settings=self.weather.settings,
+            config=self.weather.configs,
             bootstrap=[RaftPeer(NodeId(-2 - i), f"host{n}", 9000 + n) for i, n in enumerate(self.initial.ids)],
             endpoints=(Endpoint("CONTROLLER", f"host{node}", 9000 + node),),
         )
@@ -352,7 +352,7 @@ class World(Wire, Judges):
             self.step(
                 node,
                 events.RequestReceived(
-                    self.count, rpc.AddVoterRequest(voter_of(other), 2 * self.weather.settings.fetch_timeout_ms)
+                    self.count, rpc.AddVoterRequest(voter_of(other), 2 * self.weather.configs.fetch_timeout_ms)
                 ),
             )
 

@@ -18,9 +18,9 @@ from random import Random
 from typing import Any
 
 from kcli.client.connection import Connection
-from kcli.client.consumer.group.group_settings import PACKAGE, GroupSettings
+from kcli.client.consumer.group.group_configs import PACKAGE, GroupConfig
 from kcli.client.consumer.topic_subscription import TopicSelection
-from kcli.client.pipeline.client_settings import FetchSettings
+from kcli.client.pipeline.client_configs import FetchConfig
 from kcli.client.pipeline.nonblocking_output import pipe_portion
 from kcli.client.pipeline.stop_signals import Stopped
 from kcli.commands.console_consumer import group_reader, reader
@@ -238,11 +238,11 @@ class World:
         self._clients += 1
         self.report.lives += 1
         name, until = f"reader{self._clients}", loop.time() + stop_s
-        settings = {**self._manner, "max.poll.interval.ms": str(self.rng.choice([4_000, 300_000]))}
+        configs = {**self._manner, "max.poll.interval.ms": str(self.rng.choice([4_000, 300_000]))}
         if instance and self._static:
-            settings["group.instance.id"] = instance
-        group = GroupSettings.of({**settings, "auto.offset.reset": reset}, "g")
-        connection = Connection((("node0", PORT),), settings)
+            configs["group.instance.id"] = instance
+        group = GroupConfig.of({**configs, "auto.offset.reset": reset}, "g")
+        connection = Connection((("node0", PORT),), configs)
         network = SimNetwork(
             turns, self.nodes.network.host(name), connection, self.rng, notice=partial(self._on_notice, name)
         )
@@ -274,10 +274,10 @@ class World:
         self._trace(f"{self._loop.time():9.3f} {name}: {text}")
 
 
-def _task(timeout_ms: float, max_messages: int, group: GroupSettings) -> reader.ReadTask:
+def _task(timeout_ms: float, max_messages: int, group: GroupConfig) -> reader.ReadTask:
     return reader.ReadTask(
         TopicSelection(TOPIC),
-        FetchSettings(reset="earliest"),
+        FetchConfig(reset="earliest"),
         ReadRange(StartOffset(), until_end=False),
         Text({}),
         RecordFilter(),

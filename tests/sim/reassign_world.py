@@ -29,7 +29,7 @@ from kcli_server.broker.replication.replication_throttles import FOLLOWER_RATE, 
 from kcli_server.log.file_names import FOLDER_STRAY
 from kcli_server.metadata.controller.reassignments import is_reassigning
 from kcli_server.metadata.image import Image
-from kcli_server.model.settings.definition import ResourceType
+from kcli_server.model.configs.definition import ResourceType
 from tests.sim import quorum_world, replicated_world
 from tests.sim.actors import Place
 from tests.sim.client import Broken, Client

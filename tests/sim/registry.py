@@ -14,8 +14,8 @@ PORT = 8081
 
 class Registries:
     def __init__(self, seed: int = 0, count: int = 1, properties: Mapping[str, str] = {}) -> None:
-        settings = {"schema.registry.listener": f"0.0.0.0:{PORT}", "offsets.topic.replication.factor": str(count)}
-        self.nodes = SimNodes(Random(seed), combined=count, properties=settings | dict(properties))
+        configs = {"schema.registry.listener": f"0.0.0.0:{PORT}", "offsets.topic.replication.factor": str(count)}
+        self.nodes = SimNodes(Random(seed), combined=count, properties=configs | dict(properties))
 
     async def send(self, method: str, path: str, body: bytes = b"", node: int = 0, **headers: str) -> tuple[int, str]:
         headers = {"Content-Type": "application/json"} | {name.replace("_", "-"): v for name, v in headers.items()}

@@ -26,7 +26,7 @@ from kcli_server.broker.staged_writes import StagedWrites
 from kcli_server.log.log_owner import LogContext
 from kcli_server.log.open_files import OpenFiles
 from kcli_server.log.partition_log import PartitionLog
-from kcli_server.model.log_settings import LogSettings
+from kcli_server.model.log_configs import LogConfig
 from kcli_server.replication.partition_follower import BackOff, Locate, Position
 from kcli_server.replication.partition_leader import ProposeIsr
 from tests.sim.disk import MemoryDisk
@@ -119,7 +119,7 @@ class World:
         log = PartitionLog.open(
             LogContext(OpenFiles(replica.disk.session()), NoOwner()),
             "/data/t-0",
-            LogSettings(segment_bytes=self.segment_bytes),
+            LogConfig(segment_bytes=self.segment_bytes),
             now_ms=self.clock.now,
             timestamp_ms=self.clock.timestamp_ms(),
             topic_id=TOPIC,

@@ -9,7 +9,7 @@ import pytest
 from kcli_protocol.messages.update_features import FeatureUpdateKey, UpdateFeaturesRequest
 from kcli_protocol.records.batch import Record
 from kcli_server.metrics.coordinators import of_dead_letters
-from kcli_server.model.settings.definition import ResourceType
+from kcli_server.model.configs.definition import ResourceType
 from tests.support.share_node import BROKER, GROUP, ShareNode
 
 ACCEPT, RELEASE, REJECT = 1, 2, 3
@@ -46,8 +46,8 @@ async def test_record_over_the_delivery_limit_is_dead_lettered_with_its_content(
     world = ShareNode()
     await world.set_up()
     await world.create("dlq.orders", ENABLED)
-    settings = {"errors.deadletterqueue.copy.record.enable": "true", "share.delivery.count.limit": "2"}
-    await world.set(GROUP, "workers", settings)
+    configs = {"errors.deadletterqueue.copy.record.enable": "true", "share.delivery.count.limit": "2"}
+    await world.set(GROUP, "workers", configs)
     await world.produce(b"one")
     await world.take(RELEASE, 1)
     await world.take(RELEASE, 1)
@@ -64,8 +64,8 @@ async def test_dead_letter_topic_is_auto_created_when_enabled() -> None:
     await world.produce(b"one")
     await world.take(REJECT, 1)
     assert len(await world.letters()) == 1
-    settings = world.node.broker.image.config(ResourceType.TOPIC, "dlq.orders")
-    assert settings == {"errors.deadletterqueue.group.enable": "true", "message.timestamp.type": "CreateTime"}
+    configs = world.node.broker.image.config(ResourceType.TOPIC, "dlq.orders")
+    assert configs == {"errors.deadletterqueue.group.enable": "true", "message.timestamp.type": "CreateTime"}
     await world.node.stop()
 
 

@@ -9,7 +9,7 @@ import pytest
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages import fetch, produce
 from kcli_protocol.records import batch, build
-from kcli_server.model.settings.broker_extensions import FAST_PATHS
+from kcli_server.model.configs.broker_extensions import FAST_PATHS
 from tests.sim.doors import BIRTH_MS
 from tests.sim.one_partition import BROKERS, Three, play
 
@@ -97,10 +97,10 @@ def test_disabled_fast_path_sends_requests_to_the_general_handler(
 ) -> None:
     """The general handler logs each request that it sees, so its log lines are counted."""
 
-    def seen(setting: str) -> int:
+    def seen(config: str) -> int:
         caplog.clear()
         with caplog.at_level(logging.DEBUG, "kcli_server.requests"):
-            responses(setting)
+            responses(config)
         return sum(message.startswith(f"{api} version") for message in caplog.messages)
 
     assert seen("") + BATCHES // 2 < seen(off)

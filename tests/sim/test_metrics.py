@@ -10,7 +10,7 @@ from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages import fetch, produce
 from kcli_protocol.records import batch, build
 from kcli_server.metrics.pages import MAX_CONNECTIONS
-from kcli_server.model.settings.broker_extensions import FAST_PATHS
+from kcli_server.model.configs.broker_extensions import FAST_PATHS
 from kcli_server.net.http_server import IDLE_SECONDS, MAX_HEADER_BYTES
 from tests.sim.doors import BIRTH_MS
 from tests.sim.monitor import LISTENER, PORT, Scrape, get

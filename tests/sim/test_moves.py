@@ -21,7 +21,7 @@ from kcli_protocol.messages.incremental_alter_configs import (
     IncrementalAlterConfigsRequest,
 )
 from kcli_server.metadata.controller import configs
-from kcli_server.model.settings.definition import ResourceType
+from kcli_server.model.configs.definition import ResourceType
 from tests.sim.client import Broken
 from tests.sim.one_partition import BROKERS, Three, play
 from tests.support.thorough import seeds

@@ -6,7 +6,7 @@ from kcli_protocol.ids import LeaderEpoch, NodeId, TopicId
 from kcli_server.metadata.delta import apply_records
 from kcli_server.metadata.image import Image
 from kcli_server.metadata.metadata_records import ConfigRecord, PartitionRecord, TopicRecord
-from tests.sim.quorum_changes import SETTING, TOPIC, Changes
+from tests.sim.quorum_changes import CONFIG, TOPIC, Changes
 
 ID, ONE = TopicId(UUID(int=500)), NodeId(1)
 MADE = (
@@ -24,7 +24,7 @@ def test_topic_in_its_acknowledged_state_has_no_reported_problems() -> None:
 def test_unrequested_config_and_partition_count_changes_are_reported() -> None:
     changes = Changes()
     changes.made("t", 2)
-    image = apply_records(Image(), (*MADE, ConfigRecord(TOPIC, "t", SETTING, "5")))
+    image = apply_records(Image(), (*MADE, ConfigRecord(TOPIC, "t", CONFIG, "5")))
     assert changes.problems(image, "t") == [
         "t has retention.ms 5, which must be one of ['None']",
         "t has partitions 1, which must be one of ['2']",

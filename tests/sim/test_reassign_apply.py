@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from kcli.client.model import ConfigResource, NewTopic, SettingChange
+from kcli.client.model import ConfigChange, ConfigResource, NewTopic
 from kcli.client.model.moves import ReassignmentPlan, TargetReplicas
 from kcli.errors import Failure
 from kcli.reassignments.apply_options import ApplyOptions
@@ -125,7 +125,7 @@ def test_reassignment_resumes_and_rolls_back_within_disk_limit_and_throttle(seed
     before = tuple(TargetReplicas(TOPIC, index, tuple(order[:2]), ("any",) * 2) for index, order in enumerate(orders))
     after = tuple(TargetReplicas(TOPIC, index, tuple(order[1:]), ("any",) * 2) for index, order in enumerate(orders))
     cluster = Cluster(loop, rng, before, after)
-    cluster.admin.incremental_alter_configs({ConfigResource("broker", "2"): [SettingChange(FOLLOWER_RATE, "60000")]})
+    cluster.admin.incremental_alter_configs({ConfigResource("broker", "2"): [ConfigChange(FOLLOWER_RATE, "60000")]})
     cluster.wait(1)
     operator = Operator(cluster.admin, tmp_path)
 

@@ -104,8 +104,10 @@ async def send(registries: Registries, api_key: int, request: object, node: int 
     return response
 
 
-async def create_topic(registries: Registries, partitions: int, replicas: int = 1, **settings: str) -> None:
-    configs = [create_topics.CreatableTopicConfig(name.replace("_", "."), value) for name, value in settings.items()]
+async def create_topic(registries: Registries, partitions: int, replicas: int = 1, **config_values: str) -> None:
+    configs = [
+        create_topics.CreatableTopicConfig(name.replace("_", "."), value) for name, value in config_values.items()
+    ]
     topic = create_topics.CreatableTopic("_schemas", partitions, replicas, configs=configs)
     await send(registries, ApiKey.CREATE_TOPICS, create_topics.CreateTopicsRequest([topic], timeout_ms=5000))
 
@@ -159,8 +161,8 @@ async def test_schema_ids_stay_unique_while_other_clients_write_to_schemas_topic
 async def test_a_node_that_has_missed_compacted_tombstones_reads_the_topic_again(caplog) -> None:
     caplog.set_level("INFO")
     registries = await started(count=1, log_cleaner_backoff_ms="100")
-    settings = {"segment_ms": "100", "delete_retention_ms": "100", "min_cleanable_dirty_ratio": "0"}
-    await create_topic(registries, 1, cleanup_policy="compact", **settings)
+    configs = {"segment_ms": "100", "delete_retention_ms": "100", "min_cleanable_dirty_ratio": "0"}
+    await create_topic(registries, 1, cleanup_policy="compact", **configs)
     await registries.register("s", "int")
     await registries.call("PUT", "/config/s", {"compatibility": "NONE"})
     paused_reader = SchemasTopic(registries.nodes[0].broker)

@@ -10,7 +10,7 @@ import pytest
 from kcli_protocol.messages.incremental_alter_configs import AlterableConfig, AlterConfigsResource
 from kcli_protocol.messages.incremental_alter_configs import IncrementalAlterConfigsRequest as AlterConfigs
 from kcli_server.metadata.controller import configs
-from kcli_server.model.settings.definition import ResourceType
+from kcli_server.model.configs.definition import ResourceType
 from tests.sim.one_partition import Three, play
 
 RATE = 200_000

@@ -12,7 +12,7 @@ from kcli_server.log.log_owner import LogContext
 from kcli_server.log.open_files import OpenFiles
 from kcli_server.log.partition_log import AppendOrigin, PartitionLog, StorageFailed
 from kcli_server.metadata.image import Partition as Registration
-from kcli_server.model.log_settings import LogSettings
+from kcli_server.model.log_configs import LogConfig
 from kcli_server.replication.partition_leader import ProposeIsr
 from tests.sim.disk import MemoryDisk
 from tests.sim.doors import SimClock
@@ -31,18 +31,18 @@ def registered(
 
 
 class World:
-    def __init__(self, settings: LogSettings | None = None, hw: int = 0) -> None:
+    def __init__(self, configs: LogConfig | None = None, hw: int = 0) -> None:
         self.disk, self.clock, self.writes = MemoryDisk(), SimClock(), StagedWrites()
         self.proposals: list[ProposeIsr] = []
         self.failures: list[StorageFailed] = []
-        self.settings = settings or LogSettings()
+        self.configs = configs or LogConfig()
         self.partition = self.open(hw)
 
     def open(self, hw: int = 0) -> Partition:
         log = PartitionLog.open(
             LogContext(OpenFiles(self.disk), NoOwner()),
             "/data/a-0",
-            self.settings,
+            self.configs,
             now_ms=0,
             timestamp_ms=self.clock.timestamp_ms(),
             topic_id=ID,

@@ -34,8 +34,8 @@ def librdkafka_admin(bootstrap: str) -> Any:
 def create_topic(bootstrap: str, name: str = "", partitions: int = 1, replicas: int = 1, **config: str) -> str:
     """Create a topic, by default with a random name, and return its name. Config names use `_` for `.`."""
     name = name or f"t-{uuid4().hex[:12]}"
-    settings = {key.replace("_", "."): value for key, value in config.items()}
-    topic = rdkafka.NewTopic(name, num_partitions=partitions, replication_factor=replicas, config=settings)
+    configs = {key.replace("_", "."): value for key, value in config.items()}
+    topic = rdkafka.NewTopic(name, num_partitions=partitions, replication_factor=replicas, config=configs)
     admin = librdkafka_admin(bootstrap)  # keep a reference, or the client is destroyed before its response arrives
     for future in admin.create_topics([topic]).values():
         future.result(WAIT_S)
@@ -78,7 +78,7 @@ def produce(
 
 @contextmanager
 def librdkafka_consumer(bootstrap: str, config: Mapping[str, Any] | None = None) -> Iterator[Any]:
-    settings = {
+    configs = {
         "bootstrap.servers": bootstrap,
         "group.id": "none",
         "enable.auto.commit": False,
@@ -86,7 +86,7 @@ def librdkafka_consumer(bootstrap: str, config: Mapping[str, Any] | None = None)
         "auto.offset.reset": "error",
         "check.crcs": True,
     }
-    consumer = confluent_kafka.Consumer({**settings, **(config or {})})
+    consumer = confluent_kafka.Consumer({**configs, **(config or {})})
     try:
         yield consumer
     finally:

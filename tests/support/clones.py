@@ -20,7 +20,7 @@ CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 WAIT_S = 60
 DAY_MS = 86_400_000
 KEYS = [b"key-%d" % number for number in range(6)]
-SETTINGS = {
+CONFIGS = {
     "plain": {},
     "stamped": {"message.timestamp.type": "LogAppendTime"},
     "transactions": {},
@@ -30,8 +30,8 @@ QUICK_CLEANER = {"log.cleaner.backoff.ms": "100"}  # for the source's brokers
 Key = tuple[str, int]
 
 
-def admin_of(bootstrap: str, settings: Mapping[str, str] = {}) -> Admin:
-    return admin_client.connect(Connection(properties.parse_addresses(bootstrap), settings))
+def admin_of(bootstrap: str, configs: Mapping[str, str] = {}) -> Admin:
+    return admin_client.connect(Connection(properties.parse_addresses(bootstrap), configs))
 
 
 class RandomTopics:
@@ -39,13 +39,13 @@ class RandomTopics:
 
     def __init__(self, bootstrap: str, seed: int, replicas: int = 1) -> None:
         self.bootstrap, self.rng, self.group = bootstrap, Random(seed), f"group-{seed}"
-        self.names = {kind: f"{kind}-{seed}" for kind in SETTINGS}
+        self.names = {kind: f"{kind}-{seed}" for kind in CONFIGS}
         self.partitions = {name: self.rng.randint(1, 3) for name in self.names.values()}
         self.start_ms = time.time_ns() // 1_000_000 - 4 * DAY_MS
         self._clock_ms = self.start_ms
         with admin_of(bootstrap) as admin:
             topics = [
-                NewTopic(name, self.partitions[name], replicas, configs=SETTINGS[kind])
+                NewTopic(name, self.partitions[name], replicas, configs=CONFIGS[kind])
                 for kind, name in self.names.items()
             ]
             assert not any(isinstance(result, Exception) for result in admin.create_topics(topics))
@@ -90,10 +90,10 @@ class RandomTopics:
                 {partition: self.rng.randint(0, end // 2) for partition, end in sorted(ends(admin, partitions).items())}
             )
 
-    def _producer(self, settings: Mapping[str, object]) -> confluent_kafka.Producer:
+    def _producer(self, configs: Mapping[str, object]) -> confluent_kafka.Producer:
         common = {"bootstrap.servers": self.bootstrap, "compression.type": self.rng.choice(CODECS), "linger.ms": 50}
         quick = {"retry.backoff.ms": 10, "batch.num.messages": self.rng.randint(3, 12), "log_level": 2}
-        producer = confluent_kafka.Producer(common | quick | dict(settings))
+        producer = confluent_kafka.Producer(common | quick | dict(configs))
         producer.list_topics(timeout=WAIT_S)  # else each new topic waits a second for its metadata
         return producer
 
@@ -175,9 +175,9 @@ def stored_records(admin: Admin, partition: Key) -> list[Stored]:
 
 def consumed(bootstrap: str, partitions: Sequence[Key], isolation_level: str) -> dict[Key, list[tuple]]:
     """Read each partition to its end with librdkafka, and return the records by partition."""
-    settings = {"bootstrap.servers": bootstrap, "group.id": "nobody", "enable.auto.commit": False, "log_level": 2}
+    configs = {"bootstrap.servers": bootstrap, "group.id": "nobody", "enable.auto.commit": False, "log_level": 2}
     reading = {"enable.partition.eof": True, "check.crcs": True, "fetch.wait.max.ms": 10}
-    consumer = confluent_kafka.Consumer(settings | reading | {"isolation.level": isolation_level})
+    consumer = confluent_kafka.Consumer(configs | reading | {"isolation.level": isolation_level})
     records, unfinished = {partition: [] for partition in partitions}, set(partitions)
     try:
         consumer.assign(

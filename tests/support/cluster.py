@@ -88,11 +88,11 @@ class Cluster:
         """Return the metadata of the given node, by default of the first broker that responds, or None if none does."""
         nodes = [via] if via else [node for node in self.brokers if node.process and not node.ended]
         for node in nodes:
-            settings = {
+            configs = {
                 "request.timeout.ms": str(REQUEST_TIMEOUT_MS),
                 "default.api.timeout.ms": str(REQUEST_TIMEOUT_MS),
             }
-            with suppress(Failure), connect(Connection(((HOST, node.port),), settings)) as admin:
+            with suppress(Failure), connect(Connection(((HOST, node.port),), configs)) as admin:
                 return View(admin.describe_quorum().leader, admin.describe_topics())
         return None
 

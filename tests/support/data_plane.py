@@ -28,10 +28,10 @@ from kcli_server.active_controller.broker_heartbeat_manager import BrokerHeartbe
 from kcli_server.active_controller.controller import ActiveController
 from kcli_server.background.inline_workers import InlineWorkers
 from kcli_server.broker.broker import Broker
+from kcli_server.broker.configs.listener_security import ListenerSecurity
 from kcli_server.broker.environment import BrokerEnvironment
 from kcli_server.broker.metadata_cache import MetadataCache
 from kcli_server.broker.partitions.partition import Partition
-from kcli_server.broker.settings.listener_security import ListenerSecurity
 from kcli_server.fast_paths.enabled_hooks import enabled_hooks
 from kcli_server.log import meta_properties
 from kcli_server.log.log_manager import LogManager
@@ -139,7 +139,7 @@ class DataPlane:
         )
         for name, count in topics.items():
             self.create(name, count)
-        self.logs.load(self.broker.log_settings)
+        self.logs.load(self.broker.log_configs)
         worker_proxy.workers = workers or worker_proxy.workers
         deque(self.broker.open_replicas(), 0)
 

@@ -16,8 +16,8 @@ CALL_S = 20.0
 
 
 def producer(node: Node, transactional_id: str, timeout_ms: int = 60_000) -> confluent_kafka.Producer:
-    settings = {"transactional.id": transactional_id, "transaction.timeout.ms": timeout_ms, "linger.ms": 0}
-    producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, **settings})
+    configs = {"transactional.id": transactional_id, "transaction.timeout.ms": timeout_ms, "linger.ms": 0}
+    producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, **configs})
     producer.init_transactions(CALL_S)
     return producer
 
@@ -32,5 +32,5 @@ def write(into: confluent_kafka.Producer, topic: str, *values: bytes) -> None:
 
 def consumer(node: Node, group: str, **config: Any) -> confluent_kafka.Consumer:
     fixed = {"auto.offset.reset": "earliest", "enable.auto.commit": False, "isolation.level": "read_committed"}
-    settings = {"bootstrap.servers": node.bootstrap, "group.id": group, "fetch.wait.max.ms": 50}
-    return confluent_kafka.Consumer(settings | fixed | config)
+    configs = {"bootstrap.servers": node.bootstrap, "group.id": group, "fetch.wait.max.ms": 50}
+    return confluent_kafka.Consumer(configs | fixed | config)

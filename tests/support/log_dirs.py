@@ -7,9 +7,9 @@ import pytest
 
 from kcli_protocol.ids import DirectoryId, TopicId
 from kcli_server.log.log_dir import LogDir
-from kcli_server.log.log_manager import LogManager, LogManagerSettings
+from kcli_server.log.log_manager import LogManager, LogManagerConfig
 from kcli_server.log.meta_properties import MetaProperties, UnusableDirectory, format
-from kcli_server.model.log_settings import LogSettings
+from kcli_server.model.log_configs import LogConfig
 from tests.sim.disk import MemoryDisk
 from tests.support.logs import NOW, CountingRng, FixedClock
 
@@ -17,7 +17,7 @@ EIO = 5
 ONE, TWO = "/one", "/two"
 ID_ONE, ID_TWO = DirectoryId(UUID(int=1 << 80)), DirectoryId(UUID(int=1 << 81))  # of the first two paths
 TOPIC = TopicId(UUID(int=1 << 90))
-SETTINGS = LogSettings()
+CONFIGS = LogConfig()
 
 
 def formatted(disk: MemoryDisk, path: str, directory_id: DirectoryId | None, cluster: str = "c", node: int = 1) -> None:
@@ -45,14 +45,14 @@ class Node:
             CountingRng(),
             self.paths,
             metadata_dir=metadata_dir,
-            settings=LogManagerSettings(folders_a_tick=folders_a_tick),
+            config=LogManagerConfig(folders_a_tick=folders_a_tick),
             on_offline=went_offline,
         )
 
     def started(self, folders_a_tick: int = 100) -> LogManager:
         dirs = self.made(folders_a_tick=folders_a_tick)
         assert dirs.claim(1) == "c"
-        dirs.load(lambda topic: SETTINGS)
+        dirs.load(lambda topic: CONFIGS)
         return dirs
 
     def killed(self) -> None:

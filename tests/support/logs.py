@@ -12,7 +12,7 @@ from kcli_server.log.log_reader import FoundOffset, first_since
 from kcli_server.log.open_files import OpenFiles
 from kcli_server.log.os_disk import OsDisk
 from kcli_server.log.partition_log import PartitionLog
-from kcli_server.model.log_settings import LogSettings
+from kcli_server.model.log_configs import LogConfig
 from kcli_server.ports import SYNCS, ThreadJob
 from tests.sim.disk import MemoryDisk
 
@@ -87,11 +87,11 @@ def open_log(
     files: OpenFiles | None = None,
     owner: Any = None,
     jitter: Callable[[int], int] = lambda stop: 0,
-    **settings: Any,
+    **configs: Any,
 ) -> PartitionLog:
     """Open a log with these topic configs; everything else is as for a first start by default."""
     context = LogContext(OpenFiles(disk) if files is None else files, owner or NoOwner(), jitter)
-    return PartitionLog.open(context, folder, LogSettings(**settings), now_ms, timestamp_ms, topic_id, checkpoint)
+    return PartitionLog.open(context, folder, LogConfig(**configs), now_ms, timestamp_ms, topic_id, checkpoint)
 
 
 def reopened(log: PartitionLog, disk: MemoryDisk | OsDisk, *, clean: bool, **options: Any) -> PartitionLog:

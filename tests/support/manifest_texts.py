@@ -5,8 +5,8 @@ import json
 import jsonschema
 
 from kcli.manifests import yaml_nodes
+from kcli.manifests.configs_catalog import catalog
 from kcli.manifests.plan.reading import read_manifest
-from kcli.manifests.settings_catalog import catalog
 from tests.support.broker import ROOT
 
 SCHEMA = jsonschema.Draft202012Validator(json.loads((ROOT / "schemas/manifest.schema.json").read_text()))

@@ -10,8 +10,8 @@ from tests.support.readers import QUICK
 
 
 @contextmanager
-def opened(cluster: LogCluster, notices: list[str] | None = None, **settings: str) -> Iterator[RangeSource]:
-    settings = QUICK | {name.replace("_", "."): value for name, value in settings.items()}
+def opened(cluster: LogCluster, notices: list[str] | None = None, **configs: str) -> Iterator[RangeSource]:
+    configs = QUICK | {name.replace("_", "."): value for name, value in configs.items()}
     notice = [].append if notices is None else notices.append
-    with RangeSource(Connection((cluster.nodes[0].address,), settings), committed=True, notice=notice) as source:
+    with RangeSource(Connection((cluster.nodes[0].address,), configs), committed=True, notice=notice) as source:
         yield source

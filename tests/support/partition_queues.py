@@ -1,20 +1,20 @@
 """A producer's queue for one partition, filled with batches."""
 
-from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.producer.partition_queue import BufferUse, Outcome, PartitionQueue
 
 INVALID_RECORD = 87
-SETTINGS = ProducerSettings(linger_ms=0, retry_backoff_ms=10, retry_backoff_max_ms=40)
+CONFIGS = ProducerConfig(linger_ms=0, retry_backoff_ms=10, retry_backoff_max_ms=40)
 ID = 7
 AGAIN, FAILED = Outcome.RETRY, Outcome.FAILED
 
 
 def outbox(
-    *batches: int, settings: ProducerSettings = SETTINGS, known: bool = True, stock: BufferUse | None = None
+    *batches: int, config: ProducerConfig = CONFIGS, known: bool = True, stock: BufferUse | None = None
 ) -> PartitionQueue:
     """Return a partition queue that holds batches with these record counts."""
-    queue = PartitionQueue("t", 0, settings, stock or BufferUse())
-    if settings.idempotence:
+    queue = PartitionQueue("t", 0, config, stock or BufferUse())
+    if config.idempotence:
         queue.set_producer(ID, 0)
         queue._epoch_is_known = known
     for number, count in enumerate(batches):

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from kcli.client.connection import Connection
 from kcli.client.consumer.fetcher import Fetcher
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.client_settings import FetchSettings
+from kcli.client.pipeline.client_configs import FetchConfig
 from kcli.client.pipeline.decoding import FetchedBatch
 from kcli.client.pipeline.encoding import OpenBatch
 from kcli.client.pipeline.network import Network
@@ -36,14 +36,14 @@ def filled(cluster: LogCluster, *, topic: str = "t", batches: int = 10, records:
 
 class Reader:
     def __init__(
-        self, cluster: LogCluster, settings: Mapping[str, str], network: Callable[..., Network] = Network
+        self, cluster: LogCluster, configs: Mapping[str, str], network: Callable[..., Network] = Network
     ) -> None:
-        connection = Connection((cluster.nodes[0].address,), QUICK | dict(settings))
+        connection = Connection((cluster.nodes[0].address,), QUICK | dict(configs))
         self.notices: list[str] = []
         self.network = network(connection, rng=random.Random(1), notice=self.notices.append)
         self.network.start()
         self.network.keep_metadata_of(None)
-        self.fetcher = Fetcher(self.network, FetchSettings.of(connection.settings))
+        self.fetcher = Fetcher(self.network, FetchConfig.of(connection.configs))
 
     def until_known(self) -> None:
         """Wait for metadata, and for a connection to every node."""
@@ -61,8 +61,8 @@ class Reader:
 
 @contextmanager
 def reader(
-    cluster: LogCluster, settings: Mapping[str, str] | None = None, network: Callable[..., Network] = Network
+    cluster: LogCluster, configs: Mapping[str, str] | None = None, network: Callable[..., Network] = Network
 ) -> Iterator[Reader]:
-    reader = Reader(cluster, settings or {}, network)
+    reader = Reader(cluster, configs or {}, network)
     with reader.network:
         yield reader

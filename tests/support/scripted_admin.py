@@ -14,10 +14,10 @@ TEXT_ID = "AAAAAAAAAAAAAAAAAAABAg"
 
 
 def admin(
-    *brokers: ScriptedBroker, settings: Mapping[str, str] = {}, time: Hasty | None = None
+    *brokers: ScriptedBroker, configs: Mapping[str, str] = {}, time: Hasty | None = None
 ) -> admin_client.KafkaAdmin:
     """Return an admin client for these brokers whose sleeps, such as retry backoffs, take no real time."""
-    connection = Connection(tuple(broker.address for broker in brokers), settings)
+    connection = Connection(tuple(broker.address for broker in brokers), configs)
     return admin_client.KafkaAdmin(connection, (time or Hasty()).ports)
 
 

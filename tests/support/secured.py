@@ -64,15 +64,15 @@ class Secured:
     def kcli(self, listener: str, user: str = "ann", mechanism: str = "PLAIN", **more: str) -> Mapping[str, str]:
         """Return client configs under Kafka's names; in `more`, `_` stands for `.`."""
         module = "plain.Plain" if mechanism == "PLAIN" else "scram.Scram"
-        settings = {"security.protocol": listener, "ssl.truststore.type": "PEM", "ssl.truststore.location": self.trust}
+        configs = {"security.protocol": listener, "ssl.truststore.type": "PEM", "ssl.truststore.location": self.trust}
         if listener.startswith("SASL"):
             jaas = JAAS.format(module, user, ACCOUNTS[user], "")
-            settings |= {"sasl.mechanism": mechanism, "sasl.jaas.config": jaas}
-        return settings | {name.replace("_", "."): text for name, text in more.items()}
+            configs |= {"sasl.mechanism": mechanism, "sasl.jaas.config": jaas}
+        return configs | {name.replace("_", "."): text for name, text in more.items()}
 
-    def written(self, name: str, settings: Mapping[str, str]) -> str:
+    def written(self, name: str, configs: Mapping[str, str]) -> str:
         """Write these configs to a file; return its path."""
-        return self._write_file(name, "".join(f"{key}={text}\n" for key, text in settings.items()))
+        return self._write_file(name, "".join(f"{key}={text}\n" for key, text in configs.items()))
 
     def librdkafka(self, user: str = "ann", mechanism: str = "PLAIN", password: str | None = None) -> dict[str, Any]:
         return {

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 from kcli.client.connection import Connection
-from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.pipeline.encoding import Batch, MarkedRecords
 from kcli.client.pipeline.network import Network
 from kcli.client.producer.producer import Producer
@@ -18,13 +18,11 @@ VALUES = [b"%d" % number for number in range(400)]
 
 
 class Sender:
-    def __init__(
-        self, cluster: LogCluster, settings: dict[str, str], network: Callable[..., Network] = Network
-    ) -> None:
+    def __init__(self, cluster: LogCluster, configs: dict[str, str], network: Callable[..., Network] = Network) -> None:
         self.failed: list[FailedRecords] = []
         self.delivered, self.marks = 0, list[MarkedRecords]()
         self.notices: list[str] = []
-        connection = Connection(tuple(node.address for node in cluster.nodes[:1]), QUICK | settings)
+        connection = Connection(tuple(node.address for node in cluster.nodes[:1]), QUICK | configs)
         self.network = network(connection, rng=random.Random(1), notice=self.notices.append)
         try:
             self.network.start()
@@ -33,7 +31,7 @@ class Sender:
             raise
         self.producer = Producer(
             self.network,
-            ProducerSettings.of(connection.settings),
+            ProducerConfig.of(connection.configs),
             failed=self.failed.append,
             delivered=self._delivered,
             timestamp_ms=lambda: 1000,
@@ -50,7 +48,7 @@ class Sender:
 
 
 @contextmanager
-def sender(cluster: LogCluster, network: Callable[..., Network] = Network, **settings: str) -> Iterator[Sender]:
-    sender = Sender(cluster, {name.replace("_", "."): value for name, value in settings.items()}, network)
+def sender(cluster: LogCluster, network: Callable[..., Network] = Network, **configs: str) -> Iterator[Sender]:
+    sender = Sender(cluster, {name.replace("_", "."): value for name, value in configs.items()}, network)
     with sender.network:
         yield sender

@@ -58,13 +58,13 @@ class ShareNode(OneNode):
         response = response.settle() if hasattr(response, "settle") else response
         return await response if isinstance(response, Awaitable) else response
 
-    async def create(self, name: str, settings: dict[str, str] | None = None, partitions: int = 1) -> None:
-        configs = [CreatableTopicConfig(*setting) for setting in (settings or {}).items()]
+    async def create(self, name: str, overrides: dict[str, str] | None = None, partitions: int = 1) -> None:
+        configs = [CreatableTopicConfig(*config) for config in (overrides or {}).items()]
         response = await self.call(CreateTopicsRequest([CreatableTopic(name, partitions, 1, configs=configs)], 10_000))
         assert not response.topics[0].error_code, response
 
-    async def set(self, kind: int, name: str, settings: dict[str, str]) -> None:
-        configs = [AlterableConfig(setting, 0, value) for setting, value in settings.items()]
+    async def set(self, kind: int, name: str, config_values: dict[str, str]) -> None:
+        configs = [AlterableConfig(config, 0, value) for config, value in config_values.items()]
         response = await self.call(IncrementalAlterConfigsRequest([AlterConfigsResource(kind, name, configs)]))
         assert not response.responses[0].error_code, response
 

@@ -14,14 +14,14 @@ from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 
 DATES = ("exp", "iat", "nbf")  # numeric values of these claims are relative to now
 CLAIMS = {"sub": "ann", "iat": -10, "exp": 3600}
-SETTING = "sasl.oauthbearer."
+CONFIG = "sasl.oauthbearer."
 AUDIENCE, ISSUER, SKEW, SUBJECT, SCOPE = (
-    f"{SETTING}{name}"
+    f"{CONFIG}{name}"
     for name in ("expected.audience", "expected.issuer", "clock.skew.seconds", "sub.claim.name", "scope.claim.name")
 )
 
 # Without these, a broker requires an expected audience and issuer. Those that a row sets are still checked.
-UNVERIFIED = {f"{SETTING}allow.unverified.{claim}": "true" for claim in ("audience", "issuer")}
+UNVERIFIED = {f"{CONFIG}allow.unverified.{claim}": "true" for claim in ("audience", "issuer")}
 
 
 class Row(NamedTuple):
@@ -31,7 +31,7 @@ class Row(NamedTuple):
     header    what differs from {"alg": ..., "kid": the signer's name}; None: the parameter is missing
     signer    the name of the key that signs
     keys      the key set of the authorization server: names, with what differs from {"kid": the name}
-    settings  of the broker; for UNSECURED, options of the listener's JAAS entry
+    configs   of the broker; for UNSECURED, options of the listener's JAAS entry
     """
 
     owner: str | None
@@ -39,7 +39,7 @@ class Row(NamedTuple):
     header: Mapping[str, Any] = {}
     signer: str = "rsa"
     keys: Mapping[str, Mapping[str, Any]] = {"rsa": {}}
-    settings: Mapping[str, str] = {}
+    configs: Mapping[str, str] = {}
 
 
 NO_ID: Mapping[str, Any] = {"kid": None}
@@ -90,17 +90,17 @@ TABLE: Mapping[str, Row] = {
     # Audience and issuer
     "an audience, none expected": Row("ann", {"aud": "billing"}),
     "no audience in a list, none expected": Row("ann", {"aud": []}),
-    "the expected audience": Row("ann", {"aud": "kafka"}, settings={AUDIENCE: "kafka"}),
-    "the expected audience in a list": Row("ann", {"aud": ["billing", "kafka"]}, settings={AUDIENCE: "kafka"}),
-    "one of two expected audiences": Row("ann", {"aud": "b"}, settings={AUDIENCE: "a, b"}),
-    "another audience": Row(None, {"aud": "billing"}, settings={AUDIENCE: "kafka"}),
-    "no audience, one expected": Row(None, settings={AUDIENCE: "kafka"}),
-    "an audience that is a number": Row(None, {"aud": 7}, settings={AUDIENCE: "7"}),
+    "the expected audience": Row("ann", {"aud": "kafka"}, configs={AUDIENCE: "kafka"}),
+    "the expected audience in a list": Row("ann", {"aud": ["billing", "kafka"]}, configs={AUDIENCE: "kafka"}),
+    "one of two expected audiences": Row("ann", {"aud": "b"}, configs={AUDIENCE: "a, b"}),
+    "another audience": Row(None, {"aud": "billing"}, configs={AUDIENCE: "kafka"}),
+    "no audience, one expected": Row(None, configs={AUDIENCE: "kafka"}),
+    "an audience that is a number": Row(None, {"aud": 7}, configs={AUDIENCE: "7"}),
     "an issuer, none expected": Row("ann", {"iss": "x"}),
     "an issuer that is a number, none expected": Row(None, {"iss": 7}),
-    "the expected issuer": Row("ann", {"iss": "x"}, settings={ISSUER: "x"}),
-    "another issuer": Row(None, {"iss": "x/"}, settings={ISSUER: "x"}),
-    "no issuer, one expected": Row(None, settings={ISSUER: "x"}),
+    "the expected issuer": Row("ann", {"iss": "x"}, configs={ISSUER: "x"}),
+    "another issuer": Row(None, {"iss": "x/"}, configs={ISSUER: "x"}),
+    "no issuer, one expected": Row(None, configs={ISSUER: "x"}),
     # Times
     "issued ahead of the clock": Row("ann", {"iat": 1000}),
     "issued after its end": Row(None, {"iat": 4000}),
@@ -112,9 +112,9 @@ TABLE: Mapping[str, Row] = {
     "an exp that is text": Row(None, {"exp": "9999999999"}),
     "an exp that is true": Row(None, {"exp": True}),
     "an exp with a fraction": Row("ann", {"exp": 100.5}),
-    "ended within the skew": Row("ann", {"exp": -5}, settings={SKEW: "300"}),
+    "ended within the skew": Row("ann", {"exp": -5}, configs={SKEW: "300"}),
     "ended before the skew": Row(None, {"exp": -60, "iat": -100}),
-    "ended, without a skew": Row(None, {"exp": -5}, settings={SKEW: "0"}),
+    "ended, without a skew": Row(None, {"exp": -5}, configs={SKEW: "0"}),
     "begins within the skew": Row("ann", {"nbf": 20}),
     "begins after the skew": Row(None, {"nbf": 1000}),
     "ends in the year 31 million": Row("ann", {"exp": 10**15}),
@@ -127,9 +127,9 @@ TABLE: Mapping[str, Row] = {
     "a blank sub": Row(None, {"sub": " "}),
     "a sub with blanks around it": Row("ann", {"sub": " ann "}),
     "a sub that is a number": Row(None, {"sub": 7}),
-    "another claim names the client": Row("bob", {"user": "bob"}, settings={SUBJECT: "user"}),
-    "another claim names it, and there is no sub": Row("bob", {"sub": None, "user": "bob"}, settings={SUBJECT: "user"}),
-    "another claim names it, and sub is a number": Row(None, {"sub": 7, "user": "bob"}, settings={SUBJECT: "user"}),
+    "another claim names the client": Row("bob", {"user": "bob"}, configs={SUBJECT: "user"}),
+    "another claim names it, and there is no sub": Row("bob", {"sub": None, "user": "bob"}, configs={SUBJECT: "user"}),
+    "another claim names it, and sub is a number": Row(None, {"sub": 7, "user": "bob"}, configs={SUBJECT: "user"}),
     "a jti that is a number": Row(None, {"jti": 7}),
     # Scope
     "a scope": Row("ann", {"scope": "read write"}),
@@ -140,7 +140,7 @@ TABLE: Mapping[str, Row] = {
     "a number in a list of scopes": Row(None, {"scope": ["read", 7]}),
     "a scope that is a number": Row("ann", {"scope": 7}),
     "the same scope twice, in another claim": Row("ann", {"scp": ["a", "a"]}),
-    "the same scope twice, in the claim that is set": Row(None, {"scp": ["a", "a"]}, settings={SCOPE: "scp"}),
+    "the same scope twice, in the claim that is set": Row(None, {"scp": ["a", "a"]}, configs={SCOPE: "scp"}),
 }  # fmt: skip
 OPTION = "unsecuredValidator"
 SKEW_MS, REQUIRED = f"{OPTION}AllowableClockSkewMs", f"{OPTION}RequiredScope"
@@ -151,8 +151,8 @@ UNSECURED: Mapping[str, Row] = {
         "plain": Row("ann"),
         "no iat": Row("ann", {"iat": None}),
         "issued ahead of the clock": Row(None, {"iat": 1000}),
-        "issued ahead, within the skew": Row("ann", {"iat": 1000}, settings={SKEW_MS: "2000000"}),
-        "issued at its end": Row(None, {"iat": -1, "exp": -1}, settings={SKEW_MS: "2000000"}),
+        "issued ahead, within the skew": Row("ann", {"iat": 1000}, configs={SKEW_MS: "2000000"}),
+        "issued at its end": Row(None, {"iat": -1, "exp": -1}, configs={SKEW_MS: "2000000"}),
         "begins later": Row("ann", {"nbf": 1000}),
         "ended": Row(None, {"exp": -1}),
         "no exp": Row(None, {"exp": None}),
@@ -168,14 +168,14 @@ UNSECURED: Mapping[str, Row] = {
         "a blank sub": Row(None, {"sub": " "}),
         "a sub with blanks around it": Row(" ann ", {"sub": " ann "}),
         "a sub that is a number": Row(None, {"sub": 7}),
-        "another claim names the client": Row("bob", {"user": "bob"}, settings={f"{OPTION}PrincipalClaimName": "user"}),
-        "the scope that is required": Row("ann", {"scope": "read"}, settings={REQUIRED: "read"}),
-        "scopes in a text": Row(None, {"scope": "read write"}, settings={REQUIRED: "read"}),
-        "scopes in a list": Row("ann", {"scope": ["write", " read"]}, settings={REQUIRED: "read write"}),
-        "a scope too few": Row(None, {"scope": ["read"]}, settings={REQUIRED: "read write"}),
-        "no scope": Row(None, settings={REQUIRED: "read"}),
+        "another claim names the client": Row("bob", {"user": "bob"}, configs={f"{OPTION}PrincipalClaimName": "user"}),
+        "the scope that is required": Row("ann", {"scope": "read"}, configs={REQUIRED: "read"}),
+        "scopes in a text": Row(None, {"scope": "read write"}, configs={REQUIRED: "read"}),
+        "scopes in a list": Row("ann", {"scope": ["write", " read"]}, configs={REQUIRED: "read write"}),
+        "a scope too few": Row(None, {"scope": ["read"]}, configs={REQUIRED: "read write"}),
+        "no scope": Row(None, configs={REQUIRED: "read"}),
         "a scope in another claim": Row(
-            "ann", {"scp": "read"}, settings={REQUIRED: "read", f"{OPTION}ScopeClaimName": "scp"}
+            "ann", {"scp": "read"}, configs={REQUIRED: "read", f"{OPTION}ScopeClaimName": "scp"}
         ),
         "a scope that is a number": Row(None, {"scope": 7}),
     }.items()

@@ -14,8 +14,8 @@ CALL_S, TIMEOUT_MS = 30, 600_000
 
 def main() -> None:
     bootstrap, end, name, topic, count = sys.argv[1:]
-    settings = {"bootstrap.servers": bootstrap, "transactional.id": name, "transaction.timeout.ms": TIMEOUT_MS}
-    producer = confluent_kafka.Producer(settings)
+    configs = {"bootstrap.servers": bootstrap, "transactional.id": name, "transaction.timeout.ms": TIMEOUT_MS}
+    producer = confluent_kafka.Producer(configs)
     producer.init_transactions(CALL_S)
     producer.begin_transaction()
     for number in range(int(count)):

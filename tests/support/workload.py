@@ -40,12 +40,12 @@ class Workload:
         *,
         rate: float | None = None,
         max_unanswered: int = MAX_UNACKNOWLEDGED,
-        settings: Mapping[str, Any] | None = None,
+        configs: Mapping[str, Any] | None = None,
     ) -> None:
         """
         rate            records per second of each producer; None: unlimited
         max_unanswered  the maximum number of unacknowledged records of each producer
-        settings        producer configs; the configs that the history needs override them
+        configs         producer configs; the configs that the history needs override them
         """
         self.events: list[Event] = []  # list.append is atomic: no lock
         self.last_ok_ns = [0] * partitions  # the time of each partition's last acknowledgement
@@ -55,7 +55,7 @@ class Workload:
         self._names = [f"{topic}-{partition}" for partition in range(partitions)]
         self._filler = FILLER * value_bytes
         self._rate, self._max_unanswered = rate, max_unanswered
-        self._settings = {"reconnect.backoff.max.ms": 200} if settings is None else settings
+        self._configs = {"reconnect.backoff.max.ms": 200} if configs is None else configs
         self._stopping = threading.Event()
         self._failures: list[BaseException] = []
         mains = [(self._produce, f"p{number}") for number in range(producers)] + [(self._read, "reader")]
@@ -119,7 +119,7 @@ class Workload:
             {
                 "linger.ms": 2,
                 "log_level": 0,
-                **self._settings,
+                **self._configs,
                 "bootstrap.servers": self._bootstrap,
                 "client.id": name,
                 "enable.idempotence": True,

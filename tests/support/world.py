@@ -45,6 +45,8 @@ from kcli.client.model import (
     ZERO_ID,
     Broker,
     Cluster,
+    ConfigChange,
+    ConfigEntry,
     ConfigResource,
     CreatedTopic,
     NewTopic,
@@ -52,8 +54,6 @@ from kcli.client.model import (
     Quorum,
     QuorumReplica,
     Reassignment,
-    Setting,
-    SettingChange,
     Topic,
     TopicListing,
     TopicPartition,
@@ -63,7 +63,7 @@ from kcli.client.model.features import Features
 from kcli.client.model.moves import ReplicaKey
 from kcli.errors import Refused
 from kcli_protocol.errors import ErrorCode
-from kcli_server.model.settings.topic import TOPIC
+from kcli_server.model.configs.topic import TOPIC
 from tests.support.terminal import TerminalText
 from tests.support.world_acls import AclsScript, AclsWorld
 from tests.support.world_features import FeaturesWorld
@@ -116,7 +116,7 @@ class World(
         self.mute: set[int] = set()
         self.cut_off: set[int] = set()
         self.topics: dict[str, Topic] = {}
-        self.settings: dict[str, dict[str, str]] = {}
+        self.configs: dict[str, dict[str, str]] = {}
         self.in_files: set[tuple[str, str]] = set()  # (broker, config) of the configs that are set in server.properties
         self.defaults: dict[str, str] = {}
         self.refusals: dict[str, int] = {}
@@ -186,22 +186,22 @@ class World(
         *,
         defaults: Collection[str] | None = None,
         synonyms: bool = False,
-    ) -> Mapping[ConfigResource, tuple[Setting, ...] | Refused]:
+    ) -> Mapping[ConfigResource, tuple[ConfigEntry, ...] | Refused]:
         self._called("describe_configs")
-        results: dict[ConfigResource, tuple[Setting, ...] | Refused] = {}
+        results: dict[ConfigResource, tuple[ConfigEntry, ...] | Refused] = {}
         for resource in resources:
             if resource.kind == "broker":
                 away = resource.name and int(resource.name) in self.mute
                 results[resource] = Refused(NO_ANSWER) if away else self._of_broker(resource.name)
                 continue
-            settings = [
+            configs = [
                 s for s in self._settings(resource.name) if defaults is None or not s.default or s.name in defaults
             ]
-            results[resource] = tuple(settings) if resource.name in self.topics else Refused(UNKNOWN_TOPIC)
+            results[resource] = tuple(configs) if resource.name in self.topics else Refused(UNKNOWN_TOPIC)
         return results
 
     def incremental_alter_configs(
-        self, changes: Mapping[ConfigResource, Sequence[SettingChange]], *, validate_only: bool = False
+        self, changes: Mapping[ConfigResource, Sequence[ConfigChange]], *, validate_only: bool = False
     ) -> Mapping[ConfigResource, Refused | None]:
         self._called("incremental_alter_configs")
         refused = {change: no for change in changes if (no := self._unable(change))}
@@ -212,15 +212,15 @@ class World(
                 refused.setdefault(resource, Refused(ErrorCode.INVALID_CONFIG, f"Unknown topic config name: {odd}"))
             if resource in refused or validate_only:
                 continue
-            settings = self.settings.setdefault(resource.name, {})
+            configs = self.configs.setdefault(resource.name, {})
             for change in config_changes:
-                items = [item for item in settings.pop(change.name, "").split(",") if item]
+                items = [item for item in configs.pop(change.name, "").split(",") if item]
                 if change.operation == "set" and change.value is not None:
-                    settings[change.name] = change.value
+                    configs[change.name] = change.value
                 elif change.operation == "append":
-                    settings[change.name] = ",".join(dict.fromkeys([*items, *change.value.split(",")]))
+                    configs[change.name] = ",".join(dict.fromkeys([*items, *change.value.split(",")]))
                 elif change.operation == "subtract":
-                    settings[change.name] = ",".join(item for item in items if item not in change.value.split(","))
+                    configs[change.name] = ",".join(item for item in items if item not in change.value.split(","))
         return {change: refused.get(change) for change in changes}
 
     def _unable(self, resource: ConfigResource) -> Refused | None:
@@ -296,26 +296,26 @@ class World(
         topic = topic._replace(partitions=tuple(partitions))
         return _without_elr(topic) if self.old else topic
 
-    def _of_broker(self, name: str) -> tuple[Setting, ...]:
-        own = self.settings.get(name, {})
+    def _of_broker(self, name: str) -> tuple[ConfigEntry, ...]:
+        own = self.configs.get(name, {})
         secret = {SUPER_USERS, ALLOW_IF_NO_ACL}  # brokers hide these configs, because they belong to a plugin
         return tuple(
-            Setting(key, None if key in secret else own[key], self._source(name, key), key in secret)
+            ConfigEntry(key, None if key in secret else own[key], self._source(name, key), key in secret)
             for key in sorted(own)
         )
 
-    def _source(self, broker: str, setting: str) -> str:
+    def _source(self, broker: str, config: str) -> str:
         if not broker:
             return "DYNAMIC_DEFAULT_BROKER_CONFIG"
-        return "STATIC_BROKER_CONFIG" if (broker, setting) in self.in_files else "DYNAMIC_BROKER_CONFIG"
+        return "STATIC_BROKER_CONFIG" if (broker, config) in self.in_files else "DYNAMIC_BROKER_CONFIG"
 
-    def _settings(self, name: str) -> tuple[Setting, ...]:
-        own = self.settings.get(name, {})
+    def _settings(self, name: str) -> tuple[ConfigEntry, ...]:
+        own = self.configs.get(name, {})
         levels = [(own, "DYNAMIC_TOPIC_CONFIG"), (self.defaults, "DYNAMIC_DEFAULT_BROKER_CONFIG")]
         levels.append((BUILT_IN, "DEFAULT_CONFIG"))
         names = dict.fromkeys([*BUILT_IN, *sorted(own.keys() | self.defaults)])
         resolved = [next((key, level[key], source) for level, source in levels if key in level) for key in names]
-        return tuple(Setting(*fields) for fields in resolved)
+        return tuple(ConfigEntry(*fields) for fields in resolved)
 
     def _created(self, new_topic: NewTopic, validate_only: bool) -> CreatedTopic | Refused:
         name, assignment = new_topic.name, new_topic.assignment
@@ -344,7 +344,7 @@ class World(
         if validate_only:
             return CreatedTopic(name, ZERO_ID, len(assignment), len(assignment[0]))
         topic = self.add(name, [_healthy(index, replicas) for index, replicas in enumerate(assignment)])
-        self.settings[name] = dict(new_topic.configs)
+        self.configs[name] = dict(new_topic.configs)
         return CreatedTopic(name, topic.id, len(assignment), len(assignment[0]))
 
     def _grown(
@@ -427,8 +427,8 @@ class Script(
         self.world.add(name, [_partition(index, spec) for index, spec in enumerate(specs)])
 
     def _set(self, name: str, *pairs: str) -> None:
-        self.world.settings.setdefault(name, {}).update(_pairs(pairs))
-        self.world.in_files -= {(name, setting) for setting in _pairs(pairs)}
+        self.world.configs.setdefault(name, {}).update(_pairs(pairs))
+        self.world.in_files -= {(name, config) for config in _pairs(pairs)}
 
     def _properties(self, broker: str, *pairs: str) -> None:
         """Set configs in a broker's server.properties."""

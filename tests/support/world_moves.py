@@ -24,7 +24,7 @@ class Moving:
     brokers: dict[int, Broker]
     topics: dict[str, Topic]
     mute: set[int]
-    settings: dict[str, dict[str, str]]
+    configs: dict[str, dict[str, str]]
 
     def __init__(self) -> None:
         self.moves: dict[TopicPartition, Reassignment] = {}
@@ -181,7 +181,7 @@ class Moving:
                     replicas.append(StoredReplica(topic.name, partition.id, size, 0, False))
                 if self.futures.get(replica_key) == path:
                     replicas.append(StoredReplica(topic.name, partition.id, COPIED, 3, True))
-        cordoned = self.settings.get(str(broker), {}).get("cordoned.log.dirs", "").split(",")
+        cordoned = self.configs.get(str(broker), {}).get("cordoned.log.dirs", "").split(",")
         is_cordoned = "*" in cordoned or path in cordoned
         return LogDirectory(path, 0, tuple(sorted(replicas)), *self.room.get(broker, (-1, -1)), is_cordoned)
 

@@ -18,7 +18,7 @@ from kcli.client.model.acls import (
     AccessQuestion,
     AccessVerdict,
     Acl,
-    AuthorizerSettings,
+    AuthorizerConfig,
 )
 from kcli_protocol.acls import EVERYBODY, IMPLIED, Operation
 from kcli_protocol.address_ranges import is_range, range_contains
@@ -39,40 +39,40 @@ STANDARD = (
 )
 
 
-def authorizer_settings(settings: Mapping[str, str | None] | None) -> AuthorizerSettings:
+def authorizer_configs(configs: Mapping[str, str | None] | None) -> AuthorizerConfig:
     """Extract the authorizer's configs from a broker's configs, in which a value of None is secret.
 
-    If `settings` is None, because the broker returned no configs, the values in the result are unknown (None).
+    If `configs` is None, because the broker returned no configs, the values in the result are unknown (None).
     """
-    if settings is None:
-        return AuthorizerSettings(None, None)
-    super_users, allow_if_no_acl = settings.get(SUPER_USERS, ""), settings.get(ALLOW_IF_NO_ACL, "")
-    return AuthorizerSettings(
+    if configs is None:
+        return AuthorizerConfig(None, None)
+    super_users, allow_if_no_acl = configs.get(SUPER_USERS, ""), configs.get(ALLOW_IF_NO_ACL, "")
+    return AuthorizerConfig(
         None if super_users is None else frozenset(filter(None, map(str.strip, super_users.split(";")))),
         None if allow_if_no_acl is None else allow_if_no_acl.strip().lower() == "true",
-        settings.get(AUTHORIZER, "") in STANDARD,
+        configs.get(AUTHORIZER, "") in STANDARD,
     )
 
 
 def check_access(
-    acls: Collection[Acl], question: AccessQuestion, settings: AuthorizerSettings, ignored_hosts: Collection[str] = ()
+    acls: Collection[Acl], question: AccessQuestion, config: AuthorizerConfig, ignored_hosts: Collection[str] = ()
 ) -> AccessVerdict:
     """Decide an access question from the ACLs that apply to the resource and from the authorizer's configs.
 
     ignored_hosts  ACL hosts that these brokers never match against a client
     """
-    if settings.super_users and question.principal in settings.super_users:
+    if config.super_users and question.principal in config.super_users:
         return AccessVerdict(True, None, "a super user may do everything")
     effective_acls = [acl for acl in acls if acl.entry.host not in ignored_hosts]
     verdict = check_acls(effective_acls, question)
     hosts = _hosts_with_other_verdict(effective_acls, question) if question.host == EVERY else {}
     unknown = [HOST] if hosts else []
     if not verdict.allowed:
-        if not acls and settings.allows_if_no_acl and settings.is_standard:
+        if not acls and config.allows_if_no_acl and config.is_standard:
             return AccessVerdict(True, None, f"{ALLOW_IF_NO_ACL} is set, and there is no ACL")
-        unknown += [ALLOW_IF_NO_ACL] if not acls and settings.allows_if_no_acl is None else []
-        unknown += [SUPER_USERS] if settings.super_users is None else []
-        unknown += [] if settings.is_standard else [AUTHORIZER]
+        unknown += [ALLOW_IF_NO_ACL] if not acls and config.allows_if_no_acl is None else []
+        unknown += [SUPER_USERS] if config.super_users is None else []
+        unknown += [] if config.is_standard else [AUTHORIZER]
     return verdict._replace(allowed=None, unknown=tuple(unknown), hosts=hosts) if unknown else verdict
 
 

@@ -45,9 +45,9 @@ def choose_broker(brokers: Sequence[Broker], broker_id: int | None) -> Broker:
     raise Setup(f"There is no broker {broker_id}", f"Brokers: {existing}.")
 
 
-def metrics_address(broker: Broker, settings: Mapping[str, str | None]) -> JmxAddress:
+def metrics_address(broker: Broker, configs: Mapping[str, str | None]) -> JmxAddress:
     """Return the address of a broker's metrics listener, from its configs. Raises Failure if it has none."""
-    match = _ADDRESS.fullmatch(settings.get(LISTENER) or "")
+    match = _ADDRESS.fullmatch(configs.get(LISTENER) or "")
     if match is None:
         raise Failure(
             f"Broker {broker.id} has no {LISTENER}. Only Java programs can read Apache Kafka's JMX metrics",

@@ -13,7 +13,7 @@ OFFLINE = "offline"
 LOSES_RECORDS = "loses records"
 REFUSES_WRITES = "refuses acks=all"
 EFFECTS = (LOSES_RECORDS, OFFLINE, REFUSES_WRITES)
-TOPIC_SETTINGS = MIN_ISR, UNCLEAN_ELECTION = "min.insync.replicas", "unclean.leader.election.enable"
+TOPIC_CONFIGS = MIN_ISR, UNCLEAN_ELECTION = "min.insync.replicas", "unclean.leader.election.enable"
 # Controllers fetch twice a second. After a longer silence than these limits, a voter counts as lost or unreliable.
 LOST_VOTER_MS = 30_000
 UNRELIABLE_VOTER_MS = 3_000
@@ -190,6 +190,6 @@ def late_voters(quorum: Quorum, max_silence_ms: int) -> list[int]:
     return [voter.id for voter in quorum.voters if voter.id != quorum.leader and is_late(voter)]
 
 
-def rules_from_settings(settings: Mapping[str, str | None]) -> TopicRules:
+def rules_from_configs(configs: Mapping[str, str | None]) -> TopicRules:
     """The rules of a topic with these effective configs."""
-    return TopicRules(int(settings.get(MIN_ISR) or 1), settings.get(UNCLEAN_ELECTION) == "true")
+    return TopicRules(int(configs.get(MIN_ISR) or 1), configs.get(UNCLEAN_ELECTION) == "true")

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping
 from enum import Enum, auto
 from typing import NamedTuple
 
-from kcli.client.model import ConfigResource, Setting
+from kcli.client.model import ConfigEntry, ConfigResource
 
 POLICY = "cleanup.policy"
 RETENTION_MS = "retention.ms"
@@ -183,7 +183,7 @@ def deciding_configs(resource: ConfigResource, new: Configs) -> Configs:
     return {name: value for name, value in new.items() if name in RETENTION and resource.kind == "topic"}
 
 
-def defaults_of(broker: str, configs: Iterable[Setting], changes: Mapping[ConfigResource, Configs]) -> Defaults:
+def defaults_of(broker: str, configs: Iterable[ConfigEntry], changes: Mapping[ConfigResource, Configs]) -> Defaults:
     """Return a broker's retention defaults before and after `changes`, which may be for that broker or all brokers."""
     levels = dict[str, dict[str, object]]()
     for config in configs:
@@ -205,7 +205,7 @@ def _values_in_effect(levels: Mapping[str, Configs]) -> Configs:
     }
 
 
-def change_of_topic(configs: Iterable[Setting], new: Configs, defaults: Defaults) -> RetentionChange:
+def change_of_topic(configs: Iterable[ConfigEntry], new: Configs, defaults: Defaults) -> RetentionChange:
     """Return how a topic's retention is reduced by its `new` configs and by changes to the brokers' defaults."""
     before = dict[str, object]()
     overrides = dict[str, object]()

@@ -7,7 +7,7 @@ from kcli.changes.effects.plan import KEEPS_ALL, NO_DEFAULTS, Configs, Defaults,
 from kcli.changes.effects.record_counts import count_records
 from kcli.changes.optional_reads import Unknown, if_available, may_hide_topics
 from kcli.client.admin import Admin
-from kcli.client.model import ConfigResource, Setting
+from kcli.client.model import ConfigEntry, ConfigResource
 from kcli.clock import wall_clock_ms
 from kcli.command_line import confirmation, prompts
 from kcli.errors import Refused
@@ -124,7 +124,7 @@ def _with_counts(admin: Admin, losses: Mapping[ConfigResource, Losses]) -> dict[
 
 def _describe(
     admin: Admin, resources: Sequence[ConfigResource], names: Sequence[str]
-) -> dict[ConfigResource, tuple[Setting, ...] | Unknown]:
+) -> dict[ConfigResource, tuple[ConfigEntry, ...] | Unknown]:
     responses = if_available(
         admin, lambda: admin.describe_configs(resources, names, synonyms=True) if resources else {}
     )

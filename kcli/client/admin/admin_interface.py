@@ -15,13 +15,13 @@ from typing import TYPE_CHECKING, Protocol, Self
 if TYPE_CHECKING:  # importing these classes takes longer than most commands
     from kcli.client.model import (
         Cluster,
+        ConfigChange,
+        ConfigEntry,
         ConfigResource,
         CreatedTopic,
         NewTopic,
         Quorum,
         Reassignment,
-        Setting,
-        SettingChange,
         Topic,
         TopicListing,
         TopicPartition,
@@ -96,7 +96,7 @@ class Admin(Protocol):
         *,
         defaults: Collection[str] | None = None,
         synonyms: bool = False,
-    ) -> Mapping[ConfigResource, tuple[Setting, ...] | Refused]:
+    ) -> Mapping[ConfigResource, tuple[ConfigEntry, ...] | Refused]:
         """The configs of each resource, in the broker's order.
 
         names     only these configs
@@ -104,7 +104,7 @@ class Admin(Protocol):
         """
 
     def incremental_alter_configs(
-        self, changes: Mapping[ConfigResource, Sequence[SettingChange]], *, validate_only: bool = False
+        self, changes: Mapping[ConfigResource, Sequence[ConfigChange]], *, validate_only: bool = False
     ) -> Mapping[ConfigResource, Refused | None]:
         """Change configs."""
 

@@ -55,21 +55,21 @@ class BlockingConnection:
     """A connection that knows which API versions its broker supports."""
 
     def __init__(
-        self, address: Address, settings: Mapping[str, str], connect_s: float, timeout_s: float, ports: Ports
+        self, address: Address, configs: Mapping[str, str], connect_s: float, timeout_s: float, ports: Ports
     ) -> None:
         """Connect within `connect_s`, negotiate within `timeout_s`. Raises Unreachable, Setup."""
         self.address = address
         self._clock = ports.clock
         self._sleep = ports.sleep
-        self._idle_s = _idle_s(settings)
+        self._idle_s = _idle_s(configs)
         # The second time is when a quota lets the broker read again.
         self._last_used_s = self._throttled_until_s = self._clock()
-        self._client_id = sockets.client_id(settings)
+        self._client_id = sockets.client_id(configs)
         self._correlation = 0
         self.is_identified = False  # the broker has shown that it belongs to the pinned cluster
         # Set only until the broker has responded to a request other than ApiVersions.
-        self._authentication_advice = sockets.sasl_advice(settings)
-        self._socket, lifetime_ms = sockets.open_session(address, settings, connect_s)
+        self._authentication_advice = sockets.sasl_advice(configs)
+        self._socket, lifetime_ms = sockets.open_session(address, configs, connect_s)
         self._session_ends_s = self._clock() + RENEWED * lifetime_ms / 1000 if lifetime_ms else math.inf
         try:
             self.versions = self._request_versions(timeout_s)
@@ -228,14 +228,14 @@ class BlockingConnection:
             self._sleep(wait_s)
 
 
-def _idle_s(settings: Mapping[str, str]) -> float:
+def _idle_s(configs: Mapping[str, str]) -> float:
     """Return how long an idle connection may be reused, in seconds.
 
     For Kafka's clients a negative config means forever.
     """
     name = "connections.max.idle.ms"
     try:
-        ms = int(settings.get(name, "-1"))
+        ms = int(configs.get(name, "-1"))
     except ValueError as error:
-        raise Setup(f"Invalid value {settings[name]} for configuration {name}: Not a number of type LONG") from error
+        raise Setup(f"Invalid value {configs[name]} for configuration {name}: Not a number of type LONG") from error
     return IDLE_S if ms < 0 else min(max(ms / 1000, SHORTEST_IDLE_S), IDLE_S)

@@ -78,13 +78,13 @@ class BrokerConnections:
         self._reached_addresses: set[Address] = set()  # addresses at which a broker has responded
         self._failed_at: dict[Address, float] = {}  # when a connection there last failed
         self._silence_reported = False
-        self._checks_brokers = cluster_check.is_enabled(connection.settings)
+        self._checks_brokers = cluster_check.is_enabled(connection.configs)
         self.pin = connection.pin or ClusterPin()
         self._needs_bootstrap = False  # the metadata has led to a wrong broker
-        self.request_ms = _milliseconds(connection.settings, "request.timeout.ms", DEFAULT_REQUEST_TIMEOUT_MS)
+        self.request_ms = _milliseconds(connection.configs, "request.timeout.ms", DEFAULT_REQUEST_TIMEOUT_MS)
         # As in Kafka's admin client: by default a call may take twice as long as a request.
-        self.call_ms = _milliseconds(connection.settings, "default.api.timeout.ms", 2 * self.request_ms)
-        setup = _milliseconds(connection.settings, "socket.connection.setup.timeout.ms", DEFAULT_CONNECT_TIMEOUT_MS)
+        self.call_ms = _milliseconds(connection.configs, "default.api.timeout.ms", 2 * self.request_ms)
+        setup = _milliseconds(connection.configs, "socket.connection.setup.timeout.ms", DEFAULT_CONNECT_TIMEOUT_MS)
         self._connect_ms = min(setup, self.request_ms)
 
     def __enter__(self) -> Self:
@@ -309,7 +309,7 @@ class BrokerConnections:
         """Connect to an address. `broker` is the id that the metadata lists there, or None for a bootstrap address."""
         timeout = max(0.001, min(self._connect_ms / 1000, deadline - self.clock()))
         connection = BlockingConnection(
-            address, self._connection.settings, timeout, self._request_timeout_s(deadline), self.ports
+            address, self._connection.configs, timeout, self._request_timeout_s(deadline), self.ports
         )
         if self._checks_brokers and self.pin.cluster_id and broker is not None:
             expected = cluster_check.ExpectedBroker(self.pin.cluster_id, broker, address)
@@ -371,8 +371,8 @@ def advise_on_controller(failure: Failure) -> None:
         failure.command = ("doctor", "quorum")
 
 
-def _milliseconds(settings: Mapping[str, str], name: str, default: int) -> int:
-    text = settings.get(name)
+def _milliseconds(configs: Mapping[str, str], name: str, default: int) -> int:
+    text = configs.get(name)
     if text is None:
         return default
     if not text.strip().isdigit():

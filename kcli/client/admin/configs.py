@@ -7,7 +7,7 @@ from kcli.client.admin import response_values
 from kcli.client.admin.broker_connections import ANY
 from kcli.client.admin.retries import ELECTION_S, Answer, RequestKeys, chunks
 from kcli.client.admin.routing import CONTROLLER_ERRORS, MAX_CHANGES, Routing
-from kcli.client.model import ConfigResource, Setting, SettingChange, Synonym
+from kcli.client.model import ConfigChange, ConfigEntry, ConfigResource, Synonym
 from kcli.errors import Refused, error_message
 from kcli_protocol.errors import ErrorCode
 
@@ -35,7 +35,7 @@ def describe_configs(
     *,
     defaults: Collection[str] | None = None,
     synonyms: bool = False,
-) -> Mapping[ConfigResource, tuple[Setting, ...] | Refused]:
+) -> Mapping[ConfigResource, tuple[ConfigEntry, ...] | Refused]:
     from kcli_protocol.messages.describe_configs import (
         DescribeConfigsRequest,
         DescribeConfigsResource,
@@ -44,23 +44,23 @@ def describe_configs(
 
     def send(
         broker: int, resources_to_describe: list[ConfigResource]
-    ) -> dict[ConfigResource, tuple[Setting, ...] | Refused]:
+    ) -> dict[ConfigResource, tuple[ConfigEntry, ...] | Refused]:
         request_resources = [
             DescribeConfigsResource(KINDS[resource.kind], resource.name, names) for resource in resources_to_describe
         ]
         response: DescribeConfigsResponse = kafka.request_from(
             broker, DescribeConfigsRequest(request_resources, synonyms)
         )
-        settings = {
+        configs = {
             (result.resource_type, result.resource_name): _describe_error(result)
             or tuple(
-                _setting(config)
+                _config(config)
                 for config in result.configs
                 if defaults is None or config.config_source != DEFAULT_SOURCE or config.name in defaults
             )
             for result in response.results
         }
-        return {resource: settings[KINDS[resource.kind], resource.name] for resource in resources_to_describe}
+        return {resource: configs[KINDS[resource.kind], resource.name] for resource in resources_to_describe}
 
     return _at_owners(kafka, resources, send, OF_BROKERS)
 
@@ -75,7 +75,7 @@ def _describe_error(result: Any) -> Refused | None:
 
 
 def incremental_alter_configs(
-    kafka: Routing, changes: Mapping[ConfigResource, Sequence[SettingChange]], *, validate_only: bool = False
+    kafka: Routing, changes: Mapping[ConfigResource, Sequence[ConfigChange]], *, validate_only: bool = False
 ) -> Mapping[ConfigResource, Refused | None]:
     from kcli_protocol.messages.incremental_alter_configs import (
         AlterableConfig,
@@ -146,8 +146,8 @@ def _at_owners(
     )
 
 
-def _setting(config: Any) -> Setting:
-    return Setting(
+def _config(config: Any) -> ConfigEntry:
+    return ConfigEntry(
         name=config.name,
         value=config.value,
         source=SOURCES.get(config.config_source, "UNKNOWN"),

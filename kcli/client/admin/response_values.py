@@ -22,9 +22,9 @@ def error_of(result: Any) -> Refused | None:
         return None
     refused = Refused(result.error_code, getattr(result, "error_message", None))
     if result.error_code == ErrorCode.INVALID_CONFIG:
-        from kcli.client.admin import new_settings  # only for a rejection
+        from kcli.client.admin import new_configs  # only for a rejection
 
-        refused.advice = new_settings.advice_on_refusal(refused.message)
+        refused.advice = new_configs.advice_on_refusal(refused.message)
     elif result.error_code == ErrorCode.THROTTLING_QUOTA_EXCEEDED:
         refused.advice = (
             "The controller_mutation_rate quota is exceeded; dry runs also count against it. Try again later."

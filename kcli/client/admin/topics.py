@@ -87,7 +87,7 @@ def create_topics(
                 uuid_text(topic.topic_id),
                 topic.num_partitions,
                 topic.replication_factor,
-                {setting.name: setting.value for setting in topic.configs or ()},
+                {config.name: config.value for config in topic.configs or ()},
             )
             for topic in response.topics
         }

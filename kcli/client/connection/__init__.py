@@ -24,7 +24,7 @@ class Connection(NamedTuple):
     """
 
     bootstrap: tuple[Address, ...]
-    settings: Mapping[str, str]
+    configs: Mapping[str, str]
     context: str | None = None
     pin: ClusterPin | None = None
     wait: "BrokerWait | None" = None

@@ -84,8 +84,8 @@ def cluster_source(name: str | None = None) -> ClusterSource:
         if not address:
             return ClusterSource(BY_DEFAULT, DEFAULT_BOOTSTRAP, None)
         return ClusterSource(ADDRESS, address, os.environ.get(CONFIG) or None)
-    settings = settings_of(load(), context, f" (from {CHOSEN})" if name is None and os.environ.get(CHOSEN) else "")
-    bootstrap, config, schema_registry = map(settings.get, SOURCE_KEYS)
+    configs = configs_of(load(), context, f" (from {CHOSEN})" if name is None and os.environ.get(CHOSEN) else "")
+    bootstrap, config, schema_registry = map(configs.get, SOURCE_KEYS)
     return ClusterSource(f"context '{context}'", bootstrap, config, schema_registry, context)
 
 
@@ -110,7 +110,7 @@ def contexts_with(key: str) -> dict[str, dict[str, str]]:
         named = parse_contexts(data).named
     except ValueError:
         named = read_damaged(data)[0].named
-    return {name: settings for name, settings in named.items() if key in settings}
+    return {name: configs for name, configs in named.items() if key in configs}
 
 
 def leads_to(bootstrap: str) -> bool:
@@ -121,7 +121,7 @@ def leads_to(bootstrap: str) -> bool:
         return False
 
 
-def settings_of(contexts: Contexts, name: str, source: str = "") -> dict[str, str]:
+def configs_of(contexts: Contexts, name: str, source: str = "") -> dict[str, str]:
     """Return the configs of the context `name`. Raises Setup if it does not exist, with `source` ending the message."""
     if name in contexts.named:
         return contexts.named[name]
@@ -179,8 +179,8 @@ def read_damaged(data: bytes) -> tuple[Contexts, tuple[str, ...]]:
             unreadable_lines.append(line)
             continue
         current_context = document.get("current", current_context)
-        for name, settings in document.get("contexts", {}).items():
-            contexts[name] = contexts.get(name, {}) | settings
+        for name, configs in document.get("contexts", {}).items():
+            contexts[name] = contexts.get(name, {}) | configs
     return Contexts(current_context if current_context in contexts else None, contexts), tuple(unreadable_lines)
 
 
@@ -215,8 +215,8 @@ def save(contexts: Contexts) -> None:
     from kcli.files import atomic_writes
 
     lines = [] if contexts.current is None else [f"current = {_quoted(contexts.current)}"]
-    for name, settings in sorted(contexts.named.items()):
-        lines += ["", f"[contexts.{_quoted(name)}]", *(f"{key} = {_quoted(text)}" for key, text in settings.items())]
+    for name, configs in sorted(contexts.named.items()):
+        lines += ["", f"[contexts.{_quoted(name)}]", *(f"{key} = {_quoted(text)}" for key, text in configs.items())]
     with _errors_as_setup():
         os.makedirs(os.path.dirname(os.path.realpath(path())), exist_ok=True)
         atomic_writes.replace_file(path(), "\n".join(lines).lstrip("\n") + "\n")
@@ -272,8 +272,8 @@ def _are_contexts(value: object) -> bool:
     return isinstance(value, dict) and all(map(_is_context, value.values()))
 
 
-def _is_context(settings: Any) -> bool:
-    return isinstance(settings, dict) and all(k in KEYS and isinstance(v, str) for k, v in settings.items())
+def _is_context(configs: Any) -> bool:
+    return isinstance(configs, dict) and all(k in KEYS and isinstance(v, str) for k, v in configs.items())
 
 
 def _quoted(text: str) -> str:

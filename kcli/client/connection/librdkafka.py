@@ -20,12 +20,12 @@ SAME = {"sasl.mechanisms": "sasl.mechanism", "ssl.ca.location": "ssl.truststore.
 HELD = {"ssl.certificate.location": "ssl.keystore.certificate.chain", "ssl.key.location": "ssl.keystore.key"}
 
 
-def to_kafka_settings(settings: Mapping[str, str]) -> dict[str, str]:
+def to_kafka_configs(configs: Mapping[str, str]) -> dict[str, str]:
     """Translate librdkafka's configs to Kafka's names. If both are set, librdkafka's remain, to be rejected as unknown.
 
     Raises Setup: a name or a password is missing, or a file cannot be read.
     """
-    translated = dict(settings)
+    translated = dict(configs)
     for their_name, our_name in SAME.items():
         if their_name in translated and translated.get(our_name, translated[their_name]) == translated[their_name]:
             translated[our_name] = translated.pop(their_name)

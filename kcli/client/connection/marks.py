@@ -5,8 +5,8 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
-from kcli.client.connection import Address, contexts, properties, registry_settings
-from kcli.client.connection.registry_settings import RegistryIdentity
+from kcli.client.connection import Address, contexts, properties, registry_configs
+from kcli.client.connection.registry_configs import RegistryIdentity
 from kcli.errors import Failure
 
 READ_ONLY = "read-only"
@@ -30,7 +30,7 @@ class Mark(NamedTuple):
 
 def stored_marks() -> list[Mark]:
     """Return the read-only and protected marks from the contexts and from $KCLI_READ_ONLY."""
-    marks = [_mark(name, settings) for name, settings in contexts.marked_contexts().items()]
+    marks = [_mark(name, configs) for name, configs in contexts.marked_contexts().items()]
     return marks if os.environ.get(VARIABLE, "").strip().lower() in OFF else [Mark(READ_ONLY, None), *marks]
 
 
@@ -70,7 +70,7 @@ def _marks_of_registry(marks: Sequence[Mark], registry: RegistryIdentity) -> lis
     """Return the marks of contexts that have one of the registry's URLs, or whose cluster stores its schemas."""
     from kcli.client.connection.registry_addresses import is_same_instance  # only changes of schemas need this
 
-    urls = registry_settings.instances(",".join(registry.urls))
+    urls = registry_configs.instances(",".join(registry.urls))
     cluster_id = registry.find_cluster_id() if any(mark.cluster_id for mark in marks) else None
     return [
         mark
@@ -80,18 +80,18 @@ def _marks_of_registry(marks: Sequence[Mark], registry: RegistryIdentity) -> lis
     ]
 
 
-def _mark(name: str, settings: Mapping[str, str]) -> Mark:
+def _mark(name: str, configs: Mapping[str, str]) -> Mark:
     # A mistyped mark in the file must not allow changes.
-    level = PROTECTED if settings[contexts.PROTECTION] == PROTECTED else READ_ONLY
-    registries = registry_settings.instances(settings.get("schema-registry", ""))
-    return Mark(level, name, settings.get(contexts.CLUSTER_ID), _addresses(settings), frozenset(registries))
+    level = PROTECTED if configs[contexts.PROTECTION] == PROTECTED else READ_ONLY
+    registries = registry_configs.instances(configs.get("schema-registry", ""))
+    return Mark(level, name, configs.get(contexts.CLUSTER_ID), _addresses(configs), frozenset(registries))
 
 
-def _addresses(settings: Mapping[str, str]) -> tuple[Address, ...]:
+def _addresses(configs: Mapping[str, str]) -> tuple[Address, ...]:
     """Return a context's bootstrap servers; empty if they are invalid, which the commands that use it report."""
     with suppress(Failure):
-        text = settings.get("bootstrap-server")
-        if text is None and "command-config" in settings:
-            text = properties.load(settings["command-config"]).get("bootstrap.servers")
+        text = configs.get("bootstrap-server")
+        if text is None and "command-config" in configs:
+            text = properties.load(configs["command-config"]).get("bootstrap.servers")
         return properties.parse_addresses(text) if text else ()
     return ()

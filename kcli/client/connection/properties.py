@@ -34,7 +34,7 @@ _SHOWN = re.compile(
 def load(path: str) -> dict[str, str]:
     """Read a properties file, and warn of ambiguous lines on standard error. Raises Setup: it cannot be read.
 
-    Values are returned as they are in the file; `resolve_settings` processes them as Kafka's clients do.
+    Values are returned as they are in the file; `resolve_configs` processes them as Kafka's clients do.
     """
     try:
         status = os.stat(path)
@@ -58,7 +58,7 @@ def read(path: str) -> bytes:
     return data
 
 
-def resolve_settings(texts: Mapping[str, str]) -> dict[str, str]:
+def resolve_configs(texts: Mapping[str, str]) -> dict[str, str]:
     """Process configs as Kafka's clients do: resolve config.providers, and strip whitespace around values.
 
     Raises Setup if a provider is unknown, or lacks the value.
@@ -129,22 +129,22 @@ def hide_secrets(word: str) -> str:
     return f"{match[1]}***{']' * word.endswith(']')}" if match else word
 
 
-def parse_addresses(text: str, setting: str = "bootstrap.servers") -> tuple[Address, ...]:
+def parse_addresses(text: str, config: str = "bootstrap.servers") -> tuple[Address, ...]:
     """Parse `host:port,host:port`; IPv6 addresses are in brackets. Raises Setup with Kafka's message."""
     addresses = []
     for entry in filter(None, (part.strip() for part in text.split(","))):
         match = re.fullmatch(r"(?:[A-Za-z_]\w*://)?(\[[0-9a-fA-F:.%]+\]|[^\s:/\[\]]+):([0-9]+)", entry)
         if not match:
             advice = ("Write it as HOST:PORT, e.g. localhost:9092.", advice_on_value(entry))
-            raise Setup(f"Invalid url in {setting}: {_truncate(entry)}", " ".join(filter(None, advice)))
+            raise Setup(f"Invalid url in {config}: {_truncate(entry)}", " ".join(filter(None, advice)))
         host = match[1].strip("[]")
         digits = match[2].lstrip("0") or "0"
         port = int(digits[:6])  # more than six are too many in any case, and Python reads no more than 4,300
         if not 0 < port < 65536:
-            raise Setup(f"Invalid port in {setting}: {_truncate(entry)}", "A port is a number from 1 to 65535.")
+            raise Setup(f"Invalid port in {config}: {_truncate(entry)}", "A port is a number from 1 to 65535.")
         addresses.append((host, port))
     if not addresses:
-        raise Setup(f"No resolvable bootstrap urls given in {setting}", "Write it as HOST:PORT, e.g. localhost:9092.")
+        raise Setup(f"No resolvable bootstrap urls given in {config}", "Write it as HOST:PORT, e.g. localhost:9092.")
     return tuple(addresses)
 
 

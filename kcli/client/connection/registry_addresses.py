@@ -9,7 +9,7 @@ THIS_MACHINE = "localhost"
 
 
 def is_same_instance(url: str, other_url: str) -> bool:
-    """Return whether two URLs, normalized by `registry_settings.instances`, lead to the same schema registry.
+    """Return whether two URLs, normalized by `registry_configs.instances`, lead to the same schema registry.
 
     Unrelated host names are not compared by their IP addresses: many registries may share one load balancer.
     """

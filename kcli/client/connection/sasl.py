@@ -23,40 +23,40 @@ class LogIn(NamedTuple):
     talk: Conversation
 
 
-def principal(settings: Mapping[str, str]) -> str | None:
+def principal(configs: Mapping[str, str]) -> str | None:
     """The principal of this client; None if only the brokers can derive it from a certificate, token or ticket."""
-    protocol = settings.get("security.protocol", "PLAINTEXT").upper()
-    mechanism = settings.get("sasl.mechanism")
-    if protocol == "PLAINTEXT" or (protocol == "SSL" and not any(name.startswith(KEYS) for name in settings)):
+    protocol = configs.get("security.protocol", "PLAINTEXT").upper()
+    mechanism = configs.get("sasl.mechanism")
+    if protocol == "PLAINTEXT" or (protocol == "SSL" and not any(name.startswith(KEYS) for name in configs)):
         return "User:ANONYMOUS"
     if protocol == "SSL" or mechanism not in ("PLAIN", *SCRAM):
         return None
-    options = jaas_options(settings, mechanism)
+    options = jaas_options(configs, mechanism)
     return None if options.get("tokenauth", "").lower() == "true" else f"User:{options.get('username', '')}"
 
 
-def jaas_options(settings: Mapping[str, str], mechanism: str) -> dict[str, str]:
+def jaas_options(configs: Mapping[str, str], mechanism: str) -> dict[str, str]:
     """The options of the JAAS entry."""
     return jaas.options(
-        settings.get("sasl.jaas.config") or jaas.entry_in_file(os.environ, mechanism, "KafkaClient") or ""
+        configs.get("sasl.jaas.config") or jaas.entry_in_file(os.environ, mechanism, "KafkaClient") or ""
     )
 
 
-def msk_settings(settings: Mapping[str, str], host: str) -> dict[str, str] | None:
-    """The configs for OAUTHBEARER if `settings` choose Amazon's IAM authentication; None otherwise."""
-    if settings.get("sasl.mechanism") != MSK and not settings.get(HANDLER, "").startswith("software.amazon.msk."):
+def msk_configs(configs: Mapping[str, str], host: str) -> dict[str, str] | None:
+    """The configs for OAUTHBEARER if `configs` choose Amazon's IAM authentication; None otherwise."""
+    if configs.get("sasl.mechanism") != MSK and not configs.get(HANDLER, "").startswith("software.amazon.msk."):
         return None
     # Amazon's brokers take the same proof by OAUTHBEARER, which is what its own library for Python makes.
-    return {**settings, HANDLER: settings.get(HANDLER) or "IAMClientCallbackHandler", "bootstrap.servers": host}
+    return {**configs, HANDLER: configs.get(HANDLER) or "IAMClientCallbackHandler", "bootstrap.servers": host}
 
 
-def start_authentication(settings: Mapping[str, str], host: str) -> LogIn:
+def start_authentication(configs: Mapping[str, str], host: str) -> LogIn:
     """Return the SASL mechanism and exchange that the configs select for a broker. Raises Setup."""
-    mechanism = settings.get("sasl.mechanism", "GSSAPI")
-    options = jaas_options(settings, mechanism)
-    if bearer_settings := msk_settings(settings, host):
-        return LogIn(oauthbearer.MECHANISM, login.conversation(oauthbearer.MECHANISM, options, bearer_settings, host))
-    if "sasl.mechanism" not in settings and "sasl.kerberos.service.name" not in settings:
+    mechanism = configs.get("sasl.mechanism", "GSSAPI")
+    options = jaas_options(configs, mechanism)
+    if bearer_configs := msk_configs(configs, host):
+        return LogIn(oauthbearer.MECHANISM, login.conversation(oauthbearer.MECHANISM, options, bearer_configs, host))
+    if "sasl.mechanism" not in configs and "sasl.kerberos.service.name" not in configs:
         raise Setup(
             "sasl.mechanism is not set, and Kafka's default is GSSAPI, which needs sasl.kerberos.service.name",
             f"Set sasl.mechanism to one of {', '.join((*login.MECHANISMS, MSK))}.",
@@ -65,6 +65,6 @@ def start_authentication(settings: Mapping[str, str], host: str) -> LogIn:
         advice = advice_on_value(mechanism) or f"Choose from {', '.join((*login.MECHANISMS, MSK))}."
         raise Setup(f"sasl.mechanism: {mechanism} is not supported", advice)
     for key in PLUGINS:
-        if settings.get(key) and not (key == HANDLER and mechanism == oauthbearer.MECHANISM):
+        if configs.get(key) and not (key == HANDLER and mechanism == oauthbearer.MECHANISM):
             raise Setup(f"{key} is not supported", "Put the username and password in sasl.jaas.config.")
-    return LogIn(mechanism, login.conversation(mechanism, options, settings, host))
+    return LogIn(mechanism, login.conversation(mechanism, options, configs, host))

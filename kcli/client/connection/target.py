@@ -9,7 +9,7 @@ docs/reference/connections.md describes it for users.
 import os
 from collections.abc import Iterable, Mapping
 
-from kcli.client.connection import Connection, contexts, properties, registry_settings
+from kcli.client.connection import Connection, contexts, properties, registry_configs
 from kcli.client.connection.cluster_pin import ClusterPin
 from kcli.errors import Setup
 
@@ -19,7 +19,7 @@ STORES = (
     *("ssl.truststore.location", "ssl.keystore.location"),
     *("ssl.ca.location", "ssl.certificate.location", "ssl.key.location"),  # librdkafka's
 )
-RELATIVE_TO_CONTEXT = (*STORES, *(registry_settings.PREFIX + name for name in STORES))
+RELATIVE_TO_CONTEXT = (*STORES, *(registry_configs.PREFIX + name for name in STORES))
 
 
 def connection(
@@ -34,9 +34,9 @@ def connection(
     context    the value of --context
     """
     file = {} if config is None else properties.load(config)
-    explicit = registry_settings.override(file, properties.parse_pairs(overrides))
-    settings = _normalize_configs(properties.resolve_settings(explicit))
-    address = bootstrap if bootstrap is not None else settings.get(BOOTSTRAP)
+    explicit = registry_configs.override(file, properties.parse_pairs(overrides))
+    configs = _normalize_configs(properties.resolve_configs(explicit))
+    address = bootstrap if bootstrap is not None else configs.get(BOOTSTRAP)
     if address is not None and context is not None:
         source_of_address = "--bootstrap-server" if bootstrap is not None else BOOTSTRAP
         raise Setup(
@@ -48,8 +48,8 @@ def connection(
         uses_source_config = source.context is not None or config is None
         context_settings = _of_context(source.config) if source.config and uses_source_config else {}
         if source.schema_registry:
-            context_settings = registry_settings.override(
-                context_settings, {registry_settings.URL: source.schema_registry}
+            context_settings = registry_configs.override(
+                context_settings, {registry_configs.URL: source.schema_registry}
             )
         if _has_credentials(file) and _has_credentials(context_settings):
             if context is None:
@@ -62,9 +62,9 @@ def connection(
                 name: value for name, value in context_settings.items() if not name.startswith(CREDENTIAL_PREFIXES)
             }
         address = source.bootstrap or context_settings.get(BOOTSTRAP) or contexts.DEFAULT_BOOTSTRAP
-        settings = registry_settings.override(context_settings, settings)
+        configs = registry_configs.override(context_settings, configs)
         context = source.context
-    return Connection(properties.parse_addresses(address), settings, context, ClusterPin())
+    return Connection(properties.parse_addresses(address), configs, context, ClusterPin())
 
 
 def options(
@@ -79,7 +79,7 @@ def options(
 
     The arguments are those of `connection`. With `controllers`, `bootstrap` is the address of controllers.
     """
-    prefixes = (BOOTSTRAP, *CREDENTIAL_PREFIXES, *registry_settings.CREDENTIAL_PREFIXES)
+    prefixes = (BOOTSTRAP, *CREDENTIAL_PREFIXES, *registry_configs.CREDENTIAL_PREFIXES)
     relevant = [pair for pair in overrides if pair.partition("=")[0].strip().startswith(prefixes)]
     result: list[str] = []
     if bootstrap is not None:
@@ -101,22 +101,22 @@ def options(
 
 def _of_context(path: str) -> dict[str, str]:
     """The configs of a context's file. Relative paths of stores are also resolved next to that file."""
-    settings = properties.resolve_settings(properties.load(path))
+    configs = properties.resolve_configs(properties.load(path))
     for name in RELATIVE_TO_CONTEXT:
-        store_path = os.path.join(os.path.dirname(path), settings.get(name, ""))
-        if settings.get(name) and os.path.exists(store_path):
-            settings[name] = store_path
-    return _normalize_configs(settings)
+        store_path = os.path.join(os.path.dirname(path), configs.get(name, ""))
+        if configs.get(name) and os.path.exists(store_path):
+            configs[name] = store_path
+    return _normalize_configs(configs)
 
 
-def _normalize_configs(settings: dict[str, str]) -> dict[str, str]:
-    if not settings:
-        return settings
+def _normalize_configs(configs: dict[str, str]) -> dict[str, str]:
+    if not configs:
+        return configs
     from kcli.client.connection import librdkafka  # most calls have no configs
-    from kcli.text.quantities import plain_setting
+    from kcli.text.quantities import plain_config
 
-    return {name: plain_setting(name, value) for name, value in librdkafka.to_kafka_settings(settings).items()}
+    return {name: plain_config(name, value) for name, value in librdkafka.to_kafka_configs(configs).items()}
 
 
-def _has_credentials(settings: Mapping[str, str]) -> bool:
-    return any(name.startswith(CREDENTIAL_PREFIXES) for name in settings)
+def _has_credentials(configs: Mapping[str, str]) -> bool:
+    return any(name.startswith(CREDENTIAL_PREFIXES) for name in configs)

@@ -26,7 +26,7 @@ from kcli.client.consumer.offset_lookup import RETRIABLE, FoundOffset, OffsetLoo
 from kcli.client.consumer.truncation import NO_EPOCH, EpochEnd, LogPosition, LogTruncated
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.api_versions import BY_DURATION, RESETS, TOPIC_IDS
-from kcli.client.pipeline.client_settings import FetchSettings
+from kcli.client.pipeline.client_configs import FetchConfig
 from kcli.client.pipeline.decoding import FetchedBatch, OldMessageFormat, last_header
 from kcli.client.pipeline.meter import CLIENT
 from kcli.client.pipeline.network import Network
@@ -113,15 +113,15 @@ class Fetcher:
     `network` may be shared, but must be started and track the topics' metadata.
     """
 
-    def __init__(self, network: Network, settings: FetchSettings) -> None:
+    def __init__(self, network: Network, config: FetchConfig) -> None:
         self._network = network
-        self._settings = settings
+        self._config = config
         self._partitions: dict[TopicPartition, _PartitionState] = {}
         self._responses: deque[_FetchedData] = deque()
         self._nodes_in_flight: set[int] = set()  # nodes with a request in flight
         self._nodes_with_data: set[int] = set()  # nodes with a response that has not been returned
         self._knows_offsets = False  # no partition needed an offset lookup in the last pass
-        self._offset_requests = OffsetRequests(network, settings.committed)
+        self._offset_requests = OffsetRequests(network, config.committed)
         self._failures: deque[Failure] = deque()
         self.skipped_offsets = Counter[TopicPartition]()  # by auto.offset.reset, since a position was out of range
         # If this is a list, batches with a wrong CRC are added to it and skipped.
@@ -173,7 +173,7 @@ class Fetcher:
 
         committed  whether to ignore open transactions, as read_committed does; None: use this fetcher's isolation level
         """
-        same_isolation = committed in (None, self._settings.committed)
+        same_isolation = committed in (None, self._config.committed)
         return OffsetLookup(
             self._network,
             self._offset_requests if same_isolation else OffsetRequests(self._network, bool(committed)),
@@ -184,7 +184,7 @@ class Fetcher:
         self, times: Mapping[TopicPartition, int], timeout_ms: float | None = None
     ) -> dict[TopicPartition, FoundOffset]:
         """Look up offsets like `start_lookup`, and wait for all of them. Raises Failure on a timeout or an error."""
-        timeout_ms = self._settings.api_ms if timeout_ms is None else timeout_ms
+        timeout_ms = self._config.api_ms if timeout_ms is None else timeout_ms
         deadline_ms = self._network.now_ms() + timeout_ms
         lookup = self.start_lookup(times)
         while lookup.missing:
@@ -211,13 +211,13 @@ class Fetcher:
             for partition, start in unknown.items()
         }
         for partition in self._offset_requests.request(times, self._on_positions):
-            self._partitions[partition].wait_until_ms = now_ms + self._network.settings.request_timeout_ms
+            self._partitions[partition].wait_until_ms = now_ms + self._network.configs.request_timeout_ms
 
     def _duration_lookup(self, partition: TopicPartition) -> int:
         """The next timestamp to look up for a start at BY_DURATION."""
         if self._partitions[partition].end_before_lookup is None:
             return LATEST
-        return max(0, wall_clock_ms() - self._settings.reset_duration_ms)
+        return max(0, wall_clock_ms() - self._config.reset_duration_ms)
 
     # --- reading
 
@@ -232,8 +232,8 @@ class Fetcher:
     def poll_chunks(self, timeout_ms: float) -> tuple[list[FetchedChunk], set[int]]:
         """Like `poll`, but return the batches grouped in chunks, which is faster for small batches."""
         ready = self._wait_for_data(timeout_ms)
-        settings = self._settings
-        rules = BatchRules(settings.committed, settings.check_crcs, settings.markers, self.damaged)
+        configs = self._config
+        rules = BatchRules(configs.committed, configs.check_crcs, configs.markers, self.damaged)
         chunks: list[FetchedChunk] = []
         while self._responses and not chunks:
             for state, data in self._next_response():
@@ -255,8 +255,8 @@ class Fetcher:
             self._network.meter.repeated("poll")
         ready = self._wait_for_data(timeout_ms)
         records = size = batches = encoded_bytes = 0
-        committed = self._settings.committed
-        check = self._settings.check_crcs
+        committed = self._config.committed
+        check = self._config.check_crcs
         meter = self._network.meter
         while self._responses and not batches:
             sizes: dict[str, int] = {}
@@ -370,7 +370,7 @@ class Fetcher:
                 self._reset_after_truncation(state, EARLIEST, Failure(f"Topic {name} was deleted and created again."))
             else:
                 pending[state.key] = state, state.fetch_position, view.leaders[partition].epoch
-                state.wait_until_ms = now_ms + self._network.settings.request_timeout_ms
+                state.wait_until_ms = now_ms + self._network.configs.request_timeout_ms
         positions = {tp: position for tp, (_, position, _) in pending.items()}
         requested = truncation.request_epoch_ends(self._network, positions, partial(self._on_epoch_ends, pending))
         for tp in pending.keys() - requested:
@@ -407,7 +407,7 @@ class Fetcher:
 
         Fails without a reset policy.
         """
-        if self._settings.reset not in RESETS:
+        if self._config.reset not in RESETS:
             self._failures.append(reason)
             self._back_off(state)
             return
@@ -450,8 +450,8 @@ class Fetcher:
 
     def _back_off(self, state: _PartitionState) -> None:
         """Wait before the next attempt for this partition."""
-        settings = self._network.settings
-        wait_ms = min(settings.retry_backoff_ms << min(state.misses, 20), settings.retry_backoff_max_ms)
+        configs = self._network.configs
+        wait_ms = min(configs.retry_backoff_ms << min(state.misses, 20), configs.retry_backoff_max_ms)
         state.misses += 1
         state.wait_until_ms = self._network.now_ms() + wait_ms
 
@@ -460,7 +460,7 @@ class Fetcher:
         if connection is None:
             return
         max_version = TOPIC_IDS - 1 if any(topic.id == ZERO_UUID for topic in topics) else None
-        settings = self._settings
+        configs = self._config
         names = {topic.id: topic.name for topic in topics}
         requested = {
             TopicPartition(topic.name, position.partition): position
@@ -468,13 +468,11 @@ class Fetcher:
             for position in positions
         }
         # With the rack, the leader would keep suggesting the unreachable replica.
-        replica_is_unreachable = settings.rack and any(
+        replica_is_unreachable = configs.rack and any(
             self._partitions[partition].preferred_replica not in (NO_REPLICA, node) for partition in requested
         )
-        rack = "" if replica_is_unreachable else settings.rack
-        limits = FetchLimits(
-            settings.max_wait_ms, settings.min_bytes, settings.max_bytes, settings.partition_bytes, rack
-        )
+        rack = "" if replica_is_unreachable else configs.rack
+        limits = FetchLimits(configs.max_wait_ms, configs.min_bytes, configs.max_bytes, configs.partition_bytes, rack)
         self._nodes_in_flight.add(node)
 
         def on_response(response: FetchResponse | None) -> None:
@@ -488,10 +486,10 @@ class Fetcher:
                 return
             self._on_fetched(node, fetch_request.fetched_partitions(response, names), requested)
 
-        deadline_ms = now_ms + settings.max_wait_ms + self._network.settings.request_timeout_ms
+        deadline_ms = now_ms + configs.max_wait_ms + self._network.configs.request_timeout_ms
         connection.request(
             ApiKey.FETCH,
-            fetch_request.build_request(limits, settings.committed, topics),
+            fetch_request.build_request(limits, configs.committed, topics),
             deadline_ms,
             on_response,
             newest=max_version,
@@ -521,9 +519,9 @@ class Fetcher:
             state.misses = state.reported_error = 0
             state.leader_epoch = request.epoch
             if data.preferred_replica not in (NO_REPLICA, node):
-                settings = self._network.settings
+                configs = self._network.configs
                 # A fetcher that returned to the leader earlier would be sent away again, and never read anything.
-                preferred_ms = max(settings.metadata_age_ms, settings.retry_backoff_max_ms)
+                preferred_ms = max(configs.metadata_age_ms, configs.retry_backoff_max_ms)
                 state.preferred_replica = data.preferred_replica
                 state.preferred_until_ms = self._network.now_ms() + preferred_ms
             try:
@@ -548,13 +546,11 @@ class Fetcher:
         self._back_off(state)
 
     def _on_error(self, state: _PartitionState, error: int) -> None:
-        if error == ErrorCode.OFFSET_OUT_OF_RANGE and self._settings.reset in RESETS:
+        if error == ErrorCode.OFFSET_OUT_OF_RANGE and self._config.reset in RESETS:
             message = f"Offset {state.next_fetch} of {state.key} is out of range"
-            start = (
-                "start of the duration" if self._settings.reset == "by_duration" else f"{self._settings.reset} offset"
-            )
+            start = "start of the duration" if self._config.reset == "by_duration" else f"{self._config.reset} offset"
             self._network.notice(f"{message}; continuing at the {start}")
-            state.next_fetch = RESETS[self._settings.reset]
+            state.next_fetch = RESETS[self._config.reset]
             self._knows_offsets = False
             state.leader_epoch = state.fetched_epoch = NO_EPOCH
         elif error == ErrorCode.OFFSET_OUT_OF_RANGE:

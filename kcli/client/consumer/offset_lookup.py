@@ -87,7 +87,7 @@ class OffsetRequests:
             if connection is None:
                 continue
             self._nodes_in_flight.add(node)
-            timeout_ms = self._network.settings.request_timeout_ms
+            timeout_ms = self._network.configs.request_timeout_ms
             request = ListOffsetsRequest(
                 replica_id=NO_REPLICA,
                 isolation_level=int(self._committed),
@@ -146,8 +146,8 @@ class OffsetLookup:
             if self._retry_at_ms.get(partition, 0) <= now_ms
         }
         requested = self._requests.request(due_times, self._on_offsets) if due_times else []
-        self._retry_at_ms |= dict.fromkeys(requested, now_ms + self._network.settings.retry_backoff_ms)
-        return float(self._network.settings.retry_backoff_ms)
+        self._retry_at_ms |= dict.fromkeys(requested, now_ms + self._network.configs.retry_backoff_ms)
+        return float(self._network.configs.retry_backoff_ms)
 
     def _on_offsets(self, offsets: Mapping[TopicPartition, FoundOffset]) -> None:
         for partition, offset in offsets.items():

@@ -125,7 +125,7 @@ def request_epoch_ends(
         connection.request(
             ApiKey.OFFSET_FOR_LEADER_EPOCH,
             OffsetForLeaderEpochRequest(NO_REPLICA, topics),
-            network.now_ms() + network.settings.request_timeout_ms,
+            network.now_ms() + network.configs.request_timeout_ms,
             partial(_on_response, network, {partition: positions[partition] for partition in entries}, on_ends),
         )
     return requested
@@ -182,7 +182,7 @@ def _check_last_record(
     connection.request(
         ApiKey.FETCH,
         fetch_request.build_request(ONE_BATCH, committed=False, positions={topic: [last_record]}),
-        network.now_ms() + network.settings.request_timeout_ms,
+        network.now_ms() + network.configs.request_timeout_ms,
         on_response,
         newest=TOPIC_IDS - 1 if topic.id == ZERO_UUID else None,
     )

@@ -96,7 +96,7 @@ class CreatedTopic(NamedTuple):
     id: str
     partitions: int
     replication_factor: int
-    settings: Mapping[str, str | None] = {}
+    configs: Mapping[str, str | None] = {}
 
 
 class Reassignment(NamedTuple):
@@ -126,7 +126,7 @@ class Synonym(NamedTuple):
     source: str
 
 
-class Setting(NamedTuple):
+class ConfigEntry(NamedTuple):
     """A config of a resource, whose value is None if it is sensitive.
 
     `source` has Kafka's name, such as DYNAMIC_TOPIC_CONFIG.
@@ -149,7 +149,7 @@ class TopicDescription(NamedTuple):
     """A topic with its config overrides, effective min.insync.replicas, and reassignments by partition."""
 
     topic: Topic
-    settings: tuple[Setting, ...]
+    configs: tuple[ConfigEntry, ...]
     min_isr: int
     moves: Mapping[int, Reassignment]
 
@@ -167,7 +167,7 @@ class TopicDescription(NamedTuple):
         return len(partition.replicas) - len(move.adding)
 
 
-class SettingManual(NamedTuple):
+class ConfigManual(NamedTuple):
     """The documentation of a config. `choices` lists its valid values, if there are only a few.
 
     factors  the broker configs that supply its default, each with the factor that converts to this config's unit
@@ -179,7 +179,7 @@ class SettingManual(NamedTuple):
     factors: Mapping[str, int] = {}
 
 
-class SettingChange(NamedTuple):
+class ConfigChange(NamedTuple):
     """A change of a config. The operation is set, delete, append or subtract."""
 
     name: str

@@ -96,7 +96,7 @@ class AccessVerdict(NamedTuple):
     hosts: Mapping[str, bool] = {}
 
 
-class AuthorizerSettings(NamedTuple):
+class AuthorizerConfig(NamedTuple):
     """The configs of the brokers' authorizer.
 
     super_users       the principals in super.users; None: brokers do not report them

@@ -491,7 +491,7 @@ def _needs_retry(error: OSError) -> bool:
 
 def open_connection(
     address: Address,
-    settings: Mapping[str, str],
+    configs: Mapping[str, str],
     timeout_s: float,
     now_ms: Callable[[], float] = monotonic_ms,
     expected: cluster_check.ExpectedBroker | None = None,
@@ -505,8 +505,8 @@ def open_connection(
               ClusterChanged: the broker belongs to another cluster
               Failure: an invalid config, a rejected certificate or password, or no Kafka broker
     """
-    client_id = sockets.client_id(settings)
-    opened, lifetime_ms = sockets.open_session(address, settings, timeout_s)
+    client_id = sockets.client_id(configs)
+    opened, lifetime_ms = sockets.open_session(address, configs, timeout_s)
     broker = f"{address[0]}:{address[1]}"
     try:
         deadline = Deadline(timeout_s)

@@ -22,7 +22,7 @@ from kcli.client.connection import Address, Connection
 from kcli.client.connection.broker_wait import is_unknown_host
 from kcli.client.connection.cluster_pin import ClusterPin
 from kcli.client.pipeline.broker_connection import BrokerConnection, ConnectionLost, open_connection
-from kcli.client.pipeline.client_settings import NetworkSettings
+from kcli.client.pipeline.client_configs import NetworkConfig
 from kcli.client.pipeline.idle_connections import IdleConnections
 from kcli.client.pipeline.meter import CLIENT, Meter
 from kcli.client.pipeline.throttling import ThrottleTime
@@ -67,7 +67,7 @@ class Network:
     def __init__(
         self,
         connection: Connection,
-        settings: NetworkSettings | None = None,
+        config: NetworkConfig | None = None,
         *,
         clock: Callable[[], float] = time.monotonic,
         rng: random.Random | None = None,
@@ -78,9 +78,9 @@ class Network:
         self._connection = connection
         self._clock = clock
         self._check_metadata = check_metadata
-        self.settings = settings or NetworkSettings.of(connection.settings)
+        self.configs = config or NetworkConfig.of(connection.configs)
         self._pin = connection.pin or ClusterPin()
-        self._checks_brokers = cluster_check.is_enabled(connection.settings)
+        self._checks_brokers = cluster_check.is_enabled(connection.configs)
         self._rng = rng or random.Random()
         self.notice = notice
         self.meter = Meter(self.now_ms) if metered else None
@@ -89,7 +89,7 @@ class Network:
         self._connections: dict[int, BrokerConnection] = {}
         # Connections whose SASL session expires, and when to open their replacement sockets
         self._renew_at: dict[BrokerConnection, float] = {}
-        self._idle_connections = IdleConnections(self.settings.idle_ms, self.now_ms())
+        self._idle_connections = IdleConnections(self.configs.idle_ms, self.now_ms())
         self.changes = 0  # of connections and of the metadata
         self._opening: dict[int, Address] = {}
         self._retry_at: dict[Place, float] = {}
@@ -114,7 +114,7 @@ class Network:
         self._next_metadata_ms = 0.0
         self.metadata_at = float("-inf")  # when the newest metadata arrived; -inf: never
         # Given once, if a broker hangs up before any metadata has arrived
-        self._login_advice = sockets.sasl_advice(connection.settings)
+        self._login_advice = sockets.sasl_advice(connection.configs)
 
     def __enter__(self) -> Self:
         return self
@@ -154,7 +154,7 @@ class Network:
     def _open_first(self, limit_s: float = NEVER) -> BrokerConnection:
         deadline_ms = self.now_ms() + min(RETURN_MS, limit_s * 1000)
         attempts = 0
-        connect_ms = round(min(self.settings.connect_ms, limit_s * 1000))
+        connect_ms = round(min(self.configs.connect_ms, limit_s * 1000))
         openers = [partial(self._open_connection, address, connect_ms) for address in self._connection.bootstrap]
         while isinstance(connection := parallel.first_success(openers, self._notice_silence), list):
             closed_early = next((failure for failure in connection if isinstance(failure, HungUp)), None)
@@ -302,7 +302,7 @@ class Network:
 
     def _request_metadata(self) -> None:
         now_ms = self.now_ms()
-        is_due = self._metadata_is_stale or now_ms >= self.metadata_at + self.settings.metadata_age_ms
+        is_due = self._metadata_is_stale or now_ms >= self.metadata_at + self.configs.metadata_age_ms
         if self._metadata_requested or not is_due or now_ms < self._next_metadata_ms:
             return
         connection = self.any_connection()
@@ -310,7 +310,7 @@ class Network:
             return
         self._metadata_is_stale = False
         self._metadata_requested = True
-        self._next_metadata_ms = now_ms + self.settings.retry_backoff_ms
+        self._next_metadata_ms = now_ms + self.configs.retry_backoff_ms
         may_create = self._is_first_creating_request
         self._is_first_creating_request = False
         all_topics = self._metadata_topics is None
@@ -345,12 +345,12 @@ class Network:
             self._identify_seed()
 
         request = MetadataRequest(topics, allow_auto_topic_creation=self._create_topics)
-        connection.request(ApiKey.METADATA, request, now_ms + self.settings.request_timeout_ms, on_response)
+        connection.request(ApiKey.METADATA, request, now_ms + self.configs.request_timeout_ms, on_response)
 
     def _rebootstrap(self, message: str | None) -> None:
         """Close all connections and start again from the bootstrap servers, since the metadata is wrong (KIP-1102)."""
         self._metadata_is_stale = True
-        if self.settings.rebootstrap:
+        if self.configs.rebootstrap:
             self.topology.nodes = {}
             for connection in list(self._connections.values()):
                 self._lose_connection(connection, message)
@@ -372,7 +372,7 @@ class Network:
     def _open_any_connection(self) -> None:
         """Without any connection, try the known nodes and the bootstrap servers in turn (KIP-899)."""
         nodes = list(self.topology.nodes.items())
-        if self.settings.rebootstrap or not nodes:
+        if self.configs.rebootstrap or not nodes:
             nodes += [(SEED, address) for address in self._connection.bootstrap]
         for _ in nodes:
             self._last_candidate = (self._last_candidate + 1) % len(nodes)
@@ -407,12 +407,12 @@ class Network:
         expected = None
         if self._checks_brokers and cluster_id and node != SEED:
             expected = cluster_check.ExpectedBroker(cluster_id, _node_id(node), address)
-        return open_connection(address, self._connection.settings, timeout_ms / 1000, self.now_ms, expected, self._pin)
+        return open_connection(address, self._connection.configs, timeout_ms / 1000, self.now_ms, expected, self._pin)
 
     def _open_in_thread(self, node: int, address: Address) -> None:
         """Open a connection; runs in a separate thread."""
         result: BrokerConnection | Failure
-        timeout_ms = self.settings.patience_ms(self._failures.get((node, address), 0))
+        timeout_ms = self.configs.patience_ms(self._failures.get((node, address), 0))
         try:
             result = self._open_connection(address, timeout_ms, node)
         except Failure as failure:
@@ -436,7 +436,7 @@ class Network:
                 if existing is None:
                     self._add_connection(node, result)
                 elif self._renew_at.get(existing, NEVER) <= self.now_ms():
-                    existing.continue_on(result, self.settings.request_timeout_ms)
+                    existing.continue_on(result, self.configs.request_timeout_ms)
                     self._renew_at[existing] = NEVER
                 else:
                     result.close()
@@ -454,7 +454,7 @@ class Network:
 
     def _backoff_ms(self, failures: int) -> float:
         """How long to wait after this number of failures in a row."""
-        wait_ms = min(self.settings.reconnect_max_ms, self.settings.reconnect_ms << min(failures - 1, 30))
+        wait_ms = min(self.configs.reconnect_max_ms, self.configs.reconnect_ms << min(failures - 1, 30))
         return wait_ms * self._rng.uniform(0.8, 1.2)
 
     def _explain_unreachable(self, node: int, failure: Unreachable) -> Iterator[str]:
@@ -593,7 +593,7 @@ class Network:
         self._selector.unregister(connection)
         self._metadata_is_stale = True
         self._renew_at.pop(connection, None)
-        self._retry_at[node, connection.address] = self.now_ms() + self.settings.reconnect_ms
+        self._retry_at[node, connection.address] = self.now_ms() + self.configs.reconnect_ms
         if message and not was_idle:  # brokers close idle connections: that is not reported
             self.notice(message)
             if hung_up and self._login_advice and self.metadata_at == float("-inf"):
@@ -618,6 +618,6 @@ class Network:
         ]
         # Metadata that cannot be requested now must not end the wait, for example during throttling.
         if not self._metadata_requested and any(node > COORDINATOR for node in self._connections):
-            refresh_ms = float("-inf") if self._metadata_is_stale else self.metadata_at + self.settings.metadata_age_ms
+            refresh_ms = float("-inf") if self._metadata_is_stale else self.metadata_at + self.configs.metadata_age_ms
             times_ms.append(max(refresh_ms, self._next_metadata_ms))
         return max(0.0, min(min(times_ms) - now_ms, FOREVER_MS))

@@ -10,7 +10,7 @@ from itertools import zip_longest
 from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.pipeline.decoding import decompress_records
 from kcli.client.pipeline.encoding import Batch
 from kcli.client.pipeline.network import FOREVER_MS, Network
@@ -45,9 +45,9 @@ class BatchProducer(Sender):
     `network` must be started and track the topics.
     """
 
-    def __init__(self, network: Network, settings: ProducerSettings) -> None:
-        assert settings.idempotence, "without sequence numbers a failure would leave a gap"
-        super().__init__(network, settings, _raise_refusal, self._on_delivered, None, False)
+    def __init__(self, network: Network, config: ProducerConfig) -> None:
+        assert config.idempotence, "without sequence numbers a failure would leave a gap"
+        super().__init__(network, config, _raise_refusal, self._on_delivered, None, False)
         self._delivered_counts = Counter[TopicPartition]()
         self._refusals: dict[TopicPartition, RefusedRecords] = {}
         self._refused_numbers: dict[TopicPartition, Number] = {}
@@ -55,12 +55,12 @@ class BatchProducer(Sender):
     def next_number(self, partition: TopicPartition) -> Number:
         """Return the producer id, epoch and sequence of a partition's next batch, waiting for an id. Raises Failure."""
         queue = self._queue_of(*partition)
-        deadline_ms = self._network.now_ms() + self._settings.max_block_ms
+        deadline_ms = self._network.now_ms() + self._configs.max_block_ms
         while not self._producer_ids.prepare(queue):
             if self._network.now_ms() >= deadline_ms:
-                raise Unreachable(f"No broker has assigned a producer id within {self._settings.max_block_ms} ms.")
+                raise Unreachable(f"No broker has assigned a producer id within {self._configs.max_block_ms} ms.")
             self._producer_ids.request_id()
-            self._network.poll(self._settings.retry_backoff_ms)
+            self._network.poll(self._configs.retry_backoff_ms)
         self._active.pop(queue)
         return queue.next_number
 
@@ -91,7 +91,7 @@ class BatchProducer(Sender):
         self.flush()
         if self._refusals:
             # A batch that is still in flight must not collide with the sequence numbers of the next write.
-            self._network.wait_for_responses(self._settings.request_timeout_ms)
+            self._network.wait_for_responses(self._configs.request_timeout_ms)
         for partition, number in self._refused_numbers.items():
             del self._queues[partition]
             self.continue_at(partition, number)

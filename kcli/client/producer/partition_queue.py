@@ -30,7 +30,7 @@ from itertools import islice
 from kcli.client.model import TopicPartition
 from kcli.client.model.uncertain_errors import UNCERTAIN
 from kcli.client.pipeline import decoding
-from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.pipeline.encoding import NO_PRODUCER, Batch, OpenBatch, marks_between
 from kcli.client.pipeline.topology import STALE_METADATA
 from kcli_protocol.errors import ErrorCode
@@ -103,24 +103,24 @@ class BufferUse:
 class PartitionQueue:
     """The queue of one partition. All queues of a producer share its `BufferUse`."""
 
-    def __init__(self, topic: str, partition: int, settings: ProducerSettings, buffer_use: BufferUse) -> None:
+    def __init__(self, topic: str, partition: int, config: ProducerConfig, buffer_use: BufferUse) -> None:
         self.topic = topic
         self.partition = partition
-        self._settings = settings
+        self._config = config
         self.key = TopicPartition(topic, partition)
-        self.producer_id = NO_ID_YET if settings.idempotence else NO_PRODUCER[0]
+        self.producer_id = NO_ID_YET if config.idempotence else NO_PRODUCER[0]
         self._epoch = 0
         self._sequence = 0
         self.current: OpenBatch | None = None
         self._opened_ms = 0.0
         self._queue: deque[QueuedBatch] = deque()
         self._buffer_use = buffer_use
-        self._batch_size = min(settings.batch_size, settings.max_request)
+        self._batch_size = min(config.batch_size, config.max_request)
         self.target_size = self._batch_size  # of the records of a batch before compression
         self._in_flight_count = 0
         self._retry_ms = 0.0
         self._recovering = self._sequence_is_broken = False
-        self._epoch_is_known = not settings.idempotence  # a broker knows this epoch of the producer
+        self._epoch_is_known = not config.idempotence  # a broker knows this epoch of the producer
 
     # --- adding batches
 
@@ -134,7 +134,7 @@ class PartitionQueue:
     def close(self) -> None:
         """Close the open batch, and queue it."""
         if self.current and self.current.count:
-            self.append(self.current.close(self._settings.codec, self._settings.level), self._opened_ms)
+            self.append(self.current.close(self._config.codec, self._config.level), self._opened_ms)
         self.current = None
 
     def append(self, closed_batch: Batch, opened_ms: float) -> None:
@@ -222,7 +222,7 @@ class PartitionQueue:
         if self.needs_producer_id:
             return []
         # Batches in flight are the first of the queue: they are sent in order, and alone if sent out of order.
-        stop = min(first + max_batches, self._settings.in_flight if self._epoch_is_known else 1)
+        stop = min(first + max_batches, self._config.in_flight if self._epoch_is_known else 1)
         batches = []
         follows_uncertain = first > 0 and self._queue[first - 1].may_be_in_log
         for batch in islice(self._queue, first, stop):
@@ -253,7 +253,7 @@ class PartitionQueue:
         batch.in_flight = False
         self._in_flight_count -= 1
         self._recovering = True
-        if self._settings.transactional_id and (
+        if self._config.transactional_id and (
             error in FENCED or (error in UNKNOWN_SEQUENCE and self._queue[0] is batch)
         ):
             return self._give_up(batch)  # only the coordinator can assign the next epoch, for another transaction
@@ -278,11 +278,11 @@ class PartitionQueue:
             self._schedule_retry(batch, now_ms)
         else:
             return self._give_up(batch)
-        return self._give_up(batch) if batch.attempts > self._settings.retries else Outcome.RETRY
+        return self._give_up(batch) if batch.attempts > self._config.retries else Outcome.RETRY
 
     def remove_expired(self, now_ms: float) -> list[QueuedBatch]:
         """Give up batches that have waited for too long, except for those in flight."""
-        oldest_ms = now_ms - self._settings.delivery_ms
+        oldest_ms = now_ms - self._config.delivery_ms
         if self.current and self._opened_ms <= oldest_ms:
             self.close()  # it was never sent: the partition has no leader
         if not self._queue or self._queue[0].created_ms > oldest_ms:
@@ -298,10 +298,10 @@ class PartitionQueue:
         A past time means that it is blocked.
         """
         if self.current:
-            yield self._opened_ms + self._settings.linger_ms
-            yield self._opened_ms + self._settings.delivery_ms
+            yield self._opened_ms + self._config.linger_ms
+            yield self._opened_ms + self._config.delivery_ms
         if self._queue:
-            yield self._queue[0].created_ms + self._settings.delivery_ms
+            yield self._queue[0].created_ms + self._config.delivery_ms
             yield self._retry_ms
 
     # --- rules
@@ -336,8 +336,8 @@ class PartitionQueue:
         return None
 
     def _schedule_retry(self, batch: QueuedBatch, now_ms: float) -> None:
-        wait_ms = self._settings.retry_backoff_ms << min(max(batch.attempts - 1, 0), 20)
-        self._retry_ms = max(self._retry_ms, now_ms + min(wait_ms, self._settings.retry_backoff_max_ms))
+        wait_ms = self._config.retry_backoff_ms << min(max(batch.attempts - 1, 0), 20)
+        self._retry_ms = max(self._retry_ms, now_ms + min(wait_ms, self._config.retry_backoff_max_ms))
 
     def _remove(self, batch: QueuedBatch) -> None:
         self._queue.remove(batch)
@@ -364,7 +364,7 @@ class PartitionQueue:
             number = batch.number
             if number and number != NO_PRODUCER:
                 number = number[0], number[1], (number[2] + skipped) & MAX_SEQUENCE
-            closed_half = half.close(batch.encoded.codec, self._settings.level)
+            closed_half = half.close(batch.encoded.codec, self._config.level)
             queued = QueuedBatch(closed_half, batch.created_ms, number)
             queued.may_be_in_log = queued.is_part_of_uncertain = batch.may_be_in_log
             self._queue.insert(position, queued)

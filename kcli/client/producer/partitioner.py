@@ -16,7 +16,7 @@ from functools import lru_cache
 from itertools import groupby
 from typing import Final
 
-from kcli.client.pipeline.client_settings import JAVA_PARTITIONER
+from kcli.client.pipeline.client_configs import JAVA_PARTITIONER
 
 _SEED: Final = 0x9747B28C
 _M: Final = 0x5BD1E995

@@ -13,7 +13,7 @@ from typing import cast
 
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline import encoding
-from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.pipeline.encoding import RECORD_OVERHEAD, SINGLE_RECORD_OVERHEAD, Batch, Headers, RecordChunk
 from kcli.client.pipeline.meter import timing
 from kcli.client.pipeline.network import FOREVER_MS, Network
@@ -42,7 +42,7 @@ class Producer(Sender):
     def __init__(
         self,
         network: Network,
-        settings: ProducerSettings,
+        config: ProducerConfig,
         *,
         failed: Callable[[FailedRecords], None],
         delivered: Callable[[str, int, Batch], None] = lambda topic, partition, batch: None,
@@ -51,16 +51,16 @@ class Producer(Sender):
         identity: ProducerIdSource | None = None,
         offsets: bool = False,
     ) -> None:
-        super().__init__(network, settings, failed, delivered, identity, offsets)
+        super().__init__(network, config, failed, delivered, identity, offsets)
         self._timestamp_ms = timestamp_ms
         self._rng = rng or random.Random()
-        self._hashes_null_keys = not settings.partitioner.endswith("random")
+        self._hashes_null_keys = not config.partitioner.endswith("random")
         self._sticky: dict[str, StickyPartitioner] = {}
-        self._partitions = AvailablePartitions(network, settings.max_block_ms, settings.rack)
+        self._partitions = AvailablePartitions(network, config.max_block_ms, config.rack)
         self._burst_batches = self._burst_bytes = 0  # closed since the last burst was sent
         # Since when a quota throttles, and the bytes delivered before
         self._throttled_since: tuple[float, int] | None = None
-        self._largest = min(settings.max_request, settings.buffer_memory)  # of a record
+        self._largest = min(config.max_request, config.buffer_memory)  # of a record
 
     def partitions(self, topic: str) -> int:
         """The number of partitions of a topic; waits until it is known. Raises Failure."""
@@ -125,9 +125,9 @@ class Producer(Sender):
     def _fixed_partitions(self, chunk: RecordChunk, partition_count: int) -> Sequence[int | None]:
         """The partition that each record specifies, or else that of its key; None if it may go to any partition."""
         specified = chunk.partitions or [None] * len(chunk.values)
-        if not chunk.keys or self._settings.ignore_keys or None not in specified:
+        if not chunk.keys or self._configs.ignore_keys or None not in specified:
             return specified
-        by_key = partitions_by_key(chunk.keys, partition_count, self._settings.partitioner)
+        by_key = partitions_by_key(chunk.keys, partition_count, self._configs.partitioner)
         return [
             by_key.get(key) if partition is None else partition
             for key, partition in zip(chunk.keys, specified, strict=True)
@@ -144,15 +144,15 @@ class Producer(Sender):
         sizes = list(map(len, values))
         has_one_size = sizes.count(sizes[0]) == len(sizes)
         largest = sizes[0] if has_one_size else max(sizes)
-        if largest + 128 > self._largest or self._settings.round_robin:
+        if largest + 128 > self._largest or self._configs.round_robin:
             return False
         sticky = self._sticky_partitioner(topic)
         time_ms = self._timestamp_ms()
         now_ms = self._network.now_ms()
-        codec = self._settings.codec
-        level = self._settings.level
+        codec = self._configs.codec
+        level = self._configs.level
         # A batch is never older than its delivery timeout, which limits its time differences.
-        overhead = encoding.value_overhead(largest, self._settings.delivery_ms)
+        overhead = encoding.value_overhead(largest, self._configs.delivery_ms)
         if has_one_size:
             ends: Sequence[int] = range(0, (largest + overhead) * len(sizes) + 1, largest + overhead)
         else:
@@ -191,7 +191,7 @@ class Producer(Sender):
         self._burst_batches += 1
         self._burst_bytes += size
         full_burst = max(self._max_burst, len(self._active) // QUEUES_PER_BATCH)
-        if self._buffer_use.held_bytes > self._settings.buffer_memory:
+        if self._buffer_use.held_bytes > self._configs.buffer_memory:
             with timing(self._network.meter, "room"):
                 self._make_room()
         elif self._burst_batches >= full_burst or self._burst_bytes >= BURST_BYTES:
@@ -209,9 +209,9 @@ class Producer(Sender):
         network = self._network
         self._throttled_since = self._throttled_since or (network.now_ms(), buffer_use.delivered_bytes)
         since_ms, delivered_before = self._throttled_since
-        while buffer_use.held_bytes > self._max_burst * self._settings.batch_size:
+        while buffer_use.held_bytes > self._max_burst * self._configs.batch_size:
             bytes_per_ms = (buffer_use.delivered_bytes - delivered_before) / max(network.now_ms() - since_ms, 1.0)
-            if buffer_use.held_bytes <= bytes_per_ms * self._settings.delivery_ms * PATIENCE:
+            if buffer_use.held_bytes <= bytes_per_ms * self._configs.delivery_ms * PATIENCE:
                 break
             self.poll(FOREVER_MS)
 
@@ -220,17 +220,17 @@ class Producer(Sender):
 
         Raises Failure: there is no room in time.
         """
-        buffer_memory = self._settings.buffer_memory
-        deadline_ms = self._network.now_ms() + self._settings.max_block_ms
-        target_bytes = buffer_memory - min(buffer_memory // 8, self._max_burst * self._settings.batch_size)
+        buffer_memory = self._configs.buffer_memory
+        deadline_ms = self._network.now_ms() + self._configs.max_block_ms
+        target_bytes = buffer_memory - min(buffer_memory // 8, self._max_burst * self._configs.batch_size)
         while self.held_bytes > target_bytes:
             remaining_ms = deadline_ms - self._network.now_ms()
             if remaining_ms > 0:
                 self.poll(remaining_ms)
             elif self.held_bytes > buffer_memory:
                 raise Failure(
-                    f"Failed to allocate {self._settings.batch_size} bytes within the configured max blocking time "
-                    f"{self._settings.max_block_ms} ms. Total memory: {buffer_memory} bytes."
+                    f"Failed to allocate {self._configs.batch_size} bytes within the configured max blocking time "
+                    f"{self._configs.max_block_ms} ms. Total memory: {buffer_memory} bytes."
                 )
             else:
                 break
@@ -238,10 +238,10 @@ class Producer(Sender):
     def _report_too_large(self, topic: str, chunk: RecordChunk, index: int, size: int) -> None:
         """Report a record that exceeds the maximum size."""
         name = "max.request.size"
-        limit = self._settings.max_request
+        limit = self._configs.max_request
         if size <= limit:
             name = "buffer.memory"
-            limit = self._settings.buffer_memory
+            limit = self._configs.buffer_memory
         reason = (
             f"The message is {size} bytes when serialized which is larger than {limit}, "
             f"which is the value of the {name} configuration."
@@ -252,9 +252,9 @@ class Producer(Sender):
 
     def _sticky_partitioner(self, topic: str) -> StickyPartitioner:
         if topic not in self._sticky:
-            partitioner_class = RoundRobinPartitioner if self._settings.round_robin else StickyPartitioner
-            queued = partial(self._waiting_batches, topic) if self._settings.adaptive else None
-            self._sticky[topic] = partitioner_class(self._settings.batch_size, self._rng, queued)
+            partitioner_class = RoundRobinPartitioner if self._configs.round_robin else StickyPartitioner
+            queued = partial(self._waiting_batches, topic) if self._configs.adaptive else None
+            self._sticky[topic] = partitioner_class(self._configs.batch_size, self._rng, queued)
         return self._sticky[topic]
 
     def _waiting_batches(self, topic: str, partition: int) -> int:

@@ -4,7 +4,7 @@ Source: KIP-98 (InitProducerId without a transactional id).
 """
 
 from kcli.client.pipeline.api_versions import TOPIC_IDS
-from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.pipeline.network import Network
 from kcli.client.producer.partition_queue import PartitionQueue
 from kcli.errors import Refused
@@ -35,9 +35,9 @@ class ProducerIdSource:
     transactional_id: str | None = None
     attributes = 0  # of every batch
 
-    def __init__(self, network: Network, settings: ProducerSettings) -> None:
+    def __init__(self, network: Network, config: ProducerConfig) -> None:
         self._network = network
-        self._settings = settings
+        self._configs = config
         self.producer: InitProducerIdResponse | None = None
         self._next_ms = 0.0
         self._requested = False
@@ -63,7 +63,7 @@ class ProducerIdSource:
         if self._requested or link is None or now < self._next_ms:
             return
         self._requested = True
-        self._next_ms = now + self._settings.retry_backoff_ms
+        self._next_ms = now + self._configs.retry_backoff_ms
 
         def on_response(response: InitProducerIdResponse | None) -> None:
             self._requested = False
@@ -75,7 +75,7 @@ class ProducerIdSource:
                 raise Refused(response.error_code)
 
         request = InitProducerIdRequest(transactional_id=None, transaction_timeout_ms=NO_TIMEOUT)
-        link.request(ApiKey.INIT_PRODUCER_ID, request, now + self._settings.request_timeout_ms, on_response)
+        link.request(ApiKey.INIT_PRODUCER_ID, request, now + self._configs.request_timeout_ms, on_response)
 
     def prepare(self, outbox: PartitionQueue) -> bool:
         """Give a queue a producer id if it needs one; returns whether it may send."""

@@ -12,7 +12,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.pipeline import decoding
 from kcli.client.pipeline.api_versions import TOPIC_IDS
 from kcli.client.pipeline.broker_connection import BrokerConnection
-from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.pipeline.encoding import Batch
 from kcli.client.pipeline.meter import CLIENT
 from kcli.client.pipeline.network import FOREVER_MS, Network
@@ -71,14 +71,14 @@ class Sender:
     def __init__(
         self,
         network: Network,
-        settings: ProducerSettings,
+        config: ProducerConfig,
         failed: Callable[[FailedRecords], None],
         delivered: Callable[[str, int, Batch], None],
         identity: ProducerIdSource | None,
         offsets: bool,
     ) -> None:
         self._network = network
-        self._settings = settings
+        self._configs = config
         self._failed = failed
         self._delivered = delivered
         self._queues: dict[TopicPartition, PartitionQueue] = {}
@@ -89,11 +89,11 @@ class Sender:
         self._leaderless_since_ms: dict[PartitionQueue, float] = {}  # infinite once the user has been notified
         self._flushing = False
         self._wants_offsets = offsets
-        self._linger_ms = float(settings.linger_ms)  # how long open batches wait at present
+        self._linger_ms = float(config.linger_ms)  # how long open batches wait at present
         self._expire_ms = 0.0
         self._has_new_results = False  # a batch was delivered or given up since `poll` was called
-        self._producer_ids = identity or ProducerIdSource(network, settings)
-        self._max_burst = min(settings.in_flight, MOST_AT_ONCE)
+        self._producer_ids = identity or ProducerIdSource(network, config)
+        self._max_burst = min(config.in_flight, MOST_AT_ONCE)
         self.hold: DeferredStop | None = None  # checked during every wait
         _keep_freed_memory()
 
@@ -123,7 +123,7 @@ class Sender:
         queue = self._queues.get(TopicPartition(topic, partition))
         if queue is None:
             queue = self._queues[TopicPartition(topic, partition)] = PartitionQueue(
-                topic, partition, self._settings, self._buffer_use
+                topic, partition, self._configs, self._buffer_use
             )
         self._active.setdefault(queue)
         return queue
@@ -135,7 +135,7 @@ class Sender:
         if timeout_ms > 0:
             now_ms = self._network.now_ms()  # a batch that becomes due from now on must end the wait
             self._has_new_results = False
-            while self._send_ready() and not self._settings.acks:
+            while self._send_ready() and not self._configs.acks:
                 self._network.flush()  # data accepted by the sockets makes room for more, and no response reports it
             if self._flushing and not self._active:
                 # Without acknowledgements no response ends the wait.
@@ -168,7 +168,7 @@ class Sender:
                 self.poll(min(remaining_ms, FOREVER_MS))
         finally:
             self._flushing = False
-            self._linger_ms = float(self._settings.linger_ms)
+            self._linger_ms = float(self._configs.linger_ms)
         return True
 
     def reduce_backlog(self) -> None:
@@ -183,13 +183,13 @@ class Sender:
                 self.poll(0)  # the latency of a batch ends when its response is read
             self._wait_for_small_backlog()
         finally:
-            self._linger_ms = float(self._settings.linger_ms)
+            self._linger_ms = float(self._configs.linger_ms)
 
     def _wait_for_small_backlog(self) -> None:
         # Each connection needs batches for all requests in flight, and a burst to replace the acknowledged batches.
-        batch_count = (self._settings.in_flight + self._max_burst) * self._network.connection_count
-        target_bytes = max(AMPLE_BYTES, batch_count * self._settings.batch_size)
-        quick_polls = QUICK_POLLS if self._settings.acks and self._has_one_broker else 0
+        batch_count = (self._configs.in_flight + self._max_burst) * self._network.connection_count
+        target_bytes = max(AMPLE_BYTES, batch_count * self._configs.batch_size)
+        quick_polls = QUICK_POLLS if self._configs.acks and self._has_one_broker else 0
         deadline_ms = self._network.now_ms() + EASE_MS
         empty_polls = 0
         while (held_bytes := self.held_bytes) > target_bytes and (
@@ -237,7 +237,7 @@ class Sender:
 
     def _send_ready(self) -> bool:
         """Send the batches that are ready. Returns whether there were any."""
-        if self._settings.idempotence and self._producer_ids.producer is None and self._active:
+        if self._configs.idempotence and self._producer_ids.producer is None and self._active:
             self._producer_ids.request_id()
         if self._producer_ids.must_abandon:
             self.abandon()
@@ -264,7 +264,7 @@ class Sender:
             if sender is None:
                 continue
             size = sizes.get(sender.connection, 0) + queue.next_size + BATCH_OVERHEAD_BYTES + len(queue.topic)
-            if size > self._settings.max_request and sender.connection in requests:
+            if size > self._configs.max_request and sender.connection in requests:
                 continue
             for batch in self._next_batches(queue, now_ms, 1):
                 self._active[queue] = self._active.pop(queue)
@@ -315,7 +315,7 @@ class Sender:
         """
         network = self._network
         producer_ids = self._producer_ids
-        settings = self._settings
+        configs = self._configs
         leader = network.topology.leader(queue.topic, queue.partition)
         if leader is None:
             network.refresh_metadata()
@@ -330,9 +330,9 @@ class Sender:
             connection.version(ApiKey.PRODUCE), producer_ids.produce_version, TOPIC_IDS - (topic.id == ZERO_UUID)
         )
         options = ProduceOptions(
-            settings.acks,
-            settings.request_timeout_ms,
-            settings.in_flight,
+            configs.acks,
+            configs.request_timeout_ms,
+            configs.in_flight,
             producer_ids.attributes,
             producer_ids.transactional_id,
             self._wants_offsets,

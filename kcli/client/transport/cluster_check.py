@@ -18,7 +18,7 @@ from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.primitives import Malformed
 
-SETTING = "metadata.cluster.check.enable"
+CONFIG = "metadata.cluster.check.enable"
 CHECKED_SINCE = 5  # the version of ApiVersions
 
 
@@ -34,15 +34,15 @@ class WrongBroker(Unreachable):
     """A different broker responds at an address from the metadata: the client has to rebootstrap."""
 
 
-def is_enabled(settings: Mapping[str, str]) -> bool:
+def is_enabled(configs: Mapping[str, str]) -> bool:
     """Return whether to verify brokers; never with metadata.recovery.strategy=none.
 
     Raises Setup for an invalid value.
     """
-    text = settings.get(SETTING, "true")
+    text = configs.get(CONFIG, "true")
     if text.lower() not in ("true", "false"):
-        raise Setup(f"Invalid value {text} for configuration {SETTING}: Expected value to be either true or false")
-    return text.lower() == "true" and settings.get("metadata.recovery.strategy", "").lower() != "none"
+        raise Setup(f"Invalid value {text} for configuration {CONFIG}: Expected value to be either true or false")
+    return text.lower() == "true" and configs.get("metadata.recovery.strategy", "").lower() != "none"
 
 
 def check_broker(

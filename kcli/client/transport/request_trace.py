@@ -23,10 +23,10 @@ class RequestTracer(Protocol):
     findings: dict[Any, None]
     cluster: tuple[str, ...]
 
-    def on_login(self, settings: Mapping[str, str]) -> None:
+    def on_login(self, configs: Mapping[str, str]) -> None:
         """Record that a connection was opened with these configs."""
 
-    def assign(self, findings: Sequence[Any], cluster: tuple[str, ...], settings: Mapping[str, str]) -> None:
+    def assign(self, findings: Sequence[Any], cluster: tuple[str, ...], configs: Mapping[str, str]) -> None:
         """Attribute findings to this cluster, unless they already have a cluster. For commands with two clusters."""
 
     def on_response(self, api: int, version: int, request: Sequence[Buffer], response: Buffer) -> None:

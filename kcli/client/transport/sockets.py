@@ -42,53 +42,53 @@ class Session(NamedTuple):
     lifetime_ms: int
 
 
-def open_session(address: Address, settings: Mapping[str, str], timeout_s: float) -> Session:
+def open_session(address: Address, configs: Mapping[str, str], timeout_s: float) -> Session:
     """Open, encrypt and authenticate a connection within `timeout_s`, which remains its timeout.
 
     The timeout does not cover requests for tokens and Kerberos tickets, which have separate timeouts.
     raises  Unreachable: rejected, unknown host, no response, closed (HungUp)
             Setup: an invalid or unsupported config, a rejected certificate or password
     """
-    protocol = settings.get("security.protocol", "PLAINTEXT").upper()
+    protocol = configs.get("security.protocol", "PLAINTEXT").upper()
     if protocol not in PROTOCOLS:
         raise Setup(f"security.protocol: {protocol} is not one of {', '.join(PROTOCOLS)}", advice_on_value(protocol))
     if protocol == "PLAINTEXT":
-        session = _session(protocol, address, settings, timeout_s)
+        session = _session(protocol, address, configs, timeout_s)
     else:
         from kcli_security.security_error import ProviderUnavailable, SecurityError  # as below
 
         try:
-            session = _session(protocol, address, settings, timeout_s)
+            session = _session(protocol, address, configs, timeout_s)
         except ProviderUnavailable as error:
             raise AuthenticationUnavailable(error.message, error.advice) from error
         except SecurityError as error:
             raise Setup(error.message, error.advice) from error
     session.socket.settimeout(timeout_s)
     if request_trace.tracer:
-        request_trace.tracer.on_login(settings)
+        request_trace.tracer.on_login(configs)
     return session
 
 
-def _session(protocol: str, address: Address, settings: Mapping[str, str], timeout_s: float) -> Session:
-    sasl_exchange = _start_sasl(settings, address) if protocol.startswith("SASL") else None
-    tls_context = _tls_context(settings) if protocol.endswith("SSL") else None
-    buffer_sizes = _buffer_sizes(settings)
+def _session(protocol: str, address: Address, configs: Mapping[str, str], timeout_s: float) -> Session:
+    sasl_exchange = _start_sasl(configs, address) if protocol.startswith("SASL") else None
+    tls_context = _tls_context(configs) if protocol.endswith("SSL") else None
+    buffer_sizes = _buffer_sizes(configs)
     deadline = Deadline(timeout_s)
-    connected = _connect(_routed(address, settings), deadline, buffer_sizes, tls_context)
+    connected = _connect(_routed(address, configs), deadline, buffer_sizes, tls_context)
     lifetime_ms = 0
     try:
         if tls_context:
             _start_tls(cast("ssl.SSLSocket", connected), address, deadline)
         if sasl_exchange:
-            lifetime_ms = _authenticate(connected, settings, sasl_exchange, address, deadline)
+            lifetime_ms = _authenticate(connected, configs, sasl_exchange, address, deadline)
     except BaseException:
         connected.close()
         raise
     return Session(connected, lifetime_ms)
 
 
-def _routed(address: Address, settings: Mapping[str, str]) -> Address:
-    for route in settings.get(ROUTES, "").split(","):
+def _routed(address: Address, configs: Mapping[str, str]) -> Address:
+    for route in configs.get(ROUTES, "").split(","):
         advertised, _, actual = route.partition("=")
         if advertised == f"{address[0]}:{address[1]}":
             host, _, port = actual.rpartition(":")
@@ -96,9 +96,9 @@ def _routed(address: Address, settings: Mapping[str, str]) -> Address:
     return address
 
 
-def client_id(settings: Mapping[str, str]) -> str:
+def client_id(configs: Mapping[str, str]) -> str:
     """The name by which brokers know this client. Raises Setup: it is too long for requests."""
-    name = settings.get("client.id", "kcli")
+    name = configs.get("client.id", "kcli")
     if len(name.encode(errors="replace")) > MAX_STRING_BYTES:
         raise Setup(f"client.id has {len(name)} characters, but the limit is {MAX_STRING_BYTES} bytes")
     return name
@@ -122,26 +122,26 @@ def early_end(address: Address, error: OSError, during: str) -> Failure:
     )
 
 
-def sasl_advice(settings: Mapping[str, str]) -> str | None:
+def sasl_advice(configs: Mapping[str, str]) -> str | None:
     """Return advice for a broker that responds to ApiVersions but disconnects at the next request, as a SASL port
     does.
     """
-    protocol = settings.get("security.protocol", "PLAINTEXT").upper()
+    protocol = configs.get("security.protocol", "PLAINTEXT").upper()
     if protocol.startswith("SASL"):
         return None
     return f"This port may require SASL: set security.protocol=SASL_{protocol}, sasl.mechanism and sasl.jaas.config."
 
 
-def _start_sasl(settings: Mapping[str, str], address: Address) -> "LogIn":
+def _start_sasl(configs: Mapping[str, str], address: Address) -> "LogIn":
     from kcli.client.connection import sasl  # as below
 
-    return sasl.start_authentication(settings, address[0])
+    return sasl.start_authentication(configs, address[0])
 
 
-def _tls_context(settings: Mapping[str, str]) -> "ssl.SSLContext":
+def _tls_context(configs: Mapping[str, str]) -> "ssl.SSLContext":
     from kcli_security import tls
 
-    return tls.client_context(settings)
+    return tls.client_context(configs)
 
 
 def _reason_text(reason: str) -> str:
@@ -149,11 +149,11 @@ def _reason_text(reason: str) -> str:
     return re.sub(r"^(SSLV3|TLSV\d+)_ALERT_", "", reason).replace("_", " ").lower()
 
 
-def _buffer_sizes(settings: Mapping[str, str]) -> dict[int, int]:
+def _buffer_sizes(configs: Mapping[str, str]) -> dict[int, int]:
     """Return the configured socket buffer sizes by socket option. Unset configs and -1 are left to the system."""
     sizes = {}
     for name, option in BUFFERS.items():
-        text = settings.get(name, "-1").strip()
+        text = configs.get(name, "-1").strip()
         size = int(text) if re.fullmatch(r"[+-]?[0-9]{1,10}", text) else 1 << 31
         if size >= 1 << 31:
             raise Setup(f"Invalid value {text} for configuration {name}: Not a number of type INT")
@@ -238,7 +238,7 @@ def _tls_failure(message: str, advice: str) -> NotAuthenticated:
 
 
 def _authenticate(
-    connected: socket.socket, settings: Mapping[str, str], sasl_exchange: "LogIn", address: Address, deadline: Deadline
+    connected: socket.socket, configs: Mapping[str, str], sasl_exchange: "LogIn", address: Address, deadline: Deadline
 ) -> int:
     """Authenticate with SASL, and return the session lifetime in ms (0: unlimited)."""
     from kcli_protocol.messages.sasl_authenticate import SaslAuthenticateRequest, SaslAuthenticateResponse
@@ -246,7 +246,7 @@ def _authenticate(
 
     mechanism, conversation = sasl_exchange
     broker = f"{address[0]}:{address[1]}"
-    name = client_id(settings)
+    name = client_id(configs)
     lifetime_ms = 0
     try:
         _, versions = frames.decode_first_api_versions(

@@ -13,11 +13,11 @@ from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import NO_LEADER, BrokerEpoch, DirectoryId, LeaderEpoch, NodeId, ProducerId, TopicId
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
 from kcli_server.metadata import bootstrap
+from kcli_server.metadata.configs_lookup import StaticConfigs
 from kcli_server.metadata.controller import new_partitions, topics
 from kcli_server.metadata.delta import apply_records
 from kcli_server.metadata.image import RECOVERED, Image
 from kcli_server.metadata.metadata_records import FeatureRange, Record, RegisterBrokerRecord
-from kcli_server.metadata.settings_lookup import StaticSettings
 from kcli_server.metadata.snapshot_records import partition_record
 from kcli_server.model.features import ELR_VERSION, SUPPORTED
 
@@ -47,7 +47,7 @@ def register_broker(image: Image, broker: NodeId, incarnation: UUID, directories
 
 def create_topics(
     image: Image,
-    static: StaticSettings,
+    static: StaticConfigs,
     definitions: Mapping[TopicId, CreatableTopic],
     random_below: Callable[[int], int],
     *,

@@ -47,7 +47,7 @@ class TopicDefinition(NamedTuple):
     name: str
     id: str
     partitions: int
-    settings: Mapping[str, str] = {}
+    configs: Mapping[str, str] = {}
 
 
 class LocalLog(NamedTuple):
@@ -178,8 +178,8 @@ class StoppedCluster:
     def create_topics(self, topics: Sequence[TopicDefinition]) -> None:
         """Create topics, with the cluster's default replication factor."""
         definitions = {}
-        for name, topic_id, partitions, settings in topics:
-            configs = [CreatableTopicConfig(*setting) for setting in settings.items()]
+        for name, topic_id, partitions, config_values in topics:
+            configs = [CreatableTopicConfig(*config) for config in config_values.items()]
             definitions[TopicId(uuid_of(topic_id))] = CreatableTopic(name, partitions, DEFAULT, configs=configs)
         self._create(definitions)
 
@@ -241,9 +241,9 @@ class StoppedCluster:
         with self._changing_logs():
             log = node.logs.get(*key)
             if log is None:
-                settings = node.log_settings(self._image, topic.name)
+                configs = node.log_configs(self._image, topic.name)
                 directory = topic.partitions[key.partition].directory(node.id)
-                log = node.logs.create_log(*key, topic.topic_id, settings, directory, log_start=start)
+                log = node.logs.create_log(*key, topic.topic_id, configs, directory, log_start=start)
             elif log.topic_id is None:  # a crash came between its directory and its partition.metadata
                 log.assign_topic_id(topic.topic_id)
         self._writable[key] = log

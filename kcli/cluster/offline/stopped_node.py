@@ -11,12 +11,12 @@ from kcli_protocol.ids import DirectoryId
 from kcli_server.log.log_manager import LogManager
 from kcli_server.log.meta_properties import UnusableDirectory
 from kcli_server.log.os_disk import OsDisk
+from kcli_server.metadata.configs_lookup import broker_configs
 from kcli_server.metadata.image import Image
 from kcli_server.metadata.metadata_records import Record
-from kcli_server.metadata.settings_lookup import broker_settings
-from kcli_server.model.log_settings import LogSettings
-from kcli_server.model.settings.definition import ResourceType
-from kcli_server.model.settings.effective import log_settings
+from kcli_server.model.configs.definition import ResourceType
+from kcli_server.model.configs.effective import log_configs
+from kcli_server.model.log_configs import LogConfig
 from kcli_server.quorum.metadata_quorum import QUORUM_STATE
 from kcli_server.quorum.metadata_snapshots import FIRST, SnapshotId, Snapshots
 from kcli_server.system_ports import SystemClock, SystemRng
@@ -32,7 +32,7 @@ class StoppedNode:
 
     def __init__(self, folder: NodeFolder) -> None:
         folder.prepare_data()
-        self.config = storage.load_config(properties.read(folder.settings), folder.settings, {})
+        self.config = storage.load_config(properties.read(folder.configs), folder.configs, {})
         self.id = self.config.node_id
         disk = OsDisk()
         self.logs = LogManager(
@@ -44,7 +44,7 @@ class StoppedNode:
             raise Failure(str(error)) from error
         try:
             self.check_online()
-            log = self.logs.open_metadata_log(LogSettings())
+            log = self.logs.open_metadata_log(LogConfig())
             self._metadata_folder, self._snapshots = log.path, Snapshots(disk, log.path)
             self.metadata_end = max([SnapshotId(log.leo, log.epochs.latest or 0), *self._snapshots.ids()])
         except BaseException:
@@ -79,14 +79,14 @@ class StoppedNode:
         with open(path, "rb") as file:
             return bool(json.load(file).get("data_version"))
 
-    def log_settings(self, image: Image, topic: str) -> LogSettings:
-        defaults = broker_settings(image, self.config.static, self.id)
-        return log_settings(image.config(ResourceType.TOPIC, topic), defaults)
+    def log_configs(self, image: Image, topic: str) -> LogConfig:
+        defaults = broker_configs(image, self.config.static, self.id)
+        return log_configs(image.config(ResourceType.TOPIC, topic), defaults)
 
     def load_logs(self, image: Image) -> None:
         """Open the logs of all partitions, and recover them after a crash."""
         try:
-            self.logs.load(lambda topic: self.log_settings(image, topic))
+            self.logs.load(lambda topic: self.log_configs(image, topic))
         except UnusableDirectory as error:
             raise Failure(str(error)) from error
         self.check_online()

@@ -55,7 +55,7 @@ def _is_denied(error: Refused | None) -> bool:
 
 def _without_acls(admin: Admin, new: Sequence[Acl]) -> list[ResourcePattern]:
     """Return the resources of `new` that have no ACL yet, and so may be open to all users until they get one."""
-    if not new or authorizer.settings(admin).allows_if_no_acl is False:
+    if not new or authorizer.configs(admin).allows_if_no_acl is False:
         return []
     patterns = dict.fromkeys(acl.pattern for acl in new)
     return [pattern for pattern in patterns if not admin.describe_acls(pattern._replace(match="MATCH"))]

@@ -45,14 +45,14 @@ def check(
         raise Usage("Specify a resource, e.g. --topic or --group")
     parsed_principal = parse_principal(principal)
     verdicts = []
-    settings = authorizer.settings(admin)
+    configs = authorizer.configs(admin)
     for pattern in patterns:
         for word in operation:
             name = plan.operation(word)
             if name not in ("ALL", *OPERATIONS[pattern.kind]):
                 raise Failure(f"There is no operation {word} on {pattern.kind}", _choose(pattern.kind))
             question = AccessQuestion(parsed_principal, _address(host), name, pattern.kind, pattern.name)
-            verdicts.append((question, authorizer.judge_access(admin, question, settings)))
+            verdicts.append((question, authorizer.judge_access(admin, question, configs)))
     code = 0 if all(verdict.allowed for _, verdict in verdicts) else NOT_ALLOWED
     data = {"checks": [render.verdict_data(question, verdict) for question, verdict in verdicts]}
     text = "".join(

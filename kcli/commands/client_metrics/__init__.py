@@ -11,7 +11,7 @@ from collections.abc import Mapping
 import click
 
 from kcli.client.admin import Admin
-from kcli.client.model import ConfigResource, Setting
+from kcli.client.model import ConfigEntry, ConfigResource
 from kcli.client.model.telemetry import ClientMetric, ClientTelemetry
 from kcli.command_line import options
 from kcli.command_line.options import Given
@@ -98,12 +98,12 @@ def command(
     changed: Mapping[str, str | None]
     if delete:
         exists = name in admin.list_config_resources(KIND)
-        settings = _settings(admin, name or "") if exists else ()
-        changed = {setting.name: None for setting in settings if setting.source == SOURCE}
+        configs = _configs(admin, name or "") if exists else ()
+        changed = {config.name: None for config in configs if config.source == SOURCE}
     else:
         if generate_name:
             name = base64.urlsafe_b64encode(uuid.uuid4().bytes).rstrip(b"=").decode()
-        changed = plan.settings(interval, match, metrics)
+        changed = plan.configs(interval, match, metrics)
     resource = ConfigResource(KIND, name or "")
     # A lagging broker may not report all configs of a subscription.
     values = {**dict.fromkeys(plan.CONFIGS), **changed} if delete else changed
@@ -138,7 +138,7 @@ def _received(admin: Admin, prefixes: str | None) -> Report:
     return Report(text, data, tuple(failure.message for _, failure in unreadable))
 
 
-def _settings(admin: Admin, name: str) -> tuple[Setting, ...]:
+def _configs(admin: Admin, name: str) -> tuple[ConfigEntry, ...]:
     resource = ConfigResource(KIND, name)
     result = admin.describe_configs([resource])[resource]
     if isinstance(result, Refused):
@@ -151,11 +151,11 @@ def _describe(admin: Admin, name: str | None) -> Report:
     if name is not None and name not in names:
         return Report(render.not_found(name), {"subscriptions": []}, failed=True)
     subscriptions = {
-        subscription: sorted(_settings(admin, subscription)) for subscription in (names if name is None else [name])
+        subscription: sorted(_configs(admin, subscription)) for subscription in (names if name is None else [name])
     }
-    text = "".join(render.description(subscription, settings) for subscription, settings in subscriptions.items())
+    text = "".join(render.description(subscription, configs) for subscription, configs in subscriptions.items())
     data = [
-        {"name": subscription, "settings": {setting.name: setting.value for setting in settings}}
-        for subscription, settings in subscriptions.items()
+        {"name": subscription, "settings": {config.name: config.value for config in configs}}
+        for subscription, configs in subscriptions.items()
     ]
     return Report(text, {"subscriptions": data})

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterable, Mapping
 
-from kcli.client.model import SettingChange
+from kcli.client.model import ConfigChange
 from kcli.client.model.telemetry import ClientMetric, ClientTelemetry
 from kcli.errors import Setup
 
@@ -20,14 +20,14 @@ def check(name: str | None, *, alter: bool, delete: bool, generated: bool, inter
         raise Setup("Invalid interval value. Enter an integer, or leave empty to reset.")
 
 
-def settings(interval: str | None, match: str | None, metrics: str | None) -> dict[str, str | None]:
+def configs(interval: str | None, match: str | None, metrics: str | None) -> dict[str, str | None]:
     """Return the configs to change. An empty option value becomes None, which restores the default."""
     typed = dict(zip(CONFIGS, (interval, match, metrics), strict=True))
     return {name: value or None for name, value in typed.items() if value is not None}
 
 
-def changes(settings: Mapping[str, str | None]) -> tuple[SettingChange, ...]:
-    return tuple(SettingChange(name, value, "delete" if value is None else "set") for name, value in settings.items())
+def changes(configs: Mapping[str, str | None]) -> tuple[ConfigChange, ...]:
+    return tuple(ConfigChange(name, value, "delete" if value is None else "set") for name, value in configs.items())
 
 
 def latest(pushes: Iterable[ClientTelemetry]) -> list[ClientTelemetry]:

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from kcli.client.model import Setting
+from kcli.client.model import ConfigEntry
 from kcli.client.model.telemetry import ClientMetric, ClientTelemetry
 
 
@@ -12,8 +12,8 @@ def listing(names: Sequence[str]) -> str:
     return "\n".join(names) + "\n"
 
 
-def description(name: str, settings: Iterable[Setting]) -> str:
-    rows = "".join(f"  {setting.name}={setting.value or ''}\n" for setting in settings)
+def description(name: str, configs: Iterable[ConfigEntry]) -> str:
+    rows = "".join(f"  {config.name}={config.value or ''}\n" for config in configs)
     return f"Client metrics configs for {name} are:\n{rows}"
 
 

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 import click
 
-from kcli.cluster import membership, node_settings
+from kcli.cluster import membership, node_configs
 from kcli.cluster import nodes as local
 from kcli.command_line import argparse4j, dry_runs, options
 from kcli.commands.cluster import cluster_folder
@@ -40,13 +40,13 @@ def add(
     New brokers have no partitions until you run kcli reassign balance. If the cluster is down, they start with it.
     """
     cluster = existing_cluster(path) if dry_run else cluster_to_change(path)
-    settings = ({} if rack is None else {"broker.rack": rack}) | node_settings.parse_config(config)
+    configs = ({} if rack is None else {"broker.rack": rack}) | node_configs.parse_config(config)
     if dry_run:
         membership.check_count(count)
         return dry_runs.report([f"add {count_of(count, 'broker')} to the cluster in {cluster.path}"])
     with cluster.locked():
         is_running = any(folder.is_alive for folder in cluster.folders())
-        brokers = membership.add_brokers(cluster, count, port, settings)
+        brokers = membership.add_brokers(cluster, count, port, configs)
         if is_running:
             local.start_nodes(brokers)
     state = (
@@ -55,7 +55,7 @@ def add(
         else f"will start with the others in {cluster.path} (kcli cluster up{local.dir_option(cluster)})"
     )
     lines = [
-        f"Node {folder.node} {state}: {node_settings.bootstrap_servers([local.read_node(folder)])}\n"
+        f"Node {folder.node} {state}: {node_configs.bootstrap_servers([local.read_node(folder)])}\n"
         for folder in brokers
     ]
     return cluster_folder.report(cluster, "".join(lines))

@@ -7,7 +7,7 @@ import click
 
 from kcli import server_files
 from kcli.client.connection import contexts
-from kcli.cluster import container_node, known_clusters, node_settings, status_text
+from kcli.cluster import container_node, known_clusters, node_configs, status_text
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import DIR_VARIABLE, LocalCluster, default_path
 from kcli.cluster.node_commands import TIMEOUT_S
@@ -150,7 +150,7 @@ def report(cluster: LocalCluster, text: str, **more_data: object) -> Report:
     """
     known_clusters.note_cluster(cluster)
     rows = local.node_rows(cluster)
-    bootstrap = node_settings.bootstrap_servers([row.node for row in rows])
+    bootstrap = node_configs.bootstrap_servers([row.node for row in rows])
     data = status_text.status_data(rows, cluster.path, bootstrap, cluster.partition_text()) | more_data
     return Report(text, data, advice=_note_on_default_cluster(cluster, bootstrap, text))
 

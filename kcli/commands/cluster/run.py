@@ -15,12 +15,12 @@ import click
 
 from kcli.client.connection import contexts
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
-from kcli.cluster import faults, guard, node_settings, processes
+from kcli.cluster import faults, guard, node_configs, processes
 from kcli.cluster import nodes as local
 from kcli.cluster.client_configs import librdkafka_config
 from kcli.cluster.failure_report import FailureReport
 from kcli.cluster.local_cluster import DIR_VARIABLE, LocalCluster
-from kcli.cluster.security_settings import ADMIN
+from kcli.cluster.security_configs import ADMIN
 from kcli.command_line import argparse4j, options
 from kcli.commands.cluster import clone, cluster_folder
 from kcli.commands.cluster.startup import ClusterOptions, cluster_options, start_cluster
@@ -121,7 +121,7 @@ def _environment(cluster: LocalCluster) -> dict[str, str]:
     cluster.
     """
     config = librdkafka_config(cluster)
-    urls = node_settings.registry_urls([local.read_node(folder) for folder in cluster.folders()]).values()
+    urls = node_configs.registry_urls([local.read_node(folder) for folder in cluster.folders()]).values()
     variables = {CLIENT_VARIABLES[name]: value for name, value in config.items()}
     variables |= {contexts.ADDRESS: config["bootstrap.servers"], DIR_VARIABLE: cluster.path}
     if urls:

@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING, NamedTuple
 import click
 
 from kcli.cluster import api_versions as offered_versions
-from kcli.cluster import guard, membership, node_settings
+from kcli.cluster import guard, membership, node_configs
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import LocalCluster
-from kcli.cluster.node_settings import CONTROLLER_OFFSET, HOST, NodeAddresses
+from kcli.cluster.node_configs import CONTROLLER_OFFSET, HOST, NodeAddresses
 from kcli.command_line import options
 from kcli.command_line.options import Decorator
 from kcli.commands.cluster import clone, cluster_folder
@@ -106,7 +106,7 @@ def cluster_options(*, default_port: str) -> Decorator:
             bare=str(USUAL_PORT),
             metavar="[PORT]",
             help="Serve a schema registry on each broker, at PORT, PORT+1 and so on. 0: any free ports. Default: "
-            f"{node_settings.DEFAULT_REGISTRY_PORT}, or 0 if --port is 0.",
+            f"{node_configs.DEFAULT_REGISTRY_PORT}, or 0 if --port is 0.",
         ),
         click.option(
             "--api-versions",
@@ -125,12 +125,12 @@ def start_cluster(cluster: LocalCluster, requested: ClusterOptions, *, is_tempor
     is_temporary  the nodes of a new cluster end with this process
     Raises Failure.
     """
-    configs = node_settings.parse_config(requested.config)
+    configs = node_configs.parse_config(requested.config)
     release = None if requested.api_versions is None else offered_versions.parse_release(requested.api_versions)
     with cluster.locked():
         if requested.clone_request:  # cloning can be rerun after an interruption at any point
             cluster.remove_unfinished()
-        if missing := cluster.missing_settings_file():
+        if missing := cluster.missing_configs_file():
             raise Failure(
                 f"{missing} is missing: the cluster is incomplete.",
                 f"Restore it, or delete {cluster.path} and recreate the cluster.",
@@ -167,9 +167,9 @@ def _create(
     if brokers is None:
         brokers = requested.initial_manifest.brokers if requested.initial_manifest else 1
     free_port = local.port_allocator(requested.host or HOST)
-    nodes = node_settings.plan_nodes(brokers, requested.controllers, addresses, free_port)
+    nodes = node_configs.plan_nodes(brokers, requested.controllers, addresses, free_port)
     # The metrics endpoint has no password, so a secured cluster has it only if the user configures it.
-    metrics = {} if requested.secure else {node_settings.METRICS: f"{HOST}:0"}
+    metrics = {} if requested.secure else {node_configs.METRICS: f"{HOST}:0"}
     membership.create_cluster(cluster, nodes, metrics | configs, secure=requested.secure)
 
 
@@ -192,21 +192,21 @@ def _change(
         )
     if changes_release:
         offered_versions.offer_release(cluster, release)
-    node_settings.check_counts(nodes, requested.brokers, requested.controllers)
-    _change_settings(cluster, configs)
+    node_configs.check_counts(nodes, requested.brokers, requested.controllers)
+    _change_configs(cluster, configs)
     membership.change_addresses(cluster, addresses)
     if missing_brokers > 0:
         membership.add_brokers(cluster, missing_brokers, None, configs)
 
 
-def _change_settings(cluster: LocalCluster, settings: dict[str, str]) -> None:
+def _change_configs(cluster: LocalCluster, configs: dict[str, str]) -> None:
     """Change configs of all nodes. Raises Failure: a value is invalid, or a node runs with other configs."""
     from kcli.server_files import storage
 
-    membership.warn_unknown_settings(settings)
+    membership.warn_unknown_configs(configs)
     for folder in cluster.folders():
-        current = folder.load_settings()
-        changes = node_settings.config_of_node(settings, folder.node)
+        current = folder.load_configs()
+        changes = node_configs.config_of_node(configs, folder.node)
         if current | changes == current:
             continue
         if folder.is_alive:
@@ -214,8 +214,8 @@ def _change_settings(cluster: LocalCluster, settings: dict[str, str]) -> None:
                 f"--config: node {folder.node} is {folder.state().status}, and configs are only read at startup.",
                 f"First: kcli cluster down{local.dir_option(cluster)}",
             )
-        storage.parse_node(format_properties(current | changes), folder.settings, changes)
-        folder.change_settings(changes)
+        storage.parse_node(format_properties(current | changes), folder.configs, changes)
+        folder.change_configs(changes)
 
 
 def _registry_port(cluster: LocalCluster, requested: int | None, broker_port: int | None) -> int | None:
@@ -224,4 +224,4 @@ def _registry_port(cluster: LocalCluster, requested: int | None, broker_port: in
         return requested
     if any(local.read_node(folder).registry_port for folder in cluster.folders()):
         return None
-    return 0 if broker_port == 0 else node_settings.DEFAULT_REGISTRY_PORT
+    return 0 if broker_port == 0 else node_configs.DEFAULT_REGISTRY_PORT

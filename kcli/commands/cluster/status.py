@@ -6,7 +6,7 @@ import click
 
 from kcli.brokers import overview as brokers
 from kcli.client import admin as admin_client
-from kcli.cluster import api_versions, availability, fault_text, faults, known_clusters, node_settings, status_text
+from kcli.cluster import api_versions, availability, fault_text, faults, known_clusters, node_configs, status_text
 from kcli.cluster import nodes as local
 from kcli.cluster.cluster_health import describe_quorum, describe_topics
 from kcli.cluster.local_cluster import LocalCluster
@@ -49,7 +49,7 @@ def status(admin: admin_client.Admin | None, controllers: bool, path: str | None
     ids = {node.id for node in responding}
     health = availability.health(quorum, describe_topics(responding, quorum.leader if quorum else None), ids)
     rows = [_with_health(row, health, responds=row.node.id in ids) for row in local.node_rows(cluster)]
-    bootstrap = node_settings.bootstrap_servers([row.node for row in rows])
+    bootstrap = node_configs.bootstrap_servers([row.node for row in rows])
     summary = status_text.summary(
         health.active,
         None if health.leaders is None else health.partitions,
@@ -85,7 +85,7 @@ def _list_clusters() -> Report:
             continue
         if rows:
             rows_by_path[_with_tilde(path)] = rows
-            bootstrap = node_settings.bootstrap_servers([row.node for row in rows])
+            bootstrap = node_configs.bootstrap_servers([row.node for row in rows])
             data.append(status_text.status_data(rows, path, bootstrap, cluster.partition_text()))
     if not rows_by_path:
         advice = None if failures else "There is no local cluster. Create one with: kcli cluster up"

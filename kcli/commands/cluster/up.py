@@ -4,10 +4,10 @@ import click
 
 from kcli.client.connection import contexts
 from kcli.cluster import api_versions as offered_versions
-from kcli.cluster import node_settings, status_text
+from kcli.cluster import node_configs, status_text
 from kcli.cluster import nodes as local
 from kcli.cluster.node_folder import PAUSED
-from kcli.cluster.security_settings import ADMIN
+from kcli.cluster.security_configs import ADMIN
 from kcli.command_line import argparse4j, dry_runs, options
 from kcli.command_line.confirmation import prompt_yes_no
 from kcli.command_line.prompts import can_prompt
@@ -31,7 +31,7 @@ EXAMPLES = """
 
 
 @click.command(cls=argparse4j.Tool, examples=EXAMPLES)
-@cluster_options(default_port=str(node_settings.DEFAULT_PORT))
+@cluster_options(default_port=str(node_configs.DEFAULT_PORT))
 @dir_option
 @foreground_option
 @options.output
@@ -49,7 +49,7 @@ def up(path: str | None, requested: ClusterOptions) -> Report:
     started_nodes, cloned = start_cluster(cluster, requested)
     folders = cluster.folders()
     nodes = tuple(map(local.read_node, folders))
-    bootstrap = node_settings.bootstrap_servers(nodes)
+    bootstrap = node_configs.bootstrap_servers(nodes)
     text = f"The cluster is up{'' if started_nodes else ' already'}: {count_of(len(nodes), 'node')}."
     paused = [str(folder.node) for folder in folders if folder.state().status == PAUSED]
     if paused:
@@ -62,7 +62,7 @@ def up(path: str | None, requested: ClusterOptions) -> Report:
         dir_option=local.dir_option(cluster),
         is_default=contexts.leads_to(bootstrap) and admin_properties is None,
         admin_properties=admin_properties,
-        registry_urls=[*node_settings.registry_urls(nodes).values()],
+        registry_urls=[*node_configs.registry_urls(nodes).values()],
         columns=terminal_columns(),
     )
     text += offered_versions.status_line(cluster)

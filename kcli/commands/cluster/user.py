@@ -5,7 +5,7 @@ import shlex
 import click
 
 from kcli.cluster import users
-from kcli.cluster.security_settings import ADMIN
+from kcli.cluster.security_configs import ADMIN
 from kcli.command_line import argparse4j, dry_runs, options
 from kcli.commands.cluster.cluster_folder import cluster_to_change, dir_option, existing_cluster
 from kcli.report import Report

@@ -19,7 +19,7 @@ from kcli.commands.configs.entities import ConfigEntities
 from kcli.commands.configs.subcommands import SUBCOMMANDS
 from kcli.errors import Failure, Setup, UnreadableFile, Usage
 from kcli.report import Report
-from kcli.text.quantities import explain_setting_units
+from kcli.text.quantities import explain_config_units
 
 OPTIONS_BY_ACTION = {
     "describe": {"all", "only"},
@@ -128,13 +128,13 @@ def check_options(parsed: Given) -> None:
     "--only",
     metavar="NAME",
     multiple=True,
-    shell_complete=options.setting_names("entity"),
+    shell_complete=options.config_names("entity"),
     help="With --describe: show only this config, even if it is not overridden; repeatable.",
 )
 @click.option(
     "--add-config",
     metavar="NAME=VALUE,...",
-    shell_complete=options.setting_names("entity"),
+    shell_complete=options.config_names("entity"),
     help="The configs to set. Enclose values that contain commas in [brackets].",
 )
 @click.option("--add-config-file", metavar="FILE", help="Set the configs in this properties file.")
@@ -142,7 +142,7 @@ def check_options(parsed: Given) -> None:
     "--delete-config",
     metavar="NAME,...",
     multiple=True,
-    shell_complete=options.setting_names("entity"),
+    shell_complete=options.config_names("entity"),
     help="The configs to restore to their defaults.",
 )
 @options.dry_run
@@ -174,7 +174,7 @@ def command(
     try:
         return alter.alter(admin, entities, new, deleted, dry_run=dry_run, yes=yes)
     except Failure as failure:
-        failure.advice = failure.advice or explain_setting_units(new)
+        failure.advice = failure.advice or explain_config_units(new)
         raise
 
 

@@ -10,7 +10,7 @@ from kcli.changes.execution import Change, NoPrompt, carry_out, raise_first_erro
 from kcli.changes.journal import ChangeEntry
 from kcli.changes.outcomes import is_rejection
 from kcli.changes.undo import Undo, carry_out_undo, plan_undo
-from kcli.client.admin import Admin, new_settings
+from kcli.client.admin import Admin, new_configs
 from kcli.client.connection import properties
 from kcli.client.model import ConfigResource, TopicListing
 from kcli.client.model.quotas import NewScram
@@ -42,8 +42,8 @@ UNDO_QUESTION = "Restore these values?"
 def new_values(add_config: str | None, file: str | None) -> dict[str, str]:
     """The configs of --add-config or --add-config-file. Raises Setup."""
     if file is not None:
-        return properties.resolve_settings(properties.load(file))
-    typed = plan.parse_settings(add_config) if add_config is not None else {}
+        return properties.resolve_configs(properties.load(file))
+    typed = plan.parse_configs(add_config) if add_config is not None else {}
     return {
         name: properties.read_secret(value) if properties.SECRET.search(name) else value
         for name, value in typed.items()
@@ -94,11 +94,11 @@ def _alter_configs(
         raise Refused(ErrorCode.INVALID_REQUEST, "Error due to duplicate config keys")
     change = configs.plan({**new, **dict.fromkeys(deleted)})
     if configs.kind == "brokers":
-        _warn_of_unknown_settings(admin, new)
+        _warn_of_unknown_configs(admin, new)
     if configs.kind != LOGGERS:
         _warn_of_unset(admin, configs.resource, [name for name in deleted if change.former.get(name, name) is None])
-    elif configs.settings:
-        plan.check_loggers(configs.settings, names)
+    elif configs.configs:
+        plan.check_loggers(configs.configs, names)
     try:
         return change_configs(configs, change, dry_run=dry_run, yes=yes)
     except Refused as refused:
@@ -152,14 +152,14 @@ def _warn_of_unset(admin: Admin, resource: ConfigResource, names: Sequence[str])
         print_message(f"{message} {advice}" if advice else message)
 
 
-def _warn_of_unknown_settings(admin: Admin, names: Iterable[str]) -> None:
+def _warn_of_unknown_configs(admin: Admin, names: Iterable[str]) -> None:
     """Warn about unknown broker configs, which have no effect. Brokers accept them, since plugins may use them."""
     from kcli import server_files  # the table of configs is needed only for changes
 
     for name in names:
         advice = server_files.name_for_brokers(name)
-        if not advice and name in new_settings.OF_BROKERS and releases.is_before_4_4(admin):
-            advice = new_settings.NEEDED_RELEASE
+        if not advice and name in new_configs.OF_BROKERS and releases.is_before_4_4(admin):
+            advice = new_configs.NEEDED_RELEASE
         if advice:
             print_message(f"The brokers do not recognize the config {name}, so it has no effect. {advice}")
 
@@ -168,13 +168,13 @@ def _suggest_name(admin: Admin, resource: ConfigResource, names: Sequence[str]) 
     """A suggestion for a mistyped topic or config."""
     from kcli import server_files
 
-    settings = admin.describe_configs([resource])[resource]
-    if isinstance(settings, Refused):
+    configs = admin.describe_configs([resource])[resource]
+    if isinstance(configs, Refused):
         topics: Sequence[TopicListing] = ()
         with suppress(Refused):  # controllers do not list topics
             topics = admin.list_topics() if resource.kind == "topic" else ()
         return did_you_mean(resource.name, (topic.name for topic in topics))
-    existing = [setting.name for setting in settings]
+    existing = [config.name for config in configs]
     unknown = next((name for name in names if name not in existing), None)
     if unknown is None:
         return None

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Sequence
 
 from kcli.access.hidden import is_any_topic_hidden
 from kcli.client.admin import Admin
-from kcli.client.model import ConfigResource, Setting
+from kcli.client.model import ConfigEntry, ConfigResource
 from kcli.client.model.quotas import USER
 from kcli.command_line import options, unknown
 from kcli.commands.configs import plan, render, views
@@ -24,10 +24,10 @@ def describe(admin: Admin, entities: ConfigEntities, *, every: bool, only: Seque
         if only:
             raise Usage("--only does not apply to quotas", "Omit --only.")
         return _describe_quotas(admin, entities)
-    return _describe_settings(admin, entities, every=every, only=only, controllers=controllers)
+    return _describe_configs(admin, entities, every=every, only=only, controllers=controllers)
 
 
-def _describe_settings(
+def _describe_configs(
     admin: Admin, entities: ConfigEntities, *, every: bool, only: Sequence[str], controllers: bool
 ) -> Report:
     kind = entities.types[0]
@@ -55,16 +55,16 @@ def _describe_settings(
             print_message(text.rstrip("\n"), on_stdout=True)
             raise result
         result = configs_by_name[name] = _only(result, only, must_exist=bool(name)) if only else result
-        settings = list(_select(kind, name, result, every=every))
-        text += "".join(map(render.setting, settings))
-        data.append(render.settings_data(kind, name, settings))
+        configs = list(_select(kind, name, result, every=every))
+        text += "".join(map(render.config, configs))
+        data.append(render.configs_data(kind, name, configs))
     if options.shows_terminal_view():
         text = views.configs(kind, configs_by_name, every=every, is_named=bool(entities.names))
         text = text or ("" if errors else "No config overrides are visible to this user.\n")
     return Report(text, {"configs": data}, unknown.unread_configs(errors))
 
 
-def _only(configs: Sequence[Setting], names: Sequence[str], *, must_exist: bool) -> tuple[Setting, ...]:
+def _only(configs: Sequence[ConfigEntry], names: Sequence[str], *, must_exist: bool) -> tuple[ConfigEntry, ...]:
     """Return the configs with these names. Raises Setup for an unknown name if `must_exist`."""
     known = [config.name for config in configs]
     for name in names:
@@ -83,15 +83,15 @@ def _exists(admin: Admin, kind: str, name: str, *, controllers: bool) -> bool:
     if kind in ("brokers", "broker-loggers"):
         return int(name) in {broker.id for broker in admin.describe_cluster(controllers=controllers).brokers}
     if kind == "groups":
-        with_settings = _groups_with_settings(admin)
-        return with_settings is None or name in with_settings or any(name == group.id for group in admin.list_groups())
+        with_configs = _groups_with_configs(admin)
+        return with_configs is None or name in with_configs or any(name == group.id for group in admin.list_groups())
     return name in _all_names(admin, kind, controllers=controllers)
 
 
-def _select(kind: str, name: str, settings: Iterable[Setting], *, every: bool) -> Iterable[Setting]:
+def _select(kind: str, name: str, configs: Iterable[ConfigEntry], *, every: bool) -> Iterable[ConfigEntry]:
     """Return the configs sorted by name; unless `every`, only the configs that are set on this entity."""
     source = None if every else plan.source(kind, name)
-    return (setting for setting in sorted(settings) if source is None or setting.source == source)
+    return (config for config in sorted(configs) if source is None or config.source == source)
 
 
 def _all_names(admin: Admin, kind: str, *, controllers: bool) -> tuple[str, ...]:
@@ -100,11 +100,11 @@ def _all_names(admin: Admin, kind: str, *, controllers: bool) -> tuple[str, ...]
     if kind == "brokers":
         return (*(str(broker.id) for broker in admin.describe_cluster(controllers=controllers).brokers), "")
     if kind == "groups":
-        return tuple(sorted({*(_groups_with_settings(admin) or ()), *(group.id for group in admin.list_groups())}))
+        return tuple(sorted({*(_groups_with_configs(admin) or ()), *(group.id for group in admin.list_groups())}))
     return admin.list_config_resources(KINDS[kind])
 
 
-def _groups_with_settings(admin: Admin) -> tuple[str, ...] | None:
+def _groups_with_configs(admin: Admin) -> tuple[str, ...] | None:
     """Return the groups that have configs; None before Kafka 4.1, or without DescribeConfigs on the cluster."""
     try:
         return admin.list_config_resources(KINDS["groups"])

@@ -19,7 +19,7 @@ class ConfigEntities(NamedTuple):
         return self.types[0] in QUOTA_TYPES
 
 
-class SettingsEdit(NamedTuple):
+class ConfigsEdit(NamedTuple):
     """A change of configs, or of quotas.
 
     former    the values before it, None where nothing was set; secrets are left out
@@ -33,7 +33,7 @@ class SettingsEdit(NamedTuple):
     defaults: Mapping[str, str | float | None] = {}
 
 
-class SettingDifference(NamedTuple):
+class ConfigDifference(NamedTuple):
     """A config that differs between two entities. A value is None if it is not set, or secret."""
 
     name: str

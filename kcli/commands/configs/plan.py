@@ -10,9 +10,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from kcli.client.connection import properties
-from kcli.client.model import Setting, Synonym
+from kcli.client.model import ConfigEntry, Synonym
 from kcli.client.model.quotas import CLIENT, CLIENT_QUOTAS, IP, IP_QUOTAS, USER, Entity
-from kcli.commands.configs.entities import QUOTA_TYPES, ConfigEntities, SettingDifference
+from kcli.commands.configs.entities import QUOTA_TYPES, ConfigDifference, ConfigEntities
 from kcli.errors import Setup
 
 # The entity types in the order of Kafka's tool, each with the option that specifies one such entity.
@@ -141,19 +141,19 @@ def check_broker(kind: str, names: Iterable[str]) -> None:
 # -- changes
 
 
-def parse_settings(text: str) -> dict[str, str]:
+def parse_configs(text: str) -> dict[str, str]:
     """Read `name=value,name=[value,value]`. Raises Setup."""
     if not text.strip():  # from a variable that is not set
         raise Setup(FORMAT, SAMPLE)
-    settings = {}
+    configs = {}
     for pair in re.split(rf",{_OUTSIDE_BRACKETS}", text):
         if not pair.strip():
             continue
         parts = re.split(rf"\s*={_OUTSIDE_BRACKETS}\s*", pair, maxsplit=0)
         if len(parts) != 2 or pair.count("[") != pair.count("]") or not parts[0].strip():
             raise Setup(FORMAT, SAMPLE)
-        settings[parts[0].strip()] = parts[1].replace("[", "").replace("]", "").strip()
-    return settings
+        configs[parts[0].strip()] = parts[1].replace("[", "").replace("]", "").strip()
+    return configs
 
 
 def check_names(names: Iterable[str]) -> None:
@@ -168,9 +168,9 @@ def parse_names(text: str) -> tuple[str, ...]:
     return tuple(dict.fromkeys(filter(None, (name.strip() for name in text.split(",")))))
 
 
-def check_loggers(settings: Iterable[Setting], names: Iterable[str]) -> None:
+def check_loggers(configs: Iterable[ConfigEntry], names: Iterable[str]) -> None:
     """Check that the broker has all these loggers. Raises Setup."""
-    loggers = {setting.name for setting in settings}
+    loggers = {config.name for config in configs}
     if unknown := [name for name in names if name not in loggers]:
         raise Setup(f"Invalid broker logger(s): {','.join(unknown)}")
 
@@ -272,20 +272,20 @@ def password(mechanism: str, text: str) -> Password:
 # -- previous values, and differences
 
 
-def former(settings: Iterable[Setting], source: str | None, names: Iterable[str]) -> dict[str, str | None]:
+def former(configs: Iterable[ConfigEntry], source: str | None, names: Iterable[str]) -> dict[str, str | None]:
     """Return the value of each config in `names` at the level `source`; None if it is not set there."""
     own = {
-        setting.name: value.value
-        for setting in settings
-        for value in (*setting.synonyms, Synonym(setting.name, setting.value, setting.source))
+        config.name: value.value
+        for config in configs
+        for value in (*config.synonyms, Synonym(config.name, config.value, config.source))
         if source in (None, value.source)
     }
     return {name: own.get(name) for name in names}
 
 
-def defaults(settings: Iterable[Setting], former: Mapping[str, str | None]) -> dict[str, str | None]:
+def defaults(configs: Iterable[ConfigEntry], former: Mapping[str, str | None]) -> dict[str, str | None]:
     """The values in effect for configs that are not set at this level."""
-    return {config.name: config.value for config in settings if config.name in former and former[config.name] is None}
+    return {config.name: config.value for config in configs if config.name in former and former[config.name] is None}
 
 
 def is_same_value(left: object, right: object) -> bool:
@@ -303,9 +303,9 @@ def looks_secret(name: str, value: object) -> bool:
     return bool(properties.SECRET.search(name)) or properties.hide_url_passwords(str(value)) != str(value)
 
 
-def secret(settings: Iterable[Setting], names: Iterable[str]) -> list[str]:
+def secret(configs: Iterable[ConfigEntry], names: Iterable[str]) -> list[str]:
     """Return the names of the sensitive configs among `names`, whose values brokers do not report."""
-    sensitive = {setting.name for setting in settings if setting.sensitive}
+    sensitive = {config.name for config in configs if config.sensitive}
     return [name for name in names if name in sensitive]
 
 
@@ -314,11 +314,11 @@ def source(kind: str, name: str) -> str | None:
     return "DYNAMIC_DEFAULT_BROKER_CONFIG" if kind == "brokers" and not name else OWN_SOURCES.get(kind)
 
 
-def differences(left: Iterable[Setting], right: Iterable[Setting]) -> tuple[SettingDifference, ...]:
+def differences(left: Iterable[ConfigEntry], right: Iterable[ConfigEntry]) -> tuple[ConfigDifference, ...]:
     """The configs that differ, by name."""
-    left_values, right_values = ({setting.name: setting.value for setting in side} for side in (left, right))
+    left_values, right_values = ({config.name: config.value for config in side} for side in (left, right))
     return tuple(
-        SettingDifference(name, left_values.get(name), right_values.get(name))
+        ConfigDifference(name, left_values.get(name), right_values.get(name))
         for name in sorted(left_values.keys() | right_values.keys())
         if left_values.get(name) != right_values.get(name)
     )

@@ -2,11 +2,11 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from kcli.client.model import Setting
+from kcli.client.model import ConfigEntry
 from kcli.client.model.quotas import CLIENT, IP, USER, Entity, Scram
-from kcli.commands.configs.entities import ConfigEntities, SettingDifference, SettingsEdit
+from kcli.commands.configs.entities import ConfigDifference, ConfigEntities, ConfigsEdit
 from kcli.text import java
-from kcli.text.quantities import setting_with_unit
+from kcli.text.quantities import config_with_unit
 from kcli.text.tables import is_on_terminal, table_text
 from kcli.text.units import format_duration
 
@@ -23,29 +23,29 @@ def heading(kind: str, name: str, *, every: bool) -> str:
     return f"{'All' if every else 'Dynamic'} configs for {kind[:-1]} {name} are:\n"
 
 
-def setting(setting: Setting) -> str:
-    synonyms = ", ".join(f"{synonym.source}:{synonym.name}={_value(synonym.value)}" for synonym in setting.synonyms)
-    sensitive = str(setting.sensitive).lower()
-    return f"  {setting.name}={_value(setting.value)} sensitive={sensitive} synonyms={{{synonyms}}}\n"
+def config(config: ConfigEntry) -> str:
+    synonyms = ", ".join(f"{synonym.source}:{synonym.name}={_value(synonym.value)}" for synonym in config.synonyms)
+    sensitive = str(config.sensitive).lower()
+    return f"  {config.name}={_value(config.value)} sensitive={sensitive} synonyms={{{synonyms}}}\n"
 
 
-def settings_data(kind: str, name: str, settings: Iterable[Setting]) -> dict[str, object]:
+def configs_data(kind: str, name: str, configs: Iterable[ConfigEntry]) -> dict[str, object]:
     return {
         "type": kind[:-1],
         "name": name or None,
         "settings": [
             {
-                "name": setting.name,
-                "value": setting.value,
-                "source": setting.source,
-                "sensitive": setting.sensitive,
-                "readOnly": setting.read_only,
+                "name": config.name,
+                "value": config.value,
+                "source": config.source,
+                "sensitive": config.sensitive,
+                "readOnly": config.read_only,
                 "synonyms": [
                     {"name": synonym.name, "value": synonym.value, "source": synonym.source}
-                    for synonym in setting.synonyms
+                    for synonym in config.synonyms
                 ],
             }
-            for setting in settings
+            for config in configs
         ],
     }
 
@@ -90,22 +90,22 @@ def credentials_data(user: str, credentials: Sequence[Scram]) -> dict[str, objec
     return {"user": user, "credentials": [credential._asdict() for credential in credentials]}
 
 
-def changes(edit: SettingsEdit) -> list[str]:
+def changes(edit: ConfigsEdit) -> list[str]:
     """A line for each config that changes."""
     return [f"  {name}: {_before(edit, name)} -> {_after(edit, name)}" for name in edit.new]
 
 
-def _before(edit: SettingsEdit, name: str) -> str:
+def _before(edit: ConfigsEdit, name: str) -> str:
     if name not in edit.former:
         return "(hidden)"
     return _shown(name, edit.former[name]) if edit.former[name] is not None else _not_set(edit, name)
 
 
-def _after(edit: SettingsEdit, name: str) -> str:
+def _after(edit: ConfigsEdit, name: str) -> str:
     return _shown(name, edit.new[name]) if edit.new[name] is not None else _not_set(edit, name)
 
 
-def _not_set(edit: SettingsEdit, name: str) -> str:
+def _not_set(edit: ConfigsEdit, name: str) -> str:
     default = edit.defaults.get(name)
     if default is None:
         return _shown(name, None)
@@ -125,7 +125,7 @@ def history(former: Mapping[str, object], new: Mapping[str, object]) -> str:
     )
 
 
-def edit_data(edit: SettingsEdit, *, changed: bool) -> dict[str, object]:
+def edit_data(edit: ConfigsEdit, *, changed: bool) -> dict[str, object]:
     """Return a config change as data for --output json."""
     entities = edit.entities
     return {
@@ -140,7 +140,7 @@ def edit_data(edit: SettingsEdit, *, changed: bool) -> dict[str, object]:
     }
 
 
-def differences(left: str, right: str, rows: Sequence[SettingDifference]) -> str:
+def differences(left: str, right: str, rows: Sequence[ConfigDifference]) -> str:
     """A table of the configs that differ."""
     if not rows:
         return f"{left} and {right} have the same settings.\n"
@@ -159,4 +159,4 @@ def _shown(name: str, value: object) -> str:
     if not is_on_terminal():
         return text
     # Java writes a quota of ten million as 1.0E7.
-    return setting_with_unit(name, f"{value:.1f}" if isinstance(value, float) and value.is_integer() else text)
+    return config_with_unit(name, f"{value:.1f}" if isinstance(value, float) and value.is_integer() else text)

@@ -8,11 +8,11 @@ from kcli.changes.journal import ChangeEntry, Document, Journal, read_entry
 from kcli.changes.resources import ClusterResources, Errors
 from kcli.client.admin import Admin
 from kcli.client.connection import properties
-from kcli.client.model import ConfigResource, Setting, SettingChange
+from kcli.client.model import ConfigChange, ConfigEntry, ConfigResource
 from kcli.client.model.quotas import NewScram
 from kcli.commands.configs import plan
 from kcli.commands.configs.describe import KINDS
-from kcli.commands.configs.entities import ConfigEntities, SettingsEdit
+from kcli.commands.configs.entities import ConfigEntities, ConfigsEdit
 from kcli.errors import Refused
 
 ConfigValue = str | float | None
@@ -55,15 +55,15 @@ class EntityConfigs(ClusterResources[str, ConfigValue]):
     def validate(self, values: Values) -> None:
         """Let the cluster check a change without making it. Raises Refused."""
 
-    def edit(self, former: Values, new: Values) -> SettingsEdit:
+    def edit(self, former: Values, new: Values) -> ConfigsEdit:
         """Return the change in the form in which it is shown and journaled."""
-        return SettingsEdit(self.entities, former, new)
+        return ConfigsEdit(self.entities, former, new)
 
     def to_entry(self, former: Values, new: Values) -> Document | None:
         edit = self.edit(former, new)
         return None if edit.new == edit.former else self._entry_fields(edit)
 
-    def _entry_fields(self, edit: SettingsEdit) -> Document:
+    def _entry_fields(self, edit: ConfigsEdit) -> Document:
         unrecorded = [name for name in edit.new if name not in edit.former]
         return {
             **({"unrecorded": unrecorded} if unrecorded else {}),
@@ -87,7 +87,7 @@ class EntityConfigs(ClusterResources[str, ConfigValue]):
 class Configs(EntityConfigs):
     """The configs of a topic, a broker, a group or a subscription, or the loggers of a broker.
 
-    settings  the configs returned by the last read
+    configs   the configs returned by the last read
     defaults  the values in effect where nothing is set, as an earlier entry has recorded them
     """
 
@@ -95,7 +95,7 @@ class Configs(EntityConfigs):
         super().__init__(admin, entities)
         self.kind = entities.types[0]
         self.resource = ConfigResource(KINDS[self.kind], entities.names[0])
-        self.settings: Sequence[Setting] = ()
+        self.configs: Sequence[ConfigEntry] = ()
         self._defaults = dict(defaults or {})
         self._reported_as_plain: set[str] = set()
 
@@ -109,16 +109,16 @@ class Configs(EntityConfigs):
     def read(self, keys: Collection[str]) -> Values:
         """Return the current values of these configs, omitting sensitive configs, which brokers do not report."""
         names = None if self.kind == LOGGERS else tuple(keys)
-        settings = self.admin.describe_configs([self.resource], names, synonyms=True)[self.resource]
-        if isinstance(settings, Refused):
-            raise settings
-        self.settings = settings
-        self._reported_as_plain |= {setting.name for setting in settings if not setting.sensitive}
-        secret = plan.secret(settings, keys)
+        configs = self.admin.describe_configs([self.resource], names, synonyms=True)[self.resource]
+        if isinstance(configs, Refused):
+            raise configs
+        self.configs = configs
+        self._reported_as_plain |= {config.name for config in configs if not config.sensitive}
+        secret = plan.secret(configs, keys)
         values = plan.former(
-            settings, plan.source(self.kind, self.resource.name), [key for key in keys if key not in secret]
+            configs, plan.source(self.kind, self.resource.name), [key for key in keys if key not in secret]
         )
-        self._defaults |= plan.defaults(settings, values)
+        self._defaults |= plan.defaults(configs, values)
         return values
 
     def matches(self, key: str, actual: ConfigValue, requested: ConfigValue) -> bool:
@@ -131,8 +131,8 @@ class Configs(EntityConfigs):
             return requested is not None  # a logger always has a level
         if self.kind == "topics":
             # Some implementations omit configs. Without synonyms, they may report an inherited config as set.
-            setting = next((setting for setting in self.settings if setting.name == key), None)
-            return setting is not None and (requested is not None or bool(setting.synonyms))
+            config = next((config for config in self.configs if config.name == key), None)
+            return config is not None and (requested is not None or bool(config.synonyms))
         # The configs of plugins and listeners may be reported under other names.
         return server_files.is_plain_config(key, of_listener=False)
 
@@ -145,14 +145,14 @@ class Configs(EntityConfigs):
 
     def _alter(self, values: Values, *, validate_only: bool) -> None:
         changes = [
-            SettingChange(name, None, "delete") if value is None else SettingChange(name, str(value))
+            ConfigChange(name, None, "delete") if value is None else ConfigChange(name, str(value))
             for name, value in values.items()
         ]
         refused = self.admin.incremental_alter_configs({self.resource: changes}, validate_only=validate_only)
         if error := refused[self.resource]:
             raise error
 
-    def edit(self, former: Values, new: Values) -> SettingsEdit:
+    def edit(self, former: Values, new: Values) -> ConfigsEdit:
         """Return the change with secrets hidden.
 
         That a plugin's secret config was unset is kept, so it can be restored.
@@ -164,7 +164,7 @@ class Configs(EntityConfigs):
         }
         shown_new = {name: properties.HIDDEN if self._is_secret(name, value) else value for name, value in new.items()}
         defaults = {name: value for name, value in self._defaults.items() if not self._is_secret(name, value)}
-        return SettingsEdit(self.entities, shown_former, shown_new, defaults)
+        return ConfigsEdit(self.entities, shown_former, shown_new, defaults)
 
     def _is_secret(self, name: str, value: ConfigValue) -> bool:
         """Whether a value is secret. As on brokers, a config of unknown type is: it may be the token of a plugin."""
@@ -224,4 +224,4 @@ class Passwords(EntityConfigs):
         return {}
 
     def to_entry(self, former: Values, new: Values) -> Document:
-        return self._entry_fields(SettingsEdit(self.entities, {}, {}))
+        return self._entry_fields(ConfigsEdit(self.entities, {}, {}))

@@ -10,7 +10,7 @@ from kcli.changes.execution import NoPrompt, carry_out, raise_first_error
 from kcli.changes.journal import ChangeEntry, entry_data
 from kcli.client.admin import Admin
 from kcli.client.connection import contexts, properties, target
-from kcli.client.model import ConfigResource, Setting
+from kcli.client.model import ConfigEntry, ConfigResource
 from kcli.command_line import options
 from kcli.commands.configs import alter, plan, render
 from kcli.commands.configs.describe import KINDS
@@ -118,7 +118,7 @@ def diff(
         if other_context is not None:
             open_admin = options.admin_factory()
             other_admin = stack.enter_context(open_admin(target.connection(None, None, context=other_context)))
-        differences = plan.differences(_settings(admin, *left), _settings(other_admin, *right))
+        differences = plan.differences(_configs(admin, *left), _configs(other_admin, *right))
     labels = [_entity_names((kind,), (name,)) for kind, name in (left, right)]
     if other_context is not None:
         labels[1] += f" ({other_context})"
@@ -140,7 +140,7 @@ def copy(admin: Admin, source: str, destination: str, dry_run: bool, yes: bool) 
         if topic not in ids:
             suggestion = did_you_mean(topic, (listed.name for listed in admin.list_topics()))
             raise Failure(f"Topic '{topic}' does not exist", suggestion)
-    current, source_values = (_own_topic_settings(admin, topic) for topic in (destination, source))
+    current, source_values = (_own_topic_configs(admin, topic) for topic in (destination, source))
     values = {**source_values, **dict.fromkeys(name for name in current if name not in source_values)}
     configs = Configs(admin, ConfigEntities(("topics",), (destination,)))
     configs.read(values)  # for the defaults
@@ -154,22 +154,22 @@ def copy(admin: Admin, source: str, destination: str, dry_run: bool, yes: bool) 
     return Report("The topics have the same settings.\n", {"changed": False, "entity": [], "settings": []})
 
 
-def _own_topic_settings(admin: Admin, topic: str) -> dict[str, str]:
+def _own_topic_configs(admin: Admin, topic: str) -> dict[str, str]:
     return {
-        setting.name: setting.value
-        for setting in _settings(admin, "topics", topic)
-        if setting.source == plan.source("topics", topic)
-        and setting.value is not None
-        and setting.name not in throttles.TOPIC_SETTINGS
+        config.name: config.value
+        for config in _configs(admin, "topics", topic)
+        if config.source == plan.source("topics", topic)
+        and config.value is not None
+        and config.name not in throttles.TOPIC_CONFIGS
     }
 
 
-def _settings(admin: Admin, kind: str, name: str) -> tuple[Setting, ...]:
+def _configs(admin: Admin, kind: str, name: str) -> tuple[ConfigEntry, ...]:
     resource = ConfigResource(KINDS[kind], name)
-    settings = admin.describe_configs([resource])[resource]
-    if isinstance(settings, Refused):
-        raise settings
-    return settings
+    configs = admin.describe_configs([resource])[resource]
+    if isinstance(configs, Refused):
+        raise configs
+    return configs
 
 
 def _entity_names(types: tuple[str, ...], names: tuple[str, ...]) -> str:

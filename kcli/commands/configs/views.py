@@ -2,15 +2,15 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from kcli.client.model import Setting
+from kcli.client.model import ConfigEntry
 from kcli.client.model.quotas import Entity, Scram
 from kcli.commands.configs import plan, render
-from kcli.text.quantities import setting_with_unit
+from kcli.text.quantities import config_with_unit
 from kcli.text.tables import labelled_lines, table_text
 from kcli.topics.render.configs import COMMON_CONFIGS, config_table
 
 
-def configs(kind: str, configs_by_name: Mapping[str, Sequence[Setting]], *, every: bool, is_named: bool) -> str:
+def configs(kind: str, configs_by_name: Mapping[str, Sequence[ConfigEntry]], *, every: bool, is_named: bool) -> str:
     """Format a table of configs for each entity. `kind` is a value of --entity-type.
 
     For a single entity, the table has all non-default configs, and a topic's common configs. For many entities, it has
@@ -36,7 +36,7 @@ def configs(kind: str, configs_by_name: Mapping[str, Sequence[Setting]], *, ever
 def quotas(values_by_entity: Iterable[tuple[Entity, Mapping[str, float]]], scram: Mapping[str, Sequence[Scram]]) -> str:
     """Format one table of quotas and SCRAM credentials."""
     rows = [
-        (render.entity_names(entity), name, setting_with_unit(name, f"{value:.15g}"))
+        (render.entity_names(entity), name, config_with_unit(name, f"{value:.15g}"))
         for entity, values in values_by_entity
         for name, value in sorted(values.items())
     ]

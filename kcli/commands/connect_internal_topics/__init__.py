@@ -20,11 +20,11 @@ from kcli.report import Report
 
 EXAMPLES = "kcli connect-internal-topics create --worker-config connect-distributed.properties"
 # Exit codes.
-BAD_SETTINGS = 2
+BAD_CONFIGS = 2
 NOT_CREATED = 3
 
 NOT_AUTHORIZED = ("TOPIC_AUTHORIZATION_FAILED", "CLUSTER_AUTHORIZATION_FAILED")
-INVALID_SETTINGS = ("INVALID_CONFIG", "INVALID_REPLICATION_FACTOR", "INVALID_TOPIC_EXCEPTION", *NOT_AUTHORIZED)
+INVALID_CONFIGS = ("INVALID_CONFIG", "INVALID_REPLICATION_FACTOR", "INVALID_TOPIC_EXCEPTION", *NOT_AUTHORIZED)
 TIMED_OUT = (
     "Timed out while checking for or creating topic(s) '{}'. This could indicate a connectivity issue, unavailable "
     "topic partitions, or if this is your first use of the topic it may have taken too long to create."
@@ -50,13 +50,13 @@ def create(worker_config: str | None, dry_run: bool) -> Report:
     """
     if worker_config is None or not worker_config.strip():
         raise Usage("--worker-config must be specified and non-blank")
-    with _exit_code(BAD_SETTINGS):
-        settings = _read_settings(worker_config)
+    with _exit_code(BAD_CONFIGS):
+        configs = _read_configs(worker_config)
         print_message("Parsed arguments and loaded worker properties\nSubcommand: create", on_stdout=True)
-        topics = plan.internal_topics(properties.resolve_settings(settings))
+        topics = plan.internal_topics(properties.resolve_configs(configs))
     print_message("Running create command for internal topics\nAdmin properties loaded for topic admin", on_stdout=True)
     results = []
-    with _exit_code(NOT_CREATED), options.open_admin(_connection(worker_config, settings)) as admin:
+    with _exit_code(NOT_CREATED), options.open_admin(_connection(worker_config, configs)) as admin:
         if dry_run:
             existing = {listed.name for listed in admin.list_topics()}
             return dry_runs.report(
@@ -83,20 +83,20 @@ def _exit_code(code: int) -> Iterator[None]:
         raise
 
 
-def _read_settings(path: str) -> dict[str, str]:
+def _read_configs(path: str) -> dict[str, str]:
     try:
         return properties.load(path)
     except Failure as failure:
         raise Failure(f"Unable to read worker config at {path}", failure.message) from failure
 
 
-def _connection(path: str, settings: Mapping[str, str]) -> Connection:
+def _connection(path: str, configs: Mapping[str, str]) -> Connection:
     """Return the connection from the worker config, never from a kcli context, which a worker ignores.
 
     Raises Failure.
     """
     try:
-        if not settings.get(target.BOOTSTRAP, "").strip():
+        if not configs.get(target.BOOTSTRAP, "").strip():
             advice = f"Add the line {target.BOOTSTRAP}=HOST:PORT to {path}."
             raise Failure("You must set either bootstrap.servers or bootstrap.controllers", advice)
         return options.connect_to(None, path)
@@ -117,7 +117,7 @@ def _create_topic(admin: Admin, topic: NewTopic) -> bool:
         return False
     if result.name in NOT_AUTHORIZED and any(listing.name == topic.name for listing in admin.list_topics()):
         return False
-    if result.name in INVALID_SETTINGS:
+    if result.name in INVALID_CONFIGS:
         message = f"Unable to create topic(s) '{topic.name}': {result.message}"
     else:
         message = f"Error while attempting to create/find topic(s) '{topic.name}'\n{result.message}"

@@ -12,9 +12,9 @@ import click
 
 from kcli import guard
 from kcli.client.connection import Connection
-from kcli.client.consumer.group.group_settings import GroupSettings
+from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.consumer.topic_subscription import TopicSelection
-from kcli.client.pipeline.client_settings import FetchSettings, TypedSettings
+from kcli.client.pipeline.client_configs import FetchConfig, TypedConfigs
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.nonblocking_output import CHECK_MS, NonblockingOutput
 from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_signals
@@ -249,7 +249,7 @@ def command(request: ConsumerRequest) -> int:
         request.command_config or request.consumer_config,
         (*request.command_property, *request.consumer_property),
     )
-    connection = connection._replace(settings=_settings(connection.settings, request))
+    connection = connection._replace(configs=_configs(connection.configs, request))
     if group is not None:
         guard.approve_change(connection)
     return _run(_task(request, connection, group), connection, request.newest)
@@ -263,7 +263,7 @@ def _run(task: ReadTask, connection: Connection, newest: int | None) -> int:
             if newest is not None:
                 from kcli.commands.console_consumer.newest_reader import NewestReader  # few runs need it
 
-                with RangeSource(connection, committed=task.settings.committed, notice=print_message) as source:
+                with RangeSource(connection, committed=task.configs.committed, notice=print_message) as source:
                     return NewestReader(task, source, newest).run()
             if task.group is None:
                 with Network(connection, notice=print_message, check_metadata=task.formatter.note_metadata) as network:
@@ -285,8 +285,8 @@ def _run(task: ReadTask, connection: Connection, newest: int | None) -> int:
 
 
 def _task(request: ConsumerRequest, connection: Connection, group: str | None) -> ReadTask:
-    settings = FetchSettings.of(connection.settings)
-    flag = TypedSettings(connection.settings).flag
+    config = FetchConfig.of(connection.configs)
+    flag = TypedConfigs(connection.configs).flag
     selection = TopicSelection(
         request.topic,
         _expression(request.include) if request.include is not None else None,
@@ -305,14 +305,14 @@ def _task(request: ConsumerRequest, connection: Connection, group: str | None) -
     is_own_view = request.has_end or any(conditions) or options.is_short_form_on_terminal()
     return ReadTask(
         selection,
-        settings,
+        config,
         range=ReadRange(
-            _start(request, settings),
+            _start(request, config),
             until_end=until_end,
             until_time=request.until_time,
             until_offset=request.until_offset,
             last=request.last,
-            committed=settings.committed,
+            committed=config.committed,
             key=_key_bytes(request),
         ),
         formatter=formatter,
@@ -320,10 +320,10 @@ def _task(request: ConsumerRequest, connection: Connection, group: str | None) -
         max_records=max_records,
         timeout_ms=timeout_ms,
         skip=request.skip_message_on_error,
-        warns_of_transactions=is_own_view and "isolation.level" not in connection.settings,
+        warns_of_transactions=is_own_view and "isolation.level" not in connection.configs,
         until_end=until_end,
         systest=request.enable_systest_events,
-        group=None if group is None else GroupSettings.of(connection.settings, group),
+        group=None if group is None else GroupConfig.of(connection.configs, group),
     )
 
 
@@ -344,8 +344,8 @@ def _key_bytes(request: ConsumerRequest) -> bytes | None:
         raise Setup(error.describe("--key")) from error
 
 
-def _settings(settings: Mapping[str, str], request: ConsumerRequest) -> dict[str, str]:
-    merged = {"client.id": CLIENT_ID} | dict(settings)
+def _configs(configs: Mapping[str, str], request: ConsumerRequest) -> dict[str, str]:
+    merged = {"client.id": CLIENT_ID} | dict(configs)
     if request.isolation_level is not None:
         merged["isolation.level"] = request.isolation_level
     if request.newest is not None:
@@ -366,7 +366,7 @@ def _settings(settings: Mapping[str, str], request: ConsumerRequest) -> dict[str
     return merged
 
 
-def _start(request: ConsumerRequest, settings: FetchSettings) -> plan.StartOffset:
+def _start(request: ConsumerRequest, config: FetchConfig) -> plan.StartOffset:
     if request.since is not None:
         word = plan.position_word(request.since)
         return (
@@ -385,7 +385,7 @@ def _start(request: ConsumerRequest, settings: FetchSettings) -> plan.StartOffse
     if request.partition is not None:
         # With a partition, Kafka's tool ignores auto.offset.reset.
         return plan.StartOffset(word=plan.EARLIEST if request.from_beginning else plan.LATEST)
-    return plan.StartOffset(word=plan.LATEST if settings.reset == "none" else settings.reset)
+    return plan.StartOffset(word=plan.LATEST if config.reset == "none" else config.reset)
 
 
 def _expression(text: str) -> re.Pattern[str]:

@@ -21,7 +21,7 @@ class DirectReader(TaskReader):
         self.printer = Printer(task.formatter, task.filter, task.max_records, skip=task.skip)
         self._output_poll = select.poll()
         self._output_poll.register(STDOUT, 0)  # reports only a closed output
-        self._fetcher = Fetcher(network, task.settings)
+        self._fetcher = Fetcher(network, task.configs)
         self._subscription = Subscription(
             network,
             self._fetcher,

@@ -4,8 +4,8 @@ import os
 from collections.abc import Callable
 
 from kcli.client.consumer.fetcher import Fetcher
+from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.consumer.group.group_reader import GroupReader
-from kcli.client.consumer.group.group_settings import GroupSettings
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.nonblocking_output import Output
 from kcli.command_line.kafka_scripts import is_script_call
@@ -31,7 +31,7 @@ class MemberReader(TaskReader):
         self,
         task: ReadTask,
         network: Network,
-        group: GroupSettings,
+        group: GroupConfig,
         out: Output,
         check: Callable[[], None],
         random_bytes: Callable[[int], bytes] = os.urandom,
@@ -46,13 +46,13 @@ class MemberReader(TaskReader):
         self.printer = GroupPrinter(
             task.formatter, task.filter, task.max_records, skip=task.skip, out=out, check=check, now_ms=network.now_ms
         )
-        fetcher = Fetcher(network, task.settings)
+        fetcher = Fetcher(network, task.configs)
         self._leaderless = LeaderlessPartitions(network, fetcher, tuple)
         self.printer.member = self._member = GroupReader(
             network,
             fetcher,
             selection=task.selection,
-            settings=group,
+            configs=group,
             listener=self.printer,
             random_bytes=random_bytes,
             waits_for_topic=not task.until_end,

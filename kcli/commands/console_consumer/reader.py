@@ -2,9 +2,9 @@
 
 from typing import NamedTuple
 
-from kcli.client.consumer.group.group_settings import GroupSettings
+from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.consumer.topic_subscription import TopicSelection
-from kcli.client.pipeline.client_settings import FetchSettings
+from kcli.client.pipeline.client_configs import FetchConfig
 from kcli.client.pipeline.network import Network
 from kcli.commands.console_consumer.printer import Printer
 from kcli.commands.console_consumer.read_range import ReadRange
@@ -39,7 +39,7 @@ class ReadTask(NamedTuple):
     """
 
     selection: TopicSelection
-    settings: FetchSettings
+    configs: FetchConfig
     range: ReadRange
     formatter: DecodingFormatter
     filter: RecordFilter
@@ -48,7 +48,7 @@ class ReadTask(NamedTuple):
     skip: bool
     until_end: bool
     systest: bool
-    group: GroupSettings | None
+    group: GroupConfig | None
     warns_of_transactions: bool = False
 
 

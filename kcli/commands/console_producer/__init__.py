@@ -12,7 +12,7 @@ import click
 
 from kcli import guard
 from kcli.client.connection import Connection, properties
-from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.command_line import confluent_scripts, options
 from kcli.command_line.console_properties import PROPERTIES
 from kcli.command_line.jopt_simple import YES
@@ -176,7 +176,7 @@ def check_options(given: Given) -> None:
     "--reader-property",
     multiple=True,
     metavar="KEY=VALUE",
-    shell_complete=options.setting_names("reader"),
+    shell_complete=options.config_names("reader"),
     help="A line reader property; repeatable: "
     "parse.key, key.separator (a tab), parse.headers, headers.delimiter (a tab), "
     "headers.separator (,), headers.key.separator (:), null.marker, ignore.error, line.ending (lf, which keeps all "
@@ -213,7 +213,7 @@ def check_options(given: Given) -> None:
     "--command-property",
     multiple=True,
     metavar="KEY=VALUE",
-    shell_complete=options.setting_names("client"),
+    shell_complete=options.config_names("client"),
     help="A producer config; repeatable.",
 )
 @click.option(
@@ -239,16 +239,16 @@ def command(request: ProducerRequest) -> Report:
         request.command_config or request.producer_config,
         (*request.command_property, *request.producer_property),
     )
-    connection = connection._replace(settings=producer_configs(connection.settings, request.tuning))
-    settings = ProducerSettings.of(connection.settings, transactions=True)
-    value = _single_value(request, settings)
+    connection = connection._replace(configs=producer_configs(connection.configs, request.tuning))
+    config = ProducerConfig.of(connection.configs, transactions=True)
+    value = _single_value(request, config)
     if not request.dry_run:
         guard.approve_change(connection)
         if options.is_short_form_on_terminal() and not click.get_current_context().meta[YES]:
             _reject_mistyped_topic(connection, request.topic)
     texts = (properties.load(request.reader_config) if request.reader_config else {}) | {"topic": request.topic}
     texts |= properties.parse_pairs((*request.reader_property, *request.old_property))
-    registry_connection = format_options.take_registry_settings(connection, texts)
+    registry_connection = format_options.take_registry_configs(connection, texts)
     encoders = _encoders(request, texts, registry_connection)
     parser = _parser(request, texts, encoders, registry_connection)
     sender = LineSender(
@@ -263,14 +263,14 @@ def command(request: ProducerRequest) -> Report:
         reports_json=options.output_format() == "json",
         has_schema_ids=any(encoder.prefix or encoder.header for encoder in encoders.values()),
     )
-    return sender.check() if request.dry_run else sender.run(connection, settings)
+    return sender.check() if request.dry_run else sender.run(connection, config)
 
 
 def _tombstone_partitions(
     request: ProducerRequest, connection: Connection, topic: str, parser: plan.LineParser
 ) -> Sequence[int]:
     """Return the partitions that contain the key of a --null tombstone, unless a partition or partitioner is chosen."""
-    is_chosen = request.partition is not None or not connection.settings.keys().isdisjoint(PARTITIONER_CONFIGS)
+    is_chosen = request.partition is not None or not connection.configs.keys().isdisjoint(PARTITIONER_CONFIGS)
     if not request.null or request.dry_run or is_chosen:
         return ()
     from kcli.commands.console_producer import key_search  # few runs send a tombstone
@@ -281,7 +281,7 @@ def _tombstone_partitions(
     return key_search.tombstone_partitions(connection, topic, key)
 
 
-def _single_value(request: ProducerRequest, settings: ProducerSettings) -> bytes | None:
+def _single_value(request: ProducerRequest, config: ProducerConfig) -> bytes | None:
     """Return the value given by --value, --file or --null, or None to read standard input. Raises Setup."""
     if request.value is not None:
         return request.value.encode()
@@ -289,12 +289,12 @@ def _single_value(request: ProducerRequest, settings: ProducerSettings) -> bytes
         return b"" if request.null else None
     try:
         with open(request.file, "rb") as file:
-            content = file.read(settings.max_request + 1)
+            content = file.read(config.max_request + 1)
     except OSError as error:
         raise Setup(f"Cannot read {request.file}: {error.strerror}") from error
-    if len(content) > settings.max_request:
+    if len(content) > config.max_request:
         raise Setup(
-            f"{request.file} is larger than max.request.size, {settings.max_request} bytes",
+            f"{request.file} is larger than max.request.size, {config.max_request} bytes",
             f"For one record per line, use < {shell_commands.quoted(request.file)}. For one large record, increase it "
             "with --command-property, and increase the topic's max.message.bytes.",
         )
@@ -376,9 +376,9 @@ def _parser(
     return EncodingParser(parser, encoders)
 
 
-def producer_configs(settings: Mapping[str, str], tuning: TuningOptions) -> dict[str, str]:
+def producer_configs(configs: Mapping[str, str], tuning: TuningOptions) -> dict[str, str]:
     """Return the producer configs with Kafka's precedence: an option, then the file or a property, then the default."""
-    merged = {"client.id": CLIENT_ID} | dict(settings)
+    merged = {"client.id": CLIENT_ID} | dict(configs)
     for name, typed, default in (
         ("batch.size", tuning.batch_size, 16384),
         ("retries", tuning.message_send_max_retries, 3),

@@ -101,8 +101,8 @@ class ConfluentReader:
 
     def _subject(self, part: str, schema: Schema) -> str:
         topic = self._properties["topic"]
-        setting = f"{part}.subject.name.strategy"
-        match self._properties.get(setting, "TopicNameStrategy").rpartition(".")[2]:
+        config = f"{part}.subject.name.strategy"
+        match self._properties.get(config, "TopicNameStrategy").rpartition(".")[2]:
             case "TopicNameStrategy":
                 return f"{topic}-{part}"
             case "RecordNameStrategy":
@@ -110,7 +110,7 @@ class ConfluentReader:
             case "TopicRecordNameStrategy":
                 return f"{topic}-{self._record_name(part, schema)}"
         advice = "Choose from TopicNameStrategy, RecordNameStrategy, TopicRecordNameStrategy."
-        raise Setup(f"{setting}={self._properties[setting]} is not supported", advice)
+        raise Setup(f"{config}={self._properties[config]} is not supported", advice)
 
     def _record_name(self, part: str, schema: Schema) -> str:
         try:

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 from contextlib import nullcontext
 
 from kcli.client.connection import Connection
-from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.pipeline.encoding import Batch, RecordChunk
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_signals
@@ -80,7 +80,7 @@ class LineSender:
         self._editor: Editor | None = None
         self._editor_error: BaseException | None = None
 
-    def run(self, connection: Connection, settings: ProducerSettings) -> Report:
+    def run(self, connection: Connection, configs: ProducerConfig) -> Report:
         """Send standard input, up to its end or to the first error that ends the run. Raises Failure, SystemExit."""
         try:
             with stop_on_signals(), Network(connection, notice=self._warn, check_metadata=self._check_topic) as network:
@@ -88,7 +88,7 @@ class LineSender:
                 network.start()
                 transactions = PeriodicTransactions(
                     network,
-                    settings,
+                    configs,
                     failed=self._on_failed,
                     delivered=self._on_delivered,
                     offsets=self._prints_offsets,

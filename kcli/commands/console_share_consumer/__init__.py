@@ -10,7 +10,7 @@ import click
 from kcli import guard
 from kcli.client.connection import Connection
 from kcli.client.consumer.shares.acquired_records import ACCEPT, REJECT, RELEASE
-from kcli.client.consumer.shares.share_settings import ShareSettings
+from kcli.client.consumer.shares.share_configs import ShareConfig
 from kcli.command_line import options
 from kcli.command_line.options import Given
 from kcli.commands.console_share_consumer import reader
@@ -100,7 +100,7 @@ def command(request: ShareConsumerRequest) -> int:
     pairs = (*request.command_property, *request.consumer_property)
     group = shared.group_id(request.group, config, pairs, "consumer-config") or GROUP
     connection = options.connect_to(request.bootstrap_server, config, pairs)
-    connection = connection._replace(settings={"client.id": CLIENT_ID, **connection.settings})
+    connection = connection._replace(configs={"client.id": CLIENT_ID, **connection.configs})
     guard.approve_change(connection)
     return reader.run(_task(request, connection, group), connection)
 
@@ -109,7 +109,7 @@ def _task(request: ShareConsumerRequest, connection: Connection, group: str) -> 
     max_records, timeout_ms = shared.limits(request.max_messages, request.timeout_ms)
     return reader.ShareTask(
         topic=request.topic,
-        settings=ShareSettings.of(connection.settings, group),
+        configs=ShareConfig.of(connection.configs, group),
         formatter=formatter_options.create_formatter(request.printing, connection, request.topic),
         kind=REJECT if request.reject else RELEASE if request.release else ACCEPT,
         max_records=max_records,

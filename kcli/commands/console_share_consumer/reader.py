@@ -5,8 +5,8 @@ from typing import NamedTuple
 
 from kcli.client.connection import Connection
 from kcli.client.consumer.shares.acquired_records import Acknowledgement
+from kcli.client.consumer.shares.share_configs import ShareConfig
 from kcli.client.consumer.shares.share_reader import ShareReader, explain_error
-from kcli.client.consumer.shares.share_settings import ShareSettings
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.nonblocking_output import CHECK_MS, NonblockingOutput
@@ -32,7 +32,7 @@ class ShareTask(NamedTuple):
     """
 
     topic: str
-    settings: ShareSettings
+    configs: ShareConfig
     formatter: DecodingFormatter
     kind: int
     max_records: int
@@ -72,7 +72,7 @@ class ShareGroupReader(ConsoleReader):
         super().__init__(network)
         self._task = task
         self._stop = stop
-        self._reader = ShareReader(network, task.settings, task.topic, self._on_acknowledged)
+        self._reader = ShareReader(network, task.configs, task.topic, self._on_acknowledged)
         self._out = NonblockingOutput(STDOUT)
         self.printer = SharePrinter(
             task.formatter,

@@ -182,7 +182,7 @@ def _target(typed: CopyOptions) -> NamedCluster | None:
     target = second_cluster.named_cluster("to", "Target cluster: ", context, bootstrap, config)
     if target is None:
         return None
-    return target._replace(connection=target.connection._replace(settings={**DEFAULTS, **target.connection.settings}))
+    return target._replace(connection=target.connection._replace(configs={**DEFAULTS, **target.connection.configs}))
 
 
 def _filter(selection: SelectionOptions, decoder: RecordDecoder) -> RecordFilter:

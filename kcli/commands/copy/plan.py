@@ -3,8 +3,8 @@
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from kcli.client.model import INTERNAL_TOPICS, NewTopic, Setting, Topic, TopicPartition
-from kcli.client.pipeline.client_settings import JAVA_PARTITIONER
+from kcli.client.model import INTERNAL_TOPICS, ConfigEntry, NewTopic, Topic, TopicPartition
+from kcli.client.pipeline.client_configs import JAVA_PARTITIONER
 from kcli.errors import Setup
 from kcli.records.ranges.offset_range import Bounds, OffsetRange
 
@@ -102,45 +102,45 @@ def refuse_loops(sources: Mapping[str, Topic], targets: Mapping[str, Topic]) -> 
             raise Setup(f"Topic {name} would be copied onto itself: it is both a source and a target.", advice)
 
 
-def new_topic(name: str, source: Topic, settings: Sequence[Setting], brokers: int) -> NewTopic:
+def new_topic(name: str, source: Topic, config_values: Sequence[ConfigEntry], brokers: int) -> NewTopic:
     """Return a NewTopic modeled on `source`, with at most `brokers` replicas, or the default if its replicas are
     unknown.
     """
     replicas = min(len(source.partitions[0].replicas), brokers)
     configs = {
-        setting.name: setting.value
-        for setting in settings
-        if setting.source == "DYNAMIC_TOPIC_CONFIG"
-        and setting.value is not None
-        and not setting.name.startswith(NOT_COPIED)
+        config.name: config.value
+        for config in config_values
+        if config.source == "DYNAMIC_TOPIC_CONFIG"
+        and config.value is not None
+        and not config.name.startswith(NOT_COPIED)
     }
     if int(configs.get(MIN_ISR, 0)) > replicas > 0:
         configs[MIN_ISR] = str(replicas)
     return NewTopic(name, len(source.partitions), replicas or None, configs=configs)
 
 
-def needed_overrides(source: Sequence[Setting], target: Mapping[str, str | None]) -> dict[str, str]:
+def needed_overrides(source: Sequence[ConfigEntry], target: Mapping[str, str | None]) -> dict[str, str]:
     """The configs that a new topic needs where its cluster's defaults would delete, reject or change copies."""
-    needed = {setting.name: setting.value for setting in source if setting.name in KEPT_DEFAULTS and setting.value}
+    needed = {config.name: config.value for config in source if config.name in KEPT_DEFAULTS and config.value}
     # Copies are older than their originals were when the source accepted them.
     needed |= {TIMESTAMP_TYPE: "CreateTime", BEFORE_MAX: NO_LIMIT, DIFFERENCE_MAX: NO_LIMIT}
-    values = {setting.name: setting.value for setting in source}
+    values = {config.name: config.value for config in source}
     future_ms = values.get(AFTER_MAX) or values.get(DIFFERENCE_MAX)
     if future_ms and int(future_ms) > int(target.get(AFTER_MAX) or NO_LIMIT):
         needed[AFTER_MAX] = future_ms
     return {name: value for name, value in needed.items() if target.get(name, value) != value}
 
 
-def max_batch_bytes(settings: Mapping[str, str | None]) -> int | None:
-    text = settings.get("max.message.bytes")
+def max_batch_bytes(configs: Mapping[str, str | None]) -> int | None:
+    text = configs.get("max.message.bytes")
     return int(text) if text else None
 
 
-def retention_ms(settings: Mapping[str, str | None]) -> int | None:
+def retention_ms(configs: Mapping[str, str | None]) -> int | None:
     """Return the retention.ms of a topic that deletes records by their CreateTime; otherwise, or if unknown, None."""
-    deletes = "delete" in (settings.get("cleanup.policy") or "")
-    milliseconds = int(settings.get("retention.ms") or -1)
-    return milliseconds if deletes and milliseconds >= 0 and settings.get(TIMESTAMP_TYPE) != APPEND_TIME else None
+    deletes = "delete" in (configs.get("cleanup.policy") or "")
+    milliseconds = int(configs.get("retention.ms") or -1)
+    return milliseconds if deletes and milliseconds >= 0 and configs.get(TIMESTAMP_TYPE) != APPEND_TIME else None
 
 
 def remaining_ranges(

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from kcli.client.model import NewTopic, TopicPartition
-from kcli.client.pipeline.client_settings import JAVA_PARTITIONER
+from kcli.client.pipeline.client_configs import JAVA_PARTITIONER
 from kcli.commands.copy.plan import LeftRecords, Route, Totals
 from kcli.commands.copy.schema_ids import SchemaUse
 from kcli.errors import few_lines, few_of
@@ -193,11 +193,11 @@ def copied_before(route: Route) -> str:
     )
 
 
-def settings_not_readable(source: str, target: str) -> str:
+def configs_not_readable(source: str, target: str) -> str:
     return f"No permission to describe the configs of {source}: {target} gets its cluster's defaults."
 
 
-def settings_left_out(topic: str, names: Sequence[str]) -> str:
+def configs_left_out(topic: str, names: Sequence[str]) -> str:
     return f"{topic} is created without the configs that its cluster rejects: {', '.join(names)}."
 
 

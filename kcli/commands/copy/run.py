@@ -26,7 +26,7 @@ from kcli.records.ranges.options import confirm_size
 from kcli.records.ranges.progress import ReadProgressBar
 from kcli.records.ranges.source import RangeSource, UnknownTopic
 from kcli.records.resumable.run_journal import RunJournal
-from kcli.records.resumable.target_writer import TargetWriter, producer_settings
+from kcli.records.resumable.target_writer import TargetWriter, producer_configs
 from kcli.records.serialization.decoder import RecordDecoder
 from kcli.report import Report
 
@@ -82,7 +82,7 @@ class CopyRun:
         with options.open_admin(source) as admin:
             self._sources = topics.describe(admin, request.names)
         with request.target.named_in_failures():
-            self._settings = producer_settings(target.settings)
+            self._configs = producer_configs(target.configs)
             self._target = stack.enter_context(RangeSource(target, committed=False, notice=notice))
             self._target_admin = stack.enter_context(options.open_admin(target))
             self._targets = topics.describe(self._target_admin, set(request.names.values()))
@@ -230,19 +230,19 @@ class CopyRun:
         routes = {}
         warnings = [warning for creation in creations.values() for warning in creation.warnings]
         for name, target in request.names.items():
-            existing = {setting.name: setting.value for setting in self._targets.settings.get(target, ())}
-            settings = creations[target].settings if target in creations else existing
+            existing = {config.name: config.value for config in self._targets.configs.get(target, ())}
+            configs = creations[target].configs if target in creations else existing
             partitions = len(self._sources.topics[name].partitions)
             route = routes[name] = Route(
                 source=name,
                 target=target,
                 source_partitions=partitions,
                 target_partitions=counts[target],
-                max_batch_bytes=plan.max_batch_bytes(settings),
-                partitioner=self._settings.partitioner,
+                max_batch_bytes=plan.max_batch_bytes(configs),
+                partitioner=self._configs.partitioner,
             )
-            warnings += topics.target_warnings(route, settings)
-            retention_ms = plan.retention_ms(settings)
+            warnings += topics.target_warnings(route, configs)
+            retention_ms = plan.retention_ms(configs)
             if retention_ms is None or retention_ms >= now_ms:
                 continue
             if old := topics.count_older(source, _ranges_of_route(route, ranges), now_ms - retention_ms):
@@ -292,7 +292,7 @@ class CopyRun:
         self._is_copying = True
         translate = schemas.translate if schemas else None
         task = CopyTask(copy_plan.routes, request.filter, request.follow, request.rate, request.verify, translate)
-        sides = Sides(self._source, self._target, TargetWriter(self._target, self._settings), request.target)
+        sides = Sides(self._source, self._target, TargetWriter(self._target, self._configs), request.target)
         copier = Copier(task, sides, journal=run_journal, state=state, bar=self._bar, warn=self._warn)
         failure = None
         exit_code = 0
@@ -340,7 +340,7 @@ class CopyRun:
         This needs new connections: the existing connections may have been left in the middle of a request.
         """
         cluster = self._request.target
-        connection = cluster.connection._replace(settings={**cluster.connection.settings, **LAST_CHECK})
+        connection = cluster.connection._replace(configs={**cluster.connection.configs, **LAST_CHECK})
         try:
             with (
                 topics.at_target(cluster),

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from kcli.client.admin import Admin
 from kcli.client.consumer.truncation import LogTruncated
-from kcli.client.model import ConfigResource, CreatedTopic, NewTopic, Setting, Topic, TopicPartition
+from kcli.client.model import ConfigEntry, ConfigResource, CreatedTopic, NewTopic, Topic, TopicPartition
 from kcli.client.pipeline.decoding import Corrupt
 from kcli.command_line.second_cluster import NamedCluster
 from kcli.commands.copy import plan, render
@@ -33,22 +33,22 @@ class ClusterTopics(NamedTuple):
 
     cluster_id: str | None
     topics: Mapping[str, Topic]
-    settings: Mapping[str, Sequence[Setting]]
+    configs: Mapping[str, Sequence[ConfigEntry]]
 
 
 class Creation(NamedTuple):
     """A target topic to create, with all the configs that it will have as far as they are known, and warnings."""
 
     topic: NewTopic
-    settings: Mapping[str, str | None]
+    configs: Mapping[str, str | None]
     warnings: Sequence[str]
 
 
 def describe(admin: Admin, names: Collection[str]) -> ClusterTopics:
     topics = {topic.name: topic for topic in admin.describe_topics(sorted(names))}
     results = admin.describe_configs([ConfigResource("topic", name) for name in topics]) if topics else {}
-    settings = {resource.name: result for resource, result in results.items() if not isinstance(result, Refused)}
-    return ClusterTopics(admin.cluster_id(), topics, settings)
+    configs = {resource.name: result for resource, result in results.items() if not isinstance(result, Refused)}
+    return ClusterTopics(admin.cluster_id(), topics, configs)
 
 
 def missing_target(admin: Admin, name: str) -> Failure:
@@ -62,18 +62,18 @@ def plan_creation(admin: Admin, sources: ClusterTopics, source: str, name: str) 
     def validate(configs: Mapping[str, str]) -> CreatedTopic | Refused:
         return admin.create_topics([topic._replace(configs=configs)], validate_only=True)[0]
 
-    settings = sources.settings.get(source, ())
-    warnings = [] if settings else [render.settings_not_readable(source, name)]
-    topic = plan.new_topic(name, sources.topics[source], settings, len(admin.describe_cluster().brokers))
+    config_values = sources.configs.get(source, ())
+    warnings = [] if config_values else [render.configs_not_readable(source, name)]
+    topic = plan.new_topic(name, sources.topics[source], config_values, len(admin.describe_cluster().brokers))
     plain = validate({})
     if isinstance(plain, Refused):
         raise Refused(plain.code, f"Cannot create topic {name}: {plain.message}")
-    configs = {**topic.configs, **plan.needed_overrides(settings, plain.settings)}
+    configs = {**topic.configs, **plan.needed_overrides(config_values, plain.configs)}
     if isinstance(validate(configs), Refused):
-        refused = [setting for setting, value in configs.items() if isinstance(validate({setting: value}), Refused)]
-        configs = {setting: value for setting, value in configs.items() if setting not in refused}
-        warnings += [render.settings_left_out(name, refused)] if refused else []
-    return Creation(topic._replace(configs=configs), {**plain.settings, **configs}, warnings)
+        refused = [config for config, value in configs.items() if isinstance(validate({config: value}), Refused)]
+        configs = {config: value for config, value in configs.items() if config not in refused}
+        warnings += [render.configs_left_out(name, refused)] if refused else []
+    return Creation(topic._replace(configs=configs), {**plain.configs, **configs}, warnings)
 
 
 def create(admin: Admin, cluster: RangeSource, topics: Sequence[NewTopic]) -> None:
@@ -114,10 +114,10 @@ def check_copies(target: RangeSource, state: CopyState) -> list[OffsetRange]:
     ]
 
 
-def target_warnings(route: Route, settings: Mapping[str, str | None]) -> list[str]:
+def target_warnings(route: Route, configs: Mapping[str, str | None]) -> list[str]:
     """Return warnings about how a target topic with these configs changes the copied records."""
     warnings = [render.by_key(route)] if route.by_key else []
-    if settings.get(plan.TIMESTAMP_TYPE) == plan.APPEND_TIME:
+    if configs.get(plan.TIMESTAMP_TYPE) == plan.APPEND_TIME:
         warnings.append(render.replaces_timestamps(route.target))
     return warnings
 

@@ -19,7 +19,7 @@ from kcli.commands.dead_letters.render import ReplayResult
 from kcli.errors import Refused, error_message
 from kcli.records.ranges.identity import TopicIdentities
 from kcli.records.ranges.source import RangeSource
-from kcli.records.resumable.target_writer import Arrived, TargetWriter, WriteStart, producer_settings
+from kcli.records.resumable.target_writer import Arrived, TargetWriter, WriteStart, producer_configs
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import Record
 
@@ -46,7 +46,7 @@ class Delivery:
         self, connection: Connection, identity: TopicIdentities, journal: ReplayJournal, notice: Callable[[str], None]
     ) -> None:
         self._open_cluster = partial(RangeSource, connection, committed=False, notice=notice, identity=identity)
-        self._settings = producer_settings(connection.settings)
+        self._configs = producer_configs(connection.configs)
         self._journal = journal
         self._stack = ExitStack()
         self._open_writer: TargetWriter | None = None
@@ -60,7 +60,7 @@ class Delivery:
     @property
     def _writer(self) -> TargetWriter:
         if self._open_writer is None:
-            self._open_writer = TargetWriter(self._stack.enter_context(self._open_cluster()), self._settings)
+            self._open_writer = TargetWriter(self._stack.enter_context(self._open_cluster()), self._configs)
         return self._open_writer
 
     def read_back(self, starts: Mapping[TopicPartition, WriteStart]) -> dict[TopicPartition, Arrived]:

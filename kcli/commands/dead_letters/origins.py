@@ -23,13 +23,13 @@ MAX_GAP = 1_000  # offsets between two originals that are read to save a request
 MAX_NAME_LENGTH = 249
 # The bytes of the originals that are in memory at once, unless a single one has more.
 MAX_ORIGINALS_BYTES = 32 << 20
-MAX_BYTES_SETTING = "max.message.bytes"
+MAX_BYTES_CONFIG = "max.message.bytes"
 
 # The original topic, partition and offset in the headers of a dead-letter record.
 Place = tuple[str | None, int | None, int | None]
 
 
-class OriginSettings(NamedTuple):
+class OriginConfig(NamedTuple):
     """Whether a topic is compacted, and its max.message.bytes if that is known."""
 
     is_compacted: bool = False
@@ -46,7 +46,7 @@ class Origins:
         self._cluster = cluster
         self._admin = admin
         self._notice = notice
-        self._settings: dict[str, OriginSettings] = {}
+        self._configs: dict[str, OriginConfig] = {}
         self._partitions: dict[str, int] = {}
         self.problems: dict[str, str] = {}
         self.unreadable: set[str] = set()
@@ -64,19 +64,19 @@ class Origins:
                 self.problems[topic] = failure.message
         return self._partitions[topic]
 
-    def settings(self, topic: str) -> OriginSettings:
+    def configs(self, topic: str) -> OriginConfig:
         """Return an origin's configs, or the defaults if the user may not describe them. Raises Failure."""
-        if topic not in self._settings:
+        if topic not in self._configs:
             resource = ConfigResource("topic", topic)
             with request_trace.optional_requests():
-                response = self._admin.describe_configs([resource], [POLICY, MAX_BYTES_SETTING])[resource]
+                response = self._admin.describe_configs([resource], [POLICY, MAX_BYTES_CONFIG])[resource]
             if isinstance(response, Refused):
                 self._notice(f"If {topic} is compacted, a replay may overwrite newer values. {response.message}")
                 response = ()
-            values = {setting.name: setting.value or "" for setting in response}
-            max_bytes = int(values[MAX_BYTES_SETTING]) if values.get(MAX_BYTES_SETTING, "").isdecimal() else None
-            self._settings[topic] = OriginSettings("compact" in values.get(POLICY, ""), max_bytes)
-        return self._settings[topic]
+            values = {config.name: config.value or "" for config in response}
+            max_bytes = int(values[MAX_BYTES_CONFIG]) if values.get(MAX_BYTES_CONFIG, "").isdecimal() else None
+            self._configs[topic] = OriginConfig("compact" in values.get(POLICY, ""), max_bytes)
+        return self._configs[topic]
 
     def with_originals(self, dead_letters: Sequence[DeadLetter]) -> Iterator[tuple[DeadLetter, Record | None]]:
         """Yield each dead-letter record with its original, or None if that is unneeded or missing. Raises Failure."""

@@ -162,7 +162,7 @@ class Replay:
     def _records_for_compacted_origins(self) -> Iterator[tuple[DeadLetter, Record]]:
         for dead_letter, original in self._with_originals(ReplayResult(self._selection.topic, dry_run=True)):
             record = self._record_of(dead_letter, original)
-            if isinstance(record, Record) and self._origins.settings(str(dead_letter.cause.origin)).is_compacted:
+            if isinstance(record, Record) and self._origins.configs(str(dead_letter.cause.origin)).is_compacted:
                 yield dead_letter, record
 
     def _record_of(self, dead_letter: DeadLetter, original: Record | None) -> Record | Reason:
@@ -186,7 +186,7 @@ class Replay:
     def _prepare(self, dead_letter: DeadLetter, record: Record) -> Outgoing | Reason:
         """Return the record ready to send, or the reason why its origin would reject it or must not receive it."""
         origin = str(dead_letter.cause.origin)
-        is_compacted, max_bytes = self._origins.settings(origin)
+        is_compacted, max_bytes = self._origins.configs(origin)
         if is_compacted and record.key is None:
             return render.no_key(origin)
         if is_compacted and not self._rules.overwrite:

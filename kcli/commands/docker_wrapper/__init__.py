@@ -17,7 +17,7 @@ from kcli.errors import Failure
 from kcli.printing import print_result
 
 FILE = "server.properties"
-MISSING_SETTINGS = (
+MISSING_CONFIGS = (
     "Setting any KAFKA_... variable disables all default configs of the image, so set everything that a node needs."
 )
 
@@ -79,7 +79,7 @@ def setup(default_configs_dir: str, mounted_configs_dir: str, final_configs_dir:
         )
     except Failure as failure:
         if not any(name in text for name in ("process.roles", "zookeeper.connect")):
-            failure.advice = MISSING_SETTINGS
+            failure.advice = MISSING_CONFIGS
         raise
 
 

@@ -25,7 +25,7 @@ FOR_JAVA = (
     "KAFKA_LOG4J_ROOT_LOGLEVEL",
     "KAFKA_TOOLS_LOG4J_LOGLEVEL",
 )
-NO_SETTINGS = {*FOR_JAVA, "KAFKA_OPTS", "KAFKA_VERSION"}
+NO_CONFIGS = {*FOR_JAVA, "KAFKA_OPTS", "KAFKA_VERSION"}
 JMX_PORT = "KAFKA_JMX_PORT"  # becomes an unknown config, as with Apache Kafka
 REGISTRY = "KAFKA_SCHEMA_REGISTRY_LISTENER"
 BITNAMI_PREFIX = "KAFKA_CFG_"
@@ -46,16 +46,16 @@ def server_properties(environment: Mapping[str, str], mounted: str, default: str
 
     The variable of the schema registry, which apache/kafka does not have, adds to the default.
     """
-    lines = {name: f"\n{_setting(name)}={value}" for name, value in sorted(environment.items()) if _is_setting(name)}
+    lines = {name: f"\n{_config(name)}={value}" for name, value in sorted(environment.items()) if _is_config(name)}
     is_configured = mounted.strip() or lines.keys() - {REGISTRY}
     return (mounted if is_configured else default) + "".join(lines.values())
 
 
-def _is_setting(name: str) -> bool:
-    return name.startswith(PREFIX) and name not in NO_SETTINGS
+def _is_config(name: str) -> bool:
+    return name.startswith(PREFIX) and name not in NO_CONFIGS
 
 
-def _setting(name: str) -> str:
+def _config(name: str) -> str:
     """Return a variable's config name, such as log.dirs for KAFKA_LOG_DIRS; `__` becomes `_`, and `___` becomes `-`."""
     dotted = name.removeprefix(PREFIX).lower().replace("_", ".")
     return dotted.replace("...", "-").replace("..", "_")
@@ -90,12 +90,12 @@ def _commands(environment: Mapping[str, str], read: Callable[[str], str | None])
     if "SSL://" in advertised:
         yield _print_command("SSL is enabled.")
         authenticates_clients = re.search("required|requested", environment.get("KAFKA_SSL_CLIENT_AUTH", ""))
-        for name, setting in (*STORE, *(TRUST if authenticates_clients else ())):
+        for name, config in (*STORE, *(TRUST if authenticates_clients else ())):
             path = f"{SECRETS}/{_require(environment, name)}"
             text = read(path)
             if text is None:
                 raise Failure(f"{path} file does not exist")
-            yield _export_command(setting, path if setting.endswith("LOCATION") else text.rstrip("\n"))
+            yield _export_command(config, path if config.endswith("LOCATION") else text.rstrip("\n"))
     if re.search("SASL_.*://", advertised):
         yield _print_command("SASL is enabled.")
     if ignored := [name for name in (*FOR_JAVA, JMX_PORT) if environment.get(name)]:

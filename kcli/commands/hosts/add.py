@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 import click
 
-from kcli.cluster import node_settings
+from kcli.cluster import node_configs
 from kcli.command_line import argparse4j, options
 from kcli.commands.hosts import apply_changes
 from kcli.commands.hosts.confirmation import change_options, confirm, resumable
@@ -61,6 +61,6 @@ def add(
         command = f"kcli hosts add {' '.join(names)}"
         with resumable(command):
             failures = apply_changes.apply(sessions, changes, timeout_s, command)
-        bootstrap = node_settings.bootstrap_servers(sessions.cluster.nodes)
+        bootstrap = node_configs.bootstrap_servers(sessions.cluster.nodes)
     balance = shell_commands.line(["reassign", "balance", "--execute", "--bootstrap-server", bootstrap])
     return Report(f"In the cluster: {few_of(names)}.\nTo give them partitions: {balance}\n", changes.data, failures)

@@ -195,9 +195,7 @@ def apply(sessions: Sessions, changes: PlannedChanges, timeout_s: int, command: 
     """
     cluster = sessions.cluster
     by_host = changes.by_host
-    if cluster.dynamic and any(
-        VOTERS in settings for change in by_host.values() for settings in change.settings.values()
-    ):
+    if cluster.dynamic and any(VOTERS in configs for change in by_host.values() for configs in change.configs.values()):
         voter_changes.enable_voter_changes(cluster)
     hosts = [host for host in cluster.hosts if host.name not in changes.silent]
     nodes = [member.node for host in hosts for member in host.members]

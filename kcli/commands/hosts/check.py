@@ -2,7 +2,7 @@
 
 import click
 
-from kcli.cluster.node_settings import MAX_CONTROLLERS
+from kcli.cluster.node_configs import MAX_CONTROLLERS
 from kcli.command_line import argparse4j, options
 from kcli.commands.hosts import render
 from kcli.commands.hosts.description_file import file_option, read_cluster

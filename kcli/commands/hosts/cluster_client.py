@@ -3,7 +3,7 @@
 from collections.abc import Collection
 
 from kcli.client.connection import Connection
-from kcli.cluster import cluster_health, node_settings
+from kcli.cluster import cluster_health, node_configs
 from kcli.commands.hosts.model import HostsCluster, UnknownBroker
 from kcli.commands.hosts.plan.unknown_brokers import find_unknown_brokers
 from kcli.errors import Unreachable
@@ -12,7 +12,7 @@ from kcli.errors import Unreachable
 def connection(cluster: HostsCluster, excluded_ids: Collection[int] = ()) -> Connection:
     """Return a connection that bootstraps from the cluster's brokers, except those with the excluded ids."""
     nodes = [node for node in cluster.nodes if node.port is not None and node.id not in excluded_ids]
-    return Connection(tuple(map(node_settings.address, nodes)), {})
+    return Connection(tuple(map(node_configs.address, nodes)), {})
 
 
 def query_unknown_brokers(cluster: HostsCluster, leaving: Collection[int] = ()) -> tuple[UnknownBroker, ...]:

@@ -5,7 +5,7 @@ import os
 import click
 
 from kcli.client import admin as admin_client
-from kcli.cluster import node_settings
+from kcli.cluster import node_configs
 from kcli.cluster.cluster_health import describe_topics
 from kcli.command_line import argparse4j, options
 from kcli.commands.hosts.cluster_client import connection
@@ -40,7 +40,7 @@ def drain(name: str, throttle: str | None, dry_run: bool, yes: bool, path: str) 
     other_nodes = [node for node in cluster.nodes if node.id not in host.brokers and node.port is not None]
     if not host.brokers or not other_nodes:
         raise Failure(f"{name} is {'the only' if host.brokers else 'not a'} broker: there is nothing to reassign.")
-    bootstrap = ["--bootstrap-server", node_settings.bootstrap_servers(other_nodes)]
+    bootstrap = ["--bootstrap-server", node_configs.bootstrap_servers(other_nodes)]
     topics = describe_topics(other_nodes)
     if topics is not None and not partitions_on(topics, host.brokers)[0]:
         print_message(f"{name} holds no partitions.", on_stdout=True)

@@ -53,12 +53,12 @@ def import_(files: Sequence[str], cluster_id: str | None) -> None:
 
     Standard error shows what you must do before `kcli hosts up`, and what would change.
     """
-    from kcli.server_files import new_id, unknown_node_settings
+    from kcli.server_files import new_id, unknown_node_configs
 
     document, notes = import_properties.describe_nodes(
         list(map(_read_file, files)),
         cluster_id or new_id(),
-        lambda name: not unknown_node_settings({name: ""}),
+        lambda name: not unknown_node_configs({name: ""}),
         is_new=cluster_id is None,
     )
     documents.check(document, "hosts", "The description")
@@ -76,9 +76,9 @@ def _read_file(argument: str) -> import_properties.File:
         host = None
         path = argument
     try:
-        settings = parse(properties.read(path))
+        configs = parse(properties.read(path))
     except BadProperties as error:
         raise Failure(f"{path}, line {error.line}: {error}") from error
-    if note := encoding_note(settings, path):
+    if note := encoding_note(configs, path):
         print_message(note)
-    return import_properties.File(path, host, settings)
+    return import_properties.File(path, host, configs)

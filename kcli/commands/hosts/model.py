@@ -16,14 +16,14 @@ class HostNode(NamedTuple):
     properties   the path of its server.properties
     directories  its data directories
     log          the directory of its logs
-    settings     the configs for its server.properties
+    configs      the configs for its server.properties
     """
 
     node: LocalNode
     properties: str
     directories: tuple[str, ...]
     log: str
-    settings: Mapping[str, str]
+    configs: Mapping[str, str]
 
 
 class Host(NamedTuple):
@@ -175,7 +175,7 @@ class HostChange(NamedTuple):
     former    the current version; None: none is installed
     install   whether to copy the program
     write     files to write: path -> text, mode
-    settings  path of a server.properties -> config -> old value, new value; None: not set
+    configs   path of a server.properties -> config -> old value, new value; None: not set
     format    data directories to format
     serve     for each node to start or restart: START or RESTART
     """
@@ -184,7 +184,7 @@ class HostChange(NamedTuple):
     former: str | None
     install: bool
     write: Mapping[str, tuple[str, int]]
-    settings: Mapping[str, Mapping[str, tuple[str | None, str | None]]]
+    configs: Mapping[str, Mapping[str, tuple[str | None, str | None]]]
     format: tuple[str, ...]
     serve: tuple[str, ...]
 

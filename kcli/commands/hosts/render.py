@@ -100,7 +100,7 @@ def _steps(change: HostChange) -> list[str]:
         steps.append(f"copy {change.program}{before}")
     for path in change.write:
         steps.append(f"write {path}")
-        changed = change.settings.get(path, {})
+        changed = change.configs.get(path, {})
         steps += [f"  {name}: {_value(old)} -> {_value(new)}" for name, (old, new) in changed.items()]
     steps += [f"format {path}" for path in change.format]
     return [*steps, *(f"{step} node" for step in change.serve)]
@@ -147,7 +147,7 @@ def planned_data(changes: Mapping[str, HostChange], votes: VoterChanges) -> obje
                 "write": list(change.write),
                 "settings": {
                     path: {key: {"from": old, "to": new} for key, (old, new) in changed.items()}
-                    for path, changed in change.settings.items()
+                    for path, changed in change.configs.items()
                 },
                 "format": list(change.format),
                 "serve": list(change.serve),

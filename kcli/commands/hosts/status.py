@@ -2,7 +2,7 @@
 
 import click
 
-from kcli.cluster import availability, node_settings, status_text
+from kcli.cluster import availability, node_configs, status_text
 from kcli.cluster.cluster_health import describe_quorum, describe_topics
 from kcli.command_line import argparse4j, options
 from kcli.commands.hosts import render
@@ -44,7 +44,7 @@ def status(path: str) -> Report:
         len(running),
         start_command="kcli hosts start",
     )
-    bootstrap = node_settings.bootstrap_servers(cluster.nodes)
+    bootstrap = node_configs.bootstrap_servers(cluster.nodes)
     unknown_brokers = query_unknown_brokers(cluster) if quorum else ()
     return Report(
         render.status(rows, bootstrap, summary + render.unknown_brokers(unknown_brokers)),

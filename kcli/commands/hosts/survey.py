@@ -28,7 +28,7 @@ class Survey(NamedTuple):
 def survey(sessions: Sessions) -> Survey:
     """Collect the state and the problems of each host. Raises Failure if a node would not start with its configs."""
     cluster = sessions.cluster
-    _check_settings(cluster)
+    _check_configs(cluster)
     states, unreachable = sessions.states(cluster.hosts)
     hosts = [host for host in cluster.hosts if host.name in states]
     problems: dict[str, list[str]] = {host.name: [] for host in hosts}
@@ -89,12 +89,12 @@ def connection_problems(
     return problems
 
 
-def _check_settings(cluster: HostsCluster) -> None:
+def _check_configs(cluster: HostsCluster) -> None:
     """Warn about unknown node configs, which have no effect. Raises Failure: a value is invalid."""
-    from kcli.server_files import storage, unknown_node_settings
+    from kcli.server_files import storage, unknown_node_configs
 
     members = [member for host in cluster.hosts for member in host.members]
-    for line in unknown_node_settings({name: value for member in members for name, value in member.settings.items()}):
+    for line in unknown_node_configs({name: value for member in members for name, value in member.configs.items()}):
         print_message(line.removeprefix("--config "))
     for member in members if cluster.server != KAFKA else ():
-        storage.parse_node(format_properties(member.settings), f"the configs of node {member.node.id}")
+        storage.parse_node(format_properties(member.configs), f"the configs of node {member.node.id}")

@@ -4,7 +4,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from kcli.cluster.node_settings import bootstrap_servers
+from kcli.cluster.node_configs import bootstrap_servers
 from kcli.command_line import argparse4j, options
 from kcli.commands.hosts import apply_changes, cluster_client, render
 from kcli.commands.hosts.confirmation import change_options, confirm, resumable

@@ -5,7 +5,7 @@ import click
 import kcli
 from kcli.brokers.plan.features import METADATA_VERSION
 from kcli.cluster.cluster_health import connect as connect_admin
-from kcli.cluster.node_settings import bootstrap_servers
+from kcli.cluster.node_configs import bootstrap_servers
 from kcli.command_line import argparse4j, options
 from kcli.commands import features as features_tool
 from kcli.commands.hosts import apply_changes

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from kcli.client import admin as admin_client
 from kcli.client.model import LocalNode
-from kcli.cluster import cluster_health, node_settings
+from kcli.cluster import cluster_health, node_configs
 from kcli.commands.hosts.cluster_client import connection
 from kcli.commands.hosts.model import HostsCluster, VoterChanges
 from kcli.commands.hosts.plan import voters
@@ -72,7 +72,7 @@ def change_voters(cluster: HostsCluster, nodes: Sequence[LocalNode]) -> bool:
         for node in changes.replaced:  # two voters cannot have the same id
             admin.remove_raft_voter(node, old_disks[node])
         for node in (*changes.replaced, *changes.joining):
-            endpoint = (node_settings.CONTROLLER.upper(), by_id[node].host, by_id[node].controller_port or 0)
+            endpoint = (node_configs.CONTROLLER.upper(), by_id[node].host, by_id[node].controller_port or 0)
             admin.add_raft_voter(node, new_disks[node], [endpoint])
         for node in changes.leaving:
             admin.remove_raft_voter(node, old_disks[node])

@@ -131,10 +131,10 @@ def _find_address(connection: Connection, node: int | None) -> plan.JmxAddress:
         if node is None and len(brokers) > 1:
             print_message(f"This is broker {broker.id} of {len(brokers)}. For another one: --node ID")
         resource = ConfigResource("broker", str(broker.id))
-        settings = admin.describe_configs([resource], [plan.LISTENER])[resource]
-    if isinstance(settings, Refused):
-        raise settings
-    return plan.metrics_address(broker, {setting.name: setting.value for setting in settings})
+        configs = admin.describe_configs([resource], [plan.LISTENER])[resource]
+    if isinstance(configs, Refused):
+        raise configs
+    return plan.metrics_address(broker, {config.name: config.value for config in configs})
 
 
 def _query(address: plan.JmxAddress, names: tuple[str, ...]) -> Beans:

@@ -13,9 +13,9 @@ from kcli.commands.manifest.plan.conversion import Conversion
 from kcli.commands.manifest.plan.document import document_of
 from kcli.errors import Setup
 from kcli.manifests import yaml_nodes
+from kcli.manifests.configs_catalog import catalog
 from kcli.manifests.model import Node
 from kcli.manifests.render import problems
-from kcli.manifests.settings_catalog import catalog
 from kcli.report import Report
 
 CONVERTERS = {

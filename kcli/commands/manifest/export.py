@@ -16,6 +16,7 @@ from kcli.errors import Failure, Refused, Setup, Usage, few_of
 from kcli.files import atomic_writes, yaml_edits, yaml_values
 from kcli.manifests import files, kinds, yaml_nodes
 from kcli.manifests.cluster_state import read_state, read_state_and_omissions
+from kcli.manifests.configs_catalog import catalog
 from kcli.manifests.kinds import SCOPE_KEYS
 from kcli.manifests.kinds.features import ALL_FEATURES
 from kcli.manifests.model import (
@@ -34,7 +35,6 @@ from kcli.manifests.model import (
 from kcli.manifests.notation import names
 from kcli.manifests.plan import diff
 from kcli.manifests.plan.pruning import EXPORT_COMMENT
-from kcli.manifests.settings_catalog import catalog
 from kcli.printing import print_message
 from kcli.report import Report
 from kcli.topics.plan.selection import topic_matcher

@@ -74,7 +74,7 @@ def add_controller(admin: Admin, controllers: bool, dry_run: bool) -> Report:
     command_config = argparse4j.command_config()
     if command_config is None:
         raise Failure(NO_CONFIG)
-    controller = plan.added(properties.resolve_settings(properties.load(command_config)))
+    controller = plan.added(properties.resolve_configs(properties.load(command_config)))
     directory_id = _directory_id(controller.metadata_directory)
     if not dry_run:
         with _add_advice():

@@ -80,32 +80,32 @@ def age_ms(timestamp_ms: int, now_ms: int, what: str) -> int:
     return now_ms - timestamp_ms
 
 
-def added(settings: Mapping[str, str]) -> NewController:
+def added(configs: Mapping[str, str]) -> NewController:
     """Parse the server.properties of a controller that is to be added. Raises Failure with Kafka's messages."""
-    if "node.id" not in settings:
+    if "node.id" not in configs:
         raise Failure(f"node.id not found in configuration file. {VALID}")
-    if not settings["node.id"].strip().lstrip("-").isdigit():
-        raise Failure(f"node.id is not a number in configuration file: {settings['node.id']}. {VALID}")
-    node = int(settings["node.id"])
+    if not configs["node.id"].strip().lstrip("-").isdigit():
+        raise Failure(f"node.id is not a number in configuration file: {configs['node.id']}. {VALID}")
+    node = int(configs["node.id"])
     if node < 0:
         raise Failure(f"node.id was negative in configuration file. {VALID}")
-    if "controller" not in _words(settings.get("process.roles", "")):
+    if "controller" not in _words(configs.get("process.roles", "")):
         raise Failure(f"process.roles did not contain 'controller' in configuration file. {VALID}")
-    directories = _words(settings.get("metadata.log.dir", "")) or _words(
-        settings.get("log.dirs", settings.get("log.dir", ""))
+    directories = _words(configs.get("metadata.log.dir", "")) or _words(
+        configs.get("log.dirs", configs.get("log.dir", ""))
     )
     if not directories:
         raise Failure(f"Neither metadata.log.dir nor log.dirs were found. {VALID}")
-    return NewController(node, directories[0], _endpoints(settings))
+    return NewController(node, directories[0], _endpoints(configs))
 
 
-def _endpoints(settings: Mapping[str, str]) -> tuple[tuple[str, str, int], ...]:
+def _endpoints(configs: Mapping[str, str]) -> tuple[tuple[str, str, int], ...]:
     """Return the endpoints of the controller listeners, from advertised.listeners or else from listeners."""
-    names = _words(settings.get("controller.listener.names", ""))
+    names = _words(configs.get("controller.listener.names", ""))
     if not names:
         raise Failure(f"controller.listener.names was not found. {VALID}")
     addresses = {}
-    for text in _words(settings.get("listeners", "")) + _words(settings.get("advertised.listeners", "")):
+    for text in _words(configs.get("listeners", "")) + _words(configs.get("advertised.listeners", "")):
         name, separator, rest = text.partition("://")
         host, colon, port = rest.rpartition(":")
         if separator and colon and port.isdigit():

@@ -6,7 +6,7 @@ from typing import Any
 
 from kcli.commands.perf.plan import UNCERTAIN
 from kcli.perf.render import decimal
-from kcli.text.quantities import setting_with_unit
+from kcli.text.quantities import config_with_unit
 from kcli.text.tables import is_on_terminal, on_terminal, table_text
 from kcli.text.wrapping import wrap_sentence
 
@@ -73,7 +73,7 @@ def sweep(rows: Sequence[Mapping[str, Any]]) -> str:
         (
             row["compression"],
             row["acks"],
-            setting_with_unit("batch.size", str(row["batch_size"])) if is_on_terminal() else f"{row['batch_size']:,}",
+            config_with_unit("batch.size", str(row["batch_size"])) if is_on_terminal() else f"{row['batch_size']:,}",
             number(row["records_per_s"]),
             number(row["mb_per_s"]),
             *(number(row["latency_ms"][name]) for name in ("avg", "p50", "p99", "max")),

@@ -10,8 +10,8 @@ import click
 
 from kcli import guard
 from kcli.client.connection import Connection
-from kcli.client.pipeline.client_settings import FetchSettings, ProducerSettings
-from kcli.client.pipeline.known_settings import consumer_only_settings
+from kcli.client.pipeline.client_configs import FetchConfig, ProducerConfig
+from kcli.client.pipeline.known_configs import consumer_only_configs
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import options
 from kcli.command_line.options import INT, LONG
@@ -24,7 +24,7 @@ from kcli.perf.limits import ENDLESS, Limits, limits_data, with_checks, with_com
 from kcli.perf.producer_run import OWN_TOPIC, ProducerLoad, ProducerRun
 from kcli.printing import print_message
 from kcli.report import Report
-from kcli.text.quantities import plain_setting
+from kcli.text.quantities import plain_config
 from kcli_protocol.records.batch import CODECS
 
 CLIENT_ID = "perf-producer-client"
@@ -45,7 +45,7 @@ def _parse_list(text: str, option: str, choices: tuple[str, ...] = ()) -> list[s
 
 
 def _parse_sizes(text: str) -> list[int]:
-    items = [plain_setting("batch.size", item) for item in _parse_list(text, "batch-sizes")]
+    items = [plain_config("batch.size", item) for item in _parse_list(text, "batch-sizes")]
     for item in items:
         if not re.fullmatch(r"[0-9]{1,10}", item) or not 0 < int(item) < 1 << 31:
             raise Usage(f"--batch-sizes: '{item}' is not a number of bytes.")
@@ -108,7 +108,7 @@ def sweep(
     )
     if len(combinations) > MAX_RUNS:
         raise Usage(f"These are {len(combinations)} runs; the maximum is {MAX_RUNS}.")
-    options.warn_of_ignored_settings("producer", consumer_only_settings(connection.settings))
+    options.warn_of_ignored_configs("producer", consumer_only_configs(connection.configs))
     guard.approve_change(connection)
     runs = len(combinations)
     is_compressed = any(codec != "none" for codec, _, _ in combinations)
@@ -123,18 +123,18 @@ def sweep(
         for number, (codec, run_acks, size) in enumerate(combinations, 1):
             name = f"{codec}, acks {run_acks}, batch.size {size}"
             print_message(f"{number} of {runs}: {name}", on_stdout=True)
-            client_settings = {"client.id": CLIENT_ID} | dict(connection.settings)
-            client_settings |= {"compression.type": codec, "acks": run_acks, "batch.size": str(size)}
-            settings = ProducerSettings.of(client_settings)
-            values = payloads.random_letters(record_size, wide=settings.codec != 0)
+            client_configs = {"client.id": CLIENT_ID} | dict(connection.configs)
+            client_configs |= {"compression.type": codec, "acks": run_acks, "batch.size": str(size)}
+            config = ProducerConfig.of(client_configs)
+            values = payloads.random_letters(record_size, wide=config.codec != 0)
             load = ProducerLoad(
                 [topic], room.limit(records, runs), values, interval_ms=INTERVAL_MS, duration_ms=limits.duration_ms
             )
             bar = progress.ProgressBar(records, limits.duration_ms)
             run = ProducerRun(
                 load,
-                connection._replace(settings=client_settings),
-                settings,
+                connection._replace(configs=client_configs),
+                config,
                 on_window=lambda window, first: None,
                 notice=bar.warn,
                 on_progress=bar.update,
@@ -201,9 +201,9 @@ def mixed(
     if record_size < min_size:
         raise Setup(f"--record-size must be at least {min_size}: each value contains the time when it was sent")
     guard.approve_change(connection)
-    client_settings = {"client.id": CLIENT_ID} | dict(connection.settings)
-    settings = ProducerSettings.of(client_settings)
-    writing = Writing(records, record_size, throughput, limits.duration_ms, settings.codec != 0)
+    client_configs = {"client.id": CLIENT_ID} | dict(connection.configs)
+    config = ProducerConfig.of(client_configs)
+    writing = Writing(records, record_size, throughput, limits.duration_ms, config.codec != 0)
     room = disk_check.check_room(connection, [topic or OWN_TOPIC], writing)
     topic = topic or _create_topic(connection)
     bar = progress.ProgressBar(records, limits.duration_ms)
@@ -211,9 +211,9 @@ def mixed(
         run = produce_and_consume_run.ProduceAndConsumeRun(
             topic,
             record_size,
-            connection._replace(settings=client_settings),
-            settings,
-            FetchSettings.of(client_settings),
+            connection._replace(configs=client_configs),
+            config,
+            FetchConfig.of(client_configs),
             interval_ms=reporting_interval,
             on_window=lambda window: bar.window(window, False),
             notice=bar.warn,

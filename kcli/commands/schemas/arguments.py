@@ -8,7 +8,7 @@ from typing import NamedTuple
 import click
 
 from kcli.client.connection import Connection
-from kcli.client.connection.registry_settings import URL
+from kcli.client.connection.registry_configs import URL
 from kcli.command_line import cluster_names, options, suggestions
 from kcli.commands.schemas import plan
 from kcli.errors import Failure, Setup, Usage

@@ -69,11 +69,11 @@ def _brokers(admin: Admin, failed: Failed) -> Rows:
 def _configs(admin: Admin, failed: Failed) -> Rows:
     resources = [ConfigResource("topic", topic.name) for topic in admin.list_topics()]
     resources += [ConfigResource("broker", str(broker.id)) for broker in admin.describe_cluster().brokers]
-    for resource, settings in admin.describe_configs(resources).items():
-        if isinstance(settings, Refused):
-            failed[" ".join(resource)] = settings
+    for resource, configs in admin.describe_configs(resources).items():
+        if isinstance(configs, Refused):
+            failed[" ".join(resource)] = configs
         else:
-            yield from ((*resource, setting.name, setting.value, setting.source) for setting in settings)
+            yield from ((*resource, config.name, config.value, config.source) for config in configs)
 
 
 def _acls(admin: Admin, failed: Failed) -> Rows:

@@ -8,10 +8,10 @@ import click
 from kcli.client.admin import PAGE, Admin
 from kcli.client.model import (
     ZERO_ID,
+    ConfigEntry,
     ConfigResource,
     NewTopic,
     Partition,
-    Setting,
     Topic,
     TopicDescription,
     TopicPartition,
@@ -188,7 +188,7 @@ def _check_action(parsed: Given, *names: str) -> None:
     "--config",
     metavar="KEY=VALUE",
     multiple=True,
-    shell_complete=options.setting_names("topic"),
+    shell_complete=options.config_names("topic"),
     help="A config override for the new topic; repeatable.",
 )
 @click.option(
@@ -263,7 +263,7 @@ def describe(admin: Admin, request: TopicsRequest) -> Report:
             shown += [(topic, partitions)] if partitions else []
     else:
         for topic in topics:
-            if request.topics_with_overrides and not topic.settings:
+            if request.topics_with_overrides and not topic.configs:
                 continue
             lines = text[topic.topic.name]
             lines.append(render.header(topic))
@@ -444,14 +444,16 @@ def _silent_brokers(admin: Admin) -> tuple[int, ...]:
     return tuple(int(broker.name) for broker in brokers if codes.get(broker) == ErrorCode.NETWORK_EXCEPTION)
 
 
-def _topic_configs(admin: Admin, topics: Sequence[Topic]) -> tuple[dict[str, Sequence[Setting]], dict[str, Refused]]:
+def _topic_configs(
+    admin: Admin, topics: Sequence[Topic]
+) -> tuple[dict[str, Sequence[ConfigEntry]], dict[str, Refused]]:
     """The configs of the topics, and the error for each topic whose configs could not be read."""
     resources = [ConfigResource("topic", topic.name) for topic in topics]
     try:
         responses = admin.describe_configs(resources, defaults=[plan.MIN_ISR]) if resources else {}
     except Refused as error:
         return {}, {topic.name: error for topic in topics}
-    configs: dict[str, Sequence[Setting]] = {}
+    configs: dict[str, Sequence[ConfigEntry]] = {}
     errors: dict[str, Refused] = {}
     for resource, response in responses.items():
         if isinstance(response, Refused):
@@ -462,7 +464,7 @@ def _topic_configs(admin: Admin, topics: Sequence[Topic]) -> tuple[dict[str, Seq
 
 
 def _describe_details(
-    admin: Admin, topics: Sequence[Topic], configs: Mapping[str, Sequence[Setting]]
+    admin: Admin, topics: Sequence[Topic], configs: Mapping[str, Sequence[ConfigEntry]]
 ) -> tuple[tuple[TopicDescription, ...], str | None]:
     """The topics with configs and reassignments; and why the reassignments are unknown, or None."""
     if not topics:

@@ -63,7 +63,7 @@ def description(selected: Selected, sizes: Sizes | None, now_ms: int, *, with_pa
     lines += [] if topic.id == ZERO_ID else [f"Id: {topic.id}"]
     if problems := _problem_counts(_without_new_replicas(described, partition) for partition in partitions):
         lines += labelled_lines("Partitions: ", problems)
-    if configs := config_table(described.settings):
+    if configs := config_table(described.configs):
         lines += ["", *configs]
     return [*lines, "", *partition_table([selected], sizes, now_ms, with_topic=False)] if with_partitions else lines
 

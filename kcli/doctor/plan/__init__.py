@@ -11,6 +11,7 @@ from kcli.doctor.model import SEVERITIES, Finding, Snapshot
 from kcli.doctor.plan import (
     balance,
     capacity,
+    configs,
     consumer_groups,
     controllers,
     dead_letters,
@@ -19,7 +20,6 @@ from kcli.doctor.plan import (
     partitions,
     quotas,
     reachability,
-    settings,
     skew,
     unfinished_work,
     unused_topics,
@@ -31,7 +31,7 @@ CERTIFICATES = "certificates"
 QUORUM = "quorum"
 CLOCKS = "clocks"
 TOPICS = "topics"
-SETTINGS = "broker settings"
+CONFIGS = "broker settings"
 DIRECTORIES = "log directories"
 GROUPS = "groups"
 TRANSACTIONS = "transactions"
@@ -47,7 +47,7 @@ REPLICAS = "replicas"
 PLACEMENT = "placement of replicas"
 # Parts that may be reported as unknown. A broker that does not respond is not an unknown part but a finding.
 OPTIONAL_PARTS = (
-    TOPICS, GROUPS, TRANSACTIONS, DIRECTORIES, SETTINGS, QUOTAS, DEAD_LETTERS, QUORUM, CLOCKS, CERTIFICATES, MACHINE,
+    TOPICS, GROUPS, TRANSACTIONS, DIRECTORIES, CONFIGS, QUOTAS, DEAD_LETTERS, QUORUM, CLOCKS, CERTIFICATES, MACHINE,
     RATES, TOPIC_USE, FAULTS,
 )  # fmt: skip
 
@@ -92,13 +92,13 @@ CHECKS = {
     ),
     "dead-letters": Check(
         "Share groups that cannot write to their dead-letter topic (DLQ).",
-        (DEAD_LETTERS, SETTINGS),
+        (DEAD_LETTERS, CONFIGS),
         dead_letters.dead_letters,
     ),
     "reassignments": Check("Reassignments that cannot finish.", (TOPICS, REASSIGNMENTS), unfinished_work.reassignments),
     "throttles": Check(
         "Throttles left over from a finished reassignment.",
-        (TOPICS, REASSIGNMENTS, SETTINGS),
+        (TOPICS, REASSIGNMENTS, CONFIGS),
         unfinished_work.throttles,
     ),
     "quotas": Check("Very low client quotas.", (QUOTAS,), quotas.quotas),
@@ -107,11 +107,11 @@ CHECKS = {
     ),
     "internal-topics": Check(
         "Offsets and transaction topics that cannot tolerate a broker failure.",
-        (TOPICS, PLACEMENT, SETTINGS),
+        (TOPICS, PLACEMENT, CONFIGS),
         partitions.internal,
     ),
     "leaders": Check(
-        "Partitions that are not led by their preferred replica.", (TOPICS, PLACEMENT, SETTINGS), balance.leaders
+        "Partitions that are not led by their preferred replica.", (TOPICS, PLACEMENT, CONFIGS), balance.leaders
     ),
     "capacity": Check(
         "Disks that are too small for the configured retention.", (TOPICS, DIRECTORIES, RATES), full_retention.capacity
@@ -123,7 +123,7 @@ CHECKS = {
     ),
     "cordons": Check("Cordoned brokers and log directories.", (DIRECTORIES,), balance.cordons),
     "racks": Check("Partitions that are spread unevenly across racks.", (TOPICS, PLACEMENT), balance.racks),
-    "settings": Check("Risky configs.", (TOPICS, SETTINGS, DIRECTORIES), settings.settings),
+    "settings": Check("Risky configs.", (TOPICS, CONFIGS, DIRECTORIES), configs.configs),
     "unused": Check(
         "Topics with no consumer group and no records for 30 days. Runs only on request.",
         (TOPICS, DIRECTORIES, TOPIC_USE),

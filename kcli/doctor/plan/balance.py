@@ -40,8 +40,8 @@ def leaders(snapshot: Snapshot) -> Iterator[Finding]:
     message = "Not led by the preferred leader: {count} of {total partition}. Preferred: {brokers broker}."
     # This is normal for a while after a broker has restarted.
     is_automatic = is_imbalanced and any(
-        AUTO_REBALANCE in settings and settings[AUTO_REBALANCE].value == "true"
-        for settings in snapshot.broker_settings.values()
+        AUTO_REBALANCE in configs and configs[AUTO_REBALANCE].value == "true"
+        for configs in snapshot.broker_configs.values()
     )
     advice = "The controller will restore them within minutes. To do it now:" if is_automatic else None
     command = ("leader-election", "--election-type", "preferred", "--all-topic-partitions")

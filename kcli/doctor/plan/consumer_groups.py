@@ -355,10 +355,10 @@ def _partition_sizes(snapshot: Snapshot) -> dict[TopicPartition, int]:
 
 
 def _cleanup_policy(snapshot: Snapshot, topic: str) -> str | None:
-    return snapshot.topic_settings.get(topic, {}).get("cleanup.policy")
+    return snapshot.topic_configs.get(topic, {}).get("cleanup.policy")
 
 
-def _limit(snapshot: Snapshot, topic: str, setting: str) -> int | None:
+def _limit(snapshot: Snapshot, topic: str, config: str) -> int | None:
     """Return a topic's retention.ms or retention.bytes; None if it is unlimited or unknown."""
-    value = int(snapshot.topic_settings.get(topic, {}).get(setting) or -1)
+    value = int(snapshot.topic_configs.get(topic, {}).get(config) or -1)
     return None if value < 0 else value

@@ -13,9 +13,9 @@ ENABLE = "errors.deadletterqueue.group.enable"
 POLICY = "cleanup.policy"
 PREFIX = "errors.deadletterqueue.topic.name.prefix"
 AUTO_CREATE = "errors.deadletterqueue.auto.create.topics.enable"
-GROUP_SETTINGS = (TOPIC_NAME, COPIES)
-TOPIC_SETTINGS = (ENABLE, POLICY)
-BROKER_SETTINGS = (PREFIX, AUTO_CREATE)
+GROUP_CONFIGS = (TOPIC_NAME, COPIES)
+TOPIC_CONFIGS = (ENABLE, POLICY)
+BROKER_CONFIGS = (PREFIX, AUTO_CREATE)
 SHARE_VERSION = "share.version"
 FIRST_LEVEL = 2
 LOST = "Dead-letter records of {groups group} are being lost: "
@@ -47,13 +47,13 @@ def dead_letters(snapshot: Snapshot) -> Iterator[Finding]:
 def _topic_findings(snapshot: Snapshot, setups: Sequence[DeadLetterSetup]) -> Iterator[Finding]:
     """Yield the problems of one dead-letter topic, given the setups of the groups that use it."""
     topic = setups[0].topic
-    settings = setups[0].topic_settings
+    configs = setups[0].topic_configs
     facts: dict[str, Fact] = {"groups": names(setup.group for setup in setups), "topic": Name(topic)}
     prefixes = _broker_values(snapshot, PREFIX)
     missing_prefixes = [prefix for prefix in prefixes if not topic.startswith(prefix)]
     if missing_prefixes or not setups[0].is_legal_name:
         yield _wrong_name(setups, facts, max(prefixes, key=len, default=""), lacks_prefix=bool(missing_prefixes))
-    elif settings is None:
+    elif configs is None:
         if "false" in _broker_values(snapshot, AUTO_CREATE):
             message = f"{LOST}topic {{topic}} does not exist, and brokers are not allowed to create it."
             yield Finding(
@@ -66,7 +66,7 @@ def _topic_findings(snapshot: Snapshot, setups: Sequence[DeadLetterSetup]) -> It
                 fixable=True,
             )
     else:
-        if settings.get(ENABLE) == "false":
+        if configs.get(ENABLE) == "false":
             message = f"{LOST}topic {{topic}} is not enabled as a DLQ."
             command = alter_topic(topic, "--add-config", f"{ENABLE}=true")
             yield Finding(
@@ -78,7 +78,7 @@ def _topic_findings(snapshot: Snapshot, setups: Sequence[DeadLetterSetup]) -> It
                 commands=(command,),
             )
         keyless = names(setup.group for setup in setups if not setup.copies_records)
-        if keyless and "compact" in (settings.get(POLICY) or ""):
+        if keyless and "compact" in (configs.get(POLICY) or ""):
             message = f"{LOST}topic {{topic}} is compacted and rejects them because they have no keys."
             command = alter_topic(topic, "--add-config", f"{POLICY}=delete")
             advice = "If time-based retention is acceptable for this topic:"
@@ -119,5 +119,5 @@ def _create_topic(topic: str) -> tuple[str, ...]:
 
 def _broker_values(snapshot: Snapshot, name: str) -> set[str]:
     """The values that brokers have for a config; empty if it is not known."""
-    settings = (by_name[name] for by_name in snapshot.broker_settings.values() if name in by_name)
-    return {setting.value for setting in settings if setting.value is not None}
+    configs = (by_name[name] for by_name in snapshot.broker_configs.values() if name in by_name)
+    return {config.value for config in configs if config.value is not None}

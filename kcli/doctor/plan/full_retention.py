@@ -10,7 +10,7 @@ from kcli.doctor.plan.naming import names
 from kcli.reassignments.model import ReplicaLayout
 from kcli.reassignments.plan.balancing.shares import fair_shares
 
-TOPIC_SETTINGS = ("remote.storage.enable", "local.retention.ms", "local.retention.bytes")
+TOPIC_CONFIGS = ("remote.storage.enable", "local.retention.ms", "local.retention.bytes")
 # The value of local.retention.ms and local.retention.bytes that stands for the topic's whole retention.
 WHOLE_RETENTION = -2
 # If a log holds fewer seconds of writes than this, its rate may come from a burst, such as a test or an import.
@@ -36,7 +36,7 @@ def capacity(snapshot: Snapshot) -> Iterator[Finding]:
     unlimited = {
         topic
         for (topic, _), rate in layout.rates.items()
-        if rate and _limits(snapshot.topic_settings.get(topic, {})) == (-1, -1)
+        if rate and _limits(snapshot.topic_configs.get(topic, {})) == (-1, -1)
     }
     if unlimited:
         message = "These topics have unlimited retention, so only their current size is counted: {topics}."
@@ -52,18 +52,18 @@ def _space_for_logs(snapshot: Snapshot, layout: ReplicaLayout) -> dict[int, int]
     }
 
 
-def _limits(settings: Mapping[str, str | None]) -> tuple[int, int] | None:
+def _limits(configs: Mapping[str, str | None]) -> tuple[int, int] | None:
     """How many ms and bytes a replica keeps on its own disk, with -1 for no limit.
 
     The result is None if retention does not decide the replica's size.
     """
-    if "delete" not in (settings.get("cleanup.policy") or ""):
+    if "delete" not in (configs.get("cleanup.policy") or ""):
         return None
 
     def limit(name: str) -> int:
-        is_tiered = settings.get("remote.storage.enable") == "true"
-        local_limit = int(settings.get(f"local.{name}") or WHOLE_RETENTION) if is_tiered else WHOLE_RETENTION
-        return max(-1, int(settings.get(name) or -1) if local_limit == WHOLE_RETENTION else local_limit)
+        is_tiered = configs.get("remote.storage.enable") == "true"
+        local_limit = int(configs.get(f"local.{name}") or WHOLE_RETENTION) if is_tiered else WHOLE_RETENTION
+        return max(-1, int(configs.get(name) or -1) if local_limit == WHOLE_RETENTION else local_limit)
 
     return limit("retention.ms"), limit("retention.bytes")
 
@@ -75,8 +75,8 @@ def _full_sizes(snapshot: Snapshot, sizes: Sizes, rates: Sizes) -> dict[TopicPar
     """
     full_sizes = dict(sizes)
     for partition, rate in rates.items():
-        settings = snapshot.topic_settings.get(partition.topic, {})
-        if rate and "compact" not in (settings.get("cleanup.policy") or "") and (limits := _limits(settings)):
+        configs = snapshot.topic_configs.get(partition.topic, {})
+        if rate and "compact" not in (configs.get("cleanup.policy") or "") and (limits := _limits(configs)):
             max_ms, max_bytes = limits
             bounds = [bound for bound in (rate * max_ms // 1000, max_bytes) if bound >= 0]
             full_sizes[partition] = max(sizes.get(partition, 0), min(bounds, default=0))

@@ -262,13 +262,11 @@ def internal(snapshot: Snapshot) -> Iterator[Finding]:
             fixable=True,
         )
     brokers = _count_registered(snapshot)
-    for topic, setting in REPLICATION_OF_INTERNAL_TOPICS.items():
-        factors = [
-            int(configs[setting].value or 0) for configs in snapshot.broker_settings.values() if setting in configs
-        ]
+    for topic, config in REPLICATION_OF_INTERNAL_TOPICS.items():
+        factors = [int(configs[config].value or 0) for configs in snapshot.broker_configs.values() if config in configs]
         factor = max(factors, default=0)
         if topic not in existing and factor > brokers:
-            facts = {"topic": Name(topic), "factor": factor, "brokers": brokers, "setting": setting}
+            facts = {"topic": Name(topic), "factor": factor, "brokers": brokers, "setting": config}
             is_for_groups = topic == "__consumer_offsets"
             message = f"{'Groups' if is_for_groups else 'Transactions'} do not work: "
             message += "{topic} needs {factor broker}, but the cluster has only {brokers}."

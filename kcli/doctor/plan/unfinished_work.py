@@ -60,10 +60,10 @@ def reassignments(snapshot: Snapshot) -> Iterator[Finding]:
 def throttles(snapshot: Snapshot) -> Iterator[Finding]:
     if not snapshot.reassignments_known or any(topic.moves for topic in snapshot.topics or ()):
         return  # the throttles may still be needed
-    settings = {ConfigResource("topic", topic.topic.name): topic.settings for topic in snapshot.topics or ()}
-    for broker, broker_settings in snapshot.broker_settings.items():
-        settings[ConfigResource("broker", str(broker))] = tuple(broker_settings.values())
-    configs = throttle_configs(settings)
+    config_values = {ConfigResource("topic", topic.topic.name): topic.configs for topic in snapshot.topics or ()}
+    for broker, broker_configs in snapshot.broker_configs.items():
+        config_values[ConfigResource("broker", str(broker))] = tuple(broker_configs.values())
+    configs = throttle_configs(config_values)
     if own := throttle_claims.left_behind(snapshot.throttle_owners, configs):
         message = "A finished reassignment left throttles behind, which slow down replication "
         yield _throttles(message, throttle_claims.places(own), None, (*UNTHROTTLE, "--leftovers"))._replace(

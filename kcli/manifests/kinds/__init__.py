@@ -8,11 +8,11 @@ from collections.abc import Mapping
 from kcli.client.model import ConfigResource
 from kcli.manifests.kinds.acls import Acls
 from kcli.manifests.kinds.brokers import Brokers
+from kcli.manifests.kinds.configs import ConfigsKind
 from kcli.manifests.kinds.features import Features
 from kcli.manifests.kinds.groups import Groups
 from kcli.manifests.kinds.kind import Kind
 from kcli.manifests.kinds.quotas import Quotas
-from kcli.manifests.kinds.settings import SettingsKind
 from kcli.manifests.kinds.topics import Topics
 from kcli.manifests.kinds.users import Users
 from kcli.manifests.model import GROUPS, TOPICS, USERS, Resource, Scope
@@ -52,5 +52,5 @@ def is_internal(resource: Resource) -> bool:
 def config_resource(resource: Resource) -> ConfigResource:
     """Return the ConfigResource for a manifest's topic, group or broker."""
     kind = KINDS[resource.section]
-    assert isinstance(kind, SettingsKind), resource
+    assert isinstance(kind, ConfigsKind), resource
     return kind.config_resource(resource.name)

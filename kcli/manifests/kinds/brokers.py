@@ -6,8 +6,8 @@ from typing import ClassVar
 
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource
+from kcli.manifests.kinds.configs import ConfigsKind
 from kcli.manifests.kinds.kind import Query
-from kcli.manifests.kinds.settings import SettingsKind
 from kcli.manifests.model import ALL_BROKERS, BROKERS, Catalog, Edit, Node, Path, Severity, Step, Values
 from kcli.manifests.notation.node_reader import NodeReader
 from kcli.topics.plan.selection import MIN_ISR
@@ -15,13 +15,13 @@ from kcli.topics.plan.selection import MIN_ISR
 BROKER_ID = re.compile("0|[1-9][0-9]{0,8}")
 
 
-class Brokers(SettingsKind):
+class Brokers(ConfigsKind):
     section = BROKERS
     noun = "broker"
     scope_keys = (BROKERS,)
-    settings_step = Step.BROKER_SETTINGS
-    activities: ClassVar = {Step.BROKER_SETTINGS: "Changing broker configs"}
-    validated_steps = (Step.BROKER_SETTINGS,)
+    configs_step = Step.BROKER_CONFIGS
+    activities: ClassVar = {Step.BROKER_CONFIGS: "Changing broker configs"}
+    validated_steps = (Step.BROKER_CONFIGS,)
 
     def config_resource(self, name: str) -> ConfigResource:
         return super().config_resource("" if name == ALL_BROKERS else name)
@@ -35,20 +35,20 @@ class Brokers(SettingsKind):
             return {}
         return super().read_file(reader, node, path)
 
-    def unknown_setting(self, catalog: Catalog, name: str) -> tuple[str, Severity]:
+    def unknown_config(self, catalog: Catalog, name: str) -> tuple[str, Severity]:
         """Report an unknown broker config as an error, because brokers accept any name and then hide its value."""
-        message, _ = super().unknown_setting(catalog, name)
+        message, _ = super().unknown_config(catalog, name)
         return message, Severity.ERROR
 
     def read_cluster(self, admin: Admin, query: Query) -> Mapping[str, Values]:
         def all_names() -> list[str]:
             return [ALL_BROKERS, *(str(broker.id) for broker in admin.describe_cluster().brokers)]
 
-        return self.read_settings(admin, query, self.select(query, all_names))
+        return self.read_configs(admin, query, self.select(query, all_names))
 
     def removal(self, name: str, desired: Values | None, current: Values) -> Edit:
         """Return the configs to prune, except the cluster-wide min.insync.replicas, which controllers set and never
         remove (KIP-966).
         """
-        protected_settings = {MIN_ISR: ""} if name == ALL_BROKERS else {}
-        return super().removal(name, {**protected_settings, **(desired or {})}, current)
+        protected_configs = {MIN_ISR: ""} if name == ALL_BROKERS else {}
+        return super().removal(name, {**protected_configs, **(desired or {})}, current)

@@ -5,22 +5,22 @@ from typing import ClassVar
 
 from kcli.client.admin import Admin
 from kcli.errors import Refused
+from kcli.manifests.kinds.configs import ConfigsKind
 from kcli.manifests.kinds.kind import Query
-from kcli.manifests.kinds.settings import SettingsKind
 from kcli.manifests.model import GROUPS, Step, Values
 from kcli_protocol.errors import ErrorCode
 
 
-class Groups(SettingsKind):
+class Groups(ConfigsKind):
     section = GROUPS
     noun = "group"
     scope_keys = (GROUPS,)
-    settings_step = Step.GROUP_SETTINGS
-    activities: ClassVar = {Step.GROUP_SETTINGS: "Changing group configs"}
-    validated_steps = (Step.GROUP_SETTINGS,)
+    configs_step = Step.GROUP_CONFIGS
+    activities: ClassVar = {Step.GROUP_CONFIGS: "Changing group configs"}
+    validated_steps = (Step.GROUP_CONFIGS,)
 
     def read_cluster(self, admin: Admin, query: Query) -> Mapping[str, Values]:
-        def groups_with_settings() -> Iterable[str]:
+        def groups_with_configs() -> Iterable[str]:
             try:
                 return admin.list_config_resources(self.noun)
             except Refused as refused:
@@ -29,4 +29,4 @@ class Groups(SettingsKind):
             query.omitted.append("these brokers cannot list the groups that have configs")
             return ()
 
-        return self.read_settings(admin, query, self.select(query, groups_with_settings))
+        return self.read_configs(admin, query, self.select(query, groups_with_configs))

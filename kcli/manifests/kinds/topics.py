@@ -10,8 +10,8 @@ from typing import ClassVar
 from kcli.client.admin import Admin
 from kcli.client.model import NewTopic, Reassignment, Topic, TopicPartition
 from kcli.errors import Refused
+from kcli.manifests.kinds.configs import ConfigsKind
 from kcli.manifests.kinds.kind import Batch, Query, Refusals, refusals_of, replaced_values
-from kcli.manifests.kinds.settings import SettingsKind
 from kcli.manifests.model import (
     ID,
     PARTITIONS,
@@ -45,21 +45,21 @@ TOPIC_FIELDS = {"num.partitions": PARTITIONS, "replication.factor": REPLICAS, "r
 NEVER_EXTRA = (ID, PARTITIONS, REPLICAS)
 
 
-class Topics(SettingsKind):
+class Topics(ConfigsKind):
     section = TOPICS
     noun = "topic"
     scope_keys = (TOPICS,)
-    settings_step = Step.TOPIC_SETTINGS
+    configs_step = Step.TOPIC_CONFIGS
     other_fields = (PARTITIONS, REPLICAS)
     activities: ClassVar = {
         Step.CREATE_TOPICS: "Creating topics",
         Step.ADD_REPLICAS: "Adding replicas",
-        Step.TOPIC_SETTINGS: "Changing topic configs",
+        Step.TOPIC_CONFIGS: "Changing topic configs",
         Step.REMOVE_REPLICAS: "Removing replicas",
         Step.ADD_PARTITIONS: "Adding partitions",
         Step.DELETE_TOPICS: "Deleting topics",
     }
-    validated_steps = (Step.CREATE_TOPICS, Step.TOPIC_SETTINGS, Step.ADD_PARTITIONS)
+    validated_steps = (Step.CREATE_TOPICS, Step.TOPIC_CONFIGS, Step.ADD_PARTITIONS)
 
     def field_of(self, key: str) -> str:
         return TOPIC_FIELDS.get(key, key)
@@ -85,7 +85,7 @@ class Topics(SettingsKind):
         for field, child in reader.mapping(node, ("require",)).items():
             path = ("require", field)
             if field not in (rules.NAME, *self.other_fields, *reader.catalog.types[TOPICS]):
-                reader.report(child, path, *self.unknown_setting(reader.catalog, field))
+                reader.report(child, path, *self.unknown_config(reader.catalog, field))
             for text, item in reader.texts(child, path):
                 try:
                     reader.rules.append((rules.parse_rule(field, text, reader.catalog), item))
@@ -118,12 +118,12 @@ class Topics(SettingsKind):
         moves = moves_in_progress(admin)
         topics = admin.describe_topics(names)
         moves |= moves_in_progress(admin)
-        settings = self.read_settings(admin, query, [topic.name for topic in topics])
+        configs = self.read_configs(admin, query, [topic.name for topic in topics])
         return {
             topic.name: {ID: topic.id, PARTITIONS: str(len(topic.partitions)), REPLICAS: _replicas(topic, moves)}
-            | settings[topic.name]
+            | configs[topic.name]
             for topic in topics
-            if topic.name in settings and topic.partitions
+            if topic.name in configs and topic.partitions
         }
 
     def edit(self, desired: Values, current: Values | None, *, set_passwords: bool) -> Edit:
@@ -149,7 +149,7 @@ class Topics(SettingsKind):
         if field == REPLICAS:
             fewest = int(str(old).partition(RANGE)[0])
             return Step.ADD_REPLICAS if int(str(new)) > fewest else Step.REMOVE_REPLICAS
-        return self.settings_step
+        return self.configs_step
 
     def why_refused(self, change: Change, *, set_passwords: bool) -> Iterator[str]:
         for field, old, new in replaced_values(change):
@@ -182,7 +182,7 @@ class Topics(SettingsKind):
         if batch.step == Step.DELETE_TOPICS:
             deletions = admin.delete_topics([change.resource.name for change in changes])
             return refusals_of(changes, [deletions[change.resource.name] for change in changes])
-        assert batch.step == Step.TOPIC_SETTINGS, batch.step
+        assert batch.step == Step.TOPIC_CONFIGS, batch.step
         return super().send(admin, batch)
 
 
@@ -215,6 +215,6 @@ def _replicas(topic: Topic, moves: Mapping[TopicPartition, Reassignment]) -> str
 
 
 def _new_topic(change: Change) -> NewTopic:
-    settings = {name: value for name, value in change.new.items() if value is not None and name != ID}
-    partitions, replicas = (int(settings.pop(name)) if name in settings else None for name in (PARTITIONS, REPLICAS))
-    return NewTopic(change.resource.name, partitions, replicas, configs=settings)
+    configs = {name: value for name, value in change.new.items() if value is not None and name != ID}
+    partitions, replicas = (int(configs.pop(name)) if name in configs else None for name in (PARTITIONS, REPLICAS))
+    return NewTopic(change.resource.name, partitions, replicas, configs=configs)

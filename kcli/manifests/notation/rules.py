@@ -40,7 +40,7 @@ def parse_rule(field: str, text: str, catalog: Catalog) -> Rule:
     assert match, "every text has this form"
     comparison = "==" if match[1] in (None, "=") else match[1]
     kind = "int" if field in (PARTITIONS, REPLICAS) else catalog.types[TOPICS].get(field)
-    bound = values.exact_setting(field, match[2], kind)
+    bound = values.exact_config(field, match[2], kind)
     if comparison in ORDERINGS and (field == NAME or not values.NUMBER.fullmatch(bound)):
         raise ValueError(f"only numbers can be compared with {comparison}")
     return Rule(field, comparison, bound, text)

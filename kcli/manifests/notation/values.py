@@ -14,7 +14,7 @@ from kcli.text.quantities import (
     in_exact_unit,
     parse_duration_ms,
     parse_rate,
-    plain_setting,
+    plain_config,
 )
 
 UNLIMITED_WORDS = ("forever", "unlimited")
@@ -28,7 +28,7 @@ CACHED = 4096
 
 
 @lru_cache(CACHED)
-def exact_setting(name: str, text: str, kind: str | None) -> str:
+def exact_config(name: str, text: str, kind: str | None) -> str:
     """Return the canonical form of a config's value. `kind` is the config's type, if the catalog has it.
 
     Raises ValueError if `text` is not a value of that type.
@@ -57,7 +57,7 @@ def _integer(name: str, text: str) -> str:
         return str(_duration_ms(text))
     if name.endswith(".bytes"):
         return str(read_size(text))
-    if (plain := plain_setting(name, text)) != text:
+    if (plain := plain_config(name, text)) != text:
         return plain
     raise ValueError(f"'{text}' is not an integer")
 

@@ -7,13 +7,13 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 
 from kcli.doctor.model import Finding
 from kcli.errors import Usage
-from kcli.monitor.forms import cluster, dead_letters, groups, security, settings, topics
+from kcli.monitor.forms import cluster, configs, dead_letters, groups, security, topics
 from kcli.monitor.forms.command import Fields, FormCommand
 from kcli.text import shell_commands
 
 FORMS: Mapping[str, Callable[[Fields], FormCommand]] = {
     **topics.FORMS,
-    **settings.FORMS,
+    **configs.FORMS,
     **groups.FORMS,
     **security.FORMS,
     **cluster.FORMS,

@@ -31,7 +31,7 @@ from kcli.monitor.forms.command import (
     previewed,
     text,
 )
-from kcli.monitor.forms.settings import alter_setting
+from kcli.monitor.forms.configs import alter_config
 from kcli.monitor.security_rows import DEFAULT
 
 BROKERS_LIMIT = "-1"  # as a token period, this means the brokers' configured limit
@@ -159,7 +159,7 @@ def _quota(fields: Fields) -> FormCommand:
         raise Usage(f"Enter a user, a client id or an address; {DEFAULT} sets the default quota")
     if fields.get("setting", "") not in CLIENT_QUOTAS | IP_QUOTAS:
         raise Usage("Choose a quota")
-    return alter_setting(entity, fields)
+    return alter_config(entity, fields)
 
 
 def _create_token(fields: Fields) -> FormCommand:

@@ -17,7 +17,7 @@ from kcli.monitor.forms.command import (
     text,
     topic_name,
 )
-from kcli.monitor.forms.settings import setting_meaning, setting_value
+from kcli.monitor.forms.configs import config_meaning, config_value
 from kcli.text import exact_json
 from kcli.text.json_value import JsonValue
 
@@ -27,19 +27,19 @@ SCHEMA_OPTIONS = {"key": "--key-schema", "value": "--schema"}
 
 def _create(fields: Fields) -> FormCommand:
     topic = topic_name(fields)
-    settings = {}
+    configs = {}
     if retention := text(fields, "retention"):
-        settings["retention.ms"] = str(milliseconds(retention))
+        configs["retention.ms"] = str(milliseconds(retention))
     if cleanup := text(fields, "cleanup"):
-        settings["cleanup.policy"] = cleanup
-    settings |= {name: setting_value(name, value) for name, value in _pairs(fields, "settings")}
+        configs["cleanup.policy"] = cleanup
+    configs |= {name: config_value(name, value) for name, value in _pairs(fields, "settings")}
     words = (
         *("topics", "--create", *option("--topic", topic)),
         *option("--partitions", number(fields, "partitions")),
         *option("--replication-factor", number(fields, "replicas")),
-        *(word for name, value in settings.items() for word in option("--config", f"{name}={value}")),
+        *(word for name, value in configs.items() for word in option("--config", f"{name}={value}")),
     )
-    meaning = tuple(sentence for name, value in settings.items() for sentence in setting_meaning(name, value))
+    meaning = tuple(sentence for name, value in configs.items() for sentence in config_meaning(name, value))
     return previewed(words, f"Create {topic}?", meaning=meaning)
 
 

@@ -53,7 +53,7 @@ class RecordSearch:
         single: bool = False,
         make_row: MakeRow | None = None,
     ) -> None:
-        self._connection = cluster.connection._replace(settings={**TIMEOUT, **cluster.connection.settings})
+        self._connection = cluster.connection._replace(configs={**TIMEOUT, **cluster.connection.configs})
         self._selection = selection
         self._leaderless = leaderless
         self._limit = 1 if single else PAGE_SIZE

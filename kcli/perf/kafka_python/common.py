@@ -8,7 +8,7 @@ from kafka import KafkaConsumer, KafkaProducer
 from kafka.errors import KafkaError
 
 from kcli.client.connection import Connection
-from kcli.client.pipeline.client_settings import NetworkSettings
+from kcli.client.pipeline.client_configs import NetworkConfig
 from kcli.client.pipeline.network import Network
 from kcli.errors import Failure
 from kcli.perf.producer_run import wait_for_topics
@@ -22,7 +22,7 @@ def check_cluster(
     connection: Connection, topics: Sequence[str], *, create: bool, notice: Callable[[str], None]
 ) -> None:
     """Raise Failure unless kcli's client can connect and finds the topics. With `create`, brokers may create them."""
-    with Network(connection, NetworkSettings.of(connection.settings), notice=notice) as network:
+    with Network(connection, NetworkConfig.of(connection.configs), notice=notice) as network:
         network.start()
         wait_for_topics(network, topics, create=create)
 

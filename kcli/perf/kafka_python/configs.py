@@ -12,8 +12,8 @@ import kafka
 from kafka import codec
 
 from kcli.client.connection import Connection, sasl
-from kcli.client.pipeline import known_settings
-from kcli.client.pipeline.client_settings import LONG, UNSUPPORTED, TypedSettings
+from kcli.client.pipeline import known_configs
+from kcli.client.pipeline.client_configs import LONG, UNSUPPORTED, TypedConfigs
 from kcli.client.transport.sockets import BUFFERS, ROUTES
 from kcli.errors import Setup
 from kcli_security import kerberos, oauthbearer, tls, token_sources
@@ -37,7 +37,7 @@ CODEC_PACKAGES = {"snappy": "python-snappy", "lz4": "lz4", "zstd": "zstandard"}
 
 def producer_arguments(connection: Connection) -> Arguments:
     """Return the arguments for KafkaProducer. Raises Setup for a config that the installed kafka-python lacks."""
-    arguments = _arguments(connection, known_settings.PRODUCERS, kafka.KafkaProducer.DEFAULT_CONFIG)
+    arguments = _arguments(connection, known_configs.PRODUCERS, kafka.KafkaProducer.DEFAULT_CONFIG)
     compression = arguments.get("compression_type")
     if compression in CODEC_PACKAGES and not getattr(codec, f"has_{compression}")():
         raise Setup(
@@ -49,25 +49,25 @@ def producer_arguments(connection: Connection) -> Arguments:
 
 def consumer_arguments(connection: Connection, group: str | None) -> Arguments:
     """Return the arguments for KafkaConsumer. Raises Setup for a config that the installed kafka-python lacks."""
-    names = known_settings.CONSUMERS - {"group.id"}
+    names = known_configs.CONSUMERS - {"group.id"}
     if group is None:
-        names -= known_settings.GROUP_MEMBER_SETTINGS - {"max.poll.records"}
-    if connection.settings.get("group.protocol", "").lower() == "classic":
+        names -= known_configs.GROUP_MEMBER_CONFIGS - {"max.poll.records"}
+    if connection.configs.get("group.protocol", "").lower() == "classic":
         names -= {"group.protocol"}
     return _arguments(connection, names, kafka.KafkaConsumer.DEFAULT_CONFIG) | {"group_id": group}
 
 
 def _arguments(connection: Connection, client_configs: Collection[str], defaults: Mapping[str, object]) -> Arguments:
     """Translate the configs in `client_configs` to kafka-python arguments. The command has warned about the rest."""
-    settings = connection.settings
+    configs = connection.configs
     names = {
         name: name.replace(".", "_")
-        for name in sorted(settings.keys() - known_settings.NO_EFFECT - AT_DEFAULT)
+        for name in sorted(configs.keys() - known_configs.NO_EFFECT - AT_DEFAULT)
         if name == ROUTES or (name in client_configs and not name.startswith(CONNECTION_PREFIXES))
     }
     if unsupported := [name for name, keyword in names.items() if keyword not in defaults or name == ASSIGNORS]:
         raise _unsupported(", ".join(unsupported))
-    typed = TypedSettings(settings)
+    typed = TypedConfigs(configs)
     arguments = {keyword: _value(typed, name, defaults[keyword]) for name, keyword in names.items()}
     try:
         return arguments | _security_arguments(connection) | {"bootstrap_servers": connection.named.split(",")}
@@ -80,53 +80,53 @@ def _unsupported(feature: str) -> Setup:
     return Setup(message, "Remove it, or omit --client.")
 
 
-def _value(settings: TypedSettings, name: str, default: object) -> object:
-    text = settings.texts[name].strip()
+def _value(config: TypedConfigs, name: str, default: object) -> object:
+    text = config.texts[name].strip()
     if (name, text) == ("compression.type", "none") or (name in BUFFERS and text == "-1"):
         return None
     if name in TEXT_CONFIGS or (name, text) == ("acks", "all"):
         return text
     if isinstance(default, bool):
-        return settings.flag(name, default)
-    return settings.number(name, 0, low=-1, bits=LONG)
+        return config.flag(name, default)
+    return config.number(name, 0, low=-1, bits=LONG)
 
 
 def _security_arguments(connection: Connection) -> Arguments:
-    protocol = connection.settings.get("security.protocol", "PLAINTEXT").upper()
+    protocol = connection.configs.get("security.protocol", "PLAINTEXT").upper()
     arguments: Arguments = {"security_protocol": protocol}
     if protocol.endswith("SSL"):
-        arguments["ssl_context"] = tls.client_context(connection.settings)
+        arguments["ssl_context"] = tls.client_context(connection.configs)
     if protocol.startswith("SASL"):
-        arguments |= _sasl_arguments(connection.settings, host=connection.bootstrap[0][0])
+        arguments |= _sasl_arguments(connection.configs, host=connection.bootstrap[0][0])
     return arguments
 
 
-def _sasl_arguments(settings: Mapping[str, str], host: str) -> Arguments:
-    mechanism = sasl.start_authentication(settings, host).mechanism  # this call also checks the configs
-    options = sasl.jaas_options(settings, settings.get("sasl.mechanism", mechanism))
+def _sasl_arguments(configs: Mapping[str, str], host: str) -> Arguments:
+    mechanism = sasl.start_authentication(configs, host).mechanism  # this call also checks the configs
+    options = sasl.jaas_options(configs, configs.get("sasl.mechanism", mechanism))
     arguments: Arguments = {"sasl_mechanism": mechanism}
     if mechanism == oauthbearer.MECHANISM:
-        provider = _token_provider(sasl.msk_settings(settings, host) or settings, options)
+        provider = _token_provider(sasl.msk_configs(configs, host) or configs, options)
         return arguments | {"sasl_oauth_token_provider": provider}
     if mechanism == kerberos.MECHANISM:
         if options.keys() & {"keyTab", "ticketCache"}:
             raise _unsupported("keyTab or ticketCache in sasl.jaas.config; it uses the ticket of kinit")
-        return arguments | {"sasl_kerberos_service_name": kerberos.service(settings, options)}
+        return arguments | {"sasl_kerberos_service_name": kerberos.service(configs, options)}
     if options.get("tokenauth", "").lower() == "true":
         raise _unsupported("tokenauth in sasl.jaas.config")
     return arguments | {"sasl_plain_username": options["username"], "sasl_plain_password": options["password"]}
 
 
-def _token_provider(settings: Mapping[str, str], options: Mapping[str, str]) -> object:
+def _token_provider(configs: Mapping[str, str], options: Mapping[str, str]) -> object:
     # The base class is in kafka.net.sasl.oauth since 3.0, in kafka.sasl.oauth since 2.1, and before in kafka.oauth.
     package = "kafka.net.sasl" if find_spec("kafka.net") else "kafka.sasl" if find_spec("kafka.sasl") else "kafka"
     base: Any = import_module(f"{package}.oauth").AbstractTokenProvider
 
     class TokenProvider(base):  # type: ignore[misc]
         def token(self) -> str:
-            return token_sources.TOKENS.get(settings, options)
+            return token_sources.TOKENS.get(configs, options)
 
         def extensions(self) -> dict[str, str]:
-            return token_sources.extensions(settings, options)
+            return token_sources.extensions(configs, options)
 
     return TokenProvider()

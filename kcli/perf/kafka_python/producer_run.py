@@ -10,7 +10,7 @@ from kafka.errors import KafkaError, MessageSizeTooLargeError
 
 from kcli.client.connection import Connection
 from kcli.client.kafka_python import KafkaProducer, call_in_thread
-from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.pipeline.stop_signals import DeferredStop
 from kcli.client.producer.txn.periodic_transactions import ABORTED
 from kcli.errors import Failure
@@ -40,7 +40,7 @@ class KafkaPythonProducerRun:
         self,
         load: ProducerLoad,
         connection: Connection,
-        settings: ProducerSettings,
+        config: ProducerConfig,
         arguments: Arguments,
         *,
         on_window: Callable[[StatsWindow, bool], None],
@@ -55,8 +55,8 @@ class KafkaPythonProducerRun:
         self._new_stats = partial(ProducerStats, load, on_window=on_window, notice=notice, on_progress=on_progress)
         self._notice = notice
         self._metered = metered
-        self._delivery_ms = settings.delivery_ms
-        self._max_pending = max(1, settings.buffer_memory // (load.payloads.largest + FUTURE_BYTES))
+        self._delivery_ms = config.delivery_ms
+        self._max_pending = max(1, config.buffer_memory // (load.payloads.largest + FUTURE_BYTES))
         self._pending = 0
         # The producer's thread appends each record, the time of its response, and its metadata or its error.
         self._responses = deque[tuple[SentRecords, float, object]]()

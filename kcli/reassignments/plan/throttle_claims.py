@@ -12,7 +12,7 @@ A broker has one rate for all moves. A release leaves the rate in place while an
 from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple
 
-from kcli.client.model import Reassignment, SettingChange, TopicPartition
+from kcli.client.model import ConfigChange, Reassignment, TopicPartition
 from kcli.client.model.moves import ConfigKey, LeftoverThrottles, RecordedReassignment, ThrottleClaim
 from kcli.reassignments.plan import throttles
 from kcli.reassignments.plan.auto_throttle import AutoThrottle
@@ -26,7 +26,7 @@ from kcli.reassignments.plan.throttles import (
 
 Claims = Mapping[ConfigKey, ThrottleClaim]
 NO_CLAIMS: Claims = {}
-ConfigChanges = dict[ConfigKey, SettingChange]
+ConfigChanges = dict[ConfigKey, ConfigChange]
 
 
 class ThrottleUse(NamedTuple):
@@ -127,8 +127,8 @@ def claim_throttles(
             # Up to Kafka 3.3.1, appending to an empty list stores an empty item, with which no broker can start.
             changes[key] = _config_change(key, text)
         else:
-            removals |= {key: SettingChange(key.config, throttles.list_text(stale), "subtract")} if stale else {}
-            changes |= {key: SettingChange(key.config, throttles.list_text(missing), "append")} if missing else {}
+            removals |= {key: ConfigChange(key.config, throttles.list_text(stale), "subtract")} if stale else {}
+            changes |= {key: ConfigChange(key.config, throttles.list_text(missing), "append")} if missing else {}
         if key in needed or key in throttle.inherited:
             claims[key] = claim
     listed_moves = frozenset(throttles.listed_routes(use.routes, configs, wildcard=True))
@@ -227,7 +227,7 @@ def release_claims(
 
 def _release_rate(
     key: ConfigKey, claim: ThrottleClaim, value: str | None, *, is_needed: bool, is_late: bool
-) -> SettingChange | None:
+) -> ConfigChange | None:
     if is_needed:
         return (
             _config_change(key, claim.borrowed) if claim.borrowed and claim.borrowed != value == claim.value else None
@@ -240,14 +240,14 @@ def _release_rate(
     return _config_change(key, claim.former) if value != claim.former or is_unconfirmed else None
 
 
-def _release_list(key: ConfigKey, value: str | None, stale: set[str]) -> SettingChange | None:
+def _release_list(key: ConfigKey, value: str | None, stale: set[str]) -> ConfigChange | None:
     if value is not None and throttles.parse_list(value) <= stale:
         return _config_change(key, None)
-    return SettingChange(key.config, throttles.list_text(stale), "subtract") if stale else None
+    return ConfigChange(key.config, throttles.list_text(stale), "subtract") if stale else None
 
 
-def _config_change(key: ConfigKey, value: str | None) -> SettingChange:
-    return SettingChange(key.config, value, "delete" if value is None else "set")
+def _config_change(key: ConfigKey, value: str | None) -> ConfigChange:
+    return ConfigChange(key.config, value, "delete" if value is None else "set")
 
 
 def claims_of_listed_moves(

@@ -10,7 +10,7 @@ import re
 from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple
 
-from kcli.client.model import ConfigResource, Reassignment, Setting, SettingChange, TopicPartition
+from kcli.client.model import ConfigChange, ConfigEntry, ConfigResource, Reassignment, TopicPartition
 from kcli.client.model.moves import ConfigKey, LeftoverThrottles, TargetReplicas
 from kcli.errors import Refused
 
@@ -19,15 +19,15 @@ FOLLOWER_RATE = "follower.replication.throttled.rate"
 DIRECTORY_RATE = "replica.alter.log.dirs.io.max.bytes.per.second"
 LEADERS = "leader.replication.throttled.replicas"
 FOLLOWERS = "follower.replication.throttled.replicas"
-RATE_SETTINGS = (LEADER_RATE, FOLLOWER_RATE)
-BROKER_SETTINGS = (*RATE_SETTINGS, DIRECTORY_RATE)
-TOPIC_SETTINGS = (LEADERS, FOLLOWERS)
+RATE_CONFIGS = (LEADER_RATE, FOLLOWER_RATE)
+BROKER_CONFIGS = (*RATE_CONFIGS, DIRECTORY_RATE)
+TOPIC_CONFIGS = (LEADERS, FOLLOWERS)
 DYNAMIC_SOURCES = frozenset({"DYNAMIC_TOPIC_CONFIG", "DYNAMIC_BROKER_CONFIG"})
 ALL_REPLICAS = "*"
 # The controller rejects a longer value. A list that would be longer is replaced by ALL_REPLICAS.
 MAX_LIST_BYTES = 32_767
 
-Changes = dict[ConfigResource, list[SettingChange]]
+Changes = dict[ConfigResource, list[ConfigChange]]
 # The dynamic values of throttles; None for one that is not set.
 ThrottleConfigs = Mapping[ConfigKey, str | None]
 
@@ -60,7 +60,7 @@ def replica_lists(routes: Routes) -> dict[ConfigKey, set[str]]:
     """Return the `partition:broker` items that these routes need in their topics' throttled replicas lists."""
     lists: dict[ConfigKey, set[str]] = {}
     for (topic, partition), route in routes.items():
-        for config, brokers in zip(TOPIC_SETTINGS, route, strict=True):
+        for config, brokers in zip(TOPIC_CONFIGS, route, strict=True):
             lists.setdefault(ConfigKey("topic", topic, config), set()).update(
                 f"{partition}:{broker}" for broker in brokers
             )
@@ -93,7 +93,7 @@ def list_text(items: Iterable[str]) -> str | None:
 def listed_routes(routes: Routes, configs: ThrottleConfigs, *, wildcard: bool = False) -> Routes:
     """The routes with a new replica that its topic lists as throttled; with `wildcard`, also those that `*` covers."""
     lists = {
-        topic: [parse_list(configs.get(ConfigKey("topic", topic, config))) for config in TOPIC_SETTINGS]
+        topic: [parse_list(configs.get(ConfigKey("topic", topic, config))) for config in TOPIC_CONFIGS]
         for topic in {topic for topic, _ in routes}
     }
     return {
@@ -108,20 +108,22 @@ def brokers_on(routes: Routes) -> set[int]:
     return {broker for route in routes.values() for brokers in route for broker in brokers}
 
 
-def rate_keys(brokers: Iterable[int], configs: Collection[str] = RATE_SETTINGS) -> set[ConfigKey]:
+def rate_keys(brokers: Iterable[int], configs: Collection[str] = RATE_CONFIGS) -> set[ConfigKey]:
     return {ConfigKey("broker", str(broker), config) for broker in brokers for config in configs}
 
 
-def throttle_configs(settings: Mapping[ConfigResource, tuple[Setting, ...] | Refused]) -> dict[ConfigKey, str | None]:
+def throttle_configs(
+    config_values: Mapping[ConfigResource, tuple[ConfigEntry, ...] | Refused],
+) -> dict[ConfigKey, str | None]:
     """Return the throttles in a DescribeConfigs result, omitting resources that failed and values that are hidden."""
     configs = dict[ConfigKey, str | None]()
-    for resource, entries in settings.items():
+    for resource, entries in config_values.items():
         if isinstance(entries, Refused):
             continue
         values = {
             config_entry.name: config_entry.value for config_entry in entries if config_entry.source in DYNAMIC_SOURCES
         }
-        for config in BROKER_SETTINGS if resource.kind == "broker" else TOPIC_SETTINGS:
+        for config in BROKER_CONFIGS if resource.kind == "broker" else TOPIC_CONFIGS:
             if values.get(config, "") is not None:
                 configs[ConfigKey(*resource, config)] = values.get(config)
     return configs
@@ -130,32 +132,32 @@ def throttle_configs(settings: Mapping[ConfigResource, tuple[Setting, ...] | Ref
 def clear_throttles(brokers: Collection[int], topics: Collection[str]) -> tuple[Changes, Changes]:
     """The changes that remove all throttles of brokers, and of topics."""
     return (
-        {ConfigResource("broker", str(broker)): _delete(BROKER_SETTINGS) for broker in sorted(brokers)},
-        {ConfigResource("topic", topic): _delete(TOPIC_SETTINGS) for topic in sorted(topics)},
+        {ConfigResource("broker", str(broker)): _delete(BROKER_CONFIGS) for broker in sorted(brokers)},
+        {ConfigResource("topic", topic): _delete(TOPIC_CONFIGS) for topic in sorted(topics)},
     )
 
 
-def _delete(names: Iterable[str]) -> list[SettingChange]:
-    return [SettingChange(name, None, "delete") for name in names]
+def _delete(names: Iterable[str]) -> list[ConfigChange]:
+    return [ConfigChange(name, None, "delete") for name in names]
 
 
-def throttled_brokers(settings: Mapping[ConfigResource, tuple[Setting, ...] | Refused]) -> set[int]:
+def throttled_brokers(configs: Mapping[ConfigResource, tuple[ConfigEntry, ...] | Refused]) -> set[int]:
     """The brokers in the lists of throttled replicas of topics."""
     lists = {
-        setting.value
-        for entries in settings.values()
+        config.value
+        for entries in configs.values()
         if not isinstance(entries, Refused)
-        for setting in entries
-        if setting.name in TOPIC_SETTINGS and setting.value
+        for config in entries
+        if config.name in TOPIC_CONFIGS and config.value
     }
     return {int(broker) for text in lists for broker in re.findall(r"\d+:(\d+)", text)}
 
 
-def find_leftover(settings: Mapping[ConfigResource, tuple[Setting, ...] | Refused]) -> LeftoverThrottles:
+def find_leftover(configs: Mapping[ConfigResource, tuple[ConfigEntry, ...] | Refused]) -> LeftoverThrottles:
     """The brokers and topics with throttles, from their configs. An empty list of replicas is not a throttle."""
     brokers = set()
     topics = set()
-    for resource, entries in settings.items():
+    for resource, entries in configs.items():
         if isinstance(entries, Refused):
             continue
         names = {
@@ -163,8 +165,8 @@ def find_leftover(settings: Mapping[ConfigResource, tuple[Setting, ...] | Refuse
             for config_entry in entries
             if config_entry.source in DYNAMIC_SOURCES and config_entry.value not in (None, "")
         }
-        if resource.kind == "broker" and not names.isdisjoint(BROKER_SETTINGS):
+        if resource.kind == "broker" and not names.isdisjoint(BROKER_CONFIGS):
             brokers.add(int(resource.name))
-        elif resource.kind == "topic" and not names.isdisjoint(TOPIC_SETTINGS):
+        elif resource.kind == "topic" and not names.isdisjoint(TOPIC_CONFIGS):
             topics.add(resource.name)
     return LeftoverThrottles(tuple(sorted(brokers)), tuple(sorted(topics)))

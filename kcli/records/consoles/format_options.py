@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 import click
 
-from kcli.client.connection import Connection, registry_settings
+from kcli.client.connection import Connection, registry_configs
 from kcli.command_line.options import Decorator, together
 from kcli.errors import Usage
 from kcli.records.registry.completed_subjects import subjects_or_files
@@ -74,16 +74,16 @@ def _is_subject(name: str) -> bool:
     return not is_path and not os.path.isfile(name)
 
 
-def take_registry_settings(connection: Connection, properties: dict[str, str]) -> Connection:
+def take_registry_configs(connection: Connection, properties: dict[str, str]) -> Connection:
     """Move the schema registry configs from formatter or reader properties (as in Confluent's tools) to the
     connection.
     """
     moved = {}
     for name in list(properties):
-        setting = name.removeprefix(f"{KEY}.deserializer.").removeprefix(f"{VALUE}.deserializer.")
-        if setting.startswith(registry_settings.CREDENTIAL_PREFIXES):
-            moved[setting] = properties.pop(name).strip()
-    return connection._replace(settings=registry_settings.override(connection.settings, moved))
+        config = name.removeprefix(f"{KEY}.deserializer.").removeprefix(f"{VALUE}.deserializer.")
+        if config.startswith(registry_configs.CREDENTIAL_PREFIXES):
+            moved[config] = properties.pop(name).strip()
+    return connection._replace(configs=registry_configs.override(connection.configs, moved))
 
 
 def with_confluents_default(connection: Connection) -> Connection:
@@ -92,8 +92,8 @@ def with_confluents_default(connection: Connection) -> Connection:
     """
     from kcli.records.registry import discovery
 
-    if registry_settings.URL in connection.settings:
+    if registry_configs.URL in connection.configs:
         return connection
     registry = discovery.find_registry(connection)
-    default = {registry_settings.URL: CONFLUENTS_DEFAULT_URL if registry is None else registry.url}
-    return connection._replace(settings={**connection.settings, **default})
+    default = {registry_configs.URL: CONFLUENTS_DEFAULT_URL if registry is None else registry.url}
+    return connection._replace(configs={**connection.configs, **default})

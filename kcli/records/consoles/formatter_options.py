@@ -34,7 +34,7 @@ def create_formatter(
     """
     texts = _properties(printing)
     named = printing.formats._replace(value_schema=printing.schema or printing.formats.value_schema)
-    connection = format_options.take_registry_settings(connection, texts)
+    connection = format_options.take_registry_configs(connection, texts)
     is_confluents = printing.formatter in confluent_scripts.FORMATTERS
     notation = Notation.READABLE
     if is_confluents:

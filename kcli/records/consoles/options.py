@@ -6,7 +6,7 @@ from typing import NamedTuple
 import click
 
 from kcli.client.connection import properties
-from kcli.command_line.options import INT, LONG, Decorator, Given, setting_names, together
+from kcli.command_line.options import INT, LONG, Decorator, Given, config_names, together
 from kcli.errors import Usage
 from kcli.records.consoles import format_options
 from kcli.records.consoles.format_options import FormatOptions
@@ -24,7 +24,7 @@ client = together(
         "--command-property",
         multiple=True,
         metavar="KEY=VALUE",
-        shell_complete=setting_names("client"),
+        shell_complete=config_names("client"),
         help="A consumer config; repeatable.",
     ),
     click.option(
@@ -72,7 +72,7 @@ def printing_options(formatters: str, more: str = "") -> Decorator:
             "--formatter-property",
             multiple=True,
             metavar="KEY=VALUE",
-            shell_complete=setting_names("formatter"),
+            shell_complete=config_names("formatter"),
             help="A formatter property; repeatable: "
             f"print.timestamp, print.partition, print.offset, {more}print.headers, "
             "print.key, print.value (true), key.separator (a tab), line.separator, headers.separator (,), "

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from kcli.client.consumer.fetcher import Fetcher, OffsetOutOfRange
 from kcli.client.consumer.truncation import NO_EPOCH, LogPosition
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.client_settings import FetchSettings
+from kcli.client.pipeline.client_configs import FetchConfig
 from kcli.client.pipeline.decoding import Corrupt, FetchedBatch
 from kcli.client.pipeline.network import FOREVER_MS, Network
 from kcli.client.transport.deadlines import in_seconds
@@ -22,9 +22,9 @@ MIN_RESPONSE_BYTES = 1 << 14
 RESPONSES_PER_SECOND = 4
 
 
-def without_waiting(settings: FetchSettings) -> FetchSettings:
+def without_waiting(config: FetchConfig) -> FetchConfig:
     """Return fetch configs with a minimal wait, for records that are known to exist."""
-    return settings._replace(max_wait_ms=SHORT_WAIT_MS, min_bytes=1)
+    return config._replace(max_wait_ms=SHORT_WAIT_MS, min_bytes=1)
 
 
 class RangeReader:
@@ -42,7 +42,7 @@ class RangeReader:
     def __init__(
         self,
         network: Network,
-        settings: FetchSettings,
+        config: FetchConfig,
         ranges: Iterable[OffsetRange],
         *,
         follow: bool = False,
@@ -51,12 +51,12 @@ class RangeReader:
     ) -> None:
         if rate is not None:
             response_bytes = max(rate // RESPONSES_PER_SECOND, MIN_RESPONSE_BYTES)
-            settings = settings._replace(max_bytes=min(settings.max_bytes, response_bytes))
+            config = config._replace(max_bytes=min(config.max_bytes, response_bytes))
         self._network = network
         self._follow = follow
         self._rate = rate
-        self._timeout_ms = settings.api_ms
-        self._fetcher = Fetcher(network, (settings if follow else without_waiting(settings))._replace(reset="none"))
+        self._timeout_ms = config.api_ms
+        self._fetcher = Fetcher(network, (config if follow else without_waiting(config))._replace(reset="none"))
         self._leaderless = LeaderlessPartitions(network, self._fetcher, tuple)
         self._ranges: dict[TopicPartition, OffsetRange] = {}
         self._unfinished: dict[TopicPartition, int] = {}  # with their positions after the last poll

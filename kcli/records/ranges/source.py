@@ -12,7 +12,7 @@ from kcli.client.consumer.offset_lookup import RETRIABLE, partition_failure
 from kcli.client.consumer.truncation import NO_EPOCH, EpochEnd, LogPosition, LogTruncated
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline import topic_suggestions
-from kcli.client.pipeline.client_settings import FetchSettings
+from kcli.client.pipeline.client_configs import FetchConfig
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.topology import TopicView
 from kcli.command_line import suggestions
@@ -52,7 +52,7 @@ class RangeSource:
         notice: Callable[[str], None] = lambda text: None,
         identity: TopicIdentities | None = None,
     ) -> None:
-        self._settings = FetchSettings.of(connection.settings)._replace(committed=committed)
+        self._configs = FetchConfig.of(connection.configs)._replace(committed=committed)
         self.identity = identity or TopicIdentities()
         self.network = Network(connection, notice=notice, check_metadata=self.identity.check)
         self._topics: set[str] = set()
@@ -133,7 +133,7 @@ class RangeSource:
         network = self.network
         ends = dict[TopicPartition, EpochEnd]()
         in_flight = set[TopicPartition]()
-        deadline_ms = network.now_ms() + self._settings.api_ms
+        deadline_ms = network.now_ms() + self._configs.api_ms
         retry_ms = 0.0
         while missing := [
             partition for partition in positions if partition not in ends or ends[partition].error in RETRIABLE
@@ -148,8 +148,8 @@ class RangeSource:
                         network, {partition: positions[partition] for partition in missing}, ends.update
                     )
                 )
-                retry_ms = network.now_ms() + network.settings.retry_backoff_ms
-            network.poll(network.settings.retry_backoff_ms)
+                retry_ms = network.now_ms() + network.configs.retry_backoff_ms
+            network.poll(network.configs.retry_backoff_ms)
         for partition, end in ends.items():
             if end.error:
                 raise partition_failure(end.error, partition)
@@ -181,7 +181,7 @@ class RangeSource:
     ) -> dict[TopicPartition, int]:
         """Look up offsets by timestamp, EARLIEST or LATEST. An offset is -1 if no record is that new."""
         network = self.network
-        fetcher = Fetcher(self.network, self._settings)
+        fetcher = Fetcher(self.network, self._configs)
         self._keep_metadata_of(times)
         lookup = fetcher.start_lookup(times, committed=committed)
         start_ms = network.now_ms()
@@ -189,14 +189,14 @@ class RangeSource:
         while lookup.missing:
             waited_ms = network.now_ms() - start_ms
             has_no_leader = bool(self.without_leader(lookup.missing))
-            if waited_ms >= self._settings.api_ms or (has_no_leader and waited_ms >= LEADER_TIMEOUT_MS):
+            if waited_ms >= self._configs.api_ms or (has_no_leader and waited_ms >= LEADER_TIMEOUT_MS):
                 leaderless.raise_if_unread()
             network.poll(min(lookup.request_missing(), leaderless.check()))
         return {partition: lookup.found[partition].offset for partition in times}
 
     def open_transactions(self, partitions: Sequence[TopicPartition]) -> list[str]:
         """Lines for the user about records that cannot be read yet, since their transactions are open."""
-        if not self._settings.committed:
+        if not self._configs.committed:
             return []
         ends = self.offsets(dict.fromkeys(partitions, LATEST), committed=False)
         return describe_open_transactions(self.offsets(dict.fromkeys(partitions, LATEST)), ends)
@@ -207,7 +207,7 @@ class RangeSource:
         samples = {offset_range.key: ReadProgress(0, offset_range.length, 0, 0) for offset_range in ranges}
         for index in range(SAMPLES):
             parts = [_part(offset_range, index) for offset_range in ranges]
-            reader = RangeReader(self.network, self._settings._replace(partition_bytes=SAMPLE_BYTES), parts)
+            reader = RangeReader(self.network, self._configs._replace(partition_bytes=SAMPLE_BYTES), parts)
             reader.skip_corrupt_batches()
             while not reader.is_finished:
                 batches = reader.poll()
@@ -235,12 +235,12 @@ class RangeSource:
     ) -> RangeReader:
         """Start reading ranges, at most one per partition. With `markers`, transaction markers are included."""
         self._keep_metadata_of(offset_range.key for offset_range in ranges)
-        settings = self._settings._replace(markers=markers)
-        return RangeReader(self.network, settings, ranges, follow=follow, rate=rate, after=after)
+        configs = self._configs._replace(markers=markers)
+        return RangeReader(self.network, configs, ranges, follow=follow, rate=rate, after=after)
 
     def limit_fetches(self, partition_bytes: int) -> None:
         """Limit the bytes per partition that later readers fetch at a time, for short ranges in many partitions."""
-        self._settings = self._settings._replace(partition_bytes=min(self._settings.partition_bytes, partition_bytes))
+        self._configs = self._configs._replace(partition_bytes=min(self._configs.partition_bytes, partition_bytes))
 
     def _keep_metadata_of(self, partitions: Iterable[TopicPartition]) -> None:
         if new_topics := {topic for topic, _ in partitions} - self._topics:
@@ -251,7 +251,7 @@ class RangeSource:
         network = self.network
         topics = self._topics | set(names)
         former_ms = network.metadata_at
-        deadline_ms = network.now_ms() + self._settings.api_ms
+        deadline_ms = network.now_ms() + self._configs.api_ms
         network.keep_metadata_of(topics)
         while network.metadata_at == former_ms or not all(map(self._is_described, names)):
             if network.now_ms() >= deadline_ms:
@@ -282,14 +282,14 @@ class RangeSource:
         """Shorten each range to its last records."""
         network = self.network
         last_records = LastRecords(count)
-        fetcher = Fetcher(network, without_waiting(self._settings)._replace(reset="earliest"))
+        fetcher = Fetcher(network, without_waiting(self._configs)._replace(reset="earliest"))
         pending = {offset_range.key: offset_range for offset_range in ranges if offset_range.length and count}
         starts = {offset_range.key: offset_range.end for offset_range in ranges}
         fetcher.assign(
             {partition: last_records.start(partition, part.start, part.end) for partition, part in pending.items()}
         )
         leaderless = LeaderlessPartitions(network, fetcher, lambda: pending)
-        deadline_ms = network.now_ms() + self._settings.api_ms
+        deadline_ms = network.now_ms() + self._configs.api_ms
         while pending:
             chunks, _ = fetcher.poll_chunks(leaderless.check())
             for chunk in chunks:
@@ -303,7 +303,7 @@ class RangeSource:
                     del pending[partition]
                     fetcher.drop([partition])
             if chunks:
-                deadline_ms = network.now_ms() + self._settings.api_ms
+                deadline_ms = network.now_ms() + self._configs.api_ms
             elif network.now_ms() >= deadline_ms:
                 leaderless.raise_if_unread()
         return [offset_range._replace(start=starts[offset_range.key]) for offset_range in ranges]

@@ -14,7 +14,7 @@ from typing import Any, TypeVar
 from urllib.parse import quote, urlencode
 from urllib.request import Request
 
-from kcli.client.connection.registry_settings import RegistryIdentity
+from kcli.client.connection.registry_configs import RegistryIdentity
 from kcli.records.registry import LATEST, NOT_FOUND, RegistryRefused, RegistryUnreachable, Schema, SchemaVersion
 from kcli.records.registry.login import USER_INFO, RegistryLogin
 from kcli.records.registry.subjects import DEFAULT_CONTEXT, context_of, qualified
@@ -52,9 +52,9 @@ class RegistryClient:
     """
 
     def __init__(
-        self, settings: Mapping[str, str], approve_change: Callable[[RegistryIdentity], None] = lambda identity: None
+        self, configs: Mapping[str, str], approve_change: Callable[[RegistryIdentity], None] = lambda identity: None
     ) -> None:
-        self._login = RegistryLogin(settings)
+        self._login = RegistryLogin(configs)
         self._approve_change = approve_change
         self.url = self._login.urls[0]  # the instance that responded last
 
@@ -151,10 +151,10 @@ class RegistryClient:
 
     def compatibility(self, subject: str | None = None) -> str:
         """The compatibility level that applies to a subject, or the registry's default if `subject` is None."""
-        return self._setting("config", "compatibilityLevel", subject)
+        return self._config("config", "compatibilityLevel", subject)
 
     def set_compatibility(self, level: str, subject: str | None = None) -> None:
-        self.request("PUT", _setting_path("config", subject), {"compatibility": level})
+        self.request("PUT", _config_path("config", subject), {"compatibility": level})
 
     def reset_compatibility(self, subject: str) -> None:
         """Reset a subject to the registry's default compatibility level.
@@ -162,17 +162,17 @@ class RegistryClient:
         This also removes the subject's other configs.
         """
         try:
-            self.request("DELETE", _setting_path("config", subject))
+            self.request("DELETE", _config_path("config", subject))
         except RegistryRefused as refusal:
             if refusal.code not in (SUBJECT_NOT_FOUND, CONFIG_NOT_FOUND):
                 raise
 
     def mode(self, subject: str | None = None) -> str:
         """The mode that applies to a subject, such as READWRITE, or the registry's default if `subject` is None."""
-        return self._setting("mode", "mode", subject)
+        return self._config("mode", "mode", subject)
 
     def set_mode(self, mode: str, subject: str | None = None) -> None:
-        self.request("PUT", _setting_path("mode", subject), {"mode": mode})
+        self.request("PUT", _config_path("mode", subject), {"mode": mode})
 
     def approve_change(self) -> None:
         """Raise ChangeRefused unless this registry may be changed."""
@@ -225,14 +225,14 @@ class RegistryClient:
         except (KeyError, TypeError, ValueError) as error:
             raise self._not_a_registry(f"its response to {method} {path} has unexpected fields") from error
 
-    def _setting(self, kind: str, field: str, subject: str | None) -> str:
+    def _config(self, kind: str, field: str, subject: str | None) -> str:
         try:
-            path = _setting_path(kind, subject)
+            path = _config_path(kind, subject)
             return self._read(lambda fields: str(fields[field]), "GET", path, defaultToGlobal=subject is not None)
         except RegistryRefused as refusal:
             if subject is None or refusal.status != NOT_FOUND:
                 raise
-        return self._setting(kind, field, None)
+        return self._config(kind, field, None)
 
     def _exchange(self, method: str, target: str, data: bytes | None) -> http_exchange.Response:
         """Send a request to each registry instance until one works; if none does, return the last response received."""
@@ -300,7 +300,7 @@ def _segment(name: str | int) -> str:
     return quote(str(name), safe="", errors="surrogateescape")
 
 
-def _setting_path(kind: str, subject: str | None) -> str:
+def _config_path(kind: str, subject: str | None) -> str:
     return f"/{kind}" if subject is None else f"/{kind}/{_segment(subject)}"
 
 

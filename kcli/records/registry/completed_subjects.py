@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING
 import click
 
 from kcli.client.connection import Connection
-from kcli.client.connection.registry_settings import URL
+from kcli.client.connection.registry_configs import URL
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -19,7 +19,7 @@ def subject_names(ctx: click.Context, param: click.Parameter, incomplete: str) -
 
     def subjects(connection: Connection) -> list[str]:
         address = {URL: url} if (url := ctx.params.get("schema_registry")) else {}
-        return readable_registry(connection._replace(settings={**connection.settings, **address})).subjects()
+        return readable_registry(connection._replace(configs={**connection.configs, **address})).subjects()
 
     name, equals, beginning = incomplete.rpartition("=")
     if "=" in (param.metavar or "") and not equals:

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from kcli import guard
 from kcli.client import admin as admin_client
 from kcli.client.connection import Connection
-from kcli.client.connection.registry_settings import URL
+from kcli.client.connection.registry_configs import URL
 from kcli.client.model import ConfigResource
 from kcli.errors import Failure, Refused, Setup
 from kcli.files.user_folders import CLONE_SCHEMAS
@@ -33,7 +33,7 @@ HOW_TO_NAME_ONE = f"Configure one with kcli context set NAME --schema-registry U
 
 def schema_source(connection: Connection) -> SchemaSource | None:
     """Return the registry or directory with this cluster's schemas, or None. Raises Setup if a config is invalid."""
-    url = connection.settings.get(URL)
+    url = connection.configs.get(URL)
     if url is None:
         brokers = _local_brokers(connection)
         path = _folder_of_clone(brokers)
@@ -54,18 +54,18 @@ def schema_source(connection: Connection) -> SchemaSource | None:
 
 def find_registry(connection: Connection) -> "RegistryClient | None":
     """The registry of the cluster, if one is known. Raises Setup for an invalid config."""
-    url = connection.settings.get(URL)
+    url = connection.configs.get(URL)
     if url is None:
         return _local_registry(connection, _local_brokers(connection))
     if url.startswith(FOLDER_URL):
         raise Setup(f"{url} is a directory, which can only be used to decode and encode records", HOW_TO_NAME_ONE)
-    return _client(connection, connection.settings) if url else None  # an empty address turns it off
+    return _client(connection, connection.configs) if url else None  # an empty address turns it off
 
 
-def _client(connection: Connection, settings: Mapping[str, str]) -> "RegistryClient":
+def _client(connection: Connection, configs: Mapping[str, str]) -> "RegistryClient":
     from kcli.records.registry.client import RegistryClient  # HTTP is slow to import
 
-    return RegistryClient(settings, partial(guard.approve_change, connection))
+    return RegistryClient(configs, partial(guard.approve_change, connection))
 
 
 def require_registry(connection: Connection) -> "RegistryClient":
@@ -76,7 +76,7 @@ def require_registry(connection: Connection) -> "RegistryClient":
     registry = find_registry(connection)
     if registry is None:
         advice = HOW_TO_NAME_ONE
-        if URL not in connection.settings and _is_local(connection):
+        if URL not in connection.configs and _is_local(connection):
             with admin_client.connect(connection) as admin:
                 admin.describe_cluster()  # raises if the cluster is down, which is the real problem then
             if folder := _folder_of_clone(_local_brokers(connection)):
@@ -107,7 +107,7 @@ def _only_a_folder(connection: Connection, folder: str) -> Setup:
 
 class _LocalBroker(NamedTuple):
     host: str
-    settings: Mapping[str, str]
+    configs: Mapping[str, str]
 
 
 def _local_brokers(connection: Connection) -> list[_LocalBroker]:
@@ -118,7 +118,7 @@ def _local_brokers(connection: Connection) -> list[_LocalBroker]:
     if not _is_local(connection):
         return []
     # The registry of a secured cluster requires authentication, and is specified in the client configs.
-    is_secured = connection.settings.get("security.protocol", "PLAINTEXT").upper() != "PLAINTEXT"
+    is_secured = connection.configs.get("security.protocol", "PLAINTEXT").upper() != "PLAINTEXT"
     try:
         with admin_client.connect(connection) as admin, admin.within(LOOKUP_TIMEOUT_MS):
             hosts = {ConfigResource("broker", str(node.id)): node.host for node in admin.describe_cluster().brokers}
@@ -126,9 +126,9 @@ def _local_brokers(connection: Connection) -> list[_LocalBroker]:
     except Failure:  # the command's own requests report a cluster that does not respond
         return []
     return [
-        _LocalBroker(hosts[broker], {setting.name: setting.value for setting in settings if setting.value})
-        for broker, settings in configs_by_broker.items()
-        if not isinstance(settings, Refused)
+        _LocalBroker(hosts[broker], {config.name: config.value for config in configs if config.value})
+        for broker, configs in configs_by_broker.items()
+        if not isinstance(configs, Refused)
     ]
 
 
@@ -137,7 +137,7 @@ def _local_registry(connection: Connection, brokers: Sequence[_LocalBroker]) -> 
 
     The client gets no credentials, since any in the client configs are meant for another registry.
     """
-    urls = [_url(broker.settings[LISTENER], broker.host) for broker in brokers if LISTENER in broker.settings]
+    urls = [_url(broker.configs[LISTENER], broker.host) for broker in brokers if LISTENER in broker.configs]
     return _client(connection, {URL: ",".join(urls)}) if urls else None
 
 
@@ -147,7 +147,7 @@ def _folder_of_clone(brokers: Sequence[_LocalBroker]) -> str | None:
     Its schemas have the ids that the cloned records contain.
     """
     for broker in brokers:
-        data = broker.settings.get(LOG_DIRS, "").partition(",")[0]
+        data = broker.configs.get(LOG_DIRS, "").partition(",")[0]
         folder = os.path.join(os.path.dirname(os.path.dirname(data)), CLONE_SCHEMAS)
         if os.path.isabs(folder) and os.path.isdir(folder):
             return folder

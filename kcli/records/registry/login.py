@@ -10,8 +10,8 @@ import ssl
 from collections.abc import Callable, Mapping
 from urllib.parse import unquote, urlsplit
 
-from kcli.client.connection import librdkafka, registry_settings
-from kcli.client.connection.registry_settings import PREFIX, URL
+from kcli.client.connection import librdkafka, registry_configs
+from kcli.client.connection.registry_configs import PREFIX, URL
 from kcli.errors import Setup
 from kcli_security import jaas, tls, token_sources
 from kcli_security.security_error import SecurityError
@@ -30,7 +30,7 @@ _CLOUD_HEADERS = {
     "bearer.auth.identity.pool.id": "Confluent-Identity-Pool-Id",
 }
 # Maps the registry's OAuth configs to their names for broker authentication.
-_OAUTH_SETTINGS = {
+_OAUTH_CONFIGS = {
     ISSUER: token_sources.ENDPOINT,
     "bearer.auth.client.id": token_sources.CLIENT_ID,
     "bearer.auth.client.secret": token_sources.CLIENT_SECRET,
@@ -46,13 +46,13 @@ class RegistryLogin:
     proxy      HOST:PORT of an HTTP proxy; None: the environment's proxy, if any
     """
 
-    def __init__(self, settings: Mapping[str, str]) -> None:
-        self._client_settings = settings
-        prefixed = {name.removeprefix(PREFIX): text for name, text in settings.items() if name.startswith(PREFIX)}
-        self._tls_settings = {name: text for name, text in prefixed.items() if name.startswith("ssl.")}
-        self._settings = {**settings, **prefixed}
-        typed_urls = registry_settings.parse_urls(settings.get(URL, ""))
-        self.urls = tuple(map(registry_settings.without_credentials, typed_urls))
+    def __init__(self, configs: Mapping[str, str]) -> None:
+        self._client_configs = configs
+        prefixed = {name.removeprefix(PREFIX): text for name, text in configs.items() if name.startswith(PREFIX)}
+        self._tls_configs = {name: text for name, text in prefixed.items() if name.startswith("ssl.")}
+        self._configs = {**configs, **prefixed}
+        typed_urls = registry_configs.parse_urls(configs.get(URL, ""))
+        self.urls = tuple(map(registry_configs.without_credentials, typed_urls))
         self.timeout_s = self._timeout_s()
         self.proxy = self._proxy()
         try:
@@ -62,7 +62,7 @@ class RegistryLogin:
 
     def headers(self) -> dict[str, str]:
         """Return the HTTP authentication headers, requesting a token first if necessary. Raises Setup."""
-        headers = {header: self._settings[name] for name, header in _CLOUD_HEADERS.items() if self._settings.get(name)}
+        headers = {header: self._configs[name] for name, header in _CLOUD_HEADERS.items() if self._configs.get(name)}
         try:
             return {**headers, "Authorization": self._authorization()} if self._authorization else headers
         except SecurityError as error:
@@ -71,7 +71,7 @@ class RegistryLogin:
     def tls_context(self) -> ssl.SSLContext:
         """The TLS context that the registry's own ssl configs describe. Raises Setup."""
         try:
-            return tls.client_context(librdkafka.to_kafka_settings(self._tls_settings))
+            return tls.client_context(librdkafka.to_kafka_configs(self._tls_configs))
         except SecurityError as error:
             raise Setup(f"{PREFIX}ssl.*: {error.message}", error.advice) from error
 
@@ -79,15 +79,15 @@ class RegistryLogin:
         """Return the request timeout: the sum of the connect and read timeouts, which Confluent's clients apply
         separately.
         """
-        texts = {name: self._settings[name] for name in TIMEOUTS if name in self._settings}
+        texts = {name: self._configs[name] for name in TIMEOUTS if name in self._configs}
         for name, text in texts.items():
             if not (text.isascii() and text.isdigit() and len(text) < 10):
                 raise Setup(f"{name}={text} is not a number of milliseconds")
         return sum(map(int, texts.values())) / 1000 or DEFAULT_TIMEOUT_S
 
     def _proxy(self) -> str | None:
-        host = self._settings.get(PROXY_HOST, "").strip()
-        port = self._settings.get(PROXY_PORT, "").strip()
+        host = self._configs.get(PROXY_HOST, "").strip()
+        port = self._configs.get(PROXY_PORT, "").strip()
         if not host:
             return None
         if not re.fullmatch(r"[\w.-]+|\[?[0-9a-fA-F.]*:[0-9a-fA-F.]*:[0-9a-fA-F:.]*\]?", host):
@@ -99,9 +99,9 @@ class RegistryLogin:
     def _basic(self, url: str) -> Callable[[], str] | None:
         address = urlsplit(url)
         in_url = f"{unquote(address.username)}:{unquote(address.password or '')}" if address.username else None
-        match self._settings.get(BASIC_SOURCE, "").upper():
+        match self._configs.get(BASIC_SOURCE, "").upper():
             case "":
-                user_info = self._settings.get(USER_INFO) or in_url
+                user_info = self._configs.get(USER_INFO) or in_url
             case "URL":
                 user_info = in_url
             case "USER_INFO":
@@ -119,8 +119,8 @@ class RegistryLogin:
         return lambda: f"Basic {credentials}"
 
     def _bearer(self) -> Callable[[], str] | None:
-        implied = "STATIC_TOKEN" if self._settings.get(TOKEN) else "OAUTHBEARER" if self._settings.get(ISSUER) else ""
-        match self._settings.get(BEARER_SOURCE, implied).upper():
+        implied = "STATIC_TOKEN" if self._configs.get(TOKEN) else "OAUTHBEARER" if self._configs.get(ISSUER) else ""
+        match self._configs.get(BEARER_SOURCE, implied).upper():
             case "":
                 return None
             case "STATIC_TOKEN":
@@ -131,26 +131,26 @@ class RegistryLogin:
             case "OAUTHBEARER":
                 for name in (ISSUER, "bearer.auth.client.id", "bearer.auth.client.secret"):
                     self._required(name)
-                settings = {token_sources.HANDLER: token_sources.KAFKAS, **self._oauth_settings()}
-                options = self._tls_settings
+                configs = {token_sources.HANDLER: token_sources.KAFKAS, **self._oauth_configs()}
+                options = self._tls_configs
             case "SASL_OAUTHBEARER_INHERIT":
-                settings = {**self._client_settings, **self._oauth_settings()}
+                configs = {**self._client_configs, **self._oauth_configs()}
                 options = self._jaas_options()
             case source:
                 advice = "Choose from STATIC_TOKEN, OAUTHBEARER, SASL_OAUTHBEARER_INHERIT."
                 raise Setup(f"{BEARER_SOURCE}={source} is not supported", advice)
-        return lambda: f"Bearer {token_sources.TOKENS.get(settings, options)}"
+        return lambda: f"Bearer {token_sources.TOKENS.get(configs, options)}"
 
-    def _oauth_settings(self) -> dict[str, str]:
-        return {ours: self._settings[theirs] for theirs, ours in _OAUTH_SETTINGS.items() if theirs in self._settings}
+    def _oauth_configs(self) -> dict[str, str]:
+        return {ours: self._configs[theirs] for theirs, ours in _OAUTH_CONFIGS.items() if theirs in self._configs}
 
     def _jaas_options(self) -> dict[str, str]:
         return jaas.options(self._required(librdkafka.JAAS))
 
     def _required(self, name: str) -> str:
-        if not self._settings.get(name):
+        if not self._configs.get(name):
             raise Setup(f"Schema registry authentication requires {name}", "Add it to the client properties.")
-        return self._settings[name]
+        return self._configs[name]
 
 
 def _as_setup(error: SecurityError) -> Setup:

@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from kcli.client.consumer.truncation import NO_EPOCH, LogPosition, LogTruncated
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.pipeline.decoding import FetchedBatch
 from kcli.client.pipeline.encoding import Batch
 from kcli.client.producer.batch_producer import BatchProducer, Number, RefusedRecords
@@ -56,12 +56,12 @@ class Arrived:
         self.next_number = producer_id, head.producer_epoch, head.last_sequence + 1 & MAX_SEQUENCE
 
 
-def producer_settings(settings: Mapping[str, str]) -> ProducerSettings:
+def producer_configs(configs: Mapping[str, str]) -> ProducerConfig:
     """The configs of an idempotent producer.
 
     Raises Failure for configs with which records could be lost or written twice.
     """
-    result = ProducerSettings.of(settings)
+    result = ProducerConfig.of(configs)
     if not result.idempotence:
         raise Setup(
             "The client configs disable idempotence, so records could be lost or duplicated.",
@@ -80,9 +80,9 @@ class TargetWriter:
     written  for each partition, the position after the last write; may be preset from an earlier run
     """
 
-    def __init__(self, cluster: RangeSource, settings: ProducerSettings) -> None:
+    def __init__(self, cluster: RangeSource, config: ProducerConfig) -> None:
         self._cluster = cluster
-        self._producer = BatchProducer(cluster.network, settings)
+        self._producer = BatchProducer(cluster.network, config)
         self.written: dict[TopicPartition, LogPosition] = {}
 
     def check(self, keys: Collection[TopicPartition]) -> None:

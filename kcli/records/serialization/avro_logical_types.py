@@ -59,8 +59,8 @@ def conversion(schema: Mapping[str, Any], notation: Notation) -> Conversion | No
         case ("int", "time", "millis") | ("long", "time", "micros"):
             return Conversion(partial(_time_text, DIGITS[unit]), partial(_time_units, DIGITS[unit]))
         case "long", "timestamp" | "local-timestamp", _ if unit in DIGITS:
-            settings = (DIGITS[unit], "Z" if kind == "timestamp" else "")
-            return Conversion(partial(_timestamp_text, *settings), partial(_timestamp_units, *settings))
+            configs = (DIGITS[unit], "Z" if kind == "timestamp" else "")
+            return Conversion(partial(_timestamp_text, *configs), partial(_timestamp_units, *configs))
     return None
 
 

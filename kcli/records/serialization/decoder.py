@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from kcli.client.connection import Connection
-from kcli.client.connection.registry_settings import URL
+from kcli.client.connection.registry_configs import URL
 from kcli.client.pipeline.decoding import has_leading_zero
 from kcli.errors import Failure
 from kcli.records.registry import SchemaSource
@@ -168,7 +168,7 @@ def record_decoder(
 
         return discovery.schema_source(connection)
 
-    if URL in connection.settings:
+    if URL in connection.configs:
         find_source()  # invalid configs are reported before the first record
     return RecordDecoder(find_source, key_format, value_format, notation=notation, on_outage=on_outage)
 

@@ -34,10 +34,10 @@ def warnings(names: Iterable[str]) -> list[str]:
     return [warning(name) for name in sorted(set(names)) if is_internal(name)]
 
 
-def ends_compaction(new_settings: Mapping[str, object]) -> bool:
+def ends_compaction(new_configs: Mapping[str, object]) -> bool:
     """Return whether these config changes let brokers delete a compacted topic's current state.
 
     None deletes a config.
     """
-    policy = new_settings.get(POLICY, "compact")
+    policy = new_configs.get(POLICY, "compact")
     return policy is None or "delete" in str(policy)

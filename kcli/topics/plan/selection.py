@@ -10,9 +10,9 @@ from typing import NamedTuple
 
 from kcli.client.model import (
     INTERNAL_TOPICS,
+    ConfigEntry,
     Partition,
     Reassignment,
-    Setting,
     Topic,
     TopicDescription,
     TopicListing,
@@ -94,15 +94,15 @@ def choose_topics(expression: str, topics: Iterable[TopicListing]) -> TopicChoic
 
 
 def combine_descriptions(
-    topics: Iterable[Topic], settings: Callable[[str], Sequence[Setting]], moves: Iterable[Reassignment]
+    topics: Iterable[Topic], configs: Callable[[str], Sequence[ConfigEntry]], moves: Iterable[Reassignment]
 ) -> tuple[TopicDescription, ...]:
     """Combine the topics' metadata, configs and reassignments into descriptions."""
     moves_by_partition = {move.key: move for move in moves}
     descriptions = []
     for topic in topics:
-        all_settings = settings(topic.name)
-        changed = tuple(setting for setting in all_settings if not setting.default)
-        min_isr = next((int(setting.value) for setting in all_settings if setting.name == MIN_ISR and setting.value), 1)
+        all_configs = configs(topic.name)
+        changed = tuple(config for config in all_configs if not config.default)
+        min_isr = next((int(config.value) for config in all_configs if config.name == MIN_ISR and config.value), 1)
         partitions = {partition.id: TopicPartition(topic.name, partition.id) for partition in topic.partitions}
         own_moves = {index: moves_by_partition[tp] for index, tp in partitions.items() if tp in moves_by_partition}
         descriptions.append(TopicDescription(topic, changed, min_isr, own_moves))

@@ -2,8 +2,8 @@
 
 from collections.abc import Iterable
 
-from kcli.client.model import Setting
-from kcli.text.quantities import setting_with_unit
+from kcli.client.model import ConfigEntry
+from kcli.text.quantities import config_with_unit
 from kcli.text.tables import table_lines
 
 SOURCES = {
@@ -21,19 +21,19 @@ COMMON_CONFIGS = ("cleanup.policy", "retention.ms", "retention.bytes", "min.insy
 RETENTION_LIMITS = ("retention.ms", "retention.bytes", "log.retention.ms", "log.retention.bytes")
 
 
-def source_name(config: Setting) -> str:
+def source_name(config: ConfigEntry) -> str:
     return SOURCES.get(config.source, "unknown")
 
 
-def config_table(configs: Iterable[Setting]) -> list[str]:
+def config_table(configs: Iterable[ConfigEntry]) -> list[str]:
     """The lines of a table, sorted by name; none if there are no configs."""
     rows = [(config.name, _value(config), source_name(config)) for config in sorted(configs)]
     return table_lines(("CONFIG", "VALUE", "SOURCE"), rows) if rows else []
 
 
-def _value(config: Setting) -> str:
+def _value(config: ConfigEntry) -> str:
     if config.value is None:
         return "(hidden)" if config.sensitive else "not set"
     if config.value == "-1" and config.name in RETENTION_LIMITS:
         return "-1 (no limit)"
-    return setting_with_unit(config.name, config.value) or '""'
+    return config_with_unit(config.name, config.value) or '""'

@@ -28,9 +28,7 @@ def header(description: TopicDescription) -> str:
     fields.append(f"PartitionCount: {len(topic.partitions)}")
     fields.append(f"ReplicationFactor: {description.replication_factor}")
     # Brokers do not return sensitive values: Java prints null.
-    configs = [
-        f"{setting.name}={'null' if setting.value is None else setting.value}" for setting in description.settings
-    ]
+    configs = [f"{config.name}={'null' if config.value is None else config.value}" for config in description.configs]
     fields.append(f"Configs: {','.join(configs)}")
     return "\t".join(fields) + "\n"
 
@@ -68,7 +66,7 @@ def data(
         "internal": description.topic.internal,
         "partitionCount": len(description.topic.partitions),
         "replicationFactor": description.replication_factor or None,
-        "configs": {setting.name: setting.value for setting in description.settings},
+        "configs": {config.name: config.value for config in description.configs},
         "partitions": [
             {
                 **_partition_data(description, partition),
@@ -104,11 +102,11 @@ def _ids_if_known(brokers: tuple[int, ...] | None) -> str:
     return "N/A" if brokers is None else _ids(brokers)
 
 
-def created(topic: CreatedTopic, settings: Mapping[str, str], *, dry_run: bool) -> str:
+def created(topic: CreatedTopic, configs: Mapping[str, str], *, dry_run: bool) -> str:
     if not dry_run:
         return f"Created topic {topic.name}.\n"
     partitions = count_of(topic.partitions, "partition")
-    lines = "".join(f"  {name}={value}{_with_unit(name, value)}\n" for name, value in settings.items())
+    lines = "".join(f"  {name}={value}{_with_unit(name, value)}\n" for name, value in configs.items())
     return f"Would create topic {topic.name}: {partitions}, replication factor {topic.replication_factor}.\n{lines}"
 
 

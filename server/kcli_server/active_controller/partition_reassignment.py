@@ -17,7 +17,7 @@ from kcli_protocol.messages.alter_partition_reassignments import (
 )
 from kcli_protocol.messages.alter_partition_reassignments import AlterPartitionReassignmentsResponse as Response
 from kcli_server.active_controller.controller import ActiveController
-from kcli_server.metadata import settings_lookup
+from kcli_server.metadata import configs_lookup
 from kcli_server.metadata.controller import reassignments
 from kcli_server.metadata.controller.controller_result import MAX_RECORDS_A_REQUEST, ControllerResult
 from kcli_server.metadata.image import Image
@@ -26,7 +26,7 @@ PARTITIONS_A_PIECE = 200
 
 
 async def reassign_partitions(
-    controller: ActiveController, static: settings_lookup.StaticSettings, request: AlterPartitionReassignmentsRequest
+    controller: ActiveController, static: configs_lookup.StaticConfigs, request: AlterPartitionReassignmentsRequest
 ) -> Response:
     """Process an AlterPartitionReassignments request, and wait for the commit. Raises Rejected(NOT_CONTROLLER)."""
     remaining_records = MAX_RECORDS_A_REQUEST

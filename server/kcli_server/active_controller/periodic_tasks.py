@@ -18,19 +18,19 @@ from collections.abc import Callable
 from kcli_protocol.errors import Rejected
 from kcli_server.active_controller.controller import ActiveController
 from kcli_server.config import NodeConfig
+from kcli_server.metadata.configs_lookup import StaticConfigs
 from kcli_server.metadata.controller import delegation_tokens, elect_leaders
 from kcli_server.metadata.controller.controller_result import ControllerResult
 from kcli_server.metadata.delta import Delta
 from kcli_server.metadata.image import Image
-from kcli_server.metadata.settings_lookup import StaticSettings
-from kcli_server.model.settings.definition import ResourceType
+from kcli_server.model.configs.definition import ResourceType
 from kcli_server.ports import Clock
 
 logger = logging.getLogger(__name__)
 
 UNCLEAN_CHECK_MS = 5 * 60_000
 UNCLEAN = "unclean.leader.election.enable"
-Elect = Callable[[Image, StaticSettings], ControllerResult[bool]]
+Elect = Callable[[Image, StaticConfigs], ControllerResult[bool]]
 
 
 class PeriodicTasks:
@@ -55,7 +55,7 @@ class PeriodicTasks:
                 self._config.number("delegation.token.expiry.check.interval.ms") / 1000, self._remove_expired_tokens
             )
 
-    def _remove_expired_tokens(self, image: Image, _: StaticSettings) -> ControllerResult[bool]:
+    def _remove_expired_tokens(self, image: Image, _: StaticConfigs) -> ControllerResult[bool]:
         return delegation_tokens.remove_expired_tokens(image, self._clock.timestamp_ms())
 
     def resign(self) -> None:

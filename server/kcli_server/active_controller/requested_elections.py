@@ -17,7 +17,7 @@ from kcli_protocol.messages.elect_leaders import (
 )
 from kcli_server.active_controller.controller import ActiveController
 from kcli_server.background.loop_turns import split_topics
-from kcli_server.metadata import settings_lookup
+from kcli_server.metadata import configs_lookup
 from kcli_server.metadata.controller import elect_leaders
 from kcli_server.metadata.controller.controller_result import MAX_RECORDS_A_REQUEST, ControllerResult
 from kcli_server.metadata.image import Image
@@ -26,7 +26,7 @@ PARTITIONS_A_PIECE = 200
 
 
 async def run_elections(
-    controller: ActiveController, static: settings_lookup.StaticSettings, request: ElectLeadersRequest
+    controller: ActiveController, static: configs_lookup.StaticConfigs, request: ElectLeadersRequest
 ) -> ElectLeadersResponse:
     """Process an ElectLeaders request. Raises Rejected: NOT_CONTROLLER, INVALID_REQUEST, POLICY_VIOLATION."""
     is_for_all = request.topic_partitions is None

@@ -6,7 +6,7 @@ Source: KIP-4.
 from kcli_protocol.ids import TopicId
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest, CreateTopicsResponse
 from kcli_server.active_controller.controller import ActiveController
-from kcli_server.metadata import settings_lookup
+from kcli_server.metadata import configs_lookup
 from kcli_server.metadata.controller import topics
 from kcli_server.metadata.controller.controller_result import ChargeQuota, ControllerResult, no_quota
 from kcli_server.metadata.image import Image
@@ -17,7 +17,7 @@ TOPICS_A_PIECE = 50
 
 async def create_topics(
     controller: ActiveController,
-    static: settings_lookup.StaticSettings,
+    static: configs_lookup.StaticConfigs,
     rng: Rng,
     request: CreateTopicsRequest,
     count: ChargeQuota = no_quota,

@@ -16,7 +16,7 @@ from kcli_server.authorization.filtered_request import (
     append_entries,
     remove_refused_rows,
 )
-from kcli_server.model.settings.definition import ResourceType
+from kcli_server.model.configs.definition import ResourceType
 
 # The resource that the configs of these types belong to; all others belong to the cluster.
 CONFIGURED = {ResourceType.TOPIC: Resource.TOPIC, ResourceType.GROUP: Resource.GROUP}

@@ -15,6 +15,10 @@ from kcli_server.active_controller.controller import ActiveController
 from kcli_server.background.jobs import ProcessQueue
 from kcli_server.background.loop_turns import LoopTurns
 from kcli_server.broker.client_telemetry import ClientTelemetry
+from kcli_server.broker.configs.authorizer import configured_authorizer
+from kcli_server.broker.configs.client_quotas import ClientQuotas
+from kcli_server.broker.configs.dynamic_broker_config import DynamicBrokerConfig
+from kcli_server.broker.configs.listener_security import ListenerSecurity
 from kcli_server.broker.coordinators import group_coordinator
 from kcli_server.broker.coordinators.coordinator_runtime import CoordinatorRuntime
 from kcli_server.broker.coordinators.producer_id_manager import ProducerIdManager
@@ -36,12 +40,8 @@ from kcli_server.broker.partitions.preferred_read_replica import ReadReplicaSele
 from kcli_server.broker.partitions.rejected_batches import RejectedBatches
 from kcli_server.broker.replica_manager import ReplicaManager
 from kcli_server.broker.request_metrics import RequestMetrics
-from kcli_server.broker.settings.authorizer import configured_authorizer
-from kcli_server.broker.settings.client_quotas import ClientQuotas
-from kcli_server.broker.settings.dynamic_broker_config import DynamicBrokerConfig
-from kcli_server.broker.settings.listener_security import ListenerSecurity
 from kcli_server.broker.shares.dead_letter_writer import DeadLetterWriter
-from kcli_server.broker.shares.share_group_settings import ShareGroupSettings
+from kcli_server.broker.shares.share_group_configs import ShareGroupConfig
 from kcli_server.broker.shares.share_partition_manager import SharePartitionManager
 from kcli_server.broker.staged_writes import StagedWrites
 from kcli_server.broker.topics.auto_topic_creation import AutoTopicCreation
@@ -49,8 +49,8 @@ from kcli_server.broker.topics.internal_topics import InternalTopics
 from kcli_server.metadata.delta import Delta
 from kcli_server.metadata.image import Image
 from kcli_server.metadata.loader import all_but_topics, some_topics
-from kcli_server.model.log_settings import LogSettings
-from kcli_server.model.settings.effective import BrokerSettings
+from kcli_server.model.configs.effective import BrokerConfig
+from kcli_server.model.log_configs import LogConfig
 from kcli_server.ports import Network, Rng
 from kcli_server.replication.fetch_sessions import FetchSessions
 from kcli_server.request_context import ClientConnection
@@ -87,7 +87,7 @@ class Broker:
         self.listener_security = listener_security
         self.controller = controller
         self.members = members
-        self._settings = DynamicBrokerConfig(config, self.logs)
+        self._configs = DynamicBrokerConfig(config, self.logs)
         self.authorizer = configured_authorizer(config, environment.image)
         self.quotas = ClientQuotas(config, self.image.quotas, self.clock)
         self.telemetry = ClientTelemetry(self.clock, config.number("telemetry.max.bytes"))
@@ -132,7 +132,7 @@ class Broker:
         self.read_replicas = ReadReplicaSelector(self.config, self.clock, environment.image)
         self.replica_manager = ReplicaManager(
             environment,
-            self._settings,
+            self._configs,
             lifecycle=self.lifecycle,
             channel=self.controller_channel,
             staged_writes=self.staged_writes,
@@ -149,14 +149,14 @@ class Broker:
         matching = ProcessQueue(self.logs.workers, "match names against a regular expression")
         self.regex_matcher = RegexMatcher(matching, self.clock, lambda: self.image.topics)
         self._subscriptions = RegexSubscriptions(self.regex_matcher, self.loop_turns)
-        self.group_settings = group_coordinator.group_settings(config)
+        self.group_configs = group_coordinator.group_configs(config)
         self._migration_connections = BrokerConnections(  # for old groups, whose records may be many
             environment.network, f"broker-{self.node_id}-groups", self.metadata.address_of
         )
         self.group_coordinator = group_coordinator.make_group_runtime(
             environment=environment,
-            settings=self.group_settings,
-            broker_settings=lambda: self.settings,
+            configs=self.group_configs,
+            broker_configs=lambda: self.configs,
             find=self.partition,
             connections=self._migration_connections,
             resolve=self._subscriptions.resolve,
@@ -194,12 +194,12 @@ class Broker:
             clock=self.clock,
             create_topic=self._create_share_state_topic,
         )
-        self.share_settings = ShareGroupSettings(config, image, self.logs, self.clock)
-        self.dead_letters = DeadLetterWriter(environment, self.share_settings, self.topic_creation)
+        self.share_configs = ShareGroupConfig(config, image, self.logs, self.clock)
+        self.dead_letters = DeadLetterWriter(environment, self.share_configs, self.topic_creation)
         self.share_partitions = SharePartitionManager(
             states=self.share_state_client,
-            limits=self.share_settings.limits,
-            first_offset=self.share_settings.first_offset,
+            limits=self.share_configs.limits,
+            first_offset=self.share_configs.first_offset,
             write_dead_letters=self.dead_letters.write,
             clock=self.clock,
             max_sessions=config.number("group.share.max.share.sessions"),
@@ -216,17 +216,17 @@ class Broker:
         return self.lifecycle.broker_epoch
 
     @property
-    def settings(self) -> BrokerSettings:
+    def configs(self) -> BrokerConfig:
         """This broker's effective configs, merged from static, cluster-wide dynamic and per-broker dynamic values."""
-        return self._settings.current(self.image)
+        return self._configs.current(self.image)
 
-    def set_static_setting(self, name: str, value: str) -> None:
+    def set_static_config(self, name: str, value: str) -> None:
         """Show clients a value that this node chose itself, such as a port."""
-        self._settings.set_static(name, value)
+        self._configs.set_static(name, value)
 
-    def log_settings(self, topic: str) -> LogSettings:
+    def log_configs(self, topic: str) -> LogConfig:
         """The configs of a topic's logs."""
-        return self._settings.log_settings(self.image, topic)
+        return self._configs.log_configs(self.image, topic)
 
     @property
     def applied_offset(self) -> int:
@@ -241,7 +241,7 @@ class Broker:
         Metadata changes are applied from the first step on, so each step uses the latest metadata.
         """
         self.replica_manager.set_aside_stray_logs()
-        self._settings.apply(self.image)
+        self._configs.apply(self.image)
         names = list(self.image.topics)
         self.publish(all_but_topics(self.image), self.image)
         while names:

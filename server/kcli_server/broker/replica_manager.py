@@ -17,6 +17,7 @@ from kcli_protocol.ids import LOST_DIR, BrokerEpoch, NodeId, TopicId, uuid_text
 from kcli_protocol.messages.alter_partition import AlterPartitionRequest, AlterPartitionResponse
 from kcli_protocol.messages.assign_replicas_to_dirs import AssignReplicasToDirsRequest, AssignReplicasToDirsResponse
 from kcli_server.broker.broker_topic_stats import BrokerTopicStats
+from kcli_server.broker.configs.dynamic_broker_config import DynamicBrokerConfig
 from kcli_server.broker.directories.assignments_manager import AssignmentsManager
 from kcli_server.broker.directories.replica_directories import ReplicaDirectories
 from kcli_server.broker.environment import BrokerEnvironment
@@ -30,20 +31,19 @@ from kcli_server.broker.replication.alter_partition_manager import AlterPartitio
 from kcli_server.broker.replication.replica_fetcher import (
     LIMITS,
     FetchingEnvironment,
+    ReplicaFetcherConfig,
     ReplicaFetcherManager,
-    ReplicaFetcherSettings,
 )
 from kcli_server.broker.replication.replication_throttles import ReplicationThrottles
-from kcli_server.broker.settings.dynamic_broker_config import DynamicBrokerConfig
 from kcli_server.broker.staged_writes import StagedWrites
 from kcli_server.log.log_dir import LogDir
 from kcli_server.log.partition_log import PartitionLog, StorageFailed
 from kcli_server.metadata.delta import Delta
 from kcli_server.metadata.image import Image, Topic
 from kcli_server.metadata.image import Partition as Registration
-from kcli_server.model.log_settings import LogSettings
+from kcli_server.model.configs.definition import ResourceType
+from kcli_server.model.log_configs import LogConfig
 from kcli_server.model.name_summary import summarize_names
-from kcli_server.model.settings.definition import ResourceType
 from kcli_server.net.node_client import NodeClient
 
 logger = logging.getLogger(__name__)
@@ -59,7 +59,7 @@ class ReplicaManager:
     def __init__(
         self,
         environment: BrokerEnvironment,
-        settings: DynamicBrokerConfig,
+        configs: DynamicBrokerConfig,
         lifecycle: BrokerLifecycle,
         channel: ControllerChannel,
         staged_writes: StagedWrites,
@@ -76,7 +76,7 @@ class ReplicaManager:
         self._metadata = environment.metadata
         self._clock = environment.clock
         self._node_id = environment.node_id
-        self._settings = settings
+        self._configs = configs
         self._lifecycle = lifecycle
         self._channel = channel
         self._role_changed = role_changed
@@ -89,7 +89,7 @@ class ReplicaManager:
         )
         fetching = FetchingEnvironment(
             node_id=self._node_id,
-            settings=ReplicaFetcherSettings.of(self._config),
+            configs=ReplicaFetcherConfig.of(self._config),
             broker_epoch=self._broker_epoch,
             throttles=self.throttles,
             clock=self._clock,
@@ -217,7 +217,7 @@ class ReplicaManager:
         for topic_id, index, new, urgent in changed_partitions(before, delta, image, self._node_id):
             self._changes.add(topic_id, index, new=new, urgent=urgent)
         topics = [resource.name for resource in delta.configs_changed if resource.type == ResourceType.TOPIC]
-        self.throttles.apply_settings(image, self._settings.current(image), topics, self._clock.now_ms())
+        self.throttles.apply_configs(image, self._configs.current(image), topics, self._clock.now_ms())
         self._reconfigure(delta, image)
         self._changes.start()
         for partition in self._fetchers.disconnect_moved(delta.brokers_changed):
@@ -239,20 +239,20 @@ class ReplicaManager:
                 self._remove(topic.topic_id, index)
             return
         partition = self.partitions.get(topic.topic_id, {}).get(index)
-        settings = self._settings.log_settings(self._metadata.image, topic.name)
+        configs = self._configs.log_configs(self._metadata.image, topic.name)
         if partition is None:
-            partition = self._open(topic, index, registration, settings, new=new)
-        elif partition.log.settings != settings:
-            self._logs.reconfigure(partition.log, settings)
+            partition = self._open(topic, index, registration, configs, new=new)
+        elif partition.log.configs != configs:
+            self._logs.reconfigure(partition.log, configs)
         self._directories.report_if_changed(topic.topic_id, index, registration, partition)
         if partition is not None:
             max_lag_ms = self._config.number("replica.lag.time.max.ms")
-            partition.become(registration, self._node_id, settings.min_insync_replicas, max_lag_ms)
+            partition.become(registration, self._node_id, configs.min_insync_replicas, max_lag_ms)
             self._fetchers.assign(partition)
             self._role_changed(partition, False)
 
     def _open(
-        self, topic: Topic, index: int, registration: Registration, settings: LogSettings, *, new: bool
+        self, topic: Topic, index: int, registration: Registration, config: LogConfig, *, new: bool
     ) -> Partition | None:
         """Open a replica, finding or creating its log.
 
@@ -261,13 +261,13 @@ class ReplicaManager:
         try:
             log = self._logs.get(topic.name, index)
             if log is None:
-                log = self._find_or_create_log(topic, index, registration, settings, new=new)
+                log = self._find_or_create_log(topic, index, registration, config, new=new)
             elif log.topic_id is None:
                 log.assign_topic_id(topic.topic_id)
         except (Rejected, StorageFailed, OSError) as e:
             self._open_failures.add(f"{topic.name}-{index}", str(e))
             return None
-        log.settings = settings
+        log.configs = config
         metrics = self.topic_stats.of_topic(topic.name)
         partition = Partition(topic.name, topic.topic_id, index, log, self._host, metrics)
         self.partitions.setdefault(topic.topic_id, {})[index] = partition
@@ -275,7 +275,7 @@ class ReplicaManager:
         return partition
 
     def _find_or_create_log(
-        self, topic: Topic, index: int, registration: Registration, settings: LogSettings, *, new: bool
+        self, topic: Topic, index: int, registration: Registration, config: LogConfig, *, new: bool
     ) -> PartitionLog:
         """Adopt the finished future log of a replica that has no loaded log, or create a new log.
 
@@ -296,7 +296,7 @@ class ReplicaManager:
         if future_log is not None and self._logs.dir_of(future_log).directory_id == directory:
             return self._logs.future_logs.adopt(topic.name, index)
         target = self.moves.take_preferred_directory(topic.name, index) or directory
-        return self._logs.create_log(topic.name, index, topic.topic_id, settings, target)
+        return self._logs.create_log(topic.name, index, topic.topic_id, config, target)
 
     def _remove(self, topic_id: UUID, index: int) -> None:
         partition = self.partitions[topic_id].pop(index)
@@ -320,7 +320,7 @@ class ReplicaManager:
         """Queue the partitions whose configs may have changed."""
         all_topics = any(resource.type == ResourceType.BROKER for resource in delta.configs_changed)
         if all_topics:
-            self._settings.apply(image)
+            self._configs.apply(image)
         names = {resource.name for resource in delta.configs_changed if resource.type == ResourceType.TOPIC}
         for topic in image.topics.values() if all_topics else map(image.topics.get, names):
             if topic is not None:

@@ -78,7 +78,7 @@ class RepeatedProduce:
         partition = self._partition
         log = self._partition.log
         began_ms = self._clock.now_ms()
-        if partition.leader is None or log.settings.compression_type != "producer":
+        if partition.leader is None or log.configs.compression_type != "producer":
             return None
         has_rejected_batches = self._rejected_batches.has_recent()
         end_of_turn = log.leo + RECORDS_PER_TURN

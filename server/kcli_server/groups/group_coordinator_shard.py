@@ -50,8 +50,8 @@ from kcli_server.groups.consumer.consumer_group_heartbeat import HeartbeatCaller
 from kcli_server.groups.consumer.consumer_group_update import ConsumerGroupUpdate
 from kcli_server.groups.decision_builder import DecisionBuilder
 from kcli_server.groups.group import Group
+from kcli_server.groups.group_configs import ConsumerConfig, GroupConfig, ShareConfig, StreamsConfig
 from kcli_server.groups.group_modules import CLASSIC_PROTOCOL, MODULES, ClassicProtocolModule
-from kcli_server.groups.group_settings import ConsumerSettings, GroupSettings, ShareSettings, StreamsSettings
 from kcli_server.groups.incremental_sweep import IncrementalSweep
 from kcli_server.groups.modern_group import Topics
 from kcli_server.groups.modern_group_records import CONSUMER_TYPES, SHARE_TYPES, STREAMS_TYPES, EpochKey, GroupKey
@@ -95,29 +95,29 @@ class GroupCoordinatorShard:
 
     def __init__(
         self,
-        settings: GroupSettings,
+        config: GroupConfig,
         topics: Topics = dict,
-        consumer_settings_of: Callable[[str], ConsumerSettings] | None = None,
-        share_settings_of: Callable[[str], ShareSettings] | None = None,
-        streams_settings_of: Callable[[str], StreamsSettings] | None = None,
+        consumer_configs_of: Callable[[str], ConsumerConfig] | None = None,
+        share_configs_of: Callable[[str], ShareConfig] | None = None,
+        streams_configs_of: Callable[[str], StreamsConfig] | None = None,
         counts: Counter[str] | None = None,
     ) -> None:
         """Make a shard without groups.
 
         topics                the topics that exist, at any time
-        ..._settings_of       the configs of one group of that type; by default those of the broker
+        ..._configs_of       the configs of one group of that type; by default those of the broker
         counts                counts rebalances by group type, and the uses of topology descriptions by their kind
         """
-        self.settings = settings
+        self.configs = config
         self.topics = topics
-        self._consumer_group_settings = partial(
-            _with_consumer_settings, settings, consumer_settings_of or (lambda group_id: settings.consumer)
+        self._consumer_group_configs = partial(
+            _with_consumer_configs, config, consumer_configs_of or (lambda group_id: config.consumer)
         )
-        self.settings_by_type: dict[str, Callable[[str], Any]] = {
-            ClassicGroup.group_type: lambda group_id: settings,
-            ConsumerGroup.group_type: self._consumer_group_settings,
-            ShareGroup.group_type: share_settings_of or (lambda group_id: settings.share),
-            StreamsGroup.group_type: streams_settings_of or (lambda group_id: settings.streams),
+        self.configs_by_type: dict[str, Callable[[str], Any]] = {
+            ClassicGroup.group_type: lambda group_id: config,
+            ConsumerGroup.group_type: self._consumer_group_configs,
+            ShareGroup.group_type: share_configs_of or (lambda group_id: config.share),
+            StreamsGroup.group_type: streams_configs_of or (lambda group_id: config.streams),
         }
         self.counts = Counter() if counts is None else counts
         self.groups: dict[str, Group] = {}
@@ -183,14 +183,14 @@ class GroupCoordinatorShard:
         self.is_live = True
         decision = DecisionBuilder(now)
         for group in self.groups.values():
-            MODULES[group.group_type].on_loaded(group, decision, self._settings_of(group))
-        decision.set_timer(EXPIRE_OFFSETS, self.settings.retention_check_interval_ms)
+            MODULES[group.group_type].on_loaded(group, decision, self._configs_of(group))
+        decision.set_timer(EXPIRE_OFFSETS, self.configs.retention_check_interval_ms)
         return decision.build(None)
 
     # configs and groups
 
-    def _settings_of(self, group: Group) -> Any:
-        return self.settings_by_type[group.group_type](group.group_id)
+    def _configs_of(self, group: Group) -> Any:
+        return self.configs_by_type[group.group_type](group.group_id)
 
     def _find(self, group_class: type[G], group_id: str) -> G | None:
         """The group of this id, if it is of this type."""
@@ -222,8 +222,8 @@ class GroupCoordinatorShard:
             kind, group_id, *member_id = key
             group = self.groups.get(group_id)
             if group is not None:
-                settings = self._settings_of(group)
-                MODULES[group.group_type].on_timer(group, decision, settings, kind, "".join(member_id))
+                configs = self._configs_of(group)
+                MODULES[group.group_type].on_timer(group, decision, configs, kind, "".join(member_id))
         return decision.build(None)
 
     def _expire_offsets(self, decision: DecisionBuilder) -> None:
@@ -231,11 +231,11 @@ class GroupCoordinatorShard:
             group = self.groups.get(group_id)
             if group is None:
                 continue
-            none_left = offset_requests.expire_offsets(group, self.offsets, decision, self.settings.retention_ms)
+            none_left = offset_requests.expire_offsets(group, self.offsets, decision, self.configs.retention_ms)
             if none_left and group.is_replaceable:
                 decision.records += group.tombstones()
                 self.counts[DescriptionUse.EXPIRED] += isinstance(group, StreamsGroup) and group.description is not None
-        delay_ms = self.settings.retention_check_interval_ms if self._expiry_sweep.is_complete else 0
+        delay_ms = self.configs.retention_check_interval_ms if self._expiry_sweep.is_complete else 0
         decision.set_timer(EXPIRE_OFFSETS, delay_ms)
 
     def on_topics_deleted(self, topics: Mapping[str, UUID], now: Now) -> Decision[None]:
@@ -284,7 +284,7 @@ class GroupCoordinatorShard:
         decision = DecisionBuilder(now)
         group = self.groups.get(group_id)
         if isinstance(group, ClassicGroup) and group.state in (ClassicGroupState.STABLE, ClassicGroupState.COMPLETING):
-            ClassicGroupRebalance(group, decision, self.settings).prepare()
+            ClassicGroupRebalance(group, decision, self.configs).prepare()
         return decision.build(None)
 
     # the classic protocol, which members of consumer groups may use, too
@@ -306,7 +306,7 @@ class GroupCoordinatorShard:
         module = CLASSIC_PROTOCOL.get(group.group_type)
         if module is None:
             raise Rejected(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
-        return decision.build(module.join_group(group, decision, self._settings_of(group), request, caller))
+        return decision.build(module.join_group(group, decision, self._configs_of(group), request, caller))
 
     def _classic_protocol_group(self, group_id: str) -> tuple[Group, ClassicProtocolModule]:
         """A group whose members may use the classic protocol, and the module that serves them.
@@ -332,7 +332,7 @@ class GroupCoordinatorShard:
     def classic_group_heartbeat(self, request: HeartbeatRequest, now: Now) -> Decision[HeartbeatResponse]:
         decision = DecisionBuilder(now)
         group, module = self._classic_protocol_group(request.group_id)
-        code = module.heartbeat(group, decision, self._settings_of(group), request)
+        code = module.heartbeat(group, decision, self._configs_of(group), request)
         return decision.build(HeartbeatResponse(error_code=code))
 
     def leave_group(self, request: LeaveGroupRequest, now: Now) -> Decision[LeaveGroupResponse]:
@@ -343,7 +343,7 @@ class GroupCoordinatorShard:
         except Rejected as e:
             members = [MemberResponse(member.member_id, member.group_instance_id, e.code) for member in request.members]
             return decision.build(LeaveGroupResponse(members=members))
-        return decision.build(module.leave_group(group, decision, self._settings_of(group), request))
+        return decision.build(module.leave_group(group, decision, self._configs_of(group), request))
 
     # consumer groups
 
@@ -362,17 +362,17 @@ class GroupCoordinatorShard:
         group = self.groups.get(request.group_id)
         if group is None and request.member_epoch > JOIN_EPOCH:
             raise Rejected(ErrorCode.GROUP_ID_NOT_FOUND, f"Consumer group {group_id} not found.")
-        settings = self._consumer_group_settings(group_id)
+        configs = self._consumer_group_configs(group_id)
         classic_group = None
         if request.member_epoch == JOIN_EPOCH:
             group = self._group_to_join(ConsumerGroup, group_id, decision)
             if isinstance(group, ClassicGroup):
                 classic_group = group
-                group = migration.upgrade_to_consumer_group(classic_group, self.topics, decision, settings)
+                group = migration.upgrade_to_consumer_group(classic_group, self.topics, decision, configs)
         consumer_group = _check_type(ConsumerGroup, group_id, group)
-        response = consumer_group_heartbeat.heartbeat(consumer_group, decision, settings, request, caller)
+        response = consumer_group_heartbeat.heartbeat(consumer_group, decision, configs, request, caller)
         if classic_group is not None:
-            consumer_group_heartbeat.on_loaded(consumer_group, decision, settings)
+            consumer_group_heartbeat.on_loaded(consumer_group, decision, configs)
             migration.send_members_back_to_join(classic_group, decision)
         return decision.build(response)
 
@@ -388,7 +388,7 @@ class GroupCoordinatorShard:
         decision = DecisionBuilder(now)
         group = self._find(ConsumerGroup, group_id)
         if group is not None:
-            update = ConsumerGroupUpdate(group, decision, self._settings_of(group))
+            update = ConsumerGroupUpdate(group, decision, self._configs_of(group))
             update.on_regexes_resolved(matches, topic_changes)
         return decision.build(None)
 
@@ -408,8 +408,8 @@ class GroupCoordinatorShard:
                 raise Rejected(ErrorCode.GROUP_ID_NOT_FOUND, f"Share group {group_id} not found.")
             self.groups[group_id] = ShareGroup(group_id, self.topics)
         group = self._require(ShareGroup, group_id)
-        settings = self._settings_of(group)
-        return decision.build(share_group_heartbeat.heartbeat(group, decision, settings, request, caller, full=full))
+        configs = self._configs_of(group)
+        return decision.build(share_group_heartbeat.heartbeat(group, decision, configs, request, caller, full=full))
 
     def on_share_states_initialized(
         self, group_id: str, partitions: PartitionsByTopic, now: Now, *, failed: bool = False
@@ -476,9 +476,9 @@ class GroupCoordinatorShard:
         if request.member_epoch == JOIN_EPOCH:
             group = self._group_to_join(StreamsGroup, group_id, decision)
         streams_group = _check_type(StreamsGroup, group_id, group)
-        settings = self._settings_of(streams_group)
+        configs = self._configs_of(streams_group)
         result = streams_group_heartbeat.heartbeat(
-            streams_group, decision, settings, request, caller, api_version=api_version
+            streams_group, decision, configs, request, caller, api_version=api_version
         )
         return decision.build(result)
 
@@ -492,7 +492,7 @@ class GroupCoordinatorShard:
         decision = DecisionBuilder(now)
         group = self._require(StreamsGroup, request.group_id)
         group.require_member(request.member_id)
-        update = StreamsGroupUpdate(group, decision, self._settings_of(group))
+        update = StreamsGroupUpdate(group, decision, self._configs_of(group))
         update.set_description(request.topology_epoch, request.topology_description)
         self.counts[DescriptionUse.STORED] += 1
         return decision.build(None)
@@ -504,7 +504,7 @@ class GroupCoordinatorShard:
     ) -> Decision[OffsetCommitResponse]:
         decision = DecisionBuilder(now)
         group = self.groups.get(request.group_id)
-        return decision.build(offset_requests.commit_offsets(group, decision, self.settings, request, api_version))
+        return decision.build(offset_requests.commit_offsets(group, decision, self.configs, request, api_version))
 
     def commit_offsets_in_transaction(
         self, request: TxnOffsetCommitRequest, api_version: int, now: Now
@@ -512,7 +512,7 @@ class GroupCoordinatorShard:
         """Handle TxnOffsetCommit. The offset records are written in the transaction of the request's producer."""
         decision = DecisionBuilder(now)
         group = self.groups.get(request.group_id)
-        response = offset_requests.commit_offsets_in_transaction(group, decision, self.settings, request, api_version)
+        response = offset_requests.commit_offsets_in_transaction(group, decision, self.configs, request, api_version)
         return replace(decision.build(response), producer=Producer(request.producer_id, request.producer_epoch))
 
     def fetch_offsets(self, request: OffsetFetchRequestGroup, *, require_stable: bool) -> OffsetFetchResponseGroup:
@@ -551,7 +551,7 @@ class GroupCoordinatorShard:
 
     def describe_consumer_group(self, group_id: str) -> DescribedConsumerGroup:
         """Describe a group for ConsumerGroupDescribe. Raises Rejected(GROUP_ID_NOT_FOUND)."""
-        return self._require(ConsumerGroup, group_id).describe(self.settings.consumer.assignors)
+        return self._require(ConsumerGroup, group_id).describe(self.configs.consumer.assignors)
 
     def describe_share_group(self, group_id: str) -> DescribedShareGroup:
         """Describe a group for ShareGroupDescribe. Raises Rejected(GROUP_ID_NOT_FOUND)."""
@@ -592,12 +592,12 @@ class GroupCoordinatorShard:
         return decision.build(results)
 
 
-def _with_consumer_settings(
-    settings: GroupSettings, consumer_settings_of: Callable[[str], ConsumerSettings], group_id: str
-) -> GroupSettings:
+def _with_consumer_configs(
+    config: GroupConfig, consumer_configs_of: Callable[[str], ConsumerConfig], group_id: str
+) -> GroupConfig:
     """Return the broker's group configs with one consumer group's overrides applied."""
-    own = consumer_settings_of(group_id)
-    return settings if own is settings.consumer else replace(settings, consumer=own)
+    own = consumer_configs_of(group_id)
+    return config if own is config.consumer else replace(config, consumer=own)
 
 
 def _check_type(group_class: type[G], group_id: str, group: Group | None) -> G:

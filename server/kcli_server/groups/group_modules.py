@@ -14,7 +14,7 @@ from kcli_server.groups.classic.classic_group_requests import JoinGroupCaller
 from kcli_server.groups.consumer import classic_members, consumer_group_heartbeat
 from kcli_server.groups.consumer.consumer_group import ConsumerGroup
 from kcli_server.groups.decision_builder import DecisionBuilder
-from kcli_server.groups.group_settings import GroupSettings
+from kcli_server.groups.group_configs import GroupConfig
 from kcli_server.groups.share import share_group_heartbeat
 from kcli_server.groups.share.share_group import ShareGroup
 from kcli_server.groups.streams import streams_group_heartbeat
@@ -24,10 +24,10 @@ from kcli_server.groups.streams.streams_group import StreamsGroup
 class GroupModule(Protocol):
     """The interface of each group type's module. Its functions take a group and the configs of that type."""
 
-    def on_loaded(self, group: Any, decision: DecisionBuilder, settings: Any) -> None:
+    def on_loaded(self, group: Any, decision: DecisionBuilder, configs: Any) -> None:
         """Start the sessions of a group's members after this broker has become its coordinator."""
 
-    def on_timer(self, group: Any, decision: DecisionBuilder, settings: Any, kind: str, member_id: str) -> None:
+    def on_timer(self, group: Any, decision: DecisionBuilder, configs: Any, kind: str, member_id: str) -> None:
         """Handle a timer, possibly left by an earlier group with this id.
 
         `member_id` is empty for a group-level timer.
@@ -41,7 +41,7 @@ class ClassicProtocolModule(Protocol):
         self,
         group: Any,
         decision: DecisionBuilder,
-        settings: GroupSettings,
+        config: GroupConfig,
         request: JoinGroupRequest,
         caller: JoinGroupCaller,
     ) -> JoinGroupResponse | None: ...
@@ -51,11 +51,11 @@ class ClassicProtocolModule(Protocol):
     ) -> SyncGroupResponse | None: ...
 
     def heartbeat(
-        self, group: Any, decision: DecisionBuilder, settings: GroupSettings, request: HeartbeatRequest
+        self, group: Any, decision: DecisionBuilder, config: GroupConfig, request: HeartbeatRequest
     ) -> ErrorCode: ...
 
     def leave_group(
-        self, group: Any, decision: DecisionBuilder, settings: GroupSettings, request: LeaveGroupRequest
+        self, group: Any, decision: DecisionBuilder, config: GroupConfig, request: LeaveGroupRequest
     ) -> LeaveGroupResponse: ...
 
 

@@ -41,7 +41,7 @@ from kcli_protocol.messages.txn_offset_commit import (
 from kcli_server.groups.consumer.consumer_group import ConsumerGroup
 from kcli_server.groups.decision_builder import DecisionBuilder
 from kcli_server.groups.group import Group
-from kcli_server.groups.group_settings import GroupSettings
+from kcli_server.groups.group_configs import GroupConfig
 from kcli_server.groups.offset_records import NO_TIMESTAMP
 from kcli_server.groups.offset_store import OffsetStore, StoredOffset, offset_record, offset_tombstone
 from kcli_server.groups.streams.streams_group import StreamsGroup
@@ -58,7 +58,7 @@ PartitionToCommit = OffsetCommitRequestPartition | TxnOffsetCommitRequestPartiti
 def commit_offsets(
     group: Group | None,
     decision: DecisionBuilder,
-    settings: GroupSettings,
+    config: GroupConfig,
     request: OffsetCommitRequest,
     api_version: int,
 ) -> OffsetCommitResponse:
@@ -94,7 +94,7 @@ def commit_offsets(
                 topic.name,
                 partition,
                 decision,
-                settings,
+                config,
                 topic_id=topic.topic_id,
                 expires_ms=expires_ms,
             )
@@ -123,7 +123,7 @@ def _check_version(group: Group, member_id: str, api_version: int) -> None:
 def commit_offsets_in_transaction(
     group: Group | None,
     decision: DecisionBuilder,
-    settings: GroupSettings,
+    config: GroupConfig,
     request: TxnOffsetCommitRequest,
     api_version: int,
 ) -> TxnOffsetCommitResponse:
@@ -155,9 +155,7 @@ def commit_offsets_in_transaction(
     for topic in request.topics:
         results = []
         for partition in topic.partitions:
-            code = _commit_partition(
-                request.group_id, topic.name, partition, decision, settings, topic_id=topic.topic_id
-            )
+            code = _commit_partition(request.group_id, topic.name, partition, decision, config, topic_id=topic.topic_id)
             results.append(TxnOffsetCommitResponsePartition(partition.partition_index, code))
         topics.append(TxnOffsetCommitResponseTopic(topic.name, topic.topic_id, results))
     return TxnOffsetCommitResponse(topics=topics)
@@ -168,13 +166,13 @@ def _commit_partition(
     topic: str,
     partition: PartitionToCommit,
     decision: DecisionBuilder,
-    settings: GroupSettings,
+    config: GroupConfig,
     *,
     topic_id: UUID,
     expires_ms: int = NO_TIMESTAMP,
 ) -> ErrorCode:
     metadata = partition.committed_metadata or ""
-    if len(metadata) > settings.metadata_max_bytes:
+    if len(metadata) > config.metadata_max_bytes:
         return ErrorCode.OFFSET_METADATA_TOO_LARGE
     now_ms = decision.now.timestamp_ms
     committed = StoredOffset(

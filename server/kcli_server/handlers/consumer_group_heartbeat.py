@@ -31,7 +31,7 @@ async def handle(
     error = next(_validation_errors(request, ctx.api_version), None)
     if error is not None:
         raise Rejected(ErrorCode.INVALID_REQUEST, error)
-    assignors = broker.group_settings.consumer.assignors
+    assignors = broker.group_configs.consumer.assignors
     if request.server_assignor is not None and request.server_assignor not in assignors:
         supported = ", ".join(assignors)
         message = f"ServerAssignor {request.server_assignor} is not supported. Supported assignors: {supported}."

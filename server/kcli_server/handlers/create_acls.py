@@ -7,7 +7,7 @@ Source: KIP-140, KIP-290 (v1: patterns).
 
 from kcli_protocol.messages.create_acls import CreateAclsRequest, CreateAclsResponse
 from kcli_server.broker.broker import Broker
-from kcli_server.broker.settings import authorizer as guarding
+from kcli_server.broker.configs import authorizer as guarding
 from kcli_server.metadata.controller import acls
 from kcli_server.request_context import RequestContext
 

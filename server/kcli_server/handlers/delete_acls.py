@@ -6,7 +6,7 @@ Source: KIP-140, KIP-290 (v1: patterns).
 
 from kcli_protocol.messages.delete_acls import DeleteAclsRequest, DeleteAclsResponse
 from kcli_server.broker.broker import Broker
-from kcli_server.broker.settings import authorizer as guarding
+from kcli_server.broker.configs import authorizer as guarding
 from kcli_server.metadata.controller import acls
 from kcli_server.request_context import RequestContext
 

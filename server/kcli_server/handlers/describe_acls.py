@@ -11,7 +11,7 @@ from kcli_protocol.messages.describe_acls import (
     DescribeAclsResponse,
 )
 from kcli_server.broker.broker import Broker
-from kcli_server.broker.settings import authorizer as guarding
+from kcli_server.broker.configs import authorizer as guarding
 from kcli_server.metadata.controller import acls
 from kcli_server.request_context import RequestContext
 

@@ -18,15 +18,15 @@ from kcli_protocol.messages.describe_configs import (
     DescribeConfigsSynonym,
 )
 from kcli_server.broker.broker import Broker
-from kcli_server.broker.settings import logger_levels as loggers
+from kcli_server.broker.configs import logger_levels as loggers
 from kcli_server.metadata import config_descriptions
 from kcli_server.metadata.config_descriptions import DescribedConfig
-from kcli_server.metadata.settings_lookup import broker_settings
+from kcli_server.metadata.configs_lookup import broker_configs
 from kcli_server.model import topic_names
-from kcli_server.model.settings.definition import ResourceType
-from kcli_server.model.settings.effective import Source
-from kcli_server.model.settings.group import GROUP
-from kcli_server.model.settings.java_order import OF_GROUPS, rank
+from kcli_server.model.configs.definition import ResourceType
+from kcli_server.model.configs.effective import Source
+from kcli_server.model.configs.group import GROUP
+from kcli_server.model.configs.java_order import OF_GROUPS, rank
 from kcli_server.request_context import RequestContext
 
 CLUSTER = ""
@@ -56,7 +56,7 @@ class _ConfigDescriber:
     @cached_property
     def _defaults(self) -> list[DescribedConfig]:
         return sorted(
-            config_descriptions.describe_topic_defaults(self._broker.settings), key=lambda entry: rank(entry.name)
+            config_descriptions.describe_topic_defaults(self._broker.configs), key=lambda entry: rank(entry.name)
         )
 
     @cached_property
@@ -82,14 +82,14 @@ class _ConfigDescriber:
                 if name not in image.topics:
                     raise Rejected(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
                 own = image.config(ResourceType.TOPIC, name)
-                return config_descriptions.describe_internal_settings(own) + config_descriptions.with_overrides(
+                return config_descriptions.describe_internal_configs(own) + config_descriptions.with_overrides(
                     self._defaults, own
                 )
             case ResourceType.BROKER if name == CLUSTER:
-                return config_descriptions.describe_cluster_defaults(broker_settings(image, broker.config.static))
+                return config_descriptions.describe_cluster_defaults(broker_configs(image, broker.config.static))
             case ResourceType.BROKER:
                 _check_broker(broker, name, "or empty string, but")
-                return config_descriptions.describe_broker(broker.settings)
+                return config_descriptions.describe_broker(broker.configs)
             case ResourceType.BROKER_LOGGER:
                 if not name:
                     raise Rejected(ErrorCode.INVALID_REQUEST, "Broker id must not be empty")
@@ -98,7 +98,7 @@ class _ConfigDescriber:
             case ResourceType.GROUP:
                 if not name:
                     raise Rejected(ErrorCode.INVALID_REQUEST, "Group name must not be empty")
-                entries = config_descriptions.describe_group(image, broker.settings, name)
+                entries = config_descriptions.describe_group(image, broker.configs, name)
                 return sorted(entries, key=lambda entry: (not GROUP[entry.name].internal, rank(entry.name, OF_GROUPS)))
             case ResourceType.CLIENT_METRICS:
                 if not name:

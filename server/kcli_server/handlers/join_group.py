@@ -21,7 +21,7 @@ FIRST_REBALANCE_TIMEOUT_VERSION = 1
 async def handle(broker: Broker, ctx: RequestContext, request: JoinGroupRequest) -> JoinGroupResponse:
     if ctx.api_version < FIRST_REBALANCE_TIMEOUT_VERSION:
         request.rebalance_timeout_ms = request.session_timeout_ms
-    limits = broker.group_settings
+    limits = broker.group_configs
     if not request.group_id:
         return join_error(request.member_id, ErrorCode.INVALID_GROUP_ID)
     if not limits.min_session_timeout_ms <= request.session_timeout_ms <= limits.max_session_timeout_ms:

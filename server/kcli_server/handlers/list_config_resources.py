@@ -14,7 +14,7 @@ from kcli_protocol.messages.list_config_resources import (
 from kcli_server.broker.broker import Broker
 from kcli_server.broker.requests.metadata_view import reachable
 from kcli_server.metadata.image import Image
-from kcli_server.model.settings.definition import ResourceType
+from kcli_server.model.configs.definition import ResourceType
 from kcli_server.request_context import RequestContext
 
 KINDS = (

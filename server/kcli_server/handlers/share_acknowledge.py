@@ -35,7 +35,7 @@ async def handle(broker: Broker, ctx: RequestContext, request: ShareAcknowledgeR
         sessions.require_session(group_id, member_id)
     else:
         sessions.resume_session(group_id, member_id, epoch)
-    lock_ms = broker.share_settings.limits(group_id).lock_duration_ms
+    lock_ms = broker.share_configs.limits(group_id).lock_duration_ms
     results = share_reading.acknowledge(broker, ctx, request, share_reading.acknowledgements_of(request.topics))
     errors = await share_reading.wait_until_written(results)
     if epoch == FINAL_EPOCH:

@@ -41,7 +41,7 @@ async def handle(broker: Broker, ctx: RequestContext, request: ShareFetchRequest
     if request.is_renew_ack and any(getattr(request, name) for name in FETCH_LIMIT_FIELDS):
         raise Rejected(ErrorCode.INVALID_REQUEST)
     session = await _session(broker, ctx, request, bool(acknowledgements))
-    lock_ms = broker.share_settings.limits(group_id).lock_duration_ms
+    lock_ms = broker.share_configs.limits(group_id).lock_duration_ms
     results = share_reading.acknowledge(broker, ctx, request, acknowledgements)
     reader, fetched = None, dict[TopicIdPartition, PartitionData]()
     if session is not None and not request.is_renew_ack:

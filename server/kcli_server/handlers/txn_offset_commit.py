@@ -58,7 +58,7 @@ async def _commit(broker: Broker, request: TxnOffsetCommitRequest, api_version: 
     shard = broker.group_coordinator.shard_for(request.group_id)
     producers = shard.partition.log.producers
     producer = Producer(request.producer_id, request.producer_epoch)
-    verifies = support is TxnSupport.ADDS or broker.settings.value("transaction.partition.verification.enable")
+    verifies = support is TxnSupport.ADDS or broker.configs.value("transaction.partition.verification.enable")
     verification: PendingVerification | None = None
     if verifies:
         verification = broker.txn_verification.begin(shard.partition, producer, NO_SEQUENCE, support)

@@ -16,10 +16,10 @@ from kcli_protocol.ids import uuid_text
 from kcli_protocol.records import batch
 from kcli_protocol.schema import Field, Struct
 from kcli_server.interception.subjects import TopicNames
-from kcli_server.model.settings.broker import DYNAMIC
-from kcli_server.model.settings.definition import Type
-from kcli_server.model.settings.group import CLIENT_METRICS, GROUP
-from kcli_server.model.settings.topic import TOPIC
+from kcli_server.model.configs.broker import DYNAMIC
+from kcli_server.model.configs.definition import Type
+from kcli_server.model.configs.group import CLIENT_METRICS, GROUP
+from kcli_server.model.configs.topic import TOPIC
 
 HIDDEN = "[hidden]"
 SHOWN_TEXTS = frozenset({
@@ -63,7 +63,7 @@ def _describe(field: Field, message: Any, value: Any, topic_names: TopicNames) -
         case Struct():
             return describe_fields(field.type, value, topic_names)
         case "string":
-            is_shown = field.name in SHOWN_TEXTS or not value or (field.name == "value" and _is_plain_setting(message))
+            is_shown = field.name in SHOWN_TEXTS or not value or (field.name == "value" and _is_plain_config(message))
             return value if is_shown else HIDDEN
         case "bytes":
             return {"bytes": len(value)} if field.name in SHOWN_SIZES else HIDDEN
@@ -77,10 +77,10 @@ def _describe(field: Field, message: Any, value: Any, topic_names: TopicNames) -
             return value
 
 
-def _is_plain_setting(config: Any) -> bool:
+def _is_plain_config(config: Any) -> bool:
     name = getattr(config, "name", "")
-    settings = [table[name] for table in (TOPIC, DYNAMIC, GROUP, CLIENT_METRICS) if name in table]
-    return bool(settings) and all(setting.type != Type.PASSWORD for setting in settings)
+    configs = [table[name] for table in (TOPIC, DYNAMIC, GROUP, CLIENT_METRICS) if name in table]
+    return bool(configs) and all(config.type != Type.PASSWORD for config in configs)
 
 
 def _describe_records(records: bytes) -> dict[str, Any]:

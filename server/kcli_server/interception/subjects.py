@@ -12,7 +12,7 @@ from typing import Any
 from kcli_protocol import api as wire
 from kcli_protocol.ids import TopicId
 from kcli_protocol.schema import Field, Struct
-from kcli_server.model.settings.definition import ResourceType
+from kcli_server.model.configs.definition import ResourceType
 
 Subject = Mapping[str, object]
 TopicNames = Mapping[TopicId, str]

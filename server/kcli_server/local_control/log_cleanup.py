@@ -100,13 +100,13 @@ async def _first_retained_offset(broker: Broker, log: PartitionLog, end: int) ->
 
     Retention deletes only whole segments, and all records of a test are usually in one segment.
     """
-    settings, start = log.settings, log.log_start_offset
-    if settings.retention_ms >= 0 and await largest_timestamp(broker.logs, log) >= 0:
-        oldest_ms = max(broker.clock.timestamp_ms() - settings.retention_ms, 0)
+    configs, start = log.configs, log.log_start_offset
+    if configs.retention_ms >= 0 and await largest_timestamp(broker.logs, log) >= 0:
+        oldest_ms = max(broker.clock.timestamp_ms() - configs.retention_ms, 0)
         record = await offset_by_timestamp(broker.logs, log, oldest_ms, log.log_start_offset)
         start = end if record is None else min(record.offset, end)
-    if settings.retention_bytes >= 0:
-        start = max(start, _first_offset_within_size(log, end) if settings.retention_bytes else end)
+    if configs.retention_bytes >= 0:
+        start = max(start, _first_offset_within_size(log, end) if configs.retention_bytes else end)
     return start
 
 
@@ -117,7 +117,7 @@ def _first_offset_within_size(log: PartitionLog, end: int) -> int:
         batch = log.read(offset, 1, end, minimum_one=False)
         return batch.position + sum(segment.size for segment in log.segments if segment.base < batch.segment)
 
-    offsets, surplus = range(log.log_start_offset, end), log.size - log.settings.retention_bytes
+    offsets, surplus = range(log.log_start_offset, end), log.size - log.configs.retention_bytes
     candidates = bisect_right(offsets, surplus, key=bytes_before)
     if not candidates:
         return offsets.start

@@ -20,7 +20,7 @@ from kcli_server.log.batch_validator import validator_for, writable
 from kcli_server.log.producer_state_entry import BatchMetadata
 from kcli_server.log.producer_state_manager import CLIENT, AppendOrigin, read_marker
 from kcli_server.log.truncatable_log import TruncatableLog
-from kcli_server.model.log_settings import LogSettings
+from kcli_server.model.log_configs import LogConfig
 
 # The first three fields of a batch are not part of its CRC: base offset, length, leader epoch.
 _stamp: Final = Struct(">qii").pack_into
@@ -44,9 +44,9 @@ _appended: Final = cast(Callable[[tuple[int, int, int, int, bool]], Appended], p
 
 
 class AppendableLog(TruncatableLog):
-    def _apply_settings(self, settings: LogSettings) -> None:
-        super()._apply_settings(settings)
-        self._validator = validator_for(settings)
+    def _apply_configs(self, config: LogConfig) -> None:
+        super()._apply_configs(config)
+        self._validator = validator_for(config)
 
     # -- as the leader
 

@@ -13,7 +13,7 @@ from kcli_protocol.records import batch, batch_validation, build, compression, r
 from kcli_protocol.records.batch import APPEND_TIME, CODEC_MASK, Header
 from kcli_protocol.records.record_validation import ANY_TIME, TimeRange
 from kcli_server.log.batch_examination import BatchRequirements, ExamineBatch, ExaminedBatch, decompressed
-from kcli_server.model.log_settings import ARRAY_MAX, LogSettings
+from kcli_server.model.log_configs import ARRAY_MAX, LogConfig
 
 MAX_RECORDS = 10_000  # of a batch that is inspected on the event loop; librdkafka's default batch.num.messages
 MAX_BYTES = 4 << 20  # the same, in decompressed bytes
@@ -23,25 +23,25 @@ MAX_RECODED_BYTES = 128 << 10  # larger batches are recompressed in a worker pro
 class BatchValidator:
     """Validates record batches against one topic's configs."""
 
-    def __init__(self, settings: LogSettings) -> None:
-        self._segment_bytes = settings.segment_bytes
-        self.append_time = settings.message_timestamp_type == "LogAppendTime"
-        self._compacted = "compact" in settings.cleanup_policy
-        compression = {"uncompressed": "none"}.get(settings.compression_type, settings.compression_type)
+    def __init__(self, config: LogConfig) -> None:
+        self._segment_bytes = config.segment_bytes
+        self.append_time = config.message_timestamp_type == "LogAppendTime"
+        self._compacted = "compact" in config.cleanup_policy
+        compression = {"uncompressed": "none"}.get(config.compression_type, config.compression_type)
         # None: keep the producer's codec
         self._codec = batch.CODECS.index(compression) if compression in batch.CODECS else None
         self._level = {
-            "gzip": settings.compression_gzip_level,
-            "lz4": settings.compression_lz4_level,
-            "zstd": settings.compression_zstd_level,
+            "gzip": config.compression_gzip_level,
+            "lz4": config.compression_lz4_level,
+            "zstd": config.compression_zstd_level,
         }.get(compression)
-        limit = settings.max_decompressed_message_bytes
+        limit = config.max_decompressed_message_bytes
         self._max_record_bytes = limit if limit < ARRAY_MAX else None
-        self._max_message_bytes = settings.max_message_bytes
+        self._max_message_bytes = config.max_message_bytes
         # The largest batch that is stored as it is; 0: the topic may change all batches.
-        self._max_unchanged_bytes = 0 if self.append_time or self._codec is not None else settings.segment_bytes
-        self._before_max_ms = settings.message_timestamp_before_max_ms
-        self._after_max_ms = settings.message_timestamp_after_max_ms
+        self._max_unchanged_bytes = 0 if self.append_time or self._codec is not None else config.segment_bytes
+        self._before_max_ms = config.message_timestamp_before_max_ms
+        self._after_max_ms = config.message_timestamp_after_max_ms
 
     def validate_client_batch(
         self, data: Buffer, timestamp_ms: int, zstd: bool, examined: ExaminedBatch | None
@@ -144,9 +144,9 @@ class BatchValidator:
 
 
 @lru_cache(maxsize=256)
-def validator_for(settings: LogSettings) -> BatchValidator:
+def validator_for(config: LogConfig) -> BatchValidator:
     """The validator for all logs with these configs."""
-    return BatchValidator(settings)
+    return BatchValidator(config)
 
 
 def writable(data: Buffer) -> bytearray | memoryview:

@@ -59,7 +59,7 @@ class CompactionRound:
         self._stop_work: Callable[[], None] = _do_nothing
 
     def _describe_work(self, start: int, end: int, timestamp_ms: int) -> Compaction:
-        log, settings = self.log, self.log.settings
+        log, configs = self.log, self.log.configs
         ends = [log.segments.end_of(at, log.leo) for at in range(len(self._segments))]
         return Compaction(
             folder=log.path,
@@ -73,9 +73,9 @@ class CompactionRound:
             high_watermark=log.hw,
             mark=self._mark,
             now_ms=timestamp_ms,
-            delete_retention_ms=settings.delete_retention_ms,
-            segment_bytes=settings.segment_bytes,
-            index_interval_bytes=settings.index_interval_bytes,
+            delete_retention_ms=configs.delete_retention_ms,
+            segment_bytes=configs.segment_bytes,
+            index_interval_bytes=configs.index_interval_bytes,
             buffer_bytes=self._limits.buffer_bytes,
             producers={
                 producer.producer_id: (producer.epoch, producer.last_offset)
@@ -131,7 +131,7 @@ class CompactionRound:
             ).begin()
 
     def _new_segment(self, first: LogSegment, size: int) -> LogSegment:
-        log, interval = self.log, self.log.settings.index_interval_bytes
+        log, interval = self.log, self.log.configs.index_interval_bytes
         return LogSegment(
             log.files, log.path, first.base, size, interval=interval, created_ms=first.created_ms, mark=self._mark
         )

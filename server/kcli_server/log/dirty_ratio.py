@@ -5,7 +5,7 @@ Source: KIP-58 (min.compaction.lag.ms), KIP-354 (max.compaction.lag.ms).
 
 from kcli_protocol.records.batch import NO_TIMESTAMP
 from kcli_server.log.partition_log import PartitionLog
-from kcli_server.model.log_settings import LONG_MAX
+from kcli_server.model.log_configs import LONG_MAX
 
 
 def dirty_from(log: PartitionLog, cleaned_to: int) -> int:
@@ -25,7 +25,7 @@ def clean_up_to(log: PartitionLog, start: int, timestamp_ms: int) -> int:
     start  where the dirty part begins: min.compaction.lag.ms does not apply to the clean part
     """
     end = stable_end(log)
-    lag_ms = log.settings.min_compaction_lag_ms
+    lag_ms = log.configs.min_compaction_lag_ms
     if lag_ms > 0:
         for at, segment in enumerate(log.segments):
             is_dirty = segment.base < end and log.segments.end_of(at, log.leo) > start
@@ -41,14 +41,14 @@ def is_changing(log: PartitionLog) -> bool:
 
 def dirty_share(log: PartitionLog, cleaned_to: int, timestamp_ms: int) -> tuple[float, bool]:
     """Return the log's dirty ratio, and whether compaction is due by that ratio or by max.compaction.lag.ms."""
-    if "compact" not in log.settings.cleanup_policy or is_changing(log):
+    if "compact" not in log.configs.cleanup_policy or is_changing(log):
         return 0.0, False
     start = dirty_from(log, cleaned_to)
     end = clean_up_to(log, start, timestamp_ms)
     if start >= end:
         return 0.0, False
     clean = dirty = 0
-    oldest, max_lag_ms = timestamp_ms, log.settings.max_compaction_lag_ms
+    oldest, max_lag_ms = timestamp_ms, log.configs.max_compaction_lag_ms
     for at, segment in enumerate(log.segments):
         if segment.base >= end:
             break
@@ -60,4 +60,4 @@ def dirty_share(log: PartitionLog, cleaned_to: int, timestamp_ms: int) -> tuple[
             clean += segment.size
     ratio = dirty / (clean + dirty) if dirty else 0.0
     overdue = timestamp_ms - oldest > max_lag_ms
-    return ratio, ratio > log.settings.min_cleanable_dirty_ratio or (overdue and ratio > 0)
+    return ratio, ratio > log.configs.min_cleanable_dirty_ratio or (overdue and ratio > 0)

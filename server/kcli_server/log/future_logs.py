@@ -19,7 +19,7 @@ from kcli_server.log.checkpoint_formats import PartitionName
 from kcli_server.log.log_dir import LogDir
 from kcli_server.log.log_owner import StorageFailed
 from kcli_server.log.partition_log import PartitionLog
-from kcli_server.model.log_settings import LogSettings
+from kcli_server.model.log_configs import LogConfig
 
 logger = logging.getLogger(__name__)
 
@@ -57,13 +57,13 @@ class FutureLogs:
                     self._futures[partition] = directory.futures[partition]
 
     def create(
-        self, topic: str, partition: int, topic_id: TopicId | None, settings: LogSettings, directory: LogDir
+        self, topic: str, partition: int, topic_id: TopicId | None, configs: LogConfig, directory: LogDir
     ) -> PartitionLog:
         """Create an empty future log in this directory. Raises StorageFailed, Rejected."""
         tp = topic, partition
         assert self.get(*tp) is None, f"{file_names.folder(*tp)} is being moved already"
         with _failing_directory(directory, "make a copy in"):
-            self._futures[tp] = directory.create(tp, settings, topic_id, *self._times(), future=True)
+            self._futures[tp] = directory.create(tp, configs, topic_id, *self._times(), future=True)
         return self._futures[tp]
 
     def discard(self, topic: str, partition: int) -> None:

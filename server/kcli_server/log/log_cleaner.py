@@ -79,7 +79,7 @@ class LogCleaner:
         """Check a reconfigured log for compaction as soon as its closed segments are synced, ahead of the next full
         check.
         """
-        if self._limits.threads and "compact" in log.settings.cleanup_policy:
+        if self._limits.threads and "compact" in log.configs.cleanup_policy:
             self._reconfigured.append(log)
 
     def request_round(self, log: PartitionLog) -> None:
@@ -188,7 +188,7 @@ class LogCleaner:
         return self._waiting.pop()
 
     def _dirtiness(self, log: PartitionLog, now_ms: int, timestamp_ms: int) -> float:
-        if "compact" not in log.settings.cleanup_policy or self._retry_at_ms.get(log, 0) > now_ms:
+        if "compact" not in log.configs.cleanup_policy or self._retry_at_ms.get(log, 0) > now_ms:
             return 0.0
         ratio, is_due = dirty_ratio.dirty_share(log, self._dir_of(log).cleaned_to(log), timestamp_ms)
         self.dirtiest = max(self.dirtiest, ratio)

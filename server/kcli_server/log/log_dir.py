@@ -35,7 +35,7 @@ from kcli_server.log.open_files import OpenFiles
 from kcli_server.log.partition_log import PartitionLog
 from kcli_server.log.segmented_log import SegmentedLog
 from kcli_server.log.sync import SyncJob
-from kcli_server.model.log_settings import LogSettings
+from kcli_server.model.log_configs import LogConfig
 from kcli_server.ports import REMOVALS, SYNCS, Lock, Rng, ThreadJob, Workers
 
 logger = logging.getLogger(__name__)
@@ -149,7 +149,7 @@ class LogDir:
 
     def load_in_steps(
         self,
-        settings_of: Callable[[str], LogSettings],
+        configs_of: Callable[[str], LogConfig],
         now_ms: int,
         timestamp_ms: int,
     ) -> Iterator[Step]:
@@ -180,10 +180,10 @@ class LogDir:
                         offsets.recovery_points.get(partition, 0), offsets.log_starts.get(partition, 0), clean=clean
                     )
                     path = f"{self.path}/{name}"
-                    settings = settings_of(folder.topic)
-                    if needs_repair and (partition in self._cleaned or "compact" in settings.cleanup_policy):
+                    configs = configs_of(folder.topic)
+                    if needs_repair and (partition in self._cleaned or "compact" in configs.cleanup_policy):
                         yield from empty_batch_repair.repair_log(self._disk, path, self._workers)
-                    log = yield from self._load_log(path, settings, starts, now_ms, timestamp_ms)
+                    log = yield from self._load_log(path, configs, starts, now_ms, timestamp_ms)
                     if log is None:
                         self._unopened.add(partition)
                     else:
@@ -201,14 +201,14 @@ class LogDir:
             self.fail(error)
 
     def _load_log(
-        self, path: str, settings: LogSettings, checkpoint: LogCheckpoint, now_ms: int, timestamp_ms: int
+        self, path: str, config: LogConfig, checkpoint: LogCheckpoint, now_ms: int, timestamp_ms: int
     ) -> Generator[Step, None, PartitionLog | None]:
         """Load the log in the directory `path`. Returns None if it cannot be read."""
         try:
             loaded = yield from log_loader.load_in_steps(
-                self._files, path, settings, checkpoint, timestamp_ms, self._workers
+                self._files, path, config, checkpoint, timestamp_ms, self._workers
             )
-            return PartitionLog.from_loaded(self._context, path, settings, loaded, now_ms)
+            return PartitionLog.from_loaded(self._context, path, config, loaded, now_ms)
         except Rejected as damage:
             logger.error("Cannot open the log in %s: %s", path, damage)
             return None
@@ -216,7 +216,7 @@ class LogDir:
     def create(
         self,
         key: PartitionName,
-        settings: LogSettings,
+        configs: LogConfig,
         topic_id: UUID | None,
         now_ms: int,
         timestamp_ms: int,
@@ -234,13 +234,13 @@ class LogDir:
             self.checkpoint()  # the new log must not get the offsets of an earlier one of this name
         if lazily and self._loaded and key not in self._unopened:
             path = f"{self.path}/{file_names.folder(*key)}"
-            self.logs[key] = PartitionLog.create_lazily(self._context, path, settings, now_ms, timestamp_ms, topic_id)
+            self.logs[key] = PartitionLog.create_lazily(self._context, path, configs, now_ms, timestamp_ms, topic_id)
             return self.logs[key]
         unique = self._rng.uuid().hex if future else ""
         name = file_names.marked_folder(*key, unique, file_names.FOLDER_FUTURE) if future else file_names.folder(*key)
         path = f"{self.path}/{name}"
         checkpoint = LogCheckpoint(log_start=log_start)
-        opened = PartitionLog.open(self._context, path, settings, now_ms, timestamp_ms, topic_id, checkpoint)
+        opened = PartitionLog.open(self._context, path, configs, now_ms, timestamp_ms, topic_id, checkpoint)
         if key[0] == METADATA_TOPIC:
             self.metadata_log = opened
         else:
@@ -268,7 +268,7 @@ class LogDir:
     def _reopened(self, path: str, closed: PartitionLog, now_ms: int, timestamp_ms: int) -> PartitionLog:
         checkpoint = LogCheckpoint(closed.leo, closed.log_start_offset, clean=True)
         opened = PartitionLog.open(
-            self._context, path, closed.settings, now_ms, timestamp_ms, closed.topic_id, checkpoint
+            self._context, path, closed.configs, now_ms, timestamp_ms, closed.topic_id, checkpoint
         )
         opened.hw = closed.hw
         return opened
@@ -283,7 +283,7 @@ class LogDir:
         log = self.logs[partition]
         path = self._rename(partition, self.logs, file_names.FOLDER_DELETED)
         if log.has_folder:
-            self._deleted_folders.append((now_ms + log.settings.file_delete_delay_ms, path))
+            self._deleted_folders.append((now_ms + log.configs.file_delete_delay_ms, path))
 
     def discard_future(self, partition: PartitionName) -> None:
         """Discard a future log; its directory is deleted at the next tick. Raises OSError."""

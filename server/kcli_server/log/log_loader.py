@@ -28,7 +28,7 @@ from kcli_server.log.open_files import OpenFiles
 from kcli_server.log.producer_state_manager import ProducerStateManager
 from kcli_server.log.segment_check import CheckSegment, RebuildIndexes, SegmentLocation, check_in_steps
 from kcli_server.log.sync import sync_in_thread
-from kcli_server.model.log_settings import LogSettings
+from kcli_server.model.log_configs import LogConfig
 from kcli_server.ports import Workers
 
 log = logging.getLogger(__name__)
@@ -60,13 +60,11 @@ class LoadedLog:
 
 
 class _Loader:
-    def __init__(
-        self, files: OpenFiles, folder: str, settings: LogSettings, timestamp_ms: int, workers: Workers
-    ) -> None:
+    def __init__(self, files: OpenFiles, folder: str, config: LogConfig, timestamp_ms: int, workers: Workers) -> None:
         self.files = files
         self.disk = files.disk
         self.folder = folder
-        self.settings = settings
+        self.configs = config
         self.workers = workers
         self.timestamp_ms = timestamp_ms
         self.names: list[str] = []
@@ -150,7 +148,7 @@ class _Loader:
                 yield
 
     def segment(self, base: int, size: int) -> LogSegment:
-        interval = self.settings.index_interval_bytes
+        interval = self.configs.index_interval_bytes
         return LogSegment(self.files, self.folder, base, size, interval=interval, created_ms=self.timestamp_ms)
 
     def read_epochs(self) -> None:
@@ -189,7 +187,7 @@ class _Loader:
     def load_producers(self, end: int) -> Iterator[None]:
         """Restore the producer state at offset `end`, from a snapshot and the batches after it."""
         start = producer_snapshots.load(self.disk, self.folder, self.snapshots, end, self.producers)
-        after_ms = self.settings.producer_id_expiration_ms
+        after_ms = self.configs.producer_id_expiration_ms
         self.producers.expire(self.timestamp_ms, after_ms)
         if start and self._may_be_retried():
             yield from producer_state_replay.restore_recent_batches(LogSegments(self.segments), self.producers, start)
@@ -215,7 +213,7 @@ class _Loader:
             self.snapshots.remove(offset)
         yield from self.load_producers(base)
         self.leo = base
-        may_have_gaps = "compact" in self.settings.cleanup_policy or self.swapped is not None
+        may_have_gaps = "compact" in self.configs.cleanup_policy or self.swapped is not None
         for at in range(first, len(self.segments)):
             segment = self.segments[at]
             if at > first:
@@ -295,9 +293,9 @@ def _is_indexed(segment: LogSegment, existing: set[str]) -> bool:
     return has_files and (segment.size < UNINDEXED_BYTES or segment.is_indexed())
 
 
-def blank(files: OpenFiles, folder: str, settings: LogSettings, log_start: int, timestamp_ms: int) -> LoadedLog:
+def blank(files: OpenFiles, folder: str, config: LogConfig, log_start: int, timestamp_ms: int) -> LoadedLog:
     """An empty log that has no directory yet."""
-    first = LogSegment(files, folder, log_start, 0, interval=settings.index_interval_bytes, created_ms=timestamp_ms)
+    first = LogSegment(files, folder, log_start, 0, interval=config.index_interval_bytes, created_ms=timestamp_ms)
     epochs = LeaderEpochCache()
     return LoadedLog(LogSegments([first]), log_start, log_start, log_start, epochs, ProducerStateManager(), [])
 
@@ -305,7 +303,7 @@ def blank(files: OpenFiles, folder: str, settings: LogSettings, log_start: int, 
 def load_in_steps(
     files: OpenFiles,
     folder: str,
-    settings: LogSettings,
+    config: LogConfig,
     checkpoint: LogCheckpoint,
     timestamp_ms: int,
     workers: Workers | None = None,
@@ -315,7 +313,7 @@ def load_in_steps(
     workers  read the large segments; by default, they are read inline
     """
     recovery_point, log_start, clean = checkpoint
-    loader = _Loader(files, folder, settings, timestamp_ms, workers or InlineWorkers(files.disk))
+    loader = _Loader(files, folder, config, timestamp_ms, workers or InlineWorkers(files.disk))
     yield from loader.clean_up_files()
     yield from loader.find_segments()
     loader.read_epochs()
@@ -341,7 +339,7 @@ def load_in_steps(
         for offset in loader.snapshots:
             if files.disk.exists(producer_snapshots.path_of(folder, offset)):
                 files.disk.remove(producer_snapshots.path_of(folder, offset))
-        interval = settings.index_interval_bytes
+        interval = config.index_interval_bytes
         loader.segments = [LogSegment.create(files, folder, log_start, interval=interval, created_ms=timestamp_ms)]
         loader.unsynced.append(loader.segments[0].log_path)
         loader.epochs.clear()

@@ -3,7 +3,7 @@
     dirs = LogManager(disk, clock, rng, paths, metadata_dir=paths[0])
     dirs.claim(node_id)                              # locks, meta.properties
     metadata = dirs.open_metadata_log(configs)      # which has the topics' configs
-    dirs.load(settings_of)
+    dirs.load(configs_of)
     ...
     dirs.close(broker_epoch)
 
@@ -30,7 +30,7 @@ from kcli_server.log.open_files import MAX_OPEN_FILES, OpenFiles
 from kcli_server.log.partition_log import PartitionLog
 from kcli_server.log.timed_job import TimedJob
 from kcli_server.model.duration_histogram import DurationHistogram
-from kcli_server.model.log_settings import LONG_MAX, LogSettings
+from kcli_server.model.log_configs import LONG_MAX, LogConfig
 from kcli_server.ports import Clock, Disk, Rng, ThreadJob, Workers
 
 CHECKED_A_TICK = 2_000  # logs checked for retention per tick; about 15 ms
@@ -65,7 +65,7 @@ class DirDescription(NamedTuple):
 
 
 @value_class
-class LogManagerSettings:
+class LogManagerConfig:
     """The limits and intervals of a node's logs.
 
     In each tick, only `folders_a_tick` new logs get their directories at once; the rest get them with their first
@@ -78,7 +78,7 @@ class LogManagerSettings:
     folders_a_tick: int = 100
 
 
-DEFAULT_SETTINGS = LogManagerSettings()
+DEFAULT_CONFIGS = LogManagerConfig()
 
 
 class LogManager:
@@ -90,7 +90,7 @@ class LogManager:
         paths: Sequence[str],
         *,
         metadata_dir: str | None = None,
-        settings: LogManagerSettings = DEFAULT_SETTINGS,
+        config: LogManagerConfig = DEFAULT_CONFIGS,
         workers: Workers | None = None,
         on_offline: Callable[[LogDir], None] = lambda directory: None,
     ) -> None:
@@ -102,9 +102,9 @@ class LogManager:
         """
         self._clock = clock
         self._rng = rng
-        self._settings = settings
+        self._config = config
         self.disk = disk
-        self._files = OpenFiles(disk, settings.max_open_files)
+        self._files = OpenFiles(disk, config.max_open_files)
         self.workers = workers or InlineWorkers(disk)
         self._on_offline = on_offline
         self._next_checkpoint_ms = self._next_retention_ms = 0
@@ -118,7 +118,7 @@ class LogManager:
         self.metadata_dir = matching[0] if matching else self._directory(metadata_dir)
         self._logs: dict[PartitionName, PartitionLog] = {}
         self.future_logs = FutureLogs(self._logs, self._times)
-        self._folders_left = settings.folders_a_tick
+        self._folders_left = config.folders_a_tick
         self.cleaner = LogCleaner(lambda: self._logs.values(), self.dir_of, self.workers, rng, self._times)
         self.compaction = DEFAULT  # the limits of the cleaner, which may change
 
@@ -168,24 +168,24 @@ class LogManager:
 
     # -- logs
 
-    def open_metadata_log(self, settings: LogSettings) -> PartitionLog:
+    def open_metadata_log(self, config: LogConfig) -> PartitionLog:
         """Open __cluster_metadata-0, recovering all of it. Raises OSError, Rejected."""
-        return self.metadata_dir.create((METADATA_TOPIC, 0), settings, METADATA_TOPIC_ID, *self._times())
+        return self.metadata_dir.create((METADATA_TOPIC, 0), config, METADATA_TOPIC_ID, *self._times())
 
     def _times(self) -> tuple[int, int]:
         return self._clock.now_ms(), self._clock.timestamp_ms()
 
-    def load(self, settings_of: Callable[[str], LogSettings]) -> None:
+    def load(self, configs_of: Callable[[str], LogConfig]) -> None:
         """Open all logs but the metadata log. Raises UnusableDirectory: a partition is in two directories."""
-        for _ in self.load_in_steps(settings_of):
+        for _ in self.load_in_steps(configs_of):
             pass
 
-    def load_in_steps(self, settings_of: Callable[[str], LogSettings]) -> Generator[Step, None, None]:
+    def load_in_steps(self, configs_of: Callable[[str], LogConfig]) -> Generator[Step, None, None]:
         """Open all logs but the metadata log, in steps, so that other work can run in between."""
         for directory in self.dirs:
             if directory.offline is not None:
                 continue
-            yield from directory.load_in_steps(settings_of, *self._times())
+            yield from directory.load_in_steps(configs_of, *self._times())
             for partition, log in directory.logs.items():
                 if partition in self._logs and not self._logs[partition].failed:
                     raise UnusableDirectory(
@@ -193,8 +193,8 @@ class LogManager:
                     )
                 self._logs[partition] = log
         self.future_logs.register_loaded([directory for directory in self.dirs if directory.offline is None])
-        self._next_checkpoint_ms = self._clock.now_ms() + self._settings.checkpoint_ms
-        self._next_retention_ms = self._clock.now_ms() + self._settings.retention_check_ms
+        self._next_checkpoint_ms = self._clock.now_ms() + self._config.checkpoint_ms
+        self._next_retention_ms = self._clock.now_ms() + self._config.retention_check_ms
 
     @property
     def clean_epoch(self) -> int:
@@ -223,7 +223,7 @@ class LogManager:
         topic: str,
         partition: int,
         topic_id: TopicId | None,
-        settings: LogSettings,
+        config: LogConfig,
         directory_id: DirectoryId | None = None,
         *,
         log_start: int = 0,
@@ -247,7 +247,7 @@ class LogManager:
         try:
             # With several log directories, only a log's subdirectory records which one it belongs to.
             lazily = len(self.dirs) == 1 and self._folders_left <= 0 and not log_start
-            log = target.create(name, settings, topic_id, *self._times(), lazily=lazily, log_start=log_start)
+            log = target.create(name, config, topic_id, *self._times(), lazily=lazily, log_start=log_start)
             self._folders_left -= log.has_folder
         except OSError as error:
             target.fail(error)
@@ -302,10 +302,10 @@ class LogManager:
     def tick(self) -> None:
         """Do what is due: maintenance of logs, checkpoints, deletions. Call it every second."""
         self.sync_names()
-        self._folders_left = self._settings.folders_a_tick
+        self._folders_left = self._config.folders_a_tick
         now_ms, timestamp_ms = self._times()
         if now_ms >= self._next_retention_ms:
-            self._next_retention_ms = now_ms + self._settings.retention_check_ms
+            self._next_retention_ms = now_ms + self._config.retention_check_ms
             self._unchecked = [
                 log for directory in self._all_directories if directory.offline is None for log in directory
             ]
@@ -316,7 +316,7 @@ class LogManager:
                 self._tick_logs(directory, now_ms, timestamp_ms, [log for log in checked if log.owner is directory])
         self._for_each_directory(lambda directory: directory.delete_expired_folders(now_ms))
         if now_ms >= self._next_checkpoint_ms:
-            self._next_checkpoint_ms = now_ms + self._settings.checkpoint_ms
+            self._next_checkpoint_ms = now_ms + self._config.checkpoint_ms
             self._for_each_directory(lambda directory: self._run_job(directory.checkpoint_job()))
 
     def _tick_logs(self, directory: LogDir, now_ms: int, timestamp_ms: int, checked: list[PartitionLog]) -> None:
@@ -356,8 +356,8 @@ class LogManager:
 
         self._run_job(None if job is None else TimedJob(job, self._clock, on_synced))
 
-    def reconfigure(self, log: PartitionLog, settings: LogSettings) -> None:
-        log.settings = settings
+    def reconfigure(self, log: PartitionLog, config: LogConfig) -> None:
+        log.configs = config
         self.cleaner.check_soon(log)
 
     def _measure(self, sync: Callable[[], None]) -> None:
@@ -422,7 +422,7 @@ class LogManager:
 
 def _is_busy(log: PartitionLog) -> bool:
     """Whether `tick` or `sync` has something to do, apart from retention."""
-    due = log.settings.flush_ms < LONG_MAX or bool(log.deletions) or log.unsynced.is_due or log.retention_continues
+    due = log.configs.flush_ms < LONG_MAX or bool(log.deletions) or log.unsynced.is_due or log.retention_continues
     return due and not log.failed
 
 

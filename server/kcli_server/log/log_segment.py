@@ -23,7 +23,7 @@ from kcli_server.log.sync import sync_all
 from kcli_server.log.time_index import NO_TIMESTAMP, TimeIndex
 from kcli_server.log.txn_index import AbortedTxn, TxnIndex
 from kcli_server.log.uncached_reads import UncachedPart, uncached_files
-from kcli_server.model.log_settings import LogSettings
+from kcli_server.model.log_configs import LogConfig
 from kcli_server.ports import Disk, File
 
 log = logging.getLogger(__name__)
@@ -42,14 +42,14 @@ class SegmentLimits:
     entries: int
 
     @staticmethod
-    def of(settings: LogSettings, jitter: Callable[[int], int]) -> "SegmentLimits":
+    def of(config: LogConfig, jitter: Callable[[int], int]) -> "SegmentLimits":
         """Compute the limits of a new segment. `jitter(n)` returns a random number in [0, n)."""
-        stop = min(settings.segment_jitter_ms, settings.segment_ms)
-        roll_ms = settings.segment_ms - (jitter(stop) if stop > 0 else 0)
-        if "compact" in settings.cleanup_policy:  # the active segment is not compacted (KIP-354)
-            roll_ms = min(roll_ms, settings.max_compaction_lag_ms)
+        stop = min(config.segment_jitter_ms, config.segment_ms)
+        roll_ms = config.segment_ms - (jitter(stop) if stop > 0 else 0)
+        if "compact" in config.cleanup_policy:  # the active segment is not compacted (KIP-354)
+            roll_ms = min(roll_ms, config.max_compaction_lag_ms)
         return SegmentLimits(
-            settings.segment_bytes, roll_ms, max(0, settings.segment_index_bytes // time_index.ENTRY_BYTES - 1)
+            config.segment_bytes, roll_ms, max(0, config.segment_index_bytes // time_index.ENTRY_BYTES - 1)
         )
 
 

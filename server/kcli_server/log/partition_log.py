@@ -31,7 +31,7 @@ from kcli_server.log.producer_state_manager import AppendOrigin
 from kcli_server.log.segmented_log import SegmentedLog
 from kcli_server.log.txn_index import AbortedTxn
 from kcli_server.log.uncached_reads import UncachedPart
-from kcli_server.model.log_settings import LogSettings
+from kcli_server.model.log_configs import LogConfig
 from kcli_server.ports import REMOVALS
 
 __all__ = ["AppendOrigin", "Appended", "FoundOffset", "LogOwner", "LogSlice", "PartitionLog", "StorageFailed"]
@@ -43,7 +43,7 @@ class PartitionLog(AppendableLog):
         cls,
         context: LogContext[SegmentedLog],
         path: str,
-        settings: LogSettings,
+        config: LogConfig,
         now_ms: int,
         timestamp_ms: int,
         topic_id: UUID | None = None,
@@ -55,11 +55,11 @@ class PartitionLog(AppendableLog):
         """
         files = context.files
         if not files.disk.is_dir(path):
-            log = cls.create_lazily(context, path, settings, now_ms, timestamp_ms, topic_id, checkpoint.log_start)
+            log = cls.create_lazily(context, path, config, now_ms, timestamp_ms, topic_id, checkpoint.log_start)
             log.create_files()
             return log
-        loaded = run_to_end(log_loader.load_in_steps(files, path, settings, checkpoint, timestamp_ms))
-        log = cls.from_loaded(context, path, settings, loaded, now_ms)
+        loaded = run_to_end(log_loader.load_in_steps(files, path, config, checkpoint, timestamp_ms))
+        log = cls.from_loaded(context, path, config, loaded, now_ms)
         if topic_id is not None and log.topic_id is None:
             log.assign_topic_id(topic_id)
         return log
@@ -69,7 +69,7 @@ class PartitionLog(AppendableLog):
         cls,
         context: LogContext[SegmentedLog],
         path: str,
-        settings: LogSettings,
+        config: LogConfig,
         now_ms: int,
         timestamp_ms: int,
         topic_id: UUID | None,
@@ -78,21 +78,21 @@ class PartitionLog(AppendableLog):
         """Return an empty log that has no directory yet: `create_files` is called before the first record is
         written.
         """
-        loaded = log_loader.blank(context.files, path, settings, log_start, timestamp_ms)
-        return cls(context, path, settings, loaded, now_ms, topic_id, has_folder=False)
+        loaded = log_loader.blank(context.files, path, config, log_start, timestamp_ms)
+        return cls(context, path, config, loaded, now_ms, topic_id, has_folder=False)
 
     @classmethod
     def from_loaded(
         cls,
         context: LogContext[SegmentedLog],
         path: str,
-        settings: LogSettings,
+        config: LogConfig,
         loaded: log_loader.LoadedLog,
         now_ms: int,
     ) -> "PartitionLog":
         """Build the log from what `log_loader` loaded from directory `path`."""
         topic_id = topic_id_file.read(context.files.disk, path)
-        return cls(context, path, settings, loaded, now_ms, topic_id)
+        return cls(context, path, config, loaded, now_ms, topic_id)
 
     # -- reading
 
@@ -194,12 +194,12 @@ class PartitionLog(AppendableLog):
             if retain:
                 self.retention_continues = False
                 segment_deletion.delete_old_segments(self, timestamp_ms)
-                self.producers.expire(timestamp_ms, self._settings.producer_id_expiration_ms)
-        if self.deletions and (due := self.deletions.due(now_ms, self._settings.file_delete_delay_ms)):
+                self.producers.expire(timestamp_ms, self._configs.producer_id_expiration_ms)
+        if self.deletions and (due := self.deletions.due(now_ms, self._configs.file_delete_delay_ms)):
             self.owner.run_in_thread(DeleteFiles(self._disk, due, partial(self._on_deleted, due)), REMOVALS)
         if self.recovery_point >= self.leo:
             self._flushed_ms = now_ms
-        elif now_ms - self._flushed_ms >= self._settings.flush_ms:
+        elif now_ms - self._flushed_ms >= self._configs.flush_ms:
             self.flush()
             self._flushed_ms = now_ms
 

@@ -7,12 +7,12 @@ from collections.abc import Callable
 
 from kcli_server.log.log_segment import LogSegment
 from kcli_server.log.log_segments import LogSegments
-from kcli_server.model.log_settings import LogSettings
+from kcli_server.model.log_configs import LogConfig
 
 
 def deletable(
     segments: LogSegments,
-    settings: LogSettings,
+    config: LogConfig,
     *,
     leo: int,
     hw: int,
@@ -24,8 +24,8 @@ def deletable(
 
     modified_ms   for segments without any timestamp: when the file was written last
     """
-    delete = "delete" in settings.cleanup_policy
-    surplus = segments.size - settings.retention_bytes if delete and settings.retention_bytes >= 0 else -1
+    delete = "delete" in config.cleanup_policy
+    surplus = segments.size - config.retention_bytes if delete and config.retention_bytes >= 0 else -1
     count = 0
     for at, segment in enumerate(segments):
         end = segments.end_of(at, leo)
@@ -34,7 +34,7 @@ def deletable(
             break
         below_start = not last and end <= log_start
         too_many = surplus - segment.size >= 0
-        if not below_start and not too_many and not (delete and _expired(segment, settings, timestamp_ms, modified_ms)):
+        if not below_start and not too_many and not (delete and _expired(segment, config, timestamp_ms, modified_ms)):
             break
         surplus -= segment.size
         count += 1
@@ -42,9 +42,9 @@ def deletable(
 
 
 def _expired(
-    segment: LogSegment, settings: LogSettings, timestamp_ms: int, modified_ms: Callable[[LogSegment], int]
+    segment: LogSegment, config: LogConfig, timestamp_ms: int, modified_ms: Callable[[LogSegment], int]
 ) -> bool:
-    if settings.retention_ms < 0:
+    if config.retention_ms < 0:
         return False
     largest = segment.max_timestamp[0]
-    return timestamp_ms - (largest if largest >= 0 else modified_ms(segment)) > settings.retention_ms
+    return timestamp_ms - (largest if largest >= 0 else modified_ms(segment)) > config.retention_ms

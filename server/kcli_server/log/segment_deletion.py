@@ -15,7 +15,7 @@ from kcli_server.log.log_segment import LogSegment
 from kcli_server.log.log_segments import LogSegments
 from kcli_server.log.open_files import OpenFiles
 from kcli_server.log.sync import SyncJob, UnsyncedFiles
-from kcli_server.model.log_settings import LogSettings
+from kcli_server.model.log_configs import LogConfig
 from kcli_server.ports import ThreadJob
 
 
@@ -40,7 +40,7 @@ class DeletableLog(Protocol):
     deletions: DelayedDeletions
 
     @property
-    def settings(self) -> LogSettings: ...
+    def configs(self) -> LogConfig: ...
 
     def run_in_thread(self, job: ThreadJob) -> None: ...
 
@@ -87,7 +87,7 @@ def delete_old_segments(log: DeletableLog, timestamp_ms: int) -> None:
 def _deletable(log: DeletableLog, timestamp_ms: int) -> int:
     return retention.deletable(
         log.segments,
-        log.settings,
+        log.configs,
         leo=log.leo,
         hw=log.hw,
         log_start=log.log_start_offset,

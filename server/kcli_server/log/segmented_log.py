@@ -28,7 +28,7 @@ from kcli_server.log.log_reader import LogReader
 from kcli_server.log.log_segment import LogSegment, SegmentLimits
 from kcli_server.log.sync import SyncJob, UnsyncedFiles
 from kcli_server.log.uncached_reads import LoadIntoCache, UncachedPart
-from kcli_server.model.log_settings import LogSettings
+from kcli_server.model.log_configs import LogConfig
 from kcli_server.ports import QUORUM, READS, SYNCS, ThreadJob
 
 log = logging.getLogger(f"{__package__}.partition_log")  # one logger for all layers of a log
@@ -38,6 +38,7 @@ class SegmentedLog:
     __slots__ = (
         "_active",
         "_changed",
+        "_configs",
         "_disk",
         "_flushed_ms",
         "_is_save_scheduled",
@@ -45,7 +46,6 @@ class SegmentedLog:
         "_pending",
         "_reader",
         "_room",
-        "_settings",
         "_written",
         "deletions",
         "epochs",
@@ -72,7 +72,7 @@ class SegmentedLog:
         self,
         context: "LogContext[SegmentedLog]",
         path: str,
-        settings: LogSettings,
+        config: LogConfig,
         loaded: log_loader.LoadedLog,
         now_ms: int,
         topic_id: UUID | None,
@@ -112,22 +112,22 @@ class SegmentedLog:
         self._flushed_ms = now_ms
         self._is_save_scheduled = False
         self.deletions = DelayedDeletions()
-        self._apply_settings(settings)
+        self._apply_configs(config)
 
-    def _apply_settings(self, settings: LogSettings) -> None:
-        self._settings = settings
+    def _apply_configs(self, config: LogConfig) -> None:
+        self._configs = config
         self.owner.schedule_tick(self)
-        self._active.interval = settings.index_interval_bytes
-        self._room = SegmentLimits.of(settings, self._jitter)
+        self._active.interval = config.index_interval_bytes
+        self._room = SegmentLimits.of(config, self._jitter)
 
     @property
-    def settings(self) -> LogSettings:
-        return self._settings
+    def configs(self) -> LogConfig:
+        return self._configs
 
-    @settings.setter
-    def settings(self, settings: LogSettings) -> None:
-        if settings is not self._settings:
-            self._apply_settings(settings)
+    @configs.setter
+    def configs(self, config: LogConfig) -> None:
+        if config is not self._configs:
+            self._apply_configs(config)
 
     def assign_topic_id(self, topic_id: UUID) -> None:
         """Write partition.metadata. Raises StorageFailed."""
@@ -206,7 +206,7 @@ class SegmentedLog:
         if active.written >= self.unsynced.next_sync_size:
             self.unsynced.add_grown_segment(active.log_path, active.written, self.leo - 1)
             self.owner.schedule_tick(self)
-        if self.leo - self.recovery_point >= self._settings.flush_messages:
+        if self.leo - self.recovery_point >= self._configs.flush_messages:
             self.flush()
 
     def _roll_if_needed(self, size: int, last: int, max_timestamp: int, timestamp_ms: int) -> None:
@@ -225,7 +225,7 @@ class SegmentedLog:
             self._fail(error)
         waited = max_timestamp - first if first >= 0 else timestamp_ms - active.created_ms
         if (
-            active.size + size > self._settings.segment_bytes
+            active.size + size > self._configs.segment_bytes
             or waited > self._room.roll_ms
             or entries >= self._room.entries
             or not active.fits(last)
@@ -248,7 +248,7 @@ class SegmentedLog:
             self.unsynced.add_due(self.leo, paths)
             self.owner.schedule_tick(self)
         # Once the recovery point has passed the old segment, its indexes and snapshot are trusted: sync them first.
-        if "compact" in self._settings.cleanup_policy or self.recovery_point >= self.leo:
+        if "compact" in self._configs.cleanup_policy or self.recovery_point >= self.leo:
             self.flush()
         with self.fence_on_error():
             self._start_segment(base, timestamp_ms)
@@ -257,8 +257,8 @@ class SegmentedLog:
         """Return whether a batch of this size causes a roll that waits for a sync; if so, call `sync_before_roll`
         first.
         """
-        settings = self._settings
-        return 0 < self._active.size > settings.segment_bytes - size and "compact" in settings.cleanup_policy
+        configs = self._configs
+        return 0 < self._active.size > configs.segment_bytes - size and "compact" in configs.cleanup_policy
 
     def sync_before_roll(self, on_done: Callable[[], None]) -> SyncJob:
         """Return a job that syncs the files that the next roll needs, so that the roll itself waits only briefly."""
@@ -272,11 +272,11 @@ class SegmentedLog:
         on_done()
 
     def _start_segment(self, base: int, timestamp_ms: int) -> None:
-        interval = self._settings.index_interval_bytes
+        interval = self._configs.index_interval_bytes
         self._active = LogSegment.create(self.files, self.path, base, interval=interval, created_ms=timestamp_ms)
         self.segments.add(self._active)
         self.unsynced.add(self._active.log_path)
-        self._room = SegmentLimits.of(self._settings, self._jitter)
+        self._room = SegmentLimits.of(self._configs, self._jitter)
         self._changed = True
         self.schedule_save()
 

@@ -60,13 +60,13 @@ class TruncatableLog(SegmentedLog):
             self.log_start_offset = offset
             self._lower_recovery_point(offset, always=lower)
             removed = list(self.segments)
-            interval = self._settings.index_interval_bytes
+            interval = self._configs.index_interval_bytes
             self._active = LogSegment(self.files, self.path, offset, 0, interval=interval, created_ms=timestamp_ms)
             self._active.reset_indexes()
             self._active.reset_txns()
             self.segments.add(self._active)
             self._remove_segments(removed)
-            self._room = SegmentLimits.of(self._settings, self._jitter)
+            self._room = SegmentLimits.of(self._configs, self._jitter)
             self.epochs.clear()
             self._set_end(offset)
         self._run_truncation(truncation.restart_in_steps(self, removed), in_background=in_background)

@@ -16,7 +16,7 @@ from kcli_server.metadata.metadata_records import (
     Record,
 )
 from kcli_server.model import features
-from kcli_server.model.settings.definition import ResourceType
+from kcli_server.model.configs.definition import ResourceType
 
 TRANSACTION = "Bootstrap records"
 

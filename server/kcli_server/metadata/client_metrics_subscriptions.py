@@ -16,8 +16,8 @@ from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import ZERO_UUID
 from kcli_protocol.records.batch import crc32c
 from kcli_server.metadata.image import Image, Resource
-from kcli_server.model.settings.definition import ResourceType, Value, parse
-from kcli_server.model.settings.group import CLIENT_METRICS
+from kcli_server.model.configs.definition import ResourceType, Value, parse
+from kcli_server.model.configs.group import CLIENT_METRICS
 
 ALL_METRICS = "*"
 DEFAULT_INTERVAL_MS = 300_000
@@ -189,11 +189,11 @@ def _parse_subscription(values: Mapping[str, str]) -> _ConfiguredSubscription | 
     """Parse a client metrics subscription. Return None, matching no client, if it has a Java-only regex."""
 
     def value(name: str) -> Value:
-        setting = CLIENT_METRICS[name]
+        config = CLIENT_METRICS[name]
         if name in values:
-            return parse(setting, values[name])
-        assert isinstance(setting.default, int | tuple)
-        return setting.default
+            return parse(config, values[name])
+        assert isinstance(config.default, int | tuple)
+        return config.default
 
     def list_value(name: str) -> Sequence[str]:
         elements = value(name)

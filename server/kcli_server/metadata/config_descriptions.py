@@ -12,13 +12,22 @@ from functools import cache
 from typing import NamedTuple
 
 from kcli_server.metadata.image import Image
-from kcli_server.model.settings.broker import BROKER, DYNAMIC
-from kcli_server.model.settings.broker_extensions import EXTENSIONS
-from kcli_server.model.settings.definition import REQUIRED, Mode, ResourceType, Setting, Table, Value, parse, text_of
-from kcli_server.model.settings.dynamic import base_name
-from kcli_server.model.settings.effective import BrokerSettings, Source, default_of, topic_default
-from kcli_server.model.settings.group import CLIENT_METRICS, GROUP
-from kcli_server.model.settings.topic import TOPIC
+from kcli_server.model.configs.broker import BROKER, DYNAMIC
+from kcli_server.model.configs.broker_extensions import EXTENSIONS
+from kcli_server.model.configs.definition import (
+    REQUIRED,
+    ConfigDefinition,
+    Mode,
+    ResourceType,
+    Table,
+    Value,
+    parse,
+    text_of,
+)
+from kcli_server.model.configs.dynamic import base_name
+from kcli_server.model.configs.effective import BrokerConfig, Source, default_of, topic_default
+from kcli_server.model.configs.group import CLIENT_METRICS, GROUP
+from kcli_server.model.configs.topic import TOPIC
 
 # Broker configs for the same thing in different units, the one with the highest priority first.
 _FAMILIES = (
@@ -54,12 +63,12 @@ class DescribedConfig(NamedTuple):
     documentation: str | None
 
 
-def describe_topic_defaults(broker: BrokerSettings) -> list[DescribedConfig]:
+def describe_topic_defaults(broker: BrokerConfig) -> list[DescribedConfig]:
     """Describe all configs of a topic that has no overrides."""
     configs = []
-    for setting in (setting for setting in TOPIC.values() if not setting.internal):
-        synonyms = _broker_synonyms(broker, BROKER[setting.synonyms[0][0]]) if setting.synonyms else ()
-        configs.append(_describe(setting, topic_default(setting.name, broker), synonyms, read_only=False))
+    for config in (config for config in TOPIC.values() if not config.internal):
+        synonyms = _broker_synonyms(broker, BROKER[config.synonyms[0][0]]) if config.synonyms else ()
+        configs.append(_describe(config, topic_default(config.name, broker), synonyms, read_only=False))
     return configs
 
 
@@ -73,54 +82,54 @@ def with_overrides(defaults: Sequence[DescribedConfig], overrides: Mapping[str, 
     ]
 
 
-def describe_internal_settings(overrides: Mapping[str, str]) -> list[DescribedConfig]:
+def describe_internal_configs(overrides: Mapping[str, str]) -> list[DescribedConfig]:
     """The internal configs of a topic, which are only described if they are set."""
     return [_describe_override(TOPIC[name], text, ()) for name, text in overrides.items() if TOPIC[name].internal]
 
 
-def _describe_override(setting: Setting, text: str, synonyms: tuple[ConfigSynonym, ...]) -> DescribedConfig:
-    synonyms = (ConfigSynonym(setting.name, text, Source.TOPIC), *synonyms)
-    return _describe(setting, parse(setting, text), synonyms, read_only=False)
+def _describe_override(config: ConfigDefinition, text: str, synonyms: tuple[ConfigSynonym, ...]) -> DescribedConfig:
+    synonyms = (ConfigSynonym(config.name, text, Source.TOPIC), *synonyms)
+    return _describe(config, parse(config, text), synonyms, read_only=False)
 
 
-def describe_broker(settings: BrokerSettings) -> list[DescribedConfig]:
+def describe_broker(config: BrokerConfig) -> list[DescribedConfig]:
     """All configs of one broker by name, including unknown ones that are set.
 
     Internal configs, and those that Apache Kafka does not have, are only described if they are set: tools compare the
     brokers of a cluster.
     """
-    set_names = {**settings.static, **settings.cluster, **settings.dynamic}
+    set_names = {**config.static, **config.cluster, **config.dynamic}
     affected = {relative for name in set_names for relative in FAMILY.get(name, (name,))}
     configs = [
-        _describe_broker_setting(settings, setting) if name in affected else _describe_broker_default(name)
-        for name, setting in BROKER.items()
-        if not (setting.internal or name in EXTENSIONS) or settings.set_value(name) is not None
+        _describe_broker_config(config, entry) if name in affected else _describe_broker_default(name)
+        for name, entry in BROKER.items()
+        if not (entry.internal or name in EXTENSIONS) or config.set_value(name) is not None
     ]
-    configs += [_describe_other_setting(settings, name) for name in set_names if name not in BROKER]
+    configs += [_describe_other_config(config, name) for name in set_names if name not in BROKER]
     return sorted(configs, key=lambda config: config.name)
 
 
-def _describe_broker_setting(settings: BrokerSettings, setting: Setting) -> DescribedConfig:
-    value = settings.set_value(setting.name)
-    if value is None and setting.default is not REQUIRED:
-        value = default_of(setting)
-    return _describe(setting, value, _broker_synonyms(settings, setting), read_only=setting.mode is Mode.READ_ONLY)
+def _describe_broker_config(config: BrokerConfig, entry: ConfigDefinition) -> DescribedConfig:
+    value = config.set_value(entry.name)
+    if value is None and entry.default is not REQUIRED:
+        value = default_of(entry)
+    return _describe(entry, value, _broker_synonyms(config, entry), read_only=entry.mode is Mode.READ_ONLY)
 
 
 @cache
 def _describe_broker_default(name: str) -> DescribedConfig:
     """Describe an unset broker config. Cached, because most configs are unset and monitors request them repeatedly."""
-    return _describe_broker_setting(BrokerSettings(), BROKER[name])
+    return _describe_broker_config(BrokerConfig(), BROKER[name])
 
 
-def describe_cluster_defaults(settings: BrokerSettings) -> list[DescribedConfig]:
+def describe_cluster_defaults(config: BrokerConfig) -> list[DescribedConfig]:
     """The configs that are set for all brokers."""
     configs = []
-    for name, text in sorted(settings.cluster.items()):
-        setting = DYNAMIC.get(name)
-        is_secret = setting is None or setting.sensitive
+    for name, text in sorted(config.cluster.items()):
+        entry = DYNAMIC.get(name)
+        is_secret = entry is None or entry.sensitive
         synonym = ConfigSynonym(name, None if is_secret else text, Source.DYNAMIC_DEFAULT_BROKER)
-        if setting is None:
+        if entry is None:
             configs.append(
                 DescribedConfig(
                     name=name,
@@ -134,18 +143,18 @@ def describe_cluster_defaults(settings: BrokerSettings) -> list[DescribedConfig]
                 )
             )
         else:
-            read_only = setting.mode is Mode.READ_ONLY
-            configs.append(_describe(setting, parse(setting, text), (synonym,), read_only=read_only))
+            read_only = entry.mode is Mode.READ_ONLY
+            configs.append(_describe(entry, parse(entry, text), (synonym,), read_only=read_only))
     return configs
 
 
-def _describe_other_setting(settings: BrokerSettings, name: str) -> DescribedConfig:
+def _describe_other_config(config: BrokerConfig, name: str) -> DescribedConfig:
     """Describe a dynamic-only or per-listener broker config, or an unknown config, which is treated as a secret."""
     base = base_name(name)
-    setting = DYNAMIC.get(base)
-    is_secret = setting is None or setting.sensitive
-    synonyms = _synonyms(settings, tuple(dict.fromkeys((name, base))), sensitive=is_secret)
-    if setting is None:
+    entry = DYNAMIC.get(base)
+    is_secret = entry is None or entry.sensitive
+    synonyms = _synonyms(config, tuple(dict.fromkeys((name, base))), sensitive=is_secret)
+    if entry is None:
         return DescribedConfig(
             name=name,
             value=None,
@@ -156,18 +165,18 @@ def _describe_other_setting(settings: BrokerSettings, name: str) -> DescribedCon
             type=0,
             documentation=None,
         )
-    value = parse(setting, next(text for _, text in settings.layers(name)))
-    return _describe(replace(setting, name=name), value, synonyms, read_only=name != base)
+    value = parse(entry, next(text for _, text in config.layers(name)))
+    return _describe(replace(entry, name=name), value, synonyms, read_only=name != base)
 
 
-def _broker_synonyms(settings: BrokerSettings, setting: Setting) -> tuple[ConfigSynonym, ...]:
+def _broker_synonyms(config: BrokerConfig, entry: ConfigDefinition) -> tuple[ConfigSynonym, ...]:
     """All sources of the config's value; the first one is used."""
-    synonyms = _synonyms(settings, FAMILY.get(setting.name, (setting.name,)), sensitive=setting.sensitive)
-    start = next((index for index, synonym in enumerate(synonyms) if synonym.name == setting.name), len(synonyms))
+    synonyms = _synonyms(config, FAMILY.get(entry.name, (entry.name,)), sensitive=entry.sensitive)
+    start = next((index for index, synonym in enumerate(synonyms) if synonym.name == entry.name), len(synonyms))
     return synonyms[start:]
 
 
-def _synonyms(settings: BrokerSettings, names: Sequence[str], *, sensitive: bool) -> tuple[ConfigSynonym, ...]:
+def _synonyms(config: BrokerConfig, names: Sequence[str], *, sensitive: bool) -> tuple[ConfigSynonym, ...]:
     """Return all values set under these names, ordered by config source, and within a source by the order of
     `names`.
     """
@@ -175,7 +184,7 @@ def _synonyms(settings: BrokerSettings, names: Sequence[str], *, sensitive: bool
         ConfigSynonym(name, None if sensitive else text, source)
         for layer in (Source.DYNAMIC_BROKER, Source.DYNAMIC_DEFAULT_BROKER, Source.STATIC_BROKER)
         for name in names
-        for source, text in settings.layers(name)
+        for source, text in config.layers(name)
         if source == layer
     ]
     for name in names:
@@ -185,7 +194,7 @@ def _synonyms(settings: BrokerSettings, names: Sequence[str], *, sensitive: bool
     return tuple(synonyms)
 
 
-def describe_group(image: Image, broker: BrokerSettings, name: str) -> list[DescribedConfig]:
+def describe_group(image: Image, broker: BrokerConfig, name: str) -> list[DescribedConfig]:
     """All configs of a group, with the defaults from `broker`."""
     return _describe_table(GROUP, image.config(ResourceType.GROUP, name), Source.DYNAMIC_GROUP, broker)
 
@@ -210,40 +219,40 @@ def describe_logger(name: str, level: str) -> DescribedConfig:
 
 
 def _describe_table(
-    table: Table, values: Mapping[str, str], source: Source, broker: BrokerSettings | None
+    table: Table, values: Mapping[str, str], source: Source, broker: BrokerConfig | None
 ) -> list[DescribedConfig]:
     """All configs of a table, of which `values` are set in `source`."""
     configs = []
-    for setting in table.values():
-        if setting.internal and setting.name not in values:
+    for config in table.values():
+        if config.internal and config.name not in values:
             continue
-        broker_setting = BROKER.get(setting.synonyms[0][0]) if setting.synonyms else None
-        value = default_of(setting)
+        broker_config = BROKER.get(config.synonyms[0][0]) if config.synonyms else None
+        value = default_of(config)
         synonyms: tuple[ConfigSynonym, ...] = ()
-        if broker is not None and broker_setting is not None:
-            synonyms = _broker_synonyms(broker, broker_setting)
-            value = broker.value(broker_setting.name)
+        if broker is not None and broker_config is not None:
+            synonyms = _broker_synonyms(broker, broker_config)
+            value = broker.value(broker_config.name)
         elif broker is not None:
-            synonyms = (ConfigSynonym(setting.name, text_of(value), Source.DEFAULT),)
-        if setting.name in values:
-            synonyms = (ConfigSynonym(setting.name, values[setting.name], source), *synonyms)
-            value = parse(setting, values[setting.name])
-        configs.append(_describe(setting, value, synonyms, read_only=False))
+            synonyms = (ConfigSynonym(config.name, text_of(value), Source.DEFAULT),)
+        if config.name in values:
+            synonyms = (ConfigSynonym(config.name, values[config.name], source), *synonyms)
+            value = parse(config, values[config.name])
+        configs.append(_describe(config, value, synonyms, read_only=False))
     return configs
 
 
 def _describe(
-    setting: Setting, value: Value, synonyms: tuple[ConfigSynonym, ...], *, read_only: bool
+    config: ConfigDefinition, value: Value, synonyms: tuple[ConfigSynonym, ...], *, read_only: bool
 ) -> DescribedConfig:
     return DescribedConfig(
-        name=setting.name,
-        value=None if setting.sensitive else text_of(value),
+        name=config.name,
+        value=None if config.sensitive else text_of(value),
         source=synonyms[0].source if synonyms else Source.DEFAULT,
         read_only=read_only,
-        sensitive=setting.sensitive,
+        sensitive=config.sensitive,
         synonyms=synonyms,
-        type=setting.type,
-        documentation=setting.doc,
+        type=config.type,
+        documentation=config.doc,
     )
 
 

@@ -13,7 +13,7 @@ from typing import Any, Generic, TypeVar
 from kcli_protocol.ids import UNASSIGNED_DIR, LeaderEpoch, NodeId, ProducerId, TopicId
 from kcli_server.metadata import metadata_records as records
 from kcli_server.metadata.image import Broker, Controller, Image, Partition, Resource, Topic
-from kcli_server.model.settings.definition import ResourceType
+from kcli_server.model.configs.definition import ResourceType
 
 K = TypeVar("K")
 V = TypeVar("V")

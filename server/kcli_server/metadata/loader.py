@@ -20,7 +20,7 @@ from kcli_server.metadata.metadata_records import (
     EndTransactionRecord,
     Record,
 )
-from kcli_server.model.settings.definition import ResourceType
+from kcli_server.model.configs.definition import ResourceType
 
 K = TypeVar("K")
 Published = tuple[Delta, Image]

@@ -86,7 +86,7 @@ class PartitionRecord:
 
 @value_class
 class ConfigRecord:
-    """Sets one key of one resource; the value None deletes it. `resource_type` is a `model.settings.ResourceType`."""
+    """Sets one key of one resource; the value None deletes it. `resource_type` is a `model.configs.ResourceType`."""
 
     resource_type: int = 0
     resource_name: str = ""

@@ -11,14 +11,14 @@ from collections.abc import Iterator, Mapping
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_server.config import ConfigError, NodeConfig, check_together
+from kcli_server.metadata.configs_lookup import broker_configs
 from kcli_server.metadata.image import Image
-from kcli_server.metadata.settings_lookup import broker_settings
+from kcli_server.model.configs import dynamic
+from kcli_server.model.configs.broker import BROKER
+from kcli_server.model.configs.definition import ResourceType
+from kcli_server.model.configs.effective import BrokerConfig
 from kcli_server.model.connection_overrides import OVERRIDES, names, overrides
-from kcli_server.model.listener_config import BadSetting
-from kcli_server.model.settings import dynamic
-from kcli_server.model.settings.broker import BROKER
-from kcli_server.model.settings.definition import ResourceType
-from kcli_server.model.settings.effective import BrokerSettings
+from kcli_server.model.listener_config import BadConfig
 
 CLUSTER = ""  # the resource name for the defaults of all brokers
 THREAD_POOLS = (
@@ -30,7 +30,7 @@ REPORTERS = "metric.reporters"
 CONNECTION_LIMITS = ("max.connections", "max.connection.creation.rate")  # at 0, no client could change them back
 RETENTION_MS = "log.retention.ms"
 LOCAL_RETENTION_MS = "log.local.retention.ms"
-FIXED_SETTINGS = {
+FIXED_CONFIGS = {
     "config.providers": "config providers are fixed at startup",
     "listeners": "listeners are fixed at startup",
     "log.preallocate": "it does not preallocate segments",
@@ -65,26 +65,26 @@ def check_reconfiguration(config: NodeConfig, image: Image, name: str, changes: 
     values = {key: value for key, value in changes.items() if value is not None}
     error = dynamic.refusal(values, one_broker=name != CLUSTER)
     if error is None:
-        current = broker_settings(image, config.static, config.node_id)
+        current = broker_configs(image, config.static, config.node_id)
         new_values = {**image.config(ResourceType.BROKER, name), **changes}
         layer = dynamic.applicable(
             {key: value for key, value in new_values.items() if value is not None}, one_broker=name != CLUSTER
         )
         if name == CLUSTER:
-            new = BrokerSettings(current.static, layer, current.dynamic)
+            new = BrokerConfig(current.static, layer, current.dynamic)
         else:
-            new = BrokerSettings(current.static, current.cluster, layer)
+            new = BrokerConfig(current.static, current.cluster, layer)
         error = next(_errors(config, current, new), None)
     if error is not None:
         raise Rejected(ErrorCode.INVALID_REQUEST, error)
 
 
-def _errors(config: NodeConfig, current: BrokerSettings, new: BrokerSettings) -> Iterator[str]:
+def _errors(config: NodeConfig, current: BrokerConfig, new: BrokerConfig) -> Iterator[str]:
     """Yield every error in the new broker configs, in the order in which Kafka finds them."""
     texts = {key: next(text for _, text in new.layers(key)) for key in BROKER if any(new.layers(key))}
     try:
         check_together(config, texts)
-    except BadSetting as error:
+    except BadConfig as error:
         has_prefix = not error.name.startswith("group.") and error.name not in (
             "listener.security.protocol.map",
             OVERRIDES,
@@ -98,7 +98,7 @@ def _errors(config: NodeConfig, current: BrokerSettings, new: BrokerSettings) ->
         if host_names := names(overrides(overrides_text)):
             yield f"{OVERRIDES} accepts only IP addresses here, not host names: {host_names[0]}"
     yield from map(invalid_dynamic_config, _component_errors(current, new))
-    for key, reason in FIXED_SETTINGS.items():
+    for key, reason in FIXED_CONFIGS.items():
         if new.value(key) != current.value(key):
             yield f"{key} cannot be changed while this broker runs: {reason}"
 
@@ -111,14 +111,14 @@ def invalid_dynamic_config(error: str) -> str:
     )
 
 
-def _connection_limits(settings: BrokerSettings) -> Iterator[tuple[str, str]]:
+def _connection_limits(config: BrokerConfig) -> Iterator[tuple[str, str]]:
     """Yield the name and value of each connection limit config, including per-listener limits."""
-    for key in {**settings.static, **settings.cluster, **settings.dynamic}:
+    for key in {**config.static, **config.cluster, **config.dynamic}:
         if (name := dynamic.base_name(key)) in CONNECTION_LIMITS:
-            yield name, next(text for _, text in settings.layers(key))
+            yield name, next(text for _, text in config.layers(key))
 
 
-def _component_errors(current: BrokerSettings, new: BrokerSettings) -> Iterator[str]:
+def _component_errors(current: BrokerConfig, new: BrokerConfig) -> Iterator[str]:
     """Yield the errors that Kafka's reconfigurable components (thread pools, cleaner, listeners) would report."""
     for name in THREAD_POOLS:
         old_count = _number(current, name)
@@ -149,22 +149,22 @@ def _component_errors(current: BrokerSettings, new: BrokerSettings) -> Iterator[
     yield from _retention_errors(new)
 
 
-def _listener_errors(current: BrokerSettings, new: BrokerSettings) -> Iterator[str]:
+def _listener_errors(current: BrokerConfig, new: BrokerConfig) -> Iterator[str]:
     new_protocols = _security_protocols(new)
     for listener, protocol in _security_protocols(current).items():
         if new_protocols.get(listener, protocol) != protocol:
             yield f"Security protocol cannot be updated for existing listener ListenerName({listener})"
 
 
-def _security_protocols(settings: BrokerSettings) -> dict[str, str]:
+def _security_protocols(config: BrokerConfig) -> dict[str, str]:
     """Return the security protocol of each listener, from listener.security.protocol.map."""
-    text = settings.value("listener.security.protocol.map")
+    text = config.value("listener.security.protocol.map")
     assert isinstance(text, str)
     pairs = (pair.strip().rpartition(":") for pair in text.split(",") if pair.strip())
     return {listener.strip().upper(): protocol.strip().upper() for listener, _, protocol in pairs}
 
 
-def _retention_errors(new: BrokerSettings) -> Iterator[str]:
+def _retention_errors(new: BrokerConfig) -> Iterator[str]:
     """Yield an error if log.local.retention.ms (tiered storage) exceeds the total retention."""
     local_ms = _number(new, LOCAL_RETENTION_MS)
     retention_ms = _retention_ms(new)
@@ -179,15 +179,15 @@ def _retention_errors(new: BrokerSettings) -> Iterator[str]:
         yield f"Invalid value {local_ms} for configuration {LOCAL_RETENTION_MS}: {error}"
 
 
-def _retention_ms(settings: BrokerSettings) -> int:
+def _retention_ms(config: BrokerConfig) -> int:
     for name, unit_ms in UNIT_MS.items():
-        value = settings.set_value(name)
+        value = config.set_value(name)
         if isinstance(value, int):
             return value * unit_ms if value >= 0 else -1
-    return _number(settings, "log.retention.hours") * UNIT_MS["log.retention.hours"]
+    return _number(config, "log.retention.hours") * UNIT_MS["log.retention.hours"]
 
 
-def _number(settings: BrokerSettings, name: str) -> int:
-    value = settings.value(name)
+def _number(config: BrokerConfig, name: str) -> int:
+    value = config.value(name)
     assert isinstance(value, int), name
     return value

@@ -12,13 +12,13 @@ from dataclasses import replace
 from ipaddress import ip_address
 
 from kcli_protocol.values import value_class
-from kcli_server.model.settings.definition import Value
+from kcli_server.model.configs.definition import Value
 
 ANY_ADDRESS = "0.0.0.0"
 PROTOCOLS = {"PLAINTEXT": 0, "SSL": 1, "SASL_PLAINTEXT": 2, "SASL_SSL": 3}
 
 
-class BadSetting(ValueError):
+class BadConfig(ValueError):
     """A config that contradicts others; the message is for the user."""
 
     def __init__(self, name: str, message: str) -> None:
@@ -78,7 +78,7 @@ class Listeners:
 
 
 def resolve(values: Mapping[str, Value], explicit: Collection[str], *, broker: bool, controller: bool) -> Listeners:
-    """Read and check the configs of listeners. Raises BadSetting.
+    """Read and check the configs of listeners. Raises BadConfig.
 
     values  all configs of a node, by name
     explicit  the names of the configs that the user has set
@@ -121,40 +121,40 @@ def _words(values: Mapping[str, Value], name: str) -> tuple[str, ...]:
 
 def _protocols(values: Mapping[str, Value], explicit: Collection[str], controllers: tuple[str, ...]) -> dict[str, str]:
     """Return the security protocol of each listener name. The default map also covers the controllers' listeners."""
-    setting = "listener.security.protocol.map"
+    config = "listener.security.protocol.map"
     protocols = {}
-    for pair in filter(None, (part.strip() for part in str(values[setting]).split(","))):
+    for pair in filter(None, (part.strip() for part in str(values[config]).split(","))):
         name, colon, protocol = (part.strip() for part in pair.rpartition(":"))
         if not colon or not name:
-            raise BadSetting(setting, f"Error parsing configuration property '{setting}': {pair}")
+            raise BadConfig(config, f"Error parsing configuration property '{config}': {pair}")
         if protocol.upper() not in PROTOCOLS:
-            raise BadSetting(setting, f"Invalid security protocol `{protocol}` defined in {setting}")
+            raise BadConfig(config, f"Invalid security protocol `{protocol}` defined in {config}")
         protocols[name.upper()] = protocol.upper()
     used = {*controllers, *(url.partition("://")[0].upper() for url in _words(values, "listeners"))}
-    if setting not in explicit and not used & {"SSL", "SASL_PLAINTEXT", "SASL_SSL"}:
+    if config not in explicit and not used & {"SSL", "SASL_PLAINTEXT", "SASL_SSL"}:
         protocols |= dict.fromkeys(controllers, "PLAINTEXT")
     return protocols
 
 
-def _parse(values: Mapping[str, Value], setting: str, protocols: Mapping[str, str]) -> tuple[Listener, ...]:
+def _parse(values: Mapping[str, Value], config: str, protocols: Mapping[str, str]) -> tuple[Listener, ...]:
     """Parse a list of listener URLs. Names must differ, and so must ports, except for an IPv4 and IPv6 pair."""
-    urls = _words(values, setting)
-    listeners = tuple(_listener(setting, url, protocols) for url in urls)
+    urls = _words(values, config)
+    listeners = tuple(_listener(config, url, protocols) for url in urls)
     description = f"listeners: [{', '.join(urls)}]"
     if len({listener.name for listener in listeners}) < len(listeners):
-        raise BadSetting(setting, f"Each listener must have a different name, {description}")
-    if setting == "listeners":
+        raise BadConfig(config, f"Each listener must have a different name, {description}")
+    if config == "listeners":
         _check_ports(listeners, description)
     return listeners
 
 
-def _listener(setting: str, url: str, protocols: Mapping[str, str]) -> Listener:
+def _listener(config: str, url: str, protocols: Mapping[str, str]) -> Listener:
     match = _URL.fullmatch(url)
     if match is None or int(match[3]) > 65535:
-        raise BadSetting(setting, f"Unable to parse {url} to a broker endpoint")
+        raise BadConfig(config, f"Unable to parse {url} to a broker endpoint")
     name = match[1].upper()
     if name not in protocols:
-        raise BadSetting(setting, f"No security protocol defined for listener {name}")
+        raise BadConfig(config, f"No security protocol defined for listener {name}")
     return Listener(name, match[2].strip("[]"), int(match[3]), protocols[name])
 
 
@@ -166,9 +166,9 @@ def _check_ports(listeners: tuple[Listener, ...], description: str) -> None:
     for port, hosts in by_port.items():
         versions = sorted(6 if ":" in host else 4 if _V4.fullmatch(host) else 0 for host in hosts)
         if len(hosts) > 1 and not all(versions):
-            raise BadSetting("listeners", f"Each listener must have a different port, {description}")
+            raise BadConfig("listeners", f"Each listener must have a different port, {description}")
         if len(hosts) > 1 and versions != [4, 6]:
-            raise BadSetting(
+            raise BadConfig(
                 "listeners",
                 "If you have two listeners on the same port then one needs to be IPv4 and the other IPv6, "
                 f"{description}, port: {port}",
@@ -178,73 +178,72 @@ def _check_ports(listeners: tuple[Listener, ...], description: str) -> None:
 def _check_controller(own: tuple[Listener, ...], names: tuple[str, ...], *, broker: bool) -> None:
     own_names = {listener.name for listener in own} & set(names)
     where = "appearing in the 'listeners' configuration when running the KRaft controller role"
-    setting = "controller.listener.names"
+    config = "controller.listener.names"
     if not own_names:
-        raise BadSetting(setting, f"{setting} must contain at least one value {where}")
+        raise BadConfig(config, f"{config} must contain at least one value {where}")
     if len(own_names) < len(names):
-        raise BadSetting(setting, f"{setting} must only contain values {where}")
+        raise BadConfig(config, f"{config} must only contain values {where}")
     if not broker and len(own_names) < len(own):
-        raise BadSetting(
+        raise BadConfig(
             "listeners",
-            f"The listeners config must only contain KRaft controller listeners from {setting} when "
+            f"The listeners config must only contain KRaft controller listeners from {config} when "
             "process.roles=controller",
         )
 
 
 def _check_broker_only(own: tuple[Listener, ...], names: tuple[str, ...], protocols: Mapping[str, str]) -> None:
-    setting = "controller.listener.names"
+    config = "controller.listener.names"
     if {listener.name for listener in own} & set(names):
-        raise BadSetting(
-            setting,
-            f"{setting} must not contain a value appearing in the 'listeners' configuration when running KRaft with "
+        raise BadConfig(
+            config,
+            f"{config} must not contain a value appearing in the 'listeners' configuration when running KRaft with "
             "just the broker role",
         )
     if names[0] not in protocols:
-        raise BadSetting(
-            setting,
-            f"Controller listener with name {names[0]} defined in {setting} not found in "
-            "listener.security.protocol.map",
+        raise BadConfig(
+            config,
+            f"Controller listener with name {names[0]} defined in {config} not found in listener.security.protocol.map",
         )
 
 
 def _inter_broker(values: Mapping[str, Value], explicit: Collection[str], protocols: Mapping[str, str]) -> str:
-    setting, by_protocol = "inter.broker.listener.name", "security.inter.broker.protocol"
-    name = values[setting]
+    config, by_protocol = "inter.broker.listener.name", "security.inter.broker.protocol"
+    name = values[config]
     if not isinstance(name, str):
         return str(values[by_protocol])
     if by_protocol in explicit:
-        raise BadSetting(setting, f"Only one of {setting} and {by_protocol} should be set.")
+        raise BadConfig(config, f"Only one of {config} and {by_protocol} should be set.")
     if name.upper() not in protocols:
-        raise BadSetting(
-            setting,
-            f"Listener with name {name.upper()} defined in {setting} not found in listener.security.protocol.map.",
+        raise BadConfig(
+            config,
+            f"Listener with name {name.upper()} defined in {config} not found in listener.security.protocol.map.",
         )
     return name.upper()
 
 
 def _check_advertised(advertised: tuple[Listener, ...], own: tuple[Listener, ...], inter_broker: str) -> None:
     if not advertised:
-        raise BadSetting(
+        raise BadConfig(
             "advertised.listeners",
             "There must be at least one broker advertised listener. Perhaps all listeners appear in "
             "controller.listener.names?",
         )
     names = [listener.name for listener in advertised]
     if inter_broker not in names:
-        raise BadSetting(
+        raise BadConfig(
             "inter.broker.listener.name",
             "inter.broker.listener.name must be a listener name defined in advertised.listeners. The valid options "
             f"based on currently configured listeners are {','.join(names)}",
         )
     ports = [listener.name for listener in own]
     if not set(names) <= set(ports):
-        raise BadSetting(
+        raise BadConfig(
             "advertised.listeners",
             "advertised.listeners listener names must be equal to or a subset of the ones defined in listeners. Found "
             f"{','.join(names)}. The valid options based on the current configuration are {','.join(ports)}",
         )
     if any(listener.host == ANY_ADDRESS for listener in advertised):
-        raise BadSetting(
+        raise BadConfig(
             "advertised.listeners",
             "advertised.listeners cannot use the nonroutable meta-address 0.0.0.0. Use a routable IP address.",
         )

@@ -66,7 +66,7 @@ class AuthenticatedNetwork:
         assert isinstance(handshake, SaslHandshakeResponse)
         if handshake.error_code != ErrorCode.NONE:
             raise SecurityError(f"it supports {', '.join(handshake.mechanisms) or 'no mechanism'}, but not {mechanism}")
-        conversation = login.conversation(mechanism, self._way.options, self._way.settings, host)
+        conversation = login.conversation(mechanism, self._way.options, self._way.configs, host)
         challenge = b""
         while True:
             # In a thread, as salting a password is deliberately slow.

@@ -23,7 +23,7 @@ from kcli_server.metadata.image import Image
 from kcli_server.metadata.loader import MetadataLoader, build_image
 from kcli_server.metadata.metadata_records import FeatureLevelRecord, Record
 from kcli_server.model.features import METADATA_VERSION, unsupported_level
-from kcli_server.model.log_settings import LONG_MAX, LogSettings
+from kcli_server.model.log_configs import LONG_MAX, LogConfig
 from kcli_server.net import advertised_addresses
 from kcli_server.ports import Clock, Disk, Network, Rng
 from kcli_server.quorum.metadata_quorum import QUORUM_STATE, MetadataQuorum, QuorumListener
@@ -33,8 +33,8 @@ from kcli_server.quorum.raft_peers import OnEvent, RaftPeers
 from kcli_server.quorum.snapshot_generator import SnapshotGenerator, SnapshotLimits
 from kcli_server.raft.election_state import ElectionState, parse_state
 from kcli_server.raft.log_view import LogView
+from kcli_server.raft.raft_configs import RaftConfig
 from kcli_server.raft.raft_node import RaftNode
-from kcli_server.raft.raft_settings import RaftSettings
 from kcli_server.raft.rpc import OffsetAndEpoch
 from kcli_server.raft.voters import Endpoint, RaftPeer, ReplicaKey, Voter, VoterHistory, VoterSet
 
@@ -86,7 +86,7 @@ def open_quorum(
     _check_levels(logs.metadata_dir.path, image, bootstrap_records)
     if log.leo == 0 and not any(id_.end_offset for id_ in ids) and len(history.latest) == 1:
         _check_no_orphaned_topics(log, logs)
-    settings = _raft_settings(config)
+    configs = _raft_configs(config)
     promised = PromisedEnd(disk, log.path)
     view = _view(log, ids, promised.read())
     if not view.is_whole and len(history.latest) > 1:
@@ -99,13 +99,13 @@ def open_quorum(
         view,
         history,
         jitter=rng.below,
-        settings=settings,
+        config=configs,
         bootstrap=_bootstrap_peers(config),
         endpoints=_end_points(config, network),
     )
 
     def connect(on_event: OnEvent) -> RaftPeers:
-        return peers(network, cluster_id, config.node_id, settings.request_timeout_ms, on_event)
+        return peers(network, cluster_id, config.node_id, configs.request_timeout_ms, on_event)
 
     return OpenedQuorum(
         MetadataQuorum(
@@ -178,7 +178,7 @@ def _open_log(config: NodeConfig, logs: LogManager, disk: Disk) -> tuple[Partiti
     """Open the metadata log. Return it with the number of unreadable bytes truncated. Raises Rejected, OSError."""
     folder = f"{logs.metadata_dir.path}/{METADATA_FOLDER}"
     before = _log_bytes(disk, folder)
-    log = logs.open_metadata_log(_settings(config))
+    log = logs.open_metadata_log(_configs(config))
     return log, max(before - _log_bytes(disk, folder), 0)
 
 
@@ -219,8 +219,8 @@ def _repair_start(log: PartitionLog, ids: list[SnapshotId], clock: Clock) -> lis
     return usable
 
 
-def _settings(config: NodeConfig) -> LogSettings:
-    return LogSettings(
+def _configs(config: NodeConfig) -> LogConfig:
+    return LogConfig(
         segment_bytes=config.number("metadata.log.segment.bytes"),
         segment_ms=config.number("metadata.log.segment.ms"),
         max_message_bytes=MAX_BATCH_BYTES,
@@ -230,8 +230,8 @@ def _settings(config: NodeConfig) -> LogSettings:
     )
 
 
-def _raft_settings(config: NodeConfig) -> RaftSettings:
-    return RaftSettings(
+def _raft_configs(config: NodeConfig) -> RaftConfig:
+    return RaftConfig(
         election_timeout_ms=config.number("controller.quorum.election.timeout.ms"),
         election_backoff_max_ms=config.number("controller.quorum.election.backoff.max.ms"),
         fetch_timeout_ms=config.number("controller.quorum.fetch.timeout.ms"),

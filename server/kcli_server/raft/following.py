@@ -57,14 +57,14 @@ class Following:
         # The voters in the log are known to be the leader's only after a fetch. Configured voters report themselves at
         # once: until the leader knows the directories of all of them, it rejects an upgrade of kraft.version.
         in_log = replica.history.kraft_version > 0
-        self._update_due_ms = replica.now_ms + (replica.settings.fetch_timeout_ms if in_log else 0)
+        self._update_due_ms = replica.now_ms + (replica.configs.fetch_timeout_ms if in_log else 0)
         self._snapshot = None
         if isinstance(replica.role, Leader):
             self._loading = None  # a leader continues its own log
 
     @property
     def _update_period_ms(self) -> int:
-        return UPDATE_VOTER_ROUNDS * self._replica.settings.fetch_timeout_ms
+        return UPDATE_VOTER_ROUNDS * self._replica.configs.fetch_timeout_ms
 
     def _request(self) -> FetchRequest | FetchSnapshotRequest:
         """The request that this node would send now."""
@@ -72,7 +72,7 @@ class Following:
         if self._snapshot is not None:
             return FetchSnapshotRequest(replica.epoch, replica.me, *self._snapshot)
         last, hw = replica.log.last, replica.log.high_watermark
-        wait_ms = replica.settings.fetch_max_wait_ms
+        wait_ms = replica.configs.fetch_max_wait_ms
         return FetchRequest(replica.epoch, replica.me, last.offset, last.epoch, hw, wait_ms)
 
     def _is_current(self, request: FetchRequest | FetchSnapshotRequest) -> bool:
@@ -92,7 +92,7 @@ class Following:
             return
         if replica.now_ms >= self._due_ms:
             peer = self._peer()
-            self._due_ms = replica.now_ms + replica.settings.request_timeout_ms
+            self._due_ms = replica.now_ms + replica.configs.request_timeout_ms
             self._sent_ms = replica.now_ms
             if peer is not None:
                 if self._snapshot is None:
@@ -130,7 +130,7 @@ class Following:
             self._back_off()
 
     def _back_off(self) -> None:
-        self._due_ms = self._replica.now_ms + self._replica.settings.retry_backoff_ms
+        self._due_ms = self._replica.now_ms + self._replica.configs.retry_backoff_ms
 
     def on_fetch_response(self, request: FetchRequest, response: FetchResponse) -> None:
         replica = self._replica
@@ -152,7 +152,7 @@ class Following:
 
     def _note_leader_contact(self, role: Follower) -> None:
         role.fetched = True
-        role.deadline_ms = self._replica.now_ms + self._replica.settings.fetch_timeout_ms
+        role.deadline_ms = self._replica.now_ms + self._replica.configs.fetch_timeout_ms
 
     def _diverged(self, role: Follower, leader_end: OffsetAndEpoch) -> None:
         """Truncate the records that the leader does not have. The next fetch may truncate more."""
@@ -184,7 +184,7 @@ class Following:
 
     def _wait_for_loading(self) -> None:
         replica = self._replica
-        self._due_ms = replica.now_ms + replica.settings.fetch_timeout_ms // LOADING_FETCHES
+        self._due_ms = replica.now_ms + replica.configs.fetch_timeout_ms // LOADING_FETCHES
 
     def _append_batches(self, response: FetchResponse) -> None:
         """Append the fetched batches, and raise the high watermark as far as this log reaches."""
@@ -206,7 +206,7 @@ class Following:
         if hw > log.high_watermark:
             log.high_watermark = hw
             replica.emit(HwAdvanced(hw))
-        elif not response.batches and replica.now_ms - self._sent_ms < replica.settings.retry_backoff_ms:
+        elif not response.batches and replica.now_ms - self._sent_ms < replica.configs.retry_backoff_ms:
             self._back_off()  # avoid a busy loop with a leader that returns empty responses without waiting
         return None
 
@@ -270,11 +270,11 @@ class Following:
         if replica.is_voter:
             if me != registered if in_log else not self._is_reported:
                 replica.send(role.leader, UpdateVoterRequest(replica.epoch, me))
-        elif in_log and replica.settings.auto_join:
+        elif in_log and replica.configs.auto_join:
             if registered is not None:  # an earlier disk of this node, which will not come back
                 replica.send(role.leader, RemoveVoterRequest(registered.key))
             else:
-                timeout_ms = replica.settings.request_timeout_ms
+                timeout_ms = replica.configs.request_timeout_ms
                 replica.send(role.leader, AddVoterRequest(me, timeout_ms, ack_when_committed=False))
 
     def on_update_voter_response(self, request: UpdateVoterRequest, response: ChangeVotersResponse) -> None:

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from kcli_protocol.ids import NodeId, RaftEpoch
-from kcli_server.raft.raft_settings import RaftSettings
+from kcli_server.raft.raft_configs import RaftConfig
 from kcli_server.raft.rpc import ReplicaProgress
 from kcli_server.raft.voters import ReplicaKey, Voter, VoterSet, may_be_same_replica
 
@@ -33,11 +33,9 @@ class _Progress:
 
 
 class LeaderState:
-    def __init__(
-        self, me: ReplicaKey, epoch: RaftEpoch, start_offset: int, settings: RaftSettings, now_ms: int
-    ) -> None:
+    def __init__(self, me: ReplicaKey, epoch: RaftEpoch, start_offset: int, config: RaftConfig, now_ms: int) -> None:
         self.me, self.epoch, self.start_offset = me, epoch, start_offset
-        self._settings, self._since_ms = settings, now_ms
+        self._config, self._since_ms = config, now_ms
         self._voters: dict[NodeId, _Progress] = {}
         self._observers: dict[ReplicaKey, _Progress] = {}
 
@@ -83,7 +81,7 @@ class LeaderState:
         """
         if may_be_same_replica(progress.key, replica) or progress.fetched_ms is None:
             return False
-        return now_ms - progress.active_ms <= self._settings.check_quorum_timeout_ms
+        return now_ms - progress.active_ms <= self._config.check_quorum_timeout_ms
 
     def has_twin(self, replica: ReplicaKey, voters: VoterSet, now_ms: int) -> bool:
         """Return whether an active voter has the id of `replica`, but is a different node."""
@@ -102,7 +100,7 @@ class LeaderState:
         progress = self._of(replica, voters, now_ms)
         if progress is not None:
             progress.active_ms, progress.key = now_ms, replica
-            progress.begin_due_ms = now_ms + self._settings.begin_epoch_timeout_ms
+            progress.begin_due_ms = now_ms + self._config.begin_epoch_timeout_ms
 
     def on_fetch(self, replica: ReplicaKey, voters: VoterSet, offset: int, end_offset: int, now_ms: int) -> None:
         """Record that a replica has durably stored everything below `offset`, while the leader's log ends at
@@ -137,7 +135,7 @@ class LeaderState:
         if needed <= 0:
             return None
         times = sorted((progress.active_ms for _, progress in self.other_voters(voters)), reverse=True)
-        return times[needed - 1] + self._settings.check_quorum_timeout_ms
+        return times[needed - 1] + self._config.check_quorum_timeout_ms
 
     def successors(self, voters: VoterSet) -> tuple[ReplicaKey, ...]:
         """The other voters, the most advanced first."""
@@ -149,7 +147,7 @@ class LeaderState:
         progress = self._observers.get(replica)
         if progress is None or progress.caught_up_ms is None:
             return False
-        return progress.offset >= end_offset or now_ms - progress.caught_up_ms <= self._settings.fetch_timeout_ms
+        return progress.offset >= end_offset or now_ms - progress.caught_up_ms <= self._config.fetch_timeout_ms
 
     def is_observer(self, replica: ReplicaKey) -> bool:
         return replica in self._observers

@@ -178,8 +178,8 @@ class Leading:
             self._complete_delayed(token)
         for voter, progress in state.other_voters(replica.voters):
             if replica.now_ms >= progress.begin_due_ms:
-                progress.begin_due_ms = replica.now_ms + replica.settings.begin_epoch_timeout_ms
-                peer = voter.peer(replica.settings.listener)
+                progress.begin_due_ms = replica.now_ms + replica.configs.begin_epoch_timeout_ms
+                peer = voter.peer(replica.configs.listener)
                 if peer is not None:
                     replica.send(peer, BeginEpochRequest(replica.epoch, replica.me.id, voter.key, replica.endpoints))
         resign_at_ms = state.resign_at_ms(replica.voters)

@@ -36,7 +36,7 @@ from kcli_server.raft.events import (
 from kcli_server.raft.following import Following
 from kcli_server.raft.leading import Leading
 from kcli_server.raft.log_view import LogView
-from kcli_server.raft.raft_settings import RaftSettings
+from kcli_server.raft.raft_configs import RaftConfig
 from kcli_server.raft.replica_state import ReplicaState
 from kcli_server.raft.roles import Leader
 from kcli_server.raft.rpc import (
@@ -82,7 +82,7 @@ class RaftNode:
         history: VoterHistory,
         *,
         jitter: Callable[[int], int],
-        settings: RaftSettings | None = None,
+        config: RaftConfig | None = None,
         bootstrap: Sequence[RaftPeer] = (),
         endpoints: tuple[Endpoint, ...] = (),
     ) -> None:
@@ -97,7 +97,7 @@ class RaftNode:
             state,
             log,
             history,
-            settings=settings or RaftSettings(),
+            config=config or RaftConfig(),
             jitter=jitter,
             bootstrap=bootstrap,
             endpoints=endpoints,

@@ -13,7 +13,7 @@ from kcli_server.raft.effects import AppendControl, Effect, Follow, Lead, Persis
 from kcli_server.raft.election_state import ElectionState
 from kcli_server.raft.leader_state import LeaderState
 from kcli_server.raft.log_view import LogView, is_more_up_to_date
-from kcli_server.raft.raft_settings import RaftSettings
+from kcli_server.raft.raft_configs import RaftConfig
 from kcli_server.raft.roles import Ballot, Candidate, Follower, Leader, Prospective, Resigned, Role, Unattached
 from kcli_server.raft.rpc import OffsetAndEpoch, Request
 from kcli_server.raft.voters import Endpoint, RaftPeer, ReplicaKey, VoterHistory, VoterSet, may_be_same_replica
@@ -27,7 +27,7 @@ class ReplicaState:
         log: LogView,
         history: VoterHistory,
         *,
-        settings: RaftSettings,
+        config: RaftConfig,
         jitter: Callable[[int], int],
         bootstrap: Sequence[RaftPeer],
         endpoints: tuple[Endpoint, ...],
@@ -36,7 +36,7 @@ class ReplicaState:
         self.state = state
         self.log = log
         self.history = history
-        self.settings, self.jitter = settings, jitter
+        self.configs, self.jitter = config, jitter
         self.bootstrap, self.endpoints = tuple(bootstrap), endpoints
         self.role: Role = Unattached(None)
         self.now_ms = 0
@@ -88,7 +88,7 @@ class ReplicaState:
 
     def voter_peer(self, node: NodeId) -> RaftPeer | None:
         voter = self.voters.get(node)
-        return None if voter is None else voter.peer(self.settings.listener)
+        return None if voter is None else voter.peer(self.configs.listener)
 
     def is_addressed(self, key: ReplicaKey | None) -> bool:
         """Return whether a request's target `key` may be this replica, rather than another node or directory."""
@@ -102,7 +102,7 @@ class ReplicaState:
 
     def election_timeout_ms(self) -> int:
         """Return the deadline of an election that begins now: a random one to two election timeouts from now."""
-        return self.now_ms + self.settings.election_timeout_ms + self.jitter(self.settings.election_timeout_ms)
+        return self.now_ms + self.configs.election_timeout_ms + self.jitter(self.configs.election_timeout_ms)
 
     # Transitions between roles.
 
@@ -115,9 +115,9 @@ class ReplicaState:
         if leader == self.me.id:
             self.role = Resigned(self.election_timeout_ms(), self._others(), dict.fromkeys(self._peers(), self.now_ms))
         elif leader is not None:
-            self.role = Follower(leader, self.voter_peer(leader), self.now_ms + self.settings.fetch_timeout_ms)
+            self.role = Follower(leader, self.voter_peer(leader), self.now_ms + self.configs.fetch_timeout_ms)
         else:  # look for a leader soon: a pre-vote does not disturb voters that have a leader
-            soon = self.now_ms + self.settings.retry_backoff_ms + self.jitter(self.settings.election_timeout_ms // 8)
+            soon = self.now_ms + self.configs.retry_backoff_ms + self.jitter(self.configs.election_timeout_ms // 8)
             self.role = Unattached(soon if self.is_electable else None)
         if self.is_voter and len(self.voters) == 1 and self.has_won(self._ballot()):
             self.to_prospective()
@@ -146,7 +146,7 @@ class ReplicaState:
         assert epoch >= self.epoch
         assert leader_id != self.me.id
         voted = self.state.voted if epoch == self.epoch else None
-        deadline = self.now_ms + self.settings.fetch_timeout_ms
+        deadline = self.now_ms + self.configs.fetch_timeout_ms
         peer = leader or self.voter_peer(leader_id)
         self._enter(Follower(leader_id, peer, deadline), ElectionState(epoch, leader_id, voted))
 
@@ -178,7 +178,7 @@ class ReplicaState:
         assert isinstance(self.role, Candidate)
         granting = sorted(self.role.ballot.granted)
         start = self.log.end_offset
-        role = Leader(LeaderState(self.me, self.epoch, start, self.settings, self.now_ms))
+        role = Leader(LeaderState(self.me, self.epoch, start, self.configs, self.now_ms))
         self.state = ElectionState(self.epoch, self.me.id, None)
         self.role = role
         self.emit(Persist(self.state))

@@ -51,7 +51,7 @@ class VoterChanges:
     def add(self, token: Token, request: AddVoterRequest) -> None:
         """Add a voter once it is known to support the kraft.version and has caught up with the log."""
         replica = self._replica
-        voter, listener = request.voter, replica.settings.listener
+        voter, listener = request.voter, replica.configs.listener
         peer = voter.peer(listener)
         error, message = self._refusal("adding", voter.key)
         if error is ErrorCode.NONE and peer is None:
@@ -111,7 +111,7 @@ class VoterChanges:
         if error is not ErrorCode.NONE:
             self._respond(token, error, message)
             return
-        self._pending = _PendingChange(token, replica.now_ms + replica.settings.request_timeout_ms)
+        self._pending = _PendingChange(token, replica.now_ms + replica.configs.request_timeout_ms)
         self._append(self._pending, replica.voters.without(request.voter.id))
 
     def update(self, token: Token, request: UpdateVoterRequest) -> None:
@@ -125,7 +125,7 @@ class VoterChanges:
             error = ErrorCode.VOTER_NOT_FOUND
         elif error is ErrorCode.NONE and (
             not voter.min_kraft_version <= version <= voter.max_kraft_version
-            or voter.peer(replica.settings.listener) is None
+            or voter.peer(replica.configs.listener) is None
         ):
             error = ErrorCode.INVALID_REQUEST
         if error is ErrorCode.NONE:

@@ -81,7 +81,7 @@ class Voting:
         if ballot is None or request.voter.id not in ballot.due_ms:
             return
         if response.error is not ErrorCode.NONE:
-            ballot.due_ms[request.voter.id] = replica.now_ms + replica.settings.retry_backoff_ms
+            ballot.due_ms[request.voter.id] = replica.now_ms + replica.configs.retry_backoff_ms
             return
         del ballot.due_ms[request.voter.id]
         (ballot.granted if response.granted else ballot.refused).add(request.voter.id)
@@ -103,7 +103,7 @@ class Voting:
         match replica.role:
             case Candidate(lost=False) as candidate:
                 candidate.lost = True
-                wait_ms = 1 + replica.jitter(replica.settings.election_backoff_max_ms)
+                wait_ms = 1 + replica.jitter(replica.configs.election_backoff_max_ms)
                 candidate.deadline_ms = replica.now_ms + wait_ms
             case Prospective():
                 self._abandon_election()
@@ -119,7 +119,7 @@ class Voting:
     def on_vote_failed(self, request: VoteRequest) -> None:
         ballot = self._ballot_of(request)
         if ballot is not None and request.voter.id in ballot.due_ms:
-            ballot.due_ms[request.voter.id] = self._replica.now_ms + self._replica.settings.retry_backoff_ms
+            ballot.due_ms[request.voter.id] = self._replica.now_ms + self._replica.configs.retry_backoff_ms
 
     def _ballot_of(self, request: VoteRequest) -> Ballot | None:
         replica = self._replica
@@ -151,7 +151,7 @@ class Voting:
     def _peer(self, request: BeginEpochRequest | EndEpochRequest) -> RaftPeer | None:
         """Return the leader's address from its request, or None, as older senders include no endpoints."""
         for endpoint in request.endpoints:
-            if endpoint.name == self._replica.settings.listener or len(request.endpoints) == 1:
+            if endpoint.name == self._replica.configs.listener or len(request.endpoints) == 1:
                 return RaftPeer(request.leader_id, endpoint.host, endpoint.port)
         return None
 
@@ -182,18 +182,18 @@ class Voting:
         role = replica.role
         if isinstance(role, Follower) and role.leader == peer:
             role.fetched = False
-            wait_ms = replica.jitter(GONE_JITTER * replica.settings.retry_backoff_ms) if replica.is_electable else 0
+            wait_ms = replica.jitter(GONE_JITTER * replica.configs.retry_backoff_ms) if replica.is_electable else 0
             role.deadline_ms = min(role.deadline_ms, replica.now_ms + wait_ms)
 
     def _rank_ms(self, request: EndEpochRequest) -> int:
         """Return this node's election delay by its rank among the successors: 0 for the first, then doubling."""
-        settings = self._replica.settings
+        configs = self._replica.configs
         names = [successor.id for successor in request.successors]
         rank = names.index(self._replica.me.id) if self._replica.me.id in names else len(names)
         if rank == 0:
             return 0
-        longest = settings.election_backoff_max_ms
-        return min(longest, settings.retry_backoff_ms << rank) + self._replica.jitter(settings.retry_backoff_ms)
+        longest = configs.election_backoff_max_ms
+        return min(longest, configs.retry_backoff_ms << rank) + self._replica.jitter(configs.retry_backoff_ms)
 
     def run_due_work(self) -> None:
         """Do what is due: stand for election, resend requests to voters that have not responded, enter the next
@@ -234,7 +234,7 @@ class Voting:
         for node, due in ballot.due_ms.items():
             if replica.now_ms < due:
                 continue
-            ballot.due_ms[node] = replica.now_ms + replica.settings.request_timeout_ms
+            ballot.due_ms[node] = replica.now_ms + replica.configs.request_timeout_ms
             peer, voter = replica.voter_peer(node), replica.voters.get(node)
             if peer is not None and voter is not None:
                 pre_vote = isinstance(replica.role, Prospective)
@@ -245,7 +245,7 @@ class Voting:
         for node, due in resigned.due_ms.items():
             if replica.now_ms < due:
                 continue
-            resigned.due_ms[node] = replica.now_ms + replica.settings.request_timeout_ms
+            resigned.due_ms[node] = replica.now_ms + replica.configs.request_timeout_ms
             peer = replica.voter_peer(node)
             if peer is not None:
                 request = EndEpochRequest(replica.epoch, replica.me.id, resigned.successors, replica.endpoints)

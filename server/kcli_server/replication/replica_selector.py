@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
 from kcli_protocol.ids import NodeId
-from kcli_server.model.settings.broker_replication import LEADER_SELECTOR, RACK_AWARE_SELECTOR
+from kcli_server.model.configs.broker_replication import LEADER_SELECTOR, RACK_AWARE_SELECTOR
 
 
 class Readable(NamedTuple):

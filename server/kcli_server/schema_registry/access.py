@@ -21,7 +21,7 @@ from kcli_security.security_error import SecurityError
 from kcli_server.background.jobs import run_in_thread
 from kcli_server.broker.broker import Broker
 from kcli_server.model.client_addresses import java_address
-from kcli_server.model.settings.validators import host_and_port
+from kcli_server.model.configs.validators import host_and_port
 from kcli_server.net.http_server import HttpRequest
 from kcli_server.ports import Tls
 from kcli_server.schema_registry.core.errors import Code, RegistryError
@@ -33,7 +33,7 @@ from kcli_server.security.sasl_mechanisms import Plain
 
 logger = logging.getLogger(__name__)
 
-SETTING = "schema.registry.security.listener.name"
+CONFIG = "schema.registry.security.listener.name"
 ANONYMOUS = "ANONYMOUS"
 PASSWORD_QUEUE = "logins"  # the queue of the thread that hashes passwords
 MAX_CACHED_PASSWORDS = 1_000
@@ -173,10 +173,10 @@ def _protecting_listener(broker: Broker) -> ListenerAccess | None:
     config = broker.config
     security = broker.listener_security
     names = [listener.name for listener in config.listeners if listener.name not in config.controller_listener_names]
-    if chosen_name := config.word(SETTING).upper():
+    if chosen_name := config.word(CONFIG).upper():
         if chosen_name not in names:
             raise SecurityError(
-                f"{SETTING}={chosen_name}: the broker has no such listener", f"It has {', '.join(names)}."
+                f"{CONFIG}={chosen_name}: the broker has no such listener", f"It has {', '.join(names)}."
             )
         names = [chosen_name]
     listener = next(filter(None, map(security.access, names)), None)
@@ -184,6 +184,6 @@ def _protecting_listener(broker: Broker) -> ListenerAccess | None:
         raise SecurityError(
             f"No client could authenticate to the schema registry: listener {listener.listener} has none of "
             f"{', '.join(_MECHANISMS)}",
-            f"Specify another listener in {SETTING}.",
+            f"Specify another listener in {CONFIG}.",
         )
     return listener

@@ -98,7 +98,7 @@ class SchemasTopic:
 
     @property
     def max_batch_bytes(self) -> int:
-        return self._broker.log_settings(TOPIC).max_message_bytes
+        return self._broker.log_configs(TOPIC).max_message_bytes
 
     async def follow(self, is_ready: Callable[[], bool]) -> None:
         """Read new records as they arrive, so that even an idle node knows the assigned ids. Never returns."""
@@ -165,7 +165,7 @@ class SchemasTopic:
         """Return whether loading has taken longer than delete.retention.ms, so that tombstones may have been
         compacted.
         """
-        retention_ms = self._broker.log_settings(TOPIC).delete_retention_ms
+        retention_ms = self._broker.log_configs(TOPIC).delete_retention_ms
         since_ms = self._loading_since_ms
         return since_ms is not None and self._broker.clock.now_ms() - since_ms > retention_ms
 
@@ -234,7 +234,7 @@ class SchemasTopic:
         return self._awaited is not None and self._awaited.replayed == self._awaited.sent
 
     def _check_compacted(self) -> None:
-        if "delete" in self._broker.log_settings(TOPIC).cleanup_policy:
+        if "delete" in self._broker.log_configs(TOPIC).cleanup_policy:
             raise UnusableTopic(
                 f"{TOPIC} would lose old schemas: its cleanup.policy is not compact. "
                 f"Set it: kcli configs --alter --topic {TOPIC} --add-config cleanup.policy=compact"
@@ -243,9 +243,9 @@ class SchemasTopic:
     async def _create(self) -> Topic:
         """Create `_schemas`, with as many replicas as `__consumer_offsets`."""
         replicas = self._broker.config.number("offsets.topic.replication.factor")
-        settings = {"cleanup.policy": "compact", "unclean.leader.election.enable": "false"}
+        configs = {"cleanup.policy": "compact", "unclean.leader.election.enable": "false"}
         definition = CreatableTopic(
-            TOPIC, 1, replicas, configs=[CreatableTopicConfig(*config) for config in settings.items()]
+            TOPIC, 1, replicas, configs=[CreatableTopicConfig(*config) for config in configs.items()]
         )
         result = (await self._broker.topic_creation.create([definition])).get(TOPIC)
         if result is not None and result.error_code not in CREATED:

@@ -12,7 +12,7 @@ from kcli_server.security import certificate_names
 SUBJECT, ALTERNATIVES = "ssl.allow.dn.changes", "ssl.allow.san.changes"
 
 
-def check(old: str, new: str, settings: Mapping[str, str]) -> None:
+def check(old: str, new: str, configs: Mapping[str, str]) -> None:
     """Check that a new certificate has the old one's subject and SANs, unless the configs permit changes.
 
     Raises SecurityError, with Kafka's messages.
@@ -22,16 +22,16 @@ def check(old: str, new: str, settings: Mapping[str, str]) -> None:
     if old == new:
         return
     before, after = _subject(old), _subject(new)
-    if not _permits(settings, SUBJECT) and before.casefold() != after.casefold():
+    if not _permits(configs, SUBJECT) and before.casefold() != after.casefold():
         raise SecurityError(f"Keystore DistinguishedName does not match: existing={{DN={before}}}, new={{DN={after}}}")
     names, new_names = _alternatives(old), _alternatives(new)
-    if not _permits(settings, ALTERNATIVES) and not names <= new_names:
+    if not _permits(configs, ALTERNATIVES) and not names <= new_names:
         lists = (f"[{', '.join(sorted(each_names))}]" for each_names in (names, new_names))
         raise SecurityError("Keystore SubjectAltNames do not match: existing={{SAN={}}}, new={{SAN={}}}".format(*lists))
 
 
-def _permits(settings: Mapping[str, str], name: str) -> bool:
-    return settings.get(name, "false").strip().lower() == "true"
+def _permits(configs: Mapping[str, str], name: str) -> bool:
+    return configs.get(name, "false").strip().lower() == "true"
 
 
 def _subject(chain: str) -> str:

@@ -14,10 +14,10 @@ from kcli_protocol.errors import Rejected
 from kcli_protocol.values import value_class
 from kcli_security import jaas, kerberos, login, oauthbearer, tls
 from kcli_security.security_error import SecurityError
+from kcli_server.model.configs.broker import BROKER
+from kcli_server.model.configs.definition import Value, parse
+from kcli_server.model.configs.effective import default_of
 from kcli_server.model.listener_config import Listener
-from kcli_server.model.settings.broker import BROKER
-from kcli_server.model.settings.definition import Value, parse
-from kcli_server.model.settings.effective import default_of
 from kcli_server.security import bearer_tokens
 from kcli_server.security.certificate_names import PrincipalRules
 from kcli_server.security.kerberos_names import KerberosNames
@@ -78,29 +78,29 @@ class NodeCredentials:
 
     mechanism  the SASL mechanism; None if the listener does not use SASL
     options    the options of the JAAS entry
-    settings   the configs of the listener, such as those for bearer tokens
+    configs    the configs of the listener, such as those for bearer tokens
     """
 
     tls: ssl.SSLContext | None
     mechanism: str | None
     options: Mapping[str, str] = field(repr=False)
-    settings: Mapping[str, str] = field(repr=False)
+    configs: Mapping[str, str] = field(repr=False)
 
 
 def listener_access(texts: Texts, listener: Listener) -> ListenerAccess:
     """Build a listener's TLS and SASL configuration. Raises SecurityError if a config or a keystore is unusable."""
-    settings = settings_of(texts, listener)
-    _refuse_plugins(settings, listener)
-    for name in settings.keys() & BROKER.keys():  # configs with the listener's prefix have not been validated yet
-        _value(settings, name)
+    configs = configs_of(texts, listener)
+    _refuse_plugins(configs, listener)
+    for name in configs.keys() & BROKER.keys():  # configs with the listener's prefix have not been validated yet
+        _value(configs, name)
     has_sasl = listener.protocol.startswith("SASL")
-    context = tls.server_context(settings) if listener.protocol.endswith("SSL") else None
-    mechanisms = _words(settings, MECHANISMS) if has_sasl else ()
+    context = tls.server_context(configs) if listener.protocol.endswith("SSL") else None
+    mechanisms = _words(configs, MECHANISMS) if has_sasl else ()
     for mechanism in mechanisms:
         _check_mechanism(mechanism, f"sasl.enabled.mechanisms of listener {listener.name}")
     accounts = {}
     if "PLAIN" in mechanisms:
-        entry = _entry(settings, listener, "PLAIN")
+        entry = _entry(configs, listener, "PLAIN")
         if entry is None:
             name = f"{PREFIX}{listener.name.lower()}.plain.sasl.jaas.config"
             raise SecurityError(
@@ -113,24 +113,24 @@ def listener_access(texts: Texts, listener: Listener) -> ListenerAccess:
     return ListenerAccess(
         listener=listener.name,
         tls=context,
-        rules=PrincipalRules(settings.get("ssl.principal.mapping.rules", "DEFAULT")),
-        mechanisms={mechanism: _number(settings, "connections.max.reauth.ms", mechanism) for mechanism in mechanisms},
+        rules=PrincipalRules(configs.get("ssl.principal.mapping.rules", "DEFAULT")),
+        mechanisms={mechanism: _number(configs, "connections.max.reauth.ms", mechanism) for mechanism in mechanisms},
         accounts=accounts,
-        tokens=_tokens(settings, listener) if oauthbearer.MECHANISM in mechanisms else None,
-        tickets=_tickets(settings, listener) if kerberos.MECHANISM in mechanisms else None,
-        max_receive_bytes=_number(settings, "sasl.server.max.receive.size"),
-        failure_delay_ms=_number(settings, "connection.failed.authentication.delay.ms"),
+        tokens=_tokens(configs, listener) if oauthbearer.MECHANISM in mechanisms else None,
+        tickets=_tickets(configs, listener) if kerberos.MECHANISM in mechanisms else None,
+        max_receive_bytes=_number(configs, "sasl.server.max.receive.size"),
+        failure_delay_ms=_number(configs, "connection.failed.authentication.delay.ms"),
     )
 
 
-def _tokens(settings: Texts, listener: Listener) -> bearer_tokens.TokenValidator:
+def _tokens(configs: Texts, listener: Listener) -> bearer_tokens.TokenValidator:
     from kcli_server.security import published_keys, token_validators
 
-    mechanism_settings = _for_mechanism(settings, oauthbearer.MECHANISM)
-    options = jaas.options(_entry(settings, listener, oauthbearer.MECHANISM) or "")
-    if not _has_signed_tokens(mechanism_settings):
+    mechanism_configs = _for_mechanism(configs, oauthbearer.MECHANISM)
+    options = jaas.options(_entry(configs, listener, oauthbearer.MECHANISM) or "")
+    if not _has_signed_tokens(mechanism_configs):
         return token_validators.UnsecuredTokenValidator(options)
-    validator_class = mechanism_settings.get(JWT_VALIDATOR, "")
+    validator_class = mechanism_configs.get(JWT_VALIDATOR, "")
     if validator_class and not (
         validator_class.startswith(KAFKAS) and validator_class.rpartition(".")[2] in JWT_VALIDATORS
     ):
@@ -140,11 +140,11 @@ def _tokens(settings: Texts, listener: Listener) -> bearer_tokens.TokenValidator
             "Remove it if it is enough to check the signature, issuer, audience and times of a token.",
         )
     address = published_keys.KeySetAddress(
-        mechanism_settings.get("sasl.oauthbearer.jwks.endpoint.url", ""),
+        mechanism_configs.get("sasl.oauthbearer.jwks.endpoint.url", ""),
         {name: text for name, text in options.items() if name.startswith("ssl.")},
     )
     refresh_s, backoff_s, backoff_max_s = (
-        _number(mechanism_settings, name) / 1000
+        _number(mechanism_configs, name) / 1000
         for name in (
             "sasl.oauthbearer.jwks.endpoint.refresh.ms",
             "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms",
@@ -153,15 +153,15 @@ def _tokens(settings: Texts, listener: Listener) -> bearer_tokens.TokenValidator
     )
     if is_file := address.file is not None:  # so that a key that is removed from the file soon becomes invalid
         refresh_s = min(refresh_s, FILE_REFRESH_S)
-    audience = _words(mechanism_settings, AUDIENCE)
-    accepts_any_audience = not audience and _value(mechanism_settings, ANY_AUDIENCE)
+    audience = _words(mechanism_configs, AUDIENCE)
+    accepts_any_audience = not audience and _value(mechanism_configs, ANY_AUDIENCE)
     return token_validators.SignedTokenValidator(
         keys=published_keys.PublishedKeys(address.read, refresh_s, backoff_s, backoff_max_s, now=is_file),
         audience=None if accepts_any_audience else audience,
-        issuer=mechanism_settings.get(ISSUER) or None,
-        skew_s=_number(mechanism_settings, "sasl.oauthbearer.clock.skew.seconds"),
-        subject=mechanism_settings.get("sasl.oauthbearer.sub.claim.name", "sub"),
-        scope=mechanism_settings.get("sasl.oauthbearer.scope.claim.name", "scope"),
+        issuer=mechanism_configs.get(ISSUER) or None,
+        skew_s=_number(mechanism_configs, "sasl.oauthbearer.clock.skew.seconds"),
+        subject=mechanism_configs.get("sasl.oauthbearer.sub.claim.name", "sub"),
+        scope=mechanism_configs.get("sasl.oauthbearer.scope.claim.name", "scope"),
     )
 
 
@@ -169,11 +169,11 @@ def unverified_claims(texts: Texts, listener: Listener) -> list[str]:
     """Return Kafka's error message for each claim of signed tokens (aud, iss) that the configs neither check nor
     waive.
     """
-    settings: Texts = settings_of(texts, listener)
-    if not listener.protocol.startswith("SASL") or oauthbearer.MECHANISM not in _words(settings, MECHANISMS):
+    configs: Texts = configs_of(texts, listener)
+    if not listener.protocol.startswith("SASL") or oauthbearer.MECHANISM not in _words(configs, MECHANISMS):
         return []
-    settings = _for_mechanism(settings, oauthbearer.MECHANISM)
-    if not _has_signed_tokens(settings):
+    configs = _for_mechanism(configs, oauthbearer.MECHANISM)
+    if not _has_signed_tokens(configs):
         return []
     claims = (
         ("audience", "aud", AUDIENCE, ANY_AUDIENCE, "the audience(s) that identify this cluster"),
@@ -184,16 +184,16 @@ def unverified_claims(texts: Texts, listener: Listener) -> list[str]:
         f'("{claim}") claim can be verified, but it was not set. Set "{expected}" to {value}, or set "{waiver}" to '
         f"true to accept tokens regardless of their {name}."
         for name, claim, expected, waiver, value in claims
-        if not _value(settings, expected) and not _value(settings, waiver)
+        if not _value(configs, expected) and not _value(configs, waiver)
     ]
 
 
-def _has_signed_tokens(mechanism_settings: Texts) -> bool:
-    return mechanism_settings.get(VALIDATOR, "").rpartition(".")[2] == SIGNED
+def _has_signed_tokens(mechanism_configs: Texts) -> bool:
+    return mechanism_configs.get(VALIDATOR, "").rpartition(".")[2] == SIGNED
 
 
-def _tickets(settings: Texts, listener: Listener) -> KerberosAccess:
-    options = jaas.options(_entry(settings, listener, kerberos.MECHANISM) or "")
+def _tickets(configs: Texts, listener: Listener) -> KerberosAccess:
+    options = jaas.options(_entry(configs, listener, kerberos.MECHANISM) or "")
     key_file = options.get("keyTab")
     principal = options.get("principal")
     if not key_file or not principal:
@@ -203,21 +203,21 @@ def _tickets(settings: Texts, listener: Listener) -> KerberosAccess:
             'Krb5LoginModule required useKeyTab=true storeKey=true keyTab="..." principal="kafka/HOST@REALM";',
         )
     kerberos.Server(key_file, principal)  # raises now if the key is missing, not at the first authentication
-    rules = _words(settings, "sasl.kerberos.principal.to.local.rules")
+    rules = _words(configs, "sasl.kerberos.principal.to.local.rules")
     return KerberosAccess(
         key_file, principal, KerberosNames(rules, kerberos.default_realm() or principal.rpartition("@")[2])
     )
 
 
-def node_credentials(texts: Texts, listener: Listener, mechanism_setting: str) -> NodeCredentials:
+def node_credentials(texts: Texts, listener: Listener, mechanism_config: str) -> NodeCredentials:
     """Build the TLS and SASL configuration for connecting to this listener on other nodes. Raises SecurityError."""
-    settings = settings_of(texts, listener)
-    context = tls.client_context(settings) if listener.protocol.endswith("SSL") else None
+    configs = configs_of(texts, listener)
+    context = tls.client_context(configs) if listener.protocol.endswith("SSL") else None
     if not listener.protocol.startswith("SASL"):
         return NodeCredentials(context, None, {}, {})
-    mechanism = settings.get(mechanism_setting, str(BROKER[mechanism_setting].default))
-    _check_mechanism(mechanism, mechanism_setting)
-    entry = _entry(settings, listener, mechanism)
+    mechanism = configs.get(mechanism_config, str(BROKER[mechanism_config].default))
+    _check_mechanism(mechanism, mechanism_config)
+    entry = _entry(configs, listener, mechanism)
     options = jaas.options(entry or "")
     if mechanism not in (oauthbearer.MECHANISM, kerberos.MECHANISM) and (
         "username" not in options or "password" not in options
@@ -226,17 +226,17 @@ def node_credentials(texts: Texts, listener: Listener, mechanism_setting: str) -
         raise SecurityError(
             f"This node cannot authenticate to listener {listener.name} of other nodes: {name} has no username and "
             "password",
-            f"Add them, as for a client, or change {mechanism_setting}.",
+            f"Add them, as for a client, or change {mechanism_config}.",
         )
-    mechanism_settings = _for_mechanism(settings, mechanism)
+    mechanism_configs = _for_mechanism(configs, mechanism)
     if mechanism == oauthbearer.MECHANISM:
         from kcli_security import token_sources
 
-        token_sources.token_source(mechanism_settings, options)  # raises now if no token can be obtained
-    return NodeCredentials(context, mechanism, options, mechanism_settings)
+        token_sources.token_source(mechanism_configs, options)  # raises now if no token can be obtained
+    return NodeCredentials(context, mechanism, options, mechanism_configs)
 
 
-def settings_of(texts: Texts, listener: Listener) -> dict[str, str]:
+def configs_of(texts: Texts, listener: Listener) -> dict[str, str]:
     """The configs for one listener, without its prefix."""
     prefix = f"{PREFIX}{listener.name.lower()}."
     common = {name: text for name, text in texts.items() if not name.startswith(PREFIX)}
@@ -247,8 +247,8 @@ def settings_of(texts: Texts, listener: Listener) -> dict[str, str]:
     return common | {name.removeprefix(prefix): text for name, text in texts.items() if name.startswith(prefix)}
 
 
-def _refuse_plugins(settings: Texts, listener: Listener) -> None:
-    trust_manager = settings.get(TRUST_MANAGER, "")
+def _refuse_plugins(configs: Texts, listener: Listener) -> None:
+    trust_manager = configs.get(TRUST_MANAGER, "")
     if (
         listener.protocol.endswith("SSL")
         and trust_manager
@@ -259,10 +259,10 @@ def _refuse_plugins(settings: Texts, listener: Listener) -> None:
             "certificates that it would reject",
             "Remove it: certificates are checked by PKIX.",
         )
-    for name, text in settings.items():
-        plugin_setting = next((setting for setting in PLUGINS if name.endswith(setting)), None)
+    for name, text in configs.items():
+        plugin_config = next((config for config in PLUGINS if name.endswith(config)), None)
         is_supported = text.startswith(KAFKAS) and text.rpartition(".")[2] in KNOWN
-        if plugin_setting is not None and text and text != BROKER[plugin_setting].default and not is_supported:
+        if plugin_config is not None and text and text != BROKER[plugin_config].default and not is_supported:
             raise SecurityError(
                 f"{name}={text} cannot be loaded here. Without it, listener {listener.name} could accept clients that "
                 "it would reject",
@@ -270,14 +270,14 @@ def _refuse_plugins(settings: Texts, listener: Listener) -> None:
             )
 
 
-def _check_mechanism(mechanism: str, setting: str) -> None:
+def _check_mechanism(mechanism: str, config: str) -> None:
     if mechanism not in login.MECHANISMS:
-        raise SecurityError(f"{setting}: {mechanism} is not supported", f"Choose from {', '.join(login.MECHANISMS)}.")
+        raise SecurityError(f"{config}: {mechanism} is not supported", f"Choose from {', '.join(login.MECHANISMS)}.")
 
 
-def _entry(settings: Texts, listener: Listener, mechanism: str) -> str | None:
+def _entry(configs: Texts, listener: Listener, mechanism: str) -> str | None:
     """The JAAS entry of a mechanism, from the configs or from the file that Java would read."""
-    entry = _of_mechanism(settings, mechanism, "sasl.jaas.config")
+    entry = _of_mechanism(configs, mechanism, "sasl.jaas.config")
     if not entry:
         return jaas.entry_in_file(os.environ, mechanism, f"{listener.name.lower()}.{SECTION}", SECTION)
     module = next(iter(entry.split()), "")
@@ -290,34 +290,34 @@ def _entry(settings: Texts, listener: Listener, mechanism: str) -> str | None:
     return entry
 
 
-def _of_mechanism(settings: Texts, mechanism: str, name: str) -> str | None:
-    return settings.get(f"{mechanism.lower()}.{name}", settings.get(name))
+def _of_mechanism(configs: Texts, mechanism: str, name: str) -> str | None:
+    return configs.get(f"{mechanism.lower()}.{name}", configs.get(name))
 
 
-def _for_mechanism(settings: Texts, mechanism: str) -> Texts:
+def _for_mechanism(configs: Texts, mechanism: str) -> Texts:
     """A listener's configs for a mechanism. Those with the mechanism's name as a prefix take precedence."""
     prefix = f"{mechanism.lower()}."
     return {
-        **settings,
-        **{name.removeprefix(prefix): text for name, text in settings.items() if name.startswith(prefix)},
+        **configs,
+        **{name.removeprefix(prefix): text for name, text in configs.items() if name.startswith(prefix)},
     }
 
 
-def _value(settings: Texts, name: str, mechanism: str = "") -> Value:
-    text = _of_mechanism(settings, mechanism, name)
+def _value(configs: Texts, name: str, mechanism: str = "") -> Value:
+    text = _of_mechanism(configs, mechanism, name)
     try:
         return default_of(BROKER[name]) if text is None else parse(BROKER[name], text)
     except Rejected as refused:
         raise SecurityError(str(refused.message)) from None
 
 
-def _number(settings: Texts, name: str, mechanism: str = "") -> int:
-    value = _value(settings, name, mechanism)
+def _number(configs: Texts, name: str, mechanism: str = "") -> int:
+    value = _value(configs, name, mechanism)
     assert isinstance(value, int), name
     return value
 
 
-def _words(settings: Texts, name: str) -> tuple[str, ...]:
-    value = _value(settings, name)
+def _words(configs: Texts, name: str) -> tuple[str, ...]:
+    value = _value(configs, name)
     assert isinstance(value, tuple), name
     return value

@@ -15,8 +15,8 @@ from urllib.parse import urlsplit
 from urllib.request import Request, url2pathname
 
 from kcli_security import http_exchange, tls
+from kcli_security.config_values import file_text
 from kcli_security.security_error import SecurityError
-from kcli_security.setting_values import file_text
 from kcli_security.web_token import WebToken
 from kcli_server.security.key_sets import KeySet
 

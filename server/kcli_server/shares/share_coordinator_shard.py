@@ -28,7 +28,7 @@ T = TypeVar("T")
 
 
 @value_class
-class ShareCoordinatorSettings:
+class ShareCoordinatorConfig:
     """The number of updates between two snapshots of a state, and the time between checks for redundant records."""
 
     updates: int = 500
@@ -76,9 +76,9 @@ class StoredShareState:
 
 
 class ShareCoordinatorShard:
-    def __init__(self, settings: ShareCoordinatorSettings, exists: Callable[[UUID, int], bool]) -> None:
+    def __init__(self, config: ShareCoordinatorConfig, exists: Callable[[UUID, int], bool]) -> None:
         """`exists` says whether a topic has this partition at the time of the call."""
-        self._settings = settings
+        self._config = config
         self._exists = exists
         self.states: dict[SharePartitionKey, StoredShareState] = {}
         self._last_offset = 0
@@ -108,7 +108,7 @@ class ShareCoordinatorShard:
         """Do nothing: records of __share_group_state are never part of a transaction."""
 
     def on_loaded(self, now: Now) -> Decision[None]:
-        return Decision((), None, (Timer(UPKEEP, now.ms + self._settings.upkeep_ms),))
+        return Decision((), None, (Timer(UPKEEP, now.ms + self._config.upkeep_ms),))
 
     def on_timer(self, key: Hashable, now: Now) -> Decision[None]:
         """Delete redundant records, and rewrite old snapshots so that more of the log becomes redundant."""
@@ -117,10 +117,10 @@ class ShareCoordinatorShard:
         if any(stored.updates for stored in self.states.values()):
             for state_key, stored in self.states.items():
                 state = stored.state
-                if state.write_timestamp <= now.timestamp_ms - self._settings.upkeep_ms:
+                if state.write_timestamp <= now.timestamp_ms - self._config.upkeep_ms:
                     snapshot = replace(state, snapshot_epoch=state.snapshot_epoch + 1, write_timestamp=now.timestamp_ms)
                     records.append(TYPES.entry(SnapshotKey(*state_key), snapshot))
-        timer = Timer(UPKEEP, now.ms + self._settings.upkeep_ms)
+        timer = Timer(UPKEEP, now.ms + self._config.upkeep_ms)
         return Decision(tuple(records), None, (timer, DeleteBefore(oldest_offset)))
 
     # requests: the response has a result or an error for each share partition
@@ -255,7 +255,7 @@ class ShareCoordinatorShard:
         )
         batches = combine_batches((), write.batches, start_offset)
         update = UpdateValue(state.snapshot_epoch, leader_epoch, start_offset, batches, complete_count)
-        if stored.updates < self._settings.updates:
+        if stored.updates < self._config.updates:
             return TYPES.entry(UpdateKey(*write.key), update)
         snapshot = replace(
             _apply_update(state, update),

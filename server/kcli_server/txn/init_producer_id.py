@@ -46,7 +46,7 @@ def init_producer_id(
     transactional_id, current = request.transactional_id, request.current
     if not transactional_id:
         raise Rejected(ErrorCode.INVALID_REQUEST)
-    if not 0 < request.timeout_ms <= manager.settings.max_timeout_ms:
+    if not 0 < request.timeout_ms <= manager.configs.max_timeout_ms:
         raise Rejected(ErrorCode.INVALID_TRANSACTION_TIMEOUT)
     txn = manager.transactions.get(transactional_id)
     if txn is None:

@@ -16,7 +16,7 @@ from kcli_server.model.coordination import Decision, Entry, Now, Timer
 from kcli_server.txn.end_transaction import abort_transaction
 from kcli_server.txn.transaction_log_records import transaction_record
 from kcli_server.txn.transaction_metadata import COMPLETED, PREPARED, TransactionMetadata, TransactionState
-from kcli_server.txn.transaction_state_manager import SendMarkers, TransactionSettings, TransactionStateManager
+from kcli_server.txn.transaction_state_manager import SendMarkers, TransactionConfig, TransactionStateManager
 
 OVERDUE, EXPIRED = "overdue transactions", "expired transactional ids"  # timers
 MAX_DECISION_BYTES = 256 * 1024  # records of one decision; the next one continues
@@ -31,12 +31,12 @@ class TransactionCoordinatorShard(TransactionStateManager):
 
     def __init__(
         self,
-        settings: TransactionSettings,
+        config: TransactionConfig,
         transaction_version: Callable[[], int],
         belongs_here: Callable[[str], bool] = lambda transactional_id: True,
         ended_counts: Counter[str] | None = None,
     ) -> None:
-        super().__init__(settings, transaction_version)
+        super().__init__(config, transaction_version)
         self._belongs_here = belongs_here
         self._ended_counts = Counter() if ended_counts is None else ended_counts
         self._is_live = False  # the log is replayed
@@ -55,8 +55,8 @@ class TransactionCoordinatorShard(TransactionStateManager):
         markers = [SendMarkers(id_, txn) for id_, txn in self.transactions.items() if txn.state in PREPARED]
         self._misplaced_ids = frozenset(id_ for id_ in self.transactions if not self._belongs_here(id_))
         timers = (
-            Timer(OVERDUE, now.ms + (0 if self._misplaced_ids else self.settings.overdue_interval_ms)),
-            Timer(EXPIRED, now.ms + (0 if self._misplaced_ids else self.settings.expired_interval_ms)),
+            Timer(OVERDUE, now.ms + (0 if self._misplaced_ids else self.configs.overdue_interval_ms)),
+            Timer(EXPIRED, now.ms + (0 if self._misplaced_ids else self.configs.expired_interval_ms)),
         )
         return Decision((), None, (*timers, *markers))
 
@@ -64,12 +64,12 @@ class TransactionCoordinatorShard(TransactionStateManager):
         transactions = self.transactions.items()
         if key == OVERDUE:
             overdue_ids = (id_ for id_, txn in transactions if self._is_overdue(id_, txn, now.timestamp_ms))
-            interval_ms = self.settings.overdue_interval_ms
+            interval_ms = self.configs.overdue_interval_ms
             return _decide_for_each(
                 OVERDUE, now, interval_ms, overdue_ids, lambda id_: abort_transaction(self, now, id_)
             )
         expired_ids = (id_ for id_, txn in transactions if self._is_expired(id_, txn, now.timestamp_ms))
-        return _decide_for_each(EXPIRED, now, self.settings.expired_interval_ms, expired_ids, self._remove)
+        return _decide_for_each(EXPIRED, now, self.configs.expired_interval_ms, expired_ids, self._remove)
 
     def _is_overdue(self, transactional_id: str, txn: TransactionMetadata, timestamp_ms: int) -> bool:
         is_misplaced = transactional_id in self._misplaced_ids and txn.state is TransactionState.ONGOING
@@ -77,7 +77,7 @@ class TransactionCoordinatorShard(TransactionStateManager):
 
     def _is_expired(self, transactional_id: str, txn: TransactionMetadata, timestamp_ms: int) -> bool:
         is_misplaced = transactional_id in self._misplaced_ids
-        return txn.is_expired(timestamp_ms, 0 if is_misplaced else self.settings.expiration_ms)
+        return txn.is_expired(timestamp_ms, 0 if is_misplaced else self.configs.expiration_ms)
 
     def _remove(self, transactional_id: str) -> Decision[None]:
         return Decision((transaction_record(transactional_id, None, self.transaction_version()),), None)

@@ -18,7 +18,7 @@ R = TypeVar("R")
 
 
 @value_class
-class TransactionSettings:
+class TransactionConfig:
     """The configs of the transaction coordinator.
 
     max_timeout_ms       the longest transaction timeout that a client may request
@@ -44,9 +44,9 @@ class SendMarkers:
 class TransactionStateManager:
     """The transactions of one shard. `transaction_version` returns the cluster's current transaction.version."""
 
-    def __init__(self, settings: TransactionSettings, transaction_version: Callable[[], int]) -> None:
+    def __init__(self, config: TransactionConfig, transaction_version: Callable[[], int]) -> None:
         self.transactions: dict[str, TransactionMetadata] = {}
-        self.settings = settings
+        self.configs = config
         self.transaction_version = transaction_version
         self._previous_epochs: dict[str, tuple[int, int, int]] = {}  # by id: producer id, epoch, epoch before that
 

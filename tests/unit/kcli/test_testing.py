@@ -134,8 +134,8 @@ def register_schema(cluster, subject, schema):
 
 def test_test_cluster_has_no_initial_rebalance_delay(admin):
     names = ["group.initial.rebalance.delay.ms", "group.streams.initial.rebalance.delay.ms"]
-    (settings,) = admin.describe_configs([ConfigResource("broker", "0")], names).values()
-    assert {setting.name: setting.value for setting in settings} == dict.fromkeys(names, "0")
+    (configs,) = admin.describe_configs([ConfigResource("broker", "0")], names).values()
+    assert {config.name: config.value for config in configs} == dict.fromkeys(names, "0")
 
 
 def test_only_the_admin_of_a_secure_cluster_has_permissions(cluster):

@@ -141,7 +141,7 @@ LISTS = st.sampled_from([(), (1,), (1, 2, 3), (3, 2, 1), tuple(range(200))])
 PARTITIONS = st.builds(
     MetadataResponsePartition, partition_index=st.integers(0, 3), replica_nodes=LISTS, isr_nodes=LISTS
 )
-SETTINGS = st.builds(
+CONFIGS = st.builds(
     DescribeConfigsResourceResult,
     name=st.sampled_from(["a", "ab", "retention.ms"]),
     value=st.sampled_from([None, "", "1", "10"]),
@@ -149,7 +149,7 @@ SETTINGS = st.builds(
 )
 
 
-@given(st.lists(st.lists(PARTITIONS, max_size=5), max_size=4), st.lists(st.lists(SETTINGS, max_size=4), max_size=5))
+@given(st.lists(st.lists(PARTITIONS, max_size=5), max_size=4), st.lists(st.lists(CONFIGS, max_size=4), max_size=5))
 @settings(deadline=None)
 def test_repeated_array_elements_are_decoded_correctly(
     partitions: list[list[MetadataResponsePartition]], configs: list[list[DescribeConfigsResourceResult]]

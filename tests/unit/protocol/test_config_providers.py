@@ -59,7 +59,7 @@ def test_provider_configs_are_removed_from_the_result() -> None:
 def test_a_missing_value_is_an_error(text: str, why: str) -> None:
     with pytest.raises(BadProvider) as refused:
         resolved(text)
-    assert (str(refused.value), refused.value.setting) == (why, "x")
+    assert (str(refused.value), refused.value.config) == (why, "x")
 
 
 def test_allowed_paths_restricts_the_directory_provider() -> None:

@@ -81,15 +81,15 @@ def test_a_trust_store_of_jks_opens_without_a_password(key_jks: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("password", "key_password", "setting"),
+    ("password", "key_password", "config"),
     [("wrong", None, "ssl.keystore.password"), ("pencil1", None, "ssl.key.password"), (None, "x", "ssl.key.password")],
 )
 def test_wrong_store_or_key_password_error_names_the_config(
-    key_jks: str, password: str | None, key_password: str | None, setting: str
+    key_jks: str, password: str | None, key_password: str | None, config: str
 ) -> None:
     with pytest.raises(SecurityError, match=r"key\.jks cannot be opened with this password") as refused:
         stores.identity(key_jks, password, key_password)
-    assert refused.value.advice == f"Check {setting}."
+    assert refused.value.advice == f"Check {config}."
 
 
 def test_pem_config_value_is_accepted_without_line_breaks() -> None:

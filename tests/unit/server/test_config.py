@@ -92,7 +92,7 @@ def test_typed_config_values_come_from_the_file_or_the_default() -> None:
     assert (node.flag("auto.create.topics.enable"), node.flag("delete.topic.enable")) == (False, True)
     assert node.words("sasl.enabled.mechanisms") == ("PLAIN", "GSSAPI")
     assert node.word("compression.type") == "producer"
-    assert node.settings.value("num.partitions") == 3
+    assert node.configs.value("num.partitions") == 3
 
 
 def test_deprecated_broker_id_works_as_node_id_with_a_warning() -> None:
@@ -327,11 +327,11 @@ def test_advertised_addresses_may_differ_from_listening_ones() -> None:
 
 def test_values_come_from_config_providers() -> None:
     provider = "org.apache.kafka.common.config.provider.EnvVarConfigProvider"
-    settings = text(config_providers="env", config_providers_env_class=provider, log_dirs="${env:DIR}")
-    node = config.load(settings, "f", places=ValueSources({"DIR": "/d"}, read=str.encode))
+    configs = text(config_providers="env", config_providers_env_class=provider, log_dirs="${env:DIR}")
+    node = config.load(configs, "f", places=ValueSources({"DIR": "/d"}, read=str.encode))
     assert (node.log_dirs, node.warnings, node.notices) == (("/d",), (), ())
     with pytest.raises(ConfigError, match=r"f:6: log.dirs: there is no value for \$\{env:DIR\}"):
-        config.load(settings, "f", places=ValueSources({}, read=str.encode))
+        config.load(configs, "f", places=ValueSources({}, read=str.encode))
 
 
 def test_config_providers_are_rejected_without_value_sources() -> None:

@@ -29,11 +29,11 @@ def test_relative_log_dirs_are_resolved_against_the_current_directory(
     assert node_config.metadata_log_dir == f"{tmp_path}/data"
 
 
-@pytest.mark.parametrize("settings", ["log.dirs=data,link", "log.dirs=data\nmetadata.log.dir=link"])
+@pytest.mark.parametrize("configs", ["log.dirs=data,link", "log.dirs=data\nmetadata.log.dir=link"])
 def test_log_directory_listed_twice_through_a_symlink_is_rejected(
-    settings: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    configs: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    (tmp_path / "server.properties").write_text(f"{PROPERTIES}{settings}\n")
+    (tmp_path / "server.properties").write_text(f"{PROPERTIES}{configs}\n")
     (tmp_path / "data").mkdir()
     (tmp_path / "link").symlink_to("data")
     monkeypatch.chdir(tmp_path)

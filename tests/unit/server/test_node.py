@@ -209,7 +209,7 @@ async def test_altered_topic_config_is_applied_to_the_partition_log() -> None:
     change = AlterConfigsResource(TOPIC, "first", [AlterableConfig("max.message.bytes", 0, "500")])
     response = await world.ask(ApiKey.INCREMENTAL_ALTER_CONFIGS, IncrementalAlterConfigsRequest([change]))
     assert [result.error_code for result in response.responses] == [0]
-    assert world.node.broker.partition("first", 1).log.settings.max_message_bytes == 500
+    assert world.node.broker.partition("first", 1).log.configs.max_message_bytes == 500
     request = DescribeConfigsRequest([DescribeConfigsResource(TOPIC, "first", ["max.message.bytes"])])
     configs = (await world.ask(ApiKey.DESCRIBE_CONFIGS, request)).results[0].configs
     assert [(config.name, config.value, config.config_source) for config in configs] == [

@@ -116,8 +116,8 @@ async def test_requests_about_thousands_of_topics_do_not_block_the_event_loop() 
     await see("changing settings", IncrementalAlterConfigsRequest(changed))
     everywhere = AlterConfigsResource(BROKERS, "", [AlterableConfig("log.retention.ms", 0, "2000000")])
     await see("changing the default of all", IncrementalAlterConfigsRequest([everywhere]))
-    assert {log.settings.retention_ms for log in world.node.logs if log.topic.startswith("t-")} == {1_000_000}
-    assert {log.settings.retention_ms for log in world.node.logs if log.topic == "large"} == {2_000_000}
+    assert {log.configs.retention_ms for log in world.node.logs if log.topic.startswith("t-")} == {1_000_000}
+    assert {log.configs.retention_ms for log in world.node.logs if log.topic == "large"} == {2_000_000}
     quotas = [RequestEntryData([EntityData("client-id", name)], [OpData("producer_byte_rate", 1e6)]) for name in names]
     await see("quotas", AlterClientQuotasRequest(quotas))
     await see("deleting", DeleteTopicsRequest(topics=[DeleteTopicState(name) for name in names], timeout_ms=60_000))

@@ -29,8 +29,8 @@ from kcli.client.consumer.group.effects import (
     StopReading,
     SyncGroup,
 )
+from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.consumer.group.group_requests import UNSTABLE, JoinResult, MemberEpoch
-from kcli.client.consumer.group.group_settings import GroupSettings
 from kcli.client.consumer.group.member_metadata import STICKY, encode_assignment, read_assignment, read_subscription
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.api_versions import RESETS, partitions_by_topic
@@ -65,8 +65,8 @@ HEARTBEAT_PHASES = frozenset({Phase.COMMITTING, Phase.RESTORING, Phase.STABLE})
 class ClassicMember:
     """A consumer group member that uses the classic protocol. It subscribes to `topics`. Times are in ms."""
 
-    def __init__(self, settings: GroupSettings, topics: Sequence[str]) -> None:
-        self._settings = settings
+    def __init__(self, config: GroupConfig, topics: Sequence[str]) -> None:
+        self._configs = config
         self._topics = tuple(topics)
         self.phase = Phase.JOINING
         self.coordinator: int | None = None
@@ -81,12 +81,12 @@ class ClassicMember:
         self._request_pending = self._heartbeat_pending = False
         self._next_step_ms = self._next_heartbeat_ms = self._commit_deadline_ms = 0.0
         self._must_commit_all = False  # the phase starts with a commit of all offsets: the next chance may be late
-        self._heartbeat_interval_ms: float = settings.heartbeat_ms
+        self._heartbeat_interval_ms: float = config.heartbeat_ms
         self._members: list[GroupMember] = []
         # The basis of the assignment; None: another member is the leader
         self._partition_counts: dict[str, int] | None = None
         self._assignments: dict[str, bytes] = {}
-        self._assignor = settings.assignors[0]
+        self._assignor = config.assignors[0]
         # The previous partitions, and their generation.
         self._previous: tuple[frozenset[TopicPartition], int] = (frozenset(), -1)
         self._generation = -1
@@ -109,7 +109,7 @@ class ClassicMember:
     @property
     def uncommitted(self) -> dict[TopicPartition, int]:
         """The offsets that have been read but not committed."""
-        if not self._settings.auto_commit:
+        if not self._configs.auto_commit:
             return {}
         return {
             partition: offset for partition, offset in self._read.items() if self._committed.get(partition) != offset
@@ -196,7 +196,7 @@ class ClassicMember:
         self._forget_requests()
         self.coordinator = None
         self._request_pending = self.phase is Phase.ASSIGNING  # this phase does not wait for the coordinator
-        self._next_step_ms = now_ms + self._settings.backoff_ms
+        self._next_step_ms = now_ms + self._configs.backoff_ms
         return []
 
     def on_coordinator(self, now_ms: float, error: int, node: int, message: str | None = None) -> list[Effect]:
@@ -254,7 +254,7 @@ class ClassicMember:
         self._read = {}
         self._committed = {}
         self.phase = Phase.RESTORING
-        self._next_heartbeat_ms = now_ms + self._settings.heartbeat_ms
+        self._next_heartbeat_ms = now_ms + self._configs.heartbeat_ms
         return self.on_time(now_ms)
 
     def on_committed_offsets(self, now_ms: float, error: int, offsets: Mapping[TopicPartition, int]) -> list[Effect]:
@@ -264,7 +264,7 @@ class ClassicMember:
         if self.phase is not Phase.RESTORING:  # the next rebalance has already begun
             return self.on_time(now_ms)
         self.phase = Phase.STABLE
-        self._next_step_ms = now_ms + self._settings.commit_ms
+        self._next_step_ms = now_ms + self._configs.commit_ms
         return [self._start_reading(self.assigned, offsets)]
 
     def on_heartbeat(self, now_ms: float, error: int) -> list[Effect]:
@@ -281,7 +281,7 @@ class ClassicMember:
         error = self._record_commit(errors, offsets)
         if not error:
             if self.phase is Phase.STABLE:
-                self._next_step_ms = now_ms + self._settings.commit_ms
+                self._next_step_ms = now_ms + self._configs.commit_ms
                 return []
             return self.on_time(now_ms)
         if error == ErrorCode.REBALANCE_IN_PROGRESS and self.phase is not Phase.LEAVING:
@@ -333,7 +333,7 @@ class ClassicMember:
                 return effects
             return self._rejoin(now_ms) if self.phase is Phase.COMMITTING else self._leave_group()
         if self.phase is Phase.STABLE:
-            self._next_step_ms = now_ms + self._settings.commit_ms
+            self._next_step_ms = now_ms + self._configs.commit_ms
             self._request_pending = bool(self.uncommitted)
             return [CommitOffsets(self.epoch, self.uncommitted)] if self.uncommitted else []
         self._request_pending = True
@@ -357,7 +357,7 @@ class ClassicMember:
             partition: offset for partition, offset in offsets.items() if offset >= 0 and partition in assigned
         }
         without_offset = sorted(assigned - set(committed))
-        start = RESETS.get(self._settings.reset)
+        start = RESETS.get(self._configs.reset)
         if without_offset and start is None:
             partitions = ", ".join(str(partition) for partition in without_offset)
             message = f"The group has no offsets of {partitions}, and auto.offset.reset is none"
@@ -366,14 +366,14 @@ class ClassicMember:
                 for topic, indexes in partitions_by_topic(without_offset).items()
                 for word in ("--topic", f"{topic}:{','.join(map(str, indexes))}")
             ]
-            command = ("groups", "reset", "--group", self._settings.group, *topics, "--to", "earliest")
+            command = ("groups", "reset", "--group", self._configs.group, *topics, "--to", "earliest")
             advice = "To start at their earliest records:"
             return Fail(Failure(message, advice, command=command), assigned)
         self._committed |= committed
         return StartReading({partition: committed.get(partition, start or 0) for partition in sorted(assigned)})
 
     def _leave_group(self) -> list[Effect]:
-        if self._settings.instance is not None:  # a member that returns with this id keeps its partitions
+        if self._configs.instance is not None:  # a member that returns with this id keeps its partitions
             self.phase = Phase.LEFT
             return []
         self._request_pending = True
@@ -385,7 +385,7 @@ class ClassicMember:
             return []
         self.phase = Phase.COMMITTING
         self._next_step_ms = now_ms
-        self._commit_deadline_ms = now_ms + self._settings.session_ms
+        self._commit_deadline_ms = now_ms + self._configs.session_ms
         self._must_commit_all = True
         return self.on_time(now_ms)
 
@@ -393,7 +393,7 @@ class ClassicMember:
         """Give up all partitions, and join again."""
         self._forget_requests()
         revocation = [StopReading(self.assigned)] if self.assigned else []
-        if self.assigned and STICKY in self._settings.assignors:
+        if self.assigned and STICKY in self._configs.assignors:
             self._previous = self.assigned, self._generation
         self.assigned = frozenset()
         self._read = {}
@@ -407,14 +407,14 @@ class ClassicMember:
         if error in COORDINATOR_MOVED:
             return [*self._explain_delay(now_ms, error), *self.on_no_response(now_ms)]
         if error in RETRIABLE:
-            self._next_step_ms = now_ms + self._settings.backoff_ms
+            self._next_step_ms = now_ms + self._configs.backoff_ms
             return self._explain_delay(now_ms, error)
         if self.phase is Phase.LEAVING:
             self.phase = Phase.LEFT
             return [self._failure(error)]
         if error in EXPELLED:
             self.epoch = MemberEpoch("" if error == ErrorCode.UNKNOWN_MEMBER_ID else self.epoch.member_id)
-            notice = [Notify(f"The group {self._settings.group} has removed this member; joining again")]
+            notice = [Notify(f"The group {self._configs.group} has removed this member; joining again")]
             return [*(notice if self.assigned else []), *self._rejoin(now_ms)]
         if error == ErrorCode.REBALANCE_IN_PROGRESS:
             return self._rejoin(now_ms)
@@ -436,5 +436,5 @@ class ClassicMember:
 
     def _failure(self, error: int) -> Fail:
         if error == ErrorCode.GROUP_AUTHORIZATION_FAILED:
-            return Fail(Refused(error, f"Not authorized to access group: {self._settings.group}"))
+            return Fail(Refused(error, f"Not authorized to access group: {self._configs.group}"))
         return Fail(Refused(error))

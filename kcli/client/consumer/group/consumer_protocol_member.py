@@ -19,8 +19,8 @@ from kcli.client.consumer.group.effects import (
     Notify,
     StopReading,
 )
+from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.consumer.group.group_requests import MemberEpoch
-from kcli.client.consumer.group.group_settings import GroupSettings
 from kcli.client.model import TopicPartition
 from kcli.errors import Refused
 from kcli_protocol.errors import ErrorCode
@@ -32,8 +32,8 @@ JOIN, LEAVE, LEAVE_FOR_NOW = 0, -1, -2  # special values of the epoch
 class ConsumerProtocolMember(ClassicMember):
     """A consumer group member that uses the consumer protocol (KIP-848). `member_id` must be unique."""
 
-    def __init__(self, settings: GroupSettings, topics: Sequence[str], member_id: str) -> None:
-        super().__init__(settings, topics)
+    def __init__(self, config: GroupConfig, topics: Sequence[str], member_id: str) -> None:
+        super().__init__(config, topics)
         self.epoch, self.phase = MemberEpoch(member_id, JOIN), Phase.STABLE
         self._target: frozenset[TopicPartition] = frozenset()
         self._epoch_is_stale = False  # a commit was rejected, since a heartbeat has changed the epoch, or is about to
@@ -67,17 +67,17 @@ class ConsumerProtocolMember(ClassicMember):
         """Handle the response to a heartbeat. `target` is the new assignment, or None if that is unchanged."""
         self._heartbeat_pending = False
         if error in RETRIABLE:
-            self._next_heartbeat_ms = now_ms + self._settings.backoff_ms
+            self._next_heartbeat_ms = now_ms + self._configs.backoff_ms
             return self._explain_delay(now_ms, error, message)
         if error:
             return self._on_error(now_ms, error, message)
         self._delayed_since_ms, self._delay_explained, self._epoch_is_stale = None, False, False
         self.epoch, self._heartbeat_interval_ms = MemberEpoch(self.epoch.member_id, epoch), interval_ms
         if target is None:
-            self._next_heartbeat_ms = min(self._next_heartbeat_ms, now_ms + self._settings.backoff_ms)
+            self._next_heartbeat_ms = min(self._next_heartbeat_ms, now_ms + self._configs.backoff_ms)
         elif target != self._target and self.phase is Phase.STABLE:
             self._target, self._next_step_ms = target, now_ms
-            self._commit_deadline_ms = now_ms + self._settings.session_ms
+            self._commit_deadline_ms = now_ms + self._configs.session_ms
         return self.on_time(now_ms)
 
     def on_committed_offsets(self, now_ms: float, error: int, offsets: Mapping[TopicPartition, int]) -> list[Effect]:
@@ -98,12 +98,12 @@ class ConsumerProtocolMember(ClassicMember):
         error = self._record_commit(errors, offsets)
         if error == ErrorCode.STALE_MEMBER_EPOCH:  # the next heartbeat returns the new epoch, even while leaving
             self._epoch_is_stale = True
-            self._next_heartbeat_ms, self._next_step_ms = now_ms, now_ms + self._settings.backoff_ms
+            self._next_heartbeat_ms, self._next_step_ms = now_ms, now_ms + self._configs.backoff_ms
             return self.on_time(now_ms)
         if error:
             return self._on_error(now_ms, error)
         is_settled = self.phase is Phase.STABLE and self.assigned == self._target
-        self._next_step_ms = now_ms + self._settings.commit_ms if is_settled else now_ms
+        self._next_step_ms = now_ms + self._configs.commit_ms if is_settled else now_ms
         return self.on_time(now_ms)
 
     # --- internals
@@ -128,7 +128,7 @@ class ConsumerProtocolMember(ClassicMember):
         if added := self._target - self.assigned:
             self._request_pending = True
             return [FetchOffsets(tuple(sorted(added)))]
-        self._next_step_ms = now_ms + self._settings.commit_ms
+        self._next_step_ms = now_ms + self._configs.commit_ms
         self._request_pending = bool(self.uncommitted)
         return [CommitOffsets(self.epoch, self.uncommitted)] if self.uncommitted else []
 
@@ -137,7 +137,7 @@ class ConsumerProtocolMember(ClassicMember):
 
     def _leave_group(self) -> list[Effect]:
         self._request_pending = True
-        epoch = LEAVE if self._settings.instance is None else LEAVE_FOR_NOW
+        epoch = LEAVE if self._configs.instance is None else LEAVE_FOR_NOW
         return [ConsumerHeartbeat(MemberEpoch(self.epoch.member_id, epoch), (), frozenset())]
 
     def _give_up(self, now_ms: float, partitions: frozenset[TopicPartition]) -> list[Effect]:
@@ -149,14 +149,14 @@ class ConsumerProtocolMember(ClassicMember):
         if error in COORDINATOR_MOVED:
             return [*self._explain_delay(now_ms, error, message), *self.on_no_response(now_ms)]
         if error in RETRIABLE:
-            self._next_step_ms = now_ms + self._settings.backoff_ms
+            self._next_step_ms = now_ms + self._configs.backoff_ms
             return self._explain_delay(now_ms, error, message)
         if self.phase is Phase.LEAVING:
             self.phase = Phase.LEFT
             return [Notify(f"The last offsets were not committed: {Refused(error).message}")]
         if error not in FENCED:
             return [Fail(Refused(error, message)) if message else self._failure(error)]
-        notice = [Notify(f"The group {self._settings.group} has removed this member; joining again")]
+        notice = [Notify(f"The group {self._configs.group} has removed this member; joining again")]
         self._forget_requests()
         self.epoch, self._target = MemberEpoch(self.epoch.member_id, JOIN), frozenset()
         former_partitions = self.assigned

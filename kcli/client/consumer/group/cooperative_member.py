@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 
 from kcli.client.consumer.group.classic_member import ClassicMember, Phase
 from kcli.client.consumer.group.effects import Effect, FetchOffsets, JoinGroup, StopReading
-from kcli.client.consumer.group.group_settings import GroupSettings
+from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.consumer.group.member_metadata import read_assignment
 from kcli.client.model import TopicPartition
 
@@ -18,8 +18,8 @@ REBALANCING = frozenset({Phase.JOINING, Phase.ASSIGNING, Phase.SYNCING})
 
 
 class CooperativeMember(ClassicMember):
-    def __init__(self, settings: GroupSettings, topics: Sequence[str]) -> None:
-        super().__init__(settings, topics)
+    def __init__(self, config: GroupConfig, topics: Sequence[str]) -> None:
+        super().__init__(config, topics)
         self._new_assignment: frozenset[TopicPartition] = frozenset()  # the last assignment by the leader
         self._leave_deadline_ms: float | None = None
 
@@ -56,9 +56,9 @@ class CooperativeMember(ClassicMember):
         if self._leave_deadline_ms is not None:
             return self._leave(now_ms)
         self._new_assignment = frozenset(read_assignment(data))
-        self._next_heartbeat_ms = now_ms + self._settings.heartbeat_ms
+        self._next_heartbeat_ms = now_ms + self._configs.heartbeat_ms
         if self.assigned - self._new_assignment:
-            self.phase, self._commit_deadline_ms = Phase.COMMITTING, now_ms + self._settings.session_ms
+            self.phase, self._commit_deadline_ms = Phase.COMMITTING, now_ms + self._configs.session_ms
         else:
             self.phase = Phase.RESTORING
         return self.on_time(now_ms)
@@ -71,7 +71,7 @@ class CooperativeMember(ClassicMember):
             return self.on_time(now_ms)
         added = self._new_assignment - self.assigned
         self.assigned |= added
-        self.phase, self._next_step_ms = Phase.STABLE, now_ms + self._settings.commit_ms
+        self.phase, self._next_step_ms = Phase.STABLE, now_ms + self._configs.commit_ms
         return [self._start_reading(added, offsets)]
 
     def _next_step(self, now_ms: float) -> list[Effect]:

@@ -21,7 +21,7 @@ from kcli.client.consumer.group.effects import (
     Request,
     SyncGroup,
 )
-from kcli.client.consumer.group.group_settings import GroupSettings
+from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.consumer.group.member_metadata import MemberSubscription, encode_subscription
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.api_versions import partitions_by_topic
@@ -67,13 +67,13 @@ class CoordinatorRequests:
     def __init__(
         self,
         network: Network,
-        settings: GroupSettings,
+        config: GroupConfig,
         member: ClassicMember,
         happens: Callable[[Event], None],
         committed: Callable[[Mapping[TopicPartition, int], int], None],
     ) -> None:
         self._network = network
-        self._settings = settings
+        self._config = config
         self._member = member
         self._dispatch = happens
         self._on_commit = committed
@@ -115,11 +115,11 @@ class CoordinatorRequests:
             if request_epoch == member.request_epoch:
                 self._dispatch(member.on_no_response if response is None else lambda now: handle(response, now))
 
-        timeout_ms = self._network.settings.request_timeout_ms
+        timeout_ms = self._network.configs.request_timeout_ms
         if isinstance(request, JoinGroup):
-            timeout_ms = max(timeout_ms, self._settings.poll_ms + JOIN_MORE_MS)
+            timeout_ms = max(timeout_ms, self._config.poll_ms + JOIN_MORE_MS)
         elif isinstance(request, Heartbeat | ConsumerHeartbeat):
-            timeout_ms = min(timeout_ms, self._settings.session_ms)
+            timeout_ms = min(timeout_ms, self._config.session_ms)
         connection.request(APIS[type(request)], self._message(request), now_ms + timeout_ms, on_response)
 
     def _connection(self, request: Request) -> BrokerConnection | None:
@@ -134,45 +134,45 @@ class CoordinatorRequests:
         return connection
 
     def _message(self, request: Request) -> Any:
-        settings = self._settings
+        configs = self._config
         match request:
             case FindCoordinator():
-                return FindCoordinatorRequest(settings.group)
+                return FindCoordinatorRequest(configs.group)
             case JoinGroup(member_id, topics, owned, generation):
                 subscription = MemberSubscription(topics, owned, generation)
                 subscriptions = {
-                    name: encode_subscription(subscription, name, settings.rack) for name in settings.assignors
+                    name: encode_subscription(subscription, name, configs.rack) for name in configs.assignors
                 }
-                return group_requests.join_request(settings, member_id, subscriptions)
+                return group_requests.join_request(configs, member_id, subscriptions)
             case SyncGroup(epoch, assignments, assignor):
                 member_assignments = [SyncGroupRequestAssignment(*entry) for entry in assignments.items()]
-                identity = epoch.generation, epoch.member_id, settings.instance
-                return SyncGroupRequest(settings.group, *identity, PROTOCOL_TYPE, assignor, member_assignments)
+                identity = epoch.generation, epoch.member_id, configs.instance
+                return SyncGroupRequest(configs.group, *identity, PROTOCOL_TYPE, assignor, member_assignments)
             case FetchOffsets(partitions):
-                return group_requests.offset_fetch_request(settings, partitions)
+                return group_requests.offset_fetch_request(configs, partitions)
             case Heartbeat(epoch):
-                return HeartbeatRequest(settings.group, epoch.generation, epoch.member_id, settings.instance)
+                return HeartbeatRequest(configs.group, epoch.generation, epoch.member_id, configs.instance)
             case CommitOffsets(epoch, offsets):
-                return group_requests.offset_commit_request(settings, epoch, offsets)
+                return group_requests.offset_commit_request(configs, epoch, offsets)
             case LeaveGroup(epoch):
-                return group_requests.leave_request(settings, epoch)
+                return group_requests.leave_request(configs, epoch)
             case ConsumerHeartbeat():
                 return self._consumer_heartbeat(request)
 
     def _consumer_heartbeat(self, heartbeat: ConsumerHeartbeat) -> ConsumerGroupHeartbeatRequest:
         """A full heartbeat each time, so that a lost response does no harm."""
-        settings = self._settings
+        configs = self._config
         topics = self._network.topology.topics
         owned = [(topics[topic].topic.id, partition) for topic, partition in heartbeat.owned if topic in topics]
         return ConsumerGroupHeartbeatRequest(
-            group_id=settings.group,
+            group_id=configs.group,
             member_id=heartbeat.member.member_id,
             member_epoch=heartbeat.member.generation,
-            instance_id=settings.instance,
-            rack_id=settings.rack,
-            rebalance_timeout_ms=settings.poll_ms,
+            instance_id=configs.instance,
+            rack_id=configs.rack,
+            rebalance_timeout_ms=configs.poll_ms,
             subscribed_topic_names=heartbeat.topics,
-            server_assignor=settings.remote_assignor,
+            server_assignor=configs.remote_assignor,
             topic_partitions=[TopicPartitions(*entry) for entry in partitions_by_topic(owned).items()],
         )
 

@@ -25,7 +25,7 @@ from kcli.client.consumer.group.effects import (
     StartReading,
     StopReading,
 )
-from kcli.client.consumer.group.group_settings import CLASSIC, GroupSettings
+from kcli.client.consumer.group.group_configs import CLASSIC, GroupConfig
 from kcli.client.consumer.group.member_metadata import COOPERATIVE
 from kcli.client.consumer.group.read_positions import ReadPositions
 from kcli.client.consumer.topic_subscription import NEVER, REFRESH_MS, TopicSelection
@@ -65,7 +65,7 @@ class GroupReader:
         network: Network,
         fetcher: Fetcher,
         selection: TopicSelection,
-        settings: GroupSettings,
+        configs: GroupConfig,
         listener: GroupListener | None = None,
         random_bytes: Callable[[int], bytes] = os.urandom,
         *,
@@ -75,7 +75,7 @@ class GroupReader:
         self._network = network
         self._fetcher = fetcher
         self._selection = selection
-        self._settings = settings
+        self._configs = configs
         self._listener = listener or GroupListener()
         self._random_bytes = random_bytes
         self._waits_for_topic = waits_for_topic
@@ -168,7 +168,7 @@ class GroupReader:
 
     def next_records(self) -> list[tuple[TopicPartition, Record]]:
         """The next fetched records, at most `max.poll.records`."""
-        return self._positions.next_records(self._settings.poll_records)
+        return self._positions.next_records(self._configs.poll_records)
 
     def mark_read(self, offsets: Mapping[TopicPartition, int]) -> None:
         """Mark all records before these offsets as processed."""
@@ -179,12 +179,12 @@ class GroupReader:
         """Stay in the group while the application is blocked; to be called several times a second. Raises Failure."""
         self._network.poll(0)
         self.discover()
-        max_interval_ms = self._settings.poll_ms
+        max_interval_ms = self._configs.poll_ms
         if self._member and not self._has_left and self._network.now_ms() - self._last_progress_ms >= max_interval_ms:
             self._has_left = True
             self._network.notice(
                 f"No records have been processed for {max_interval_ms} ms (max.poll.interval.ms): leaving the group "
-                f"{self._settings.group}"
+                f"{self._configs.group}"
             )
             self._dispatch(self._member.leave)
 
@@ -193,7 +193,7 @@ class GroupReader:
         assert self._member, "it was there, or could not have left"
         if self._member.has_left:
             self._has_left = False
-            self._network.notice(f"Joining the group {self._settings.group} again")
+            self._network.notice(f"Joining the group {self._configs.group} again")
             self._join(self._selected_topics())
         else:
             self._network.poll(max(min(timeout_ms, self.wait_ms), 0))
@@ -227,7 +227,7 @@ class GroupReader:
         while not member.has_left:
             if network.now_ms() >= deadline_ms:
                 raise Failure(
-                    f"Could not leave the group {self._settings.group}: its coordinator does not respond",
+                    f"Could not leave the group {self._configs.group}: its coordinator does not respond",
                     "The last records may be read again.",
                 )
             network.poll(min(deadline_ms - network.now_ms(), self.wait_ms))
@@ -264,7 +264,7 @@ class GroupReader:
         ):
             error = self._explain.error
             self._explain = None
-            self._report_join_delay(coordinator_errors.explain(self._settings.group, error, self._network.topology))
+            self._report_join_delay(coordinator_errors.explain(self._configs.group, error, self._network.topology))
             self._keep_metadata(frozenset())
         member = self._member
         if member is None:
@@ -278,15 +278,15 @@ class GroupReader:
     def _join(self, topics: Sequence[str]) -> None:
         self._member = member = self._new_member(topics)
         self._requests = CoordinatorRequests(
-            self._network, self._settings, member, self._dispatch, self._listener.committed
+            self._network, self._configs, member, self._dispatch, self._listener.committed
         )
 
     def _new_member(self, topics: Sequence[str]) -> ClassicMember:
-        if self._settings.protocol == CLASSIC:
-            cooperative = self._settings.assignors == (COOPERATIVE,)
-            return CooperativeMember(self._settings, topics) if cooperative else ClassicMember(self._settings, topics)
+        if self._configs.protocol == CLASSIC:
+            cooperative = self._configs.assignors == (COOPERATIVE,)
+            return CooperativeMember(self._configs, topics) if cooperative else ClassicMember(self._configs, topics)
         return ConsumerProtocolMember(
-            self._settings, topics, urlsafe_b64encode(self._random_bytes(ID_BYTES)).decode().rstrip("=")
+            self._configs, topics, urlsafe_b64encode(self._random_bytes(ID_BYTES)).decode().rstrip("=")
         )
 
     def _selected_topics(self) -> Sequence[str]:
@@ -385,7 +385,7 @@ class GroupReader:
             self._revoke(frozenset(self._assigned))
 
     def _report_join_delay(self, reason: str) -> None:
-        self.refusal = f"The group {self._settings.group} cannot start yet: {reason}"
+        self.refusal = f"The group {self._configs.group} cannot start yet: {reason}"
         self._network.notice(self.refusal)
 
     def _revoke(self, partitions: frozenset[TopicPartition]) -> None:

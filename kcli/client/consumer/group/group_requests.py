@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
-from kcli.client.consumer.group.group_settings import GroupSettings
+from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.api_versions import group_by_topic, partitions_by_topic
 from kcli_protocol.consumer_protocol import PROTOCOL_TYPE
@@ -38,15 +38,15 @@ class JoinResult(NamedTuple):
     assignor: str = "range"  # the assignor that the group uses
 
 
-def join_request(settings: GroupSettings, member_id: str, subscriptions: Mapping[str, bytes]) -> JoinGroupRequest:
+def join_request(config: GroupConfig, member_id: str, subscriptions: Mapping[str, bytes]) -> JoinGroupRequest:
     """A JoinGroup request with the member's metadata for each assignor, the preferred one first."""
     protocols = [JoinGroupRequestProtocol(assignor, data) for assignor, data in subscriptions.items()]
     return JoinGroupRequest(
-        group_id=settings.group,
-        session_timeout_ms=settings.session_ms,
-        rebalance_timeout_ms=settings.poll_ms,
+        group_id=config.group,
+        session_timeout_ms=config.session_ms,
+        rebalance_timeout_ms=config.poll_ms,
         member_id=member_id,
-        group_instance_id=settings.instance,
+        group_instance_id=config.instance,
         protocol_type=PROTOCOL_TYPE,
         protocols=protocols,
     )
@@ -62,14 +62,14 @@ def read_join(response: JoinGroupResponse) -> JoinResult:
     )
 
 
-def leave_request(settings: GroupSettings, member: MemberEpoch) -> LeaveGroupRequest:
+def leave_request(config: GroupConfig, member: MemberEpoch) -> LeaveGroupRequest:
     """Build a LeaveGroup request. Only for members without a group.instance.id."""
-    return LeaveGroupRequest(settings.group, member.member_id, [MemberIdentity(member.member_id)])
+    return LeaveGroupRequest(config.group, member.member_id, [MemberIdentity(member.member_id)])
 
 
-def offset_fetch_request(settings: GroupSettings, partitions: Iterable[TopicPartition]) -> OffsetFetchRequest:
+def offset_fetch_request(config: GroupConfig, partitions: Iterable[TopicPartition]) -> OffsetFetchRequest:
     topics = [OffsetFetchRequestTopic(topic, indexes) for topic, indexes in partitions_by_topic(partitions).items()]
-    return OffsetFetchRequest(settings.group, topics, require_stable=settings.stable)
+    return OffsetFetchRequest(config.group, topics, require_stable=config.stable)
 
 
 def read_committed_offsets(response: OffsetFetchResponse) -> tuple[int, dict[TopicPartition, int]]:
@@ -88,7 +88,7 @@ def read_committed_offsets(response: OffsetFetchResponse) -> tuple[int, dict[Top
 
 
 def offset_commit_request(
-    settings: GroupSettings, member: MemberEpoch, offsets: Mapping[TopicPartition, int]
+    config: GroupConfig, member: MemberEpoch, offsets: Mapping[TopicPartition, int]
 ) -> OffsetCommitRequest:
     topics = [
         OffsetCommitRequestTopic(
@@ -97,7 +97,7 @@ def offset_commit_request(
         for topic, topic_offsets in group_by_topic(offsets.items()).items()
     ]
     return OffsetCommitRequest(
-        settings.group, member.generation, member.member_id, group_instance_id=settings.instance, topics=topics
+        config.group, member.generation, member.member_id, group_instance_id=config.instance, topics=topics
     )
 
 

@@ -12,9 +12,9 @@ from typing import Any, NamedTuple
 
 from kcli.client.consumer.shares import share_requests
 from kcli.client.consumer.shares.acquired_records import GAP, Acknowledgement, AcquiredRecords, TopicIdPartition
+from kcli.client.consumer.shares.share_configs import ShareConfig
 from kcli.client.consumer.shares.share_member import Effect, Fail, FindCoordinator, Notify, ShareHeartbeat, ShareMember
 from kcli.client.consumer.shares.share_session import ShareAcknowledge, ShareFetch, ShareSession
-from kcli.client.consumer.shares.share_settings import ShareSettings
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.broker_connection import BrokerConnection
 from kcli.client.pipeline.decoding import FetchedBatch, split_batches
@@ -67,18 +67,18 @@ class ShareReader:
     def __init__(
         self,
         network: Network,
-        settings: ShareSettings,
+        config: ShareConfig,
         topic: str,
         on_acknowledged: OnAcknowledged = lambda partition, acknowledgements, error: None,
         random_bytes: Callable[[int], bytes] = os.urandom,
     ) -> None:
         """`random_bytes(n)` returns n random bytes."""
         self._network = network
-        self._settings = settings
+        self._config = config
         self._topic = topic
         self._on_acknowledged = on_acknowledged
         self._id = urlsafe_b64encode(random_bytes(ID_BYTES)).decode().rstrip("=")
-        self._member = ShareMember(settings.group, settings.backoff_ms)
+        self._member = ShareMember(config.group, config.backoff_ms)
         self._sessions: dict[int, ShareSession] = {}
         self._connections: dict[int, BrokerConnection] = {}  # the connections of the sessions
         # The session that has the acquired records of a partition.
@@ -146,7 +146,7 @@ class ShareReader:
                     self._send(connection, session, request)
             if not self._wait_for_responses(deadline_ms):
                 raise Failure(
-                    f"Could not leave the group {self._settings.group}: a broker does not respond",
+                    f"Could not leave the group {self._config.group}: a broker does not respond",
                     "The last records may be delivered again.",
                 )
         self._run(member.leave(network.now_ms()))
@@ -249,18 +249,18 @@ class ShareReader:
             elif isinstance(request, ShareAcknowledge):
                 self._on_acknowledge_response(session, request, response)
 
-        deadline_ms = self._network.now_ms() + self._network.settings.request_timeout_ms
+        deadline_ms = self._network.now_ms() + self._network.configs.request_timeout_ms
         if isinstance(request, ShareFetch):
             connection.request(
                 ApiKey.SHARE_FETCH,
-                share_requests.fetch_request(self._settings, self._id, request),
+                share_requests.fetch_request(self._config, self._id, request),
                 deadline_ms,
                 on_response,
             )
         else:
             connection.request(
                 ApiKey.SHARE_ACKNOWLEDGE,
-                share_requests.acknowledge_request(self._settings, self._id, request),
+                share_requests.acknowledge_request(self._config, self._id, request),
                 deadline_ms,
                 on_response,
             )
@@ -297,7 +297,7 @@ class ShareReader:
             response.error_code,
         )
         if not continues:
-            session.pause_ms = self._network.now_ms() + self._settings.backoff_ms
+            session.pause_ms = self._network.now_ms() + self._config.backoff_ms
             if response.error_code not in NO_SESSION | STALE_METADATA:
                 self._failure = Refused(response.error_code, response.error_message)
             return
@@ -306,7 +306,7 @@ class ShareReader:
         for partition, data in partitions.items():
             if data.error_code in STALE_METADATA:
                 self._network.refresh_metadata()
-                session.pause_ms = now_ms + self._settings.backoff_ms
+                session.pause_ms = now_ms + self._config.backoff_ms
             elif data.error_code:
                 self._failure = Refused(data.error_code, data.error_message)
             elif data.acquired_records and partition[0] in names:
@@ -328,7 +328,7 @@ class ShareReader:
             if head.is_control:
                 continue
             fetched_batch = FetchedBatch(*partition, head, data, head.base_offset)
-            if self._settings.check_crcs:
+            if self._config.check_crcs:
                 fetched_batch.verify()
             all_records = fetched_batch.records()
             records = [
@@ -370,16 +370,14 @@ class ShareReader:
                 case Fail(failure):
                     self._failure = failure
                 case FindCoordinator():
-                    request = FindCoordinatorRequest(self._settings.group)
+                    request = FindCoordinatorRequest(self._config.group)
                     self._request(
                         self._network.any_connection(), ApiKey.FIND_COORDINATOR, request, self._on_coordinator
                     )
                 case ShareHeartbeat(epoch):
                     assert self._member.coordinator is not None, "it has been found"
-                    settings = self._settings
-                    heartbeat = ShareGroupHeartbeatRequest(
-                        settings.group, self._id, epoch, settings.rack, (self._topic,)
-                    )
+                    configs = self._config
+                    heartbeat = ShareGroupHeartbeatRequest(configs.group, self._id, epoch, configs.rack, (self._topic,))
                     connection = self._network.connection_to(self._member.coordinator)
                     self._request(connection, ApiKey.SHARE_GROUP_HEARTBEAT, heartbeat, self._on_heartbeat)
 
@@ -397,7 +395,7 @@ class ShareReader:
             self._run(member.on_no_response(now) if response is None else handle(response, now))
 
         try:
-            connection.request(api, message, now + self._network.settings.request_timeout_ms, on_response)
+            connection.request(api, message, now + self._network.configs.request_timeout_ms, on_response)
         except Refused as error:
             self._failure = unsupported_groups("share") if error.code == ErrorCode.UNSUPPORTED_VERSION else error
             member.has_left = True  # there is no group to leave

@@ -7,8 +7,8 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import TypeVar
 
 from kcli.client.consumer.shares.acquired_records import Acknowledgement, TopicIdPartition
+from kcli.client.consumer.shares.share_configs import ShareConfig
 from kcli.client.consumer.shares.share_session import ShareAcknowledge, ShareFetch
-from kcli.client.consumer.shares.share_settings import ShareSettings
 from kcli.client.pipeline.api_versions import group_by_topic, partitions_by_topic
 from kcli_protocol.messages import share_acknowledge as acknowledging
 from kcli_protocol.messages import share_fetch as fetching
@@ -28,7 +28,7 @@ def read_assignment(response: ShareGroupHeartbeatResponse) -> frozenset[TopicIdP
     return frozenset((topic.topic_id, partition) for topic in topics for partition in topic.partitions)
 
 
-def fetch_request(settings: ShareSettings, member_id: str, fetch: ShareFetch) -> ShareFetchRequest:
+def fetch_request(config: ShareConfig, member_id: str, fetch: ShareFetch) -> ShareFetchRequest:
     """Build a ShareFetch request. It never carries renewals, which are sent with ShareAcknowledge."""
     new_partition = fetching.FetchPartition
     new_acknowledgement = fetching.AcknowledgementBatch
@@ -36,15 +36,15 @@ def fetch_request(settings: ShareSettings, member_id: str, fetch: ShareFetch) ->
         partition: fetch.acknowledgements.get(partition, ()) for partition in (*fetch.added, *fetch.acknowledgements)
     }
     return ShareFetchRequest(
-        settings.group,
+        config.group,
         member_id,
         fetch.epoch,
-        settings.max_wait_ms,
-        settings.min_bytes,
-        settings.max_bytes,
-        max_records=settings.records,
-        batch_size=settings.records,
-        share_acquire_mode=int(settings.strict),
+        config.max_wait_ms,
+        config.min_bytes,
+        config.max_bytes,
+        max_records=config.records,
+        batch_size=config.records,
+        share_acquire_mode=int(config.strict),
         topics=[
             fetching.FetchTopic(
                 topic,
@@ -59,7 +59,7 @@ def fetch_request(settings: ShareSettings, member_id: str, fetch: ShareFetch) ->
     )
 
 
-def acknowledge_request(settings: ShareSettings, member_id: str, request: ShareAcknowledge) -> ShareAcknowledgeRequest:
+def acknowledge_request(config: ShareConfig, member_id: str, request: ShareAcknowledge) -> ShareAcknowledgeRequest:
     new_partition = acknowledging.AcknowledgePartition
     new_acknowledgement = acknowledging.AcknowledgementBatch
     topics = [
@@ -72,7 +72,7 @@ def acknowledge_request(settings: ShareSettings, member_id: str, request: ShareA
         )
         for topic, partitions in group_by_topic(request.acknowledgements.items()).items()
     ]
-    return ShareAcknowledgeRequest(settings.group, member_id, request.epoch, request.renewal, topics)
+    return ShareAcknowledgeRequest(config.group, member_id, request.epoch, request.renewal, topics)
 
 
 def _encode_acknowledgements(

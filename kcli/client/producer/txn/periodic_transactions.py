@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 
-from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.pipeline.encoding import Batch
 from kcli.client.pipeline.meter import timing
 from kcli.client.pipeline.network import FOREVER_MS, Network
@@ -21,7 +21,7 @@ class PeriodicTransactions:
     def __init__(
         self,
         network: Network,
-        settings: ProducerSettings,
+        config: ProducerConfig,
         duration_ms: float = FOREVER_MS,
         *,
         failed: Callable[[FailedRecords], None],
@@ -32,13 +32,13 @@ class PeriodicTransactions:
         self._transactional: TransactionalProducer | None = None
         self._meter = network.meter
         self.producer: Producer
-        if settings.transactional_id is None:
+        if config.transactional_id is None:
             self.producer = Producer(
-                network, settings, failed=failed, delivered=delivered, timestamp_ms=timestamp_ms, offsets=offsets
+                network, config, failed=failed, delivered=delivered, timestamp_ms=timestamp_ms, offsets=offsets
             )
         else:
             self.producer = self._transactional = TransactionalProducer(
-                network, settings, failed=failed, delivered=delivered, timestamp_ms=timestamp_ms, offsets=offsets
+                network, config, failed=failed, delivered=delivered, timestamp_ms=timestamp_ms, offsets=offsets
             )
             with timing(self._meter, "txn init"):
                 self._transactional.start()

@@ -16,7 +16,7 @@ from enum import Enum, auto
 from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.errors import Failure, Refused
 from kcli_protocol.errors import ErrorCode
 
@@ -94,9 +94,9 @@ class Transaction:
     unusable.
     """
 
-    def __init__(self, settings: ProducerSettings) -> None:
-        assert settings.transactional_id, "without one there are no transactions"
-        self._settings, self._name = settings, settings.transactional_id
+    def __init__(self, config: ProducerConfig) -> None:
+        assert config.transactional_id, "without one there are no transactions"
+        self._config, self._name = config, config.transactional_id
         self.phase = Phase.STARTING
         self.coordinator: int | None = None
         self.request_epoch = 0
@@ -173,7 +173,7 @@ class Transaction:
         self._may_be_known |= isinstance(self._pending, AddPartitions)  # it may have been received
         self.coordinator = None
         self._forget_request()
-        self._next_step_ms = now_ms + self._settings.retry_backoff_ms
+        self._next_step_ms = now_ms + self._config.retry_backoff_ms
         return []
 
     def on_coordinator(self, now_ms: float, error: int, node: int) -> list[Request]:
@@ -248,7 +248,7 @@ class Transaction:
         if self.phase is Phase.ABORTING and isinstance(request, AddPartitions):
             return self._continue(now_ms)  # the result does not matter for an abort
         if error in RETRIABLE:
-            self._next_step_ms = now_ms + (self._settings.retry_backoff_ms if wait_ms is None else wait_ms)
+            self._next_step_ms = now_ms + (self._config.retry_backoff_ms if wait_ms is None else wait_ms)
             return []
         if error in ABORTABLE and self.phase in (Phase.OPEN, Phase.COMMITTING):
             self.fail(Refused(error))

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.api_versions import TOPIC_IDS, partitions_by_topic
 from kcli.client.pipeline.broker_connection import BrokerConnection
-from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.pipeline.encoding import Batch
 from kcli.client.pipeline.network import Network
 from kcli.client.producer.partition_queue import PartitionQueue
@@ -70,11 +70,11 @@ class TransactionRequests(ProducerIdSource):
 
     attributes = TRANSACTIONAL
 
-    def __init__(self, network: Network, settings: ProducerSettings) -> None:
-        super().__init__(network, settings)
-        assert settings.transactional_id, "without one there are no transactions"
-        self.transactional_id = self._name = settings.transactional_id
-        self.state = Transaction(settings)
+    def __init__(self, network: Network, config: ProducerConfig) -> None:
+        super().__init__(network, config)
+        assert config.transactional_id, "without one there are no transactions"
+        self.transactional_id = self._name = config.transactional_id
+        self.state = Transaction(config)
         self._unsent: _DelayedRequest | None = None
 
     # --- calls of the producer
@@ -134,8 +134,8 @@ class TransactionRequests(ProducerIdSource):
                 now = network.now_ms()
                 self._send_all(state.on_no_response(now) if response is None else handle(response, now))
 
-        deadline = now_ms + self._settings.request_timeout_ms
-        message = request_message(request, self._name, self._settings.transaction_ms)
+        deadline = now_ms + self._configs.request_timeout_ms
+        message = request_message(request, self._name, self._configs.transaction_ms)
         connection.request(APIS[type(request)], message, deadline, on_response, newest=max_version)
 
     def _connection_for(self, request: Request) -> BrokerConnection | None:
@@ -197,14 +197,14 @@ class TransactionalProducer(Producer):
     def __init__(
         self,
         network: Network,
-        settings: ProducerSettings,
+        config: ProducerConfig,
         *,
         failed: Callable[[FailedRecords], None],
         delivered: Callable[[str, int, Batch], None] = lambda topic, partition, batch: None,
         timestamp_ms: Callable[[], int] = wall_clock_ms,
         offsets: bool = False,
     ) -> None:
-        self._transactions = TransactionRequests(network, settings)
+        self._transactions = TransactionRequests(network, config)
 
         def on_failed(failed_records: FailedRecords) -> None:
             self._transactions.state.fail(Failure(failed_records.records[0][2]))
@@ -212,7 +212,7 @@ class TransactionalProducer(Producer):
 
         super().__init__(
             network,
-            settings,
+            config,
             identity=self._transactions,
             failed=on_failed,
             delivered=delivered,
@@ -244,11 +244,11 @@ class TransactionalProducer(Producer):
         """Send the requests of the transaction until it is settled."""
         state = self._transactions.state
         network = self._network
-        deadline_ms = network.now_ms() + self._settings.max_block_ms
+        deadline_ms = network.now_ms() + self._configs.max_block_ms
         while not state.is_settled:
             remaining_ms = deadline_ms - network.now_ms()
             if remaining_ms <= 0:
-                raise Failure(f"Timeout expired after {self._settings.max_block_ms}ms while awaiting {operation}")
+                raise Failure(f"Timeout expired after {self._configs.max_block_ms}ms while awaiting {operation}")
             self._transactions.request_id()
             self.poll(min(remaining_ms, CONNECT_TIMEOUT_MS))
         if state.failure:

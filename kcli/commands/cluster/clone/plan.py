@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from enum import Enum, auto
 from typing import NamedTuple
 
-from kcli.client.model import ZERO_ID, Setting, Topic, TopicPartition
+from kcli.client.model import ZERO_ID, ConfigEntry, Topic, TopicPartition
 from kcli.records.ranges.offset_range import Bounds, OffsetRange
 
 READ_COMMITTED = "read_committed"
@@ -19,7 +19,7 @@ SIZE_MARGIN = 0.95  # the fraction of --max-size to aim for, since sizes are est
 
 # The configs that decide which records a topic accepts and how it stores them. Configs about replicas, segments, remote
 # storage and throttles are specific to the source's brokers, and are not copied.
-COPIED_SETTINGS = (
+COPIED_CONFIGS = (
     "cleanup.policy",
     "compression.type",
     "compression.gzip.level",
@@ -137,16 +137,16 @@ class Outcome(NamedTuple):
     failures: tuple[str, ...]
 
 
-def local_settings(source: Iterable[Setting]) -> dict[str, str]:
+def local_configs(source: Iterable[ConfigEntry]) -> dict[str, str]:
     """Return the configs for a local copy of a topic, with retention and compaction off so that copied records stay
     intact.
     """
-    settings = {
-        setting.name: setting.value
-        for setting in source
-        if setting.name in COPIED_SETTINGS and setting.value is not None and not setting.default
+    configs = {
+        config.name: config.value
+        for config in source
+        if config.name in COPIED_CONFIGS and config.value is not None and not config.default
     }
-    return settings | NO_RETENTION | (NO_COMPACTION if "compact" in settings.get("cleanup.policy", "") else {})
+    return configs | NO_RETENTION | (NO_COMPACTION if "compact" in configs.get("cleanup.policy", "") else {})
 
 
 def first_local_epoch(source: Topic) -> int:

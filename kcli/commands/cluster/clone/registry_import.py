@@ -9,11 +9,11 @@ from graphlib import TopologicalSorter
 from urllib.parse import quote
 
 from kcli.client.connection import properties
-from kcli.client.connection.registry_settings import URL
-from kcli.cluster import node_settings
+from kcli.client.connection.registry_configs import URL
+from kcli.cluster import node_configs
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.nodes import read_node
-from kcli.cluster.security_settings import ADMIN
+from kcli.cluster.security_configs import ADMIN
 from kcli.errors import Failure, few_of
 from kcli.files.user_folders import CLONE_SCHEMAS
 from kcli.records.registry import RegistryRefused, SchemaVersion, subjects
@@ -25,7 +25,7 @@ def import_schemas(cluster: LocalCluster) -> None:
     """Import the cloned schemas that a running cluster's registry lacks. Raises Failure."""
     nodes = [read_node(node) for node in cluster.folders()]
     credentials = properties.load(cluster.client_properties(ADMIN)) if nodes[0].login else {}
-    registry = RegistryClient(credentials | {URL: ",".join(node_settings.registry_urls(nodes).values())})
+    registry = RegistryClient(credentials | {URL: ",".join(node_configs.registry_urls(nodes).values())})
     refused: dict[str, str] = {}
     for version in _versions(SchemaFolder(os.path.join(cluster.path, CLONE_SCHEMAS))):
         try:

@@ -94,7 +94,7 @@ def _clone_and_connection(cluster: LocalCluster, request: Request) -> tuple[Clon
     if origin.context is not None:
         click.get_current_context().meta[CONTEXT] = origin.context
     connection = connecting.connect_to(origin.bootstrap, origin.config)
-    connection = connection._replace(settings={**connection.settings, "check.crcs": "true"})
+    connection = connection._replace(configs={**connection.configs, "check.crcs": "true"})
     groups = tuple(dict.fromkeys((*clone.groups, *request.groups)))
     has_schemas = clone.has_schemas or request.schemas
     return clone._replace(origin=_absolute_origin(origin), groups=groups, has_schemas=has_schemas), connection
@@ -211,10 +211,10 @@ class _Run:
         """
         local = self._local
         absent = {topic.name: topic for topic in comparison.new if local.topic(topic.name) is None}
-        settings = source_cluster.local_settings(self._source.admin, list(absent), print_message)
+        configs = source_cluster.local_configs(self._source.admin, list(absent), print_message)
         local.create_topics(
             [
-                TopicDefinition(name, clone.topics[name].id, len(topic.partitions), settings[name])
+                TopicDefinition(name, clone.topics[name].id, len(topic.partitions), configs[name])
                 for name, topic in absent.items()
             ]
         )

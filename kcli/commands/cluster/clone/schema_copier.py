@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 
 from kcli.client.connection import Connection
-from kcli.client.connection.registry_settings import URL
+from kcli.client.connection.registry_configs import URL
 from kcli.client.pipeline.decoding import Corrupt, FetchedBatch
 from kcli.cluster import nodes
 from kcli.cluster.local_cluster import CLONE_STATE, LocalCluster

@@ -85,25 +85,25 @@ def _no_offsets(admin: Admin, group: str, topics: Collection[str], offsets: Coll
     return Failure(f"Group {group} has no committed offsets at the source.", did_you_mean(group, others))
 
 
-def local_settings(admin: Admin, topics: Sequence[str], notice: Callable[[str], None]) -> dict[str, dict[str, str]]:
+def local_configs(admin: Admin, topics: Sequence[str], notice: Callable[[str], None]) -> dict[str, dict[str, str]]:
     """Return the configs for the local topics. If the source's configs are not readable, warn and use the defaults."""
     resources = [ConfigResource("topic", name) for name in topics]
-    settings = {}
+    configs = {}
     refused = {}
-    for resource, result in (admin.describe_configs(resources, plan.COPIED_SETTINGS) if topics else {}).items():
+    for resource, result in (admin.describe_configs(resources, plan.COPIED_CONFIGS) if topics else {}).items():
         if isinstance(result, Refused):
             refused[resource.name] = result
-        settings[resource.name] = plan.local_settings(() if isinstance(result, Refused) else result)
-        for name, value in list(settings[resource.name].items()):
+        configs[resource.name] = plan.local_configs(() if isinstance(result, Refused) else result)
+        for name, value in list(configs[resource.name].items()):
             try:
                 server_files.check_topic_configs({name: value})
             except Failure:  # other implementations of Kafka have further values
                 notice(f"Skipped the config {name}={value} of {resource.name}: it is not valid here.")
-                del settings[resource.name][name]
+                del configs[resource.name][name]
     if refused:
         reason = next(iter(refused.values())).message
         notice(f"Cannot read the configs of {few_of(refused)}, so the clone uses the defaults: {reason}")
-    return settings
+    return configs
 
 
 def truncated_partitions(admin: Admin, last_records: Mapping[TopicPartition, tuple[int, int]]) -> set[TopicPartition]:

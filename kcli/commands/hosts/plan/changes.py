@@ -21,11 +21,11 @@ def plan_change(cluster: HostsCluster, host: Host, state: HostState, program: st
     to_format = tuple(path for path, directory in state.directories.items() if directory.holds != "node")
     if not to_format:  # else this file is written after they have been formatted
         files |= formatted_file(cluster, host, state)
-    settings = {}
+    configs = {}
     for member in host.members:
         text = state.files.get(member.properties)
-        if text is not None and (changed := setting_changes(parse_to_dict(text), member.settings)):
-            settings[member.properties] = changed
+        if text is not None and (changed := config_changes(parse_to_dict(text), member.configs)):
+            configs[member.properties] = changed
     is_stopped = any(member.properties not in state.servers for member in host.members)
     is_outdated = any(
         member.properties in state.servers
@@ -37,13 +37,13 @@ def plan_change(cluster: HostsCluster, host: Host, state: HostState, program: st
         former=current_program(cluster, state),
         install=not program.startswith("/") and program not in state.programs,
         write={path: file for path, file in files.items() if (state.files.get(path), state.modes.get(path)) != file},
-        settings=settings,
+        configs=configs,
         format=to_format,
         serve=(START,) * is_stopped + (RESTART,) * is_outdated,
     )
 
 
-def setting_changes(old: Mapping[str, str], new: Mapping[str, str]) -> dict[str, tuple[str | None, str | None]]:
+def config_changes(old: Mapping[str, str], new: Mapping[str, str]) -> dict[str, tuple[str | None, str | None]]:
     """The old and the new value of each config that changes, by its name. Passwords are hidden."""
 
     def shown(name: str, value: str | None) -> str | None:

@@ -87,11 +87,11 @@ def _changed_voters(cluster: HostsCluster, host: Host, state: HostState) -> list
     """Return a problem if the inventory changes the voters of a static quorum, which the configs fix."""
     first = host.members[0]
     present = parse_to_dict(state.files.get(first.properties) or "")
-    if not present or cluster.dynamic or present.get(VOTERS) == first.settings[VOTERS]:
+    if not present or cluster.dynamic or present.get(VOTERS) == first.configs[VOTERS]:
         return []
     before = present.get(VOTERS, "those of the metadata log")
     return [
-        f"its controllers would change from {before} to {first.settings[VOTERS]}. To allow that, set 'quorum: "
+        f"its controllers would change from {before} to {first.configs[VOTERS]}. To allow that, set 'quorum: "
         "dynamic' in the inventory: it raises kraft.version to 1, which cannot be undone"
     ]
 

@@ -9,7 +9,7 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 from kcli.client.model import LocalNode
-from kcli.cluster import node_settings
+from kcli.cluster import node_configs
 from kcli.commands.hosts.model import KAFKA, KCLI, Host, HostNode, HostsCluster
 from kcli.errors import Failure, few_of
 from kcli.text.units import count_of
@@ -33,7 +33,7 @@ def new_description(names: Sequence[str], cluster_id: str, cores: int = 1) -> st
         raise Failure(f"{few_of(repeated)}: listed twice.", "For several brokers on each host: --cores N")
     if not 1 <= cores <= MAX_BROKERS:
         raise Failure(f"--cores {cores}: a host has 1 to {MAX_BROKERS} brokers.")
-    controllers = node_settings.MAX_CONTROLLERS if len(names) >= node_settings.MAX_CONTROLLERS else 1
+    controllers = node_configs.MAX_CONTROLLERS if len(names) >= node_configs.MAX_CONTROLLERS else 1
     width = max(len(yaml_name(name)) for name in names) + 1
     lines = [
         "# A Kafka cluster. kcli hosts check; kcli hosts up",
@@ -47,7 +47,7 @@ def new_description(names: Sequence[str], cluster_id: str, cores: int = 1) -> st
         "hosts:  # each may have: rack, address, ssh, directories, settings",
     ]
     for index, name in enumerate(names):
-        roles = [node_settings.BROKER, node_settings.CONTROLLER] if index < controllers else [node_settings.BROKER]
+        roles = [node_configs.BROKER, node_configs.CONTROLLER] if index < controllers else [node_configs.BROKER]
         ids = range(index * cores + 1, (index + 1) * cores + 1)
         lines.append(f"  {f'{yaml_name(name)}:':{width}} {_entry(ids, roles)}")
     return "\n".join(lines) + "\n"
@@ -73,13 +73,13 @@ def parse_description(document: Any) -> HostsCluster:
     cluster = _cluster(document)
     all_nodes = [node for nodes in nodes_of.values() for node in nodes]
     # Brokers on one host fail together, so replicas must be on different hosts.
-    broker_hosts = sum(node_settings.BROKER in first.roles for first, *_ in nodes_of.values())
-    common = node_settings.replication_defaults(broker_hosts) | _settings("settings", document.get("settings", {}))
+    broker_hosts = sum(node_configs.BROKER in first.roles for first, *_ in nodes_of.values())
+    common = node_configs.replication_defaults(broker_hosts) | _configs("settings", document.get("settings", {}))
     hosts = []
     for name, host in document["hosts"].items():
-        settings = common | _settings(f"hosts.{name}.settings", host.get("settings", {}))
+        configs = common | _configs(f"hosts.{name}.settings", host.get("settings", {}))
         rack = host.get("rack", name if len(all_nodes) > len(nodes_of) else None)
-        settings = ({"broker.rack": rack} if rack else {}) | settings
+        configs = ({"broker.rack": rack} if rack else {}) | configs
         directories = host.get("directories", [cluster.path("data")])
         host_nodes = [
             _host_node(
@@ -87,7 +87,7 @@ def parse_description(document: Any) -> HostsCluster:
                 all_nodes,
                 node=node,
                 directories=directories,
-                settings=settings,
+                configs=configs,
                 suffix=f"-{node.id}" if index else "",
             )
             for index, node in enumerate(nodes_of[name])
@@ -101,17 +101,17 @@ def _host_node(
     all_nodes: Sequence[LocalNode],
     node: LocalNode,
     directories: Sequence[str],
-    settings: Mapping[str, str],
+    configs: Mapping[str, str],
     suffix: str,
 ) -> HostNode:
     """Build a node of a host. `suffix` is appended to its paths, and is empty for the host's first node."""
     own_directories = tuple(f"{path}{suffix}" for path in directories)
-    own_settings = _properties(all_nodes, node, own_directories, settings)
+    own_configs = _properties(all_nodes, node, own_directories, configs)
     if cluster.dynamic:
-        own_settings = _with_dynamic_quorum(own_settings)
+        own_configs = _with_dynamic_quorum(own_configs)
     properties = cluster.path(f"server{suffix}.properties")
     log = cluster.path(f"log{suffix}")
-    return HostNode(node, properties, own_directories, log, own_settings)
+    return HostNode(node, properties, own_directories, log, own_configs)
 
 
 def _cluster(document: Mapping[str, Any]) -> HostsCluster:
@@ -147,26 +147,24 @@ def _nodes(name: str, host: Mapping[str, Any], port: int, controller_port: int) 
     ids = host["id"] if isinstance(host["id"], list) else [host["id"]]
     roles = tuple(
         role
-        for role in (node_settings.BROKER, node_settings.CONTROLLER)
-        if role in host.get("roles", [node_settings.BROKER])
+        for role in (node_configs.BROKER, node_configs.CONTROLLER)
+        if role in host.get("roles", [node_configs.BROKER])
     )
-    has_controller = node_settings.CONTROLLER in roles
+    has_controller = node_configs.CONTROLLER in roles
     address = host.get("address", name)
     nodes = list[LocalNode]()
     for node_id in ids:
         brokers = sum(node.port is not None for node in nodes)
-        own_port = port + brokers * PORT_STEP if node_settings.BROKER in roles else None
-        own_controller_port = controller_port if node_settings.CONTROLLER in roles else None
+        own_port = port + brokers * PORT_STEP if node_configs.BROKER in roles else None
+        own_controller_port = controller_port if node_configs.CONTROLLER in roles else None
         nodes.append(LocalNode(node_id, roles, own_port, own_controller_port, address))
         if own_port == controller_port and has_controller:
             raise Failure(
                 f"{name}: port {own_port} would be used by both a broker and the controller.", "Change controller_port."
             )
-        if own_port is not None and own_port > node_settings.LAST_PORT:
-            raise Failure(
-                f"{name}: port {own_port} of its last broker is above the maximum, {node_settings.LAST_PORT}."
-            )
-        roles = (node_settings.BROKER,)
+        if own_port is not None and own_port > node_configs.LAST_PORT:
+            raise Failure(f"{name}: port {own_port} of its last broker is above the maximum, {node_configs.LAST_PORT}.")
+        roles = (node_configs.BROKER,)
     return nodes
 
 
@@ -182,38 +180,38 @@ def _check(nodes_of: Mapping[str, Sequence[LocalNode]]) -> None:
         owner = by_address.setdefault(nodes[0].host, name)
         if owner != name:
             raise Failure(f"{owner} and {name} have the same address: {nodes[0].host}.")
-    for role in (node_settings.BROKER, node_settings.CONTROLLER):
+    for role in (node_configs.BROKER, node_configs.CONTROLLER):
         if not any(role in node.roles for nodes in nodes_of.values() for node in nodes):
             raise Failure(f"No host is a {role}.", f"Add it to one of them: roles: [{role}]")
 
 
-def _settings(place: str, settings: Mapping[str, Any]) -> dict[str, str]:
+def _configs(place: str, configs: Mapping[str, Any]) -> dict[str, str]:
     """Convert the configs at one `place` of the inventory to strings for server.properties.
 
     Raises Failure if a config is reserved.
     """
-    for name in settings:
-        if name in node_settings.RESERVED:
+    for name in configs:
+        if name in node_configs.RESERVED:
             raise Failure(f"{place}: kcli hosts sets {name} itself, for each node.")
-    return {name: str(value).lower() if isinstance(value, bool) else str(value) for name, value in settings.items()}
+    return {name: str(value).lower() if isinstance(value, bool) else str(value) for name, value in configs.items()}
 
 
 def _properties(
     all_nodes: Sequence[LocalNode], node: LocalNode, directories: Sequence[str], extra: Mapping[str, str]
 ) -> dict[str, str]:
     """Return a node's configs as for a local cluster, but with listeners on all addresses of its host."""
-    properties = node_settings.server_properties(all_nodes, node, ",".join(directories), extra)
+    properties = node_configs.server_properties(all_nodes, node, ",".join(directories), extra)
     ports = {"PLAINTEXT": node.port, "CONTROLLER": node.controller_port}
     properties["listeners"] = ",".join(f"{name}://:{port}" for name, port in ports.items() if port is not None)
     if node.port is not None:
-        properties["advertised.listeners"] = f"PLAINTEXT://{node_settings.bootstrap_servers([node])}"
+        properties["advertised.listeners"] = f"PLAINTEXT://{node_configs.bootstrap_servers([node])}"
     return properties
 
 
-def _with_dynamic_quorum(settings: dict[str, str]) -> dict[str, str]:
+def _with_dynamic_quorum(configs: dict[str, str]) -> dict[str, str]:
     """Replace controller.quorum.voters with controller.quorum.bootstrap.servers; the metadata log has the voters."""
-    voters = settings.pop(VOTERS).split(",")
-    return settings | {"controller.quorum.bootstrap.servers": ",".join(voter.partition("@")[2] for voter in voters)}
+    voters = configs.pop(VOTERS).split(",")
+    return configs | {"controller.quorum.bootstrap.servers": ",".join(voter.partition("@")[2] for voter in voters)}
 
 
 def choose_hosts(cluster: HostsCluster, names: Sequence[str]) -> tuple[Host, ...]:
@@ -245,7 +243,7 @@ def check_stop(cluster: HostsCluster, stopping: Collection[str], running: Collec
 
 def check_rolling_restart(cluster: HostsCluster, names: Collection[str]) -> None:
     """Check that a majority of the controllers is left while each of these hosts restarts. Raises Failure."""
-    if len(cluster.voters) < node_settings.MAX_CONTROLLERS and any(host.name in names for host in cluster.voters):
+    if len(cluster.voters) < node_configs.MAX_CONTROLLERS and any(host.name in names for host in cluster.voters):
         raise Failure(
             f"The cluster has {count_of(len(cluster.voters), 'controller')}, so stopping one would lose the majority.",
             "A rolling restart needs three. kcli hosts restart stops all nodes, and starts them again.",

@@ -25,7 +25,7 @@ def files(
     python   the interpreter on the host
     keeper   the source code of kcli.commands.hosts.ssh.keeper
     """
-    contents = {member.properties: (format_properties(member.settings), PRIVATE) for member in host.members}
+    contents = {member.properties: (format_properties(member.configs), PRIVATE) for member in host.members}
     if cluster.server != KAFKA:
         contents[_kcli(cluster)] = (_launcher(cluster, program, python), EXECUTABLE)
     contents[cluster.path(KEEPER)] = (keeper, READABLE)
@@ -37,7 +37,7 @@ def files(
 
 def start_digest(cluster: HostsCluster, member: HostNode, program: str) -> str:
     """A digest of everything with which a server is started. It shows later whether a running server is outdated."""
-    parts = [program, cluster.pinned, cluster.user, {**cluster.environment}, format_properties(member.settings)]
+    parts = [program, cluster.pinned, cluster.user, {**cluster.environment}, format_properties(member.configs)]
     return hashlib.sha256(json.dumps(parts).encode()).hexdigest()[:12]
 
 

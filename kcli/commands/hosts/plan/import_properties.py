@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from kcli.cluster import node_settings
+from kcli.cluster import node_configs
 from kcli.commands.hosts.plan import description
 from kcli.errors import Failure, few_of
 from kcli_protocol.properties import Property, trim_value
@@ -55,7 +55,7 @@ class _Node(NamedTuple):
     host: str
     ports: Mapping[str, int]
     directories: tuple[str, ...]
-    settings: Mapping[str, str]
+    configs: Mapping[str, str]
 
 
 def describe_nodes(
@@ -67,36 +67,30 @@ def describe_nodes(
     is_new    whether the cluster id is newly generated
     """
     notes = [note for file in files for note in _repeated(file)]
-    settings = {file.path: {entry.name: trim_value(entry.value) for entry in file.properties} for file in files}
-    nodes = [_node(file, settings[file.path], notes) for file in files]
+    configs = {file.path: {entry.name: trim_value(entry.value) for entry in file.properties} for file in files}
+    nodes = [_node(file, configs[file.path], notes) for file in files]
     _check_ids(nodes)
-    needs_zookeeper = any("process.roles" not in values for values in settings.values())
+    needs_zookeeper = any("process.roles" not in values for values in configs.values())
     if needs_zookeeper:  # omit the configs for ZooKeeper, and others that have since been removed
-        removed = sorted({name for node in nodes for name in node.settings if not is_known(name)})
+        removed = sorted({name for node in nodes for name in node.configs if not is_known(name)})
         notes += [f"Omitted these configs, which no longer exist: {', '.join(removed)}"] if removed else []
         nodes = [
-            node._replace(settings={name: value for name, value in node.settings.items() if name not in removed})
+            node._replace(configs={name: value for name, value in node.configs.items() if name not in removed})
             for node in nodes
         ]
     document: dict[str, Any] = {"version": 1, "cluster_id": cluster_id, "directory": description.DIRECTORY}
     for role, name, default in (
-        (node_settings.BROKER, "port", description.PORT),
-        (node_settings.CONTROLLER, "controller_port", description.CONTROLLER_PORT),
+        (node_configs.BROKER, "port", description.PORT),
+        (node_configs.CONTROLLER, "controller_port", description.CONTROLLER_PORT),
     ):
         ports = Counter(node.ports[role] for node in nodes if role in node.ports)
         document[name] = ports.most_common(1)[0][0] if ports else default
     # A new cluster has a dynamic quorum. An existing cluster keeps its kind of quorum until its controllers change.
-    if (
-        is_new
-        or needs_zookeeper
-        or any("controller.quorum.bootstrap.servers" in values for values in settings.values())
-    ):
+    if is_new or needs_zookeeper or any("controller.quorum.bootstrap.servers" in values for values in configs.values()):
         document["quorum"] = "dynamic"
     first, *others = nodes
     common = {
-        name: value
-        for name, value in first.settings.items()
-        if all(node.settings.get(name) == value for node in others)
+        name: value for name, value in first.configs.items() if all(node.configs.get(name) == value for node in others)
     }
     document["settings"] = _plain(common)
     document["hosts"] = _hosts(nodes, common, needs_zookeeper=needs_zookeeper)
@@ -104,7 +98,7 @@ def describe_nodes(
     if needs_zookeeper:
         notes.append(WAY_TO_KRAFT)
     elif is_new:
-        bootstrap = node_settings.bootstrap_servers(description.parse_description(document).nodes)
+        bootstrap = node_configs.bootstrap_servers(description.parse_description(document).nodes)
         notes.append(NEW_ID.format(bootstrap))
     else:
         notes.append(APACHE_KAFKA)
@@ -130,56 +124,56 @@ def _repeated(file: File) -> list[str]:
     ]
 
 
-def _node(file: File, settings: Mapping[str, str], notes: list[str]) -> _Node:
+def _node(file: File, configs: Mapping[str, str], notes: list[str]) -> _Node:
     """Return the node that a properties file configures. Raises Failure if an inventory cannot express that node."""
-    node_id = settings.get("node.id") or settings.get("broker.id") or ""
+    node_id = configs.get("node.id") or configs.get("broker.id") or ""
     if not (node_id.isascii() and node_id.isdigit()):
         raise Failure(
             f"{file.path} has no node.id or broker.id{f', but {node_id}' if node_id else ''}.",
             "If the id was generated, copy it into the file from meta.properties in the node's log.dirs.",
         )
-    if settings.get("metadata.log.dir", "") not in ("", settings.get("log.dirs", "").partition(",")[0]):
+    if configs.get("metadata.log.dir", "") not in ("", configs.get("log.dirs", "").partition(",")[0]):
         raise Failure(
             f"{file.path}: metadata.log.dir is not the first of log.dirs, where kcli hosts expects the metadata."
         )
-    roles = settings.get("process.roles", "broker")
-    own_roles = tuple(role for role in (node_settings.BROKER, node_settings.CONTROLLER) if role in roles)
-    listeners = _listeners(file.path, settings)
+    roles = configs.get("process.roles", "broker")
+    own_roles = tuple(role for role in (node_configs.BROKER, node_configs.CONTROLLER) if role in roles)
+    listeners = _listeners(file.path, configs)
     ports = dict[str, int]()
-    for_controllers = {name.strip() for name in settings.get("controller.listener.names", "").split(",")}
-    if node_settings.BROKER in own_roles and (
+    for_controllers = {name.strip() for name in configs.get("controller.listener.names", "").split(",")}
+    if node_configs.BROKER in own_roles and (
         for_brokers := [name for name in listeners if name not in for_controllers]
     ):
-        chosen = _client_listener(file.path, for_brokers, settings, listeners, notes)
-        ports[node_settings.BROKER] = listeners[chosen][1]
+        chosen = _client_listener(file.path, for_brokers, configs, listeners, notes)
+        ports[node_configs.BROKER] = listeners[chosen][1]
         listeners = {chosen: listeners[chosen], **listeners}
-    if node_settings.CONTROLLER in own_roles:
-        ports[node_settings.CONTROLLER] = next(
+    if node_configs.CONTROLLER in own_roles:
+        ports[node_configs.CONTROLLER] = next(
             (port for name, (_, port) in listeners.items() if name in for_controllers), 0
         )
-    own = {"broker.rack", "host.name", "port", "advertised.host.name", "advertised.port", *node_settings.RESERVED}
-    directories = (settings.get("log.dirs") or settings.get("log.dir") or DEFAULT_LOG_DIR).split(",")
-    rack = {"broker.rack": settings["broker.rack"]} if settings.get("broker.rack") else {}
+    own = {"broker.rack", "host.name", "port", "advertised.host.name", "advertised.port", *node_configs.RESERVED}
+    directories = (configs.get("log.dirs") or configs.get("log.dir") or DEFAULT_LOG_DIR).split(",")
+    rack = {"broker.rack": configs["broker.rack"]} if configs.get("broker.rack") else {}
     return _Node(
         path=file.path,
         id=int(node_id),
         roles=own_roles,
-        host=file.host or _host(file.path, settings, listeners, node_id),
+        host=file.host or _host(file.path, configs, listeners, node_id),
         ports=ports,
         directories=tuple(path.strip().rstrip("/") for path in directories if path.strip()),
-        settings={name: value for name, value in settings.items() if name not in own} | rack,
+        configs={name: value for name, value in configs.items() if name not in own} | rack,
     )
 
 
 def _client_listener(
     path: str,
     names: Sequence[str],
-    settings: Mapping[str, str],
+    configs: Mapping[str, str],
     listeners: Mapping[str, tuple[str, int]],
     notes: list[str],
 ) -> str:
     """Return the only listener that a broker keeps: the client listener, since clients depend on its port."""
-    between_brokers = settings.get("inter.broker.listener.name")
+    between_brokers = configs.get("inter.broker.listener.name")
     chosen = next((name for name in names if name != between_brokers), names[0])
     if others := [f"{name} ({listeners[name][1]})" for name in names if name != chosen]:
         notes.append(
@@ -189,18 +183,18 @@ def _client_listener(
     return chosen
 
 
-def _listeners(path: str, settings: Mapping[str, str]) -> dict[str, tuple[str, int]]:
+def _listeners(path: str, configs: Mapping[str, str]) -> dict[str, tuple[str, int]]:
     """Each listener's advertised host and port, by name. Raises Failure if one requires TLS or authentication."""
-    old = f"{PLAINTEXT}://{settings.get('host.name', '')}:{settings.get('port') or description.PORT}"
+    old = f"{PLAINTEXT}://{configs.get('host.name', '')}:{configs.get('port') or description.PORT}"
     try:
-        listeners = node_settings.parse_listeners(settings.get("listeners") or old)
-        advertised = node_settings.parse_listeners(settings.get("advertised.listeners", ""))
+        listeners = node_configs.parse_listeners(configs.get("listeners") or old)
+        advertised = node_configs.parse_listeners(configs.get("advertised.listeners", ""))
     except ValueError:
-        raise Failure(f"{path}: listeners or advertised.listeners is invalid: {settings.get('listeners')}") from None
-    if settings.get("advertised.host.name"):
-        advertised |= {name: (settings["advertised.host.name"], port) for name, (_, port) in listeners.items()}
+        raise Failure(f"{path}: listeners or advertised.listeners is invalid: {configs.get('listeners')}") from None
+    if configs.get("advertised.host.name"):
+        advertised |= {name: (configs["advertised.host.name"], port) for name, (_, port) in listeners.items()}
     protocols = dict(
-        pair.strip().partition(":")[::2] for pair in settings.get("listener.security.protocol.map", "").split(",")
+        pair.strip().partition(":")[::2] for pair in configs.get("listener.security.protocol.map", "").split(",")
     )
     if secured := [name for name in listeners if protocols.get(name, name) not in (PLAINTEXT, "CONTROLLER")]:
         raise Failure(
@@ -211,11 +205,9 @@ def _listeners(path: str, settings: Mapping[str, str]) -> dict[str, tuple[str, i
     return {name: (advertised.get(name, address)[0], address[1]) for name, address in listeners.items()}
 
 
-def _host(path: str, settings: Mapping[str, str], listeners: Mapping[str, tuple[str, int]], node_id: str) -> str:
+def _host(path: str, configs: Mapping[str, str], listeners: Mapping[str, tuple[str, int]], node_id: str) -> str:
     """The name of a node's host. Raises Failure: the configs do not contain it."""
-    voters = dict(
-        voter.strip().partition("@")[::2] for voter in settings.get("controller.quorum.voters", "").split(",")
-    )
+    voters = dict(voter.strip().partition("@")[::2] for voter in configs.get("controller.quorum.voters", "").split(","))
     names = [host for host, _ in listeners.values()] + [voters.get(node_id, "").rpartition(":")[0].strip("[]")]
     for name in names:
         if name not in UNUSABLE_NAMES:
@@ -231,33 +223,33 @@ def _hosts(nodes: Sequence[_Node], common: Mapping[str, str], *, needs_zookeeper
     by_host: dict[str, list[_Node]] = {}
     for node in nodes:
         by_host.setdefault(node.host, []).append(node)
-    controllers = node_settings.MAX_CONTROLLERS if len(by_host) >= node_settings.MAX_CONTROLLERS else 1
+    controllers = node_configs.MAX_CONTROLLERS if len(by_host) >= node_configs.MAX_CONTROLLERS else 1
     hosts: dict[str, Any] = {}
     for name, own_nodes in by_host.items():
-        if sum(node_settings.CONTROLLER in node.roles for node in own_nodes) > 1:
+        if sum(node_configs.CONTROLLER in node.roles for node in own_nodes) > 1:
             raise Failure(
                 f"{name} has more than one controller: {few_of([node.path for node in own_nodes])}",
                 "A host can have only one. For a cluster on one machine: kcli cluster up --brokers 3",
             )
-        first, *more = sorted(own_nodes, key=lambda node: (node_settings.CONTROLLER not in node.roles, node.id))
+        first, *more = sorted(own_nodes, key=lambda node: (node_configs.CONTROLLER not in node.roles, node.id))
         becomes_controller = needs_zookeeper and len(hosts) < controllers
-        own = {key: value for key, value in first.settings.items() if key != "broker.rack" and key not in common}
+        own = {key: value for key, value in first.configs.items() if key != "broker.rack" and key not in common}
         hosts[name] = {
             "id": [first.id, *(node.id for node in more)] if more else first.id,
-            "roles": [*first.roles, *([node_settings.CONTROLLER] if becomes_controller else [])],
+            "roles": [*first.roles, *([node_configs.CONTROLLER] if becomes_controller else [])],
             "directories": list(first.directories),
         }
-        hosts[name] |= {"rack": first.settings["broker.rack"]} if "broker.rack" in first.settings else {}
+        hosts[name] |= {"rack": first.configs["broker.rack"]} if "broker.rack" in first.configs else {}
         hosts[name] |= {"settings": _plain(own)} if own else {}
     return hosts
 
 
-def _plain(settings: Mapping[str, str]) -> dict[str, Any]:
+def _plain(configs: Mapping[str, str]) -> dict[str, Any]:
     """Convert config values to YAML types, so that numbers and booleans are written without quotes."""
     words = {"true": True, "false": False}
     return {
         name: int(value) if value.isdigit() and str(int(value)) == value else words.get(value, value)
-        for name, value in settings.items()
+        for name, value in configs.items()
     }
 
 
@@ -272,8 +264,8 @@ def _changed_places(nodes: Sequence[_Node], document: Mapping[str, Any], *, has_
     for member in (member for host in cluster.hosts for member in host.members):
         node = nodes_by_id[member.node.id]
         for role, port in (
-            (node_settings.BROKER, member.node.port),
-            (node_settings.CONTROLLER, member.node.controller_port),
+            (node_configs.BROKER, member.node.port),
+            (node_configs.CONTROLLER, member.node.controller_port),
         ):
             if port != node.ports.get(role, port):
                 notes.append(f"Node {node.id}, {role}: the port changes from {node.ports[role]} to {port}.")

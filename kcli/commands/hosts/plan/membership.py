@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from kcli.cluster.node_settings import BROKER, CONTROLLER, MAX_CONTROLLERS
+from kcli.cluster.node_configs import BROKER, CONTROLLER, MAX_CONTROLLERS
 from kcli.errors import Failure
 
 Document = dict[str, Any]

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from itertools import count
 
 from kcli.client.model import Quorum
-from kcli.cluster import node_settings
+from kcli.cluster import node_configs
 from kcli.commands.hosts.model import Host, HostsCluster, HostState, VoterChanges
 
 KRAFT_VERSION, DYNAMIC = "kraft.version", 1
@@ -45,7 +45,7 @@ def _directory_id(seed: str) -> str:
 def _controller_addresses(cluster: HostsCluster) -> dict[int, str]:
     """The address of each controller as host:port, by its node id."""
     nodes = [host.members[0].node for host in cluster.voters]
-    return {node.id: node_settings.bootstrap_servers([node._replace(port=node.controller_port)]) for node in nodes}
+    return {node.id: node_configs.bootstrap_servers([node._replace(port=node.controller_port)]) for node in nodes}
 
 
 def initial_controllers(cluster: HostsCluster, voters: Mapping[int, str]) -> str:

@@ -51,14 +51,14 @@ def _topic(
 ) -> None:
     """Add a topic, and ACLs for the consumers and producers that `owners` list."""
     plan = topic["plan"].text()
-    settings = topic["config"].fields()
+    configs = topic["config"].fields()
     if plan in plans:
         plans[plan].ignore("alias")
-        settings = overriding(plans[plan]["config"].fields(), settings)
+        configs = overriding(plans[plan]["config"].fields(), configs)
     elif plan:
         conversion.skip(topic["plan"], f"the configs of plan {plan}: also pass the plans file")
     topic.ignore("metadata")
-    conversion.topic(topic, name, {TOPIC_FIELDS.get(key, key): value for key, value in settings.items()})
+    conversion.topic(topic, name, {TOPIC_FIELDS.get(key, key): value for key, value in configs.items()})
     for owner in owners:
         for consumer in owner["consumers"].rows():
             group = Grant(["read"], "group", *_pattern(consumer["group"].text(EVERY)))

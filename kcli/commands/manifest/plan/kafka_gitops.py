@@ -31,11 +31,11 @@ def convert(conversion: Conversion, documents: Sequence[Source]) -> None:
         return {key: source for document in documents for key, source in document[name].fields().items()}
 
     missing = Source(Node(None, "", 0))
-    settings = section("settings")
+    configs = section("settings")
     for document in documents:
         document["settings"].ignore("files")
-    default_replicas = settings.get("topics", missing)["defaults"]["replication"]
-    describes = settings.get("services", missing)["acls"]["describeTopicEnabled"].is_true()
+    default_replicas = configs.get("topics", missing)["defaults"]["replication"]
+    describes = configs.get("services", missing)["acls"]["describeTopicEnabled"].is_true()
     for name, topic in section("topics").items():
         fields = {PARTITIONS: topic["partitions"], REPLICAS: topic["replication"] or default_replicas}
         conversion.topic(topic, name, {**fields, **topic["configs"].fields()})

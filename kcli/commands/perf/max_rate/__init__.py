@@ -9,7 +9,7 @@ import click
 from kcli import guard
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection
-from kcli.client.pipeline.client_settings import FetchSettings, ProducerSettings
+from kcli.client.pipeline.client_configs import FetchConfig, ProducerConfig
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import confirmation, options
 from kcli.command_line.jopt_simple import YES
@@ -194,18 +194,18 @@ def _values(connection: Connection, request: MaxRequest) -> Payloads:
     if request.payload_file is not None:
         pieces = record_options.read_payload_file(request.payload_file, request.payload_delimiter)
         return payloads.drawn_pieces(pieces, seed=0)
-    codec = ProducerSettings.of(connection.settings, transactions=True).codec
+    codec = ProducerConfig.of(connection.configs, transactions=True).codec
     return payloads.random_letters(request.record_size, wide=codec != 0)
 
 
 def _workload(connection: Connection, request: MaxRequest, values: Payloads) -> Workload:
     """Validate the client configs, and return the workload that each step of the search runs. Raises Failure."""
-    settings = dict(connection.settings)
+    configs = dict(connection.configs)
     if request.transactional_id is not None:
-        settings["transactional.id"] = request.transactional_id
+        configs["transactional.id"] = request.transactional_id
     elif request.transaction_duration_ms is not None:
-        settings.setdefault("transactional.id", f"performance-producer-{secrets.token_hex(4)}")
-    producer = ProducerSettings.of(settings, transactions=True)
+        configs.setdefault("transactional.id", f"performance-producer-{secrets.token_hex(4)}")
+    producer = ProducerConfig.of(configs, transactions=True)
     if not producer.acks:
         raise Setup("With acks=0 no record is acknowledged, so there is no latency to measure", "Use acks=1 or all.")
     values = record_options.with_keys(values, request)
@@ -215,7 +215,7 @@ def _workload(connection: Connection, request: MaxRequest, values: Payloads) -> 
     return Workload(
         connection=connection,
         producer=producer,
-        fetch=FetchSettings.of(connection.settings),
+        fetch=FetchConfig.of(connection.configs),
         payloads=values,
         headers=headers,
         record_bytes=request.record_size + key_bytes + header_bytes,
@@ -300,7 +300,7 @@ def _report(
             "step_duration_ms": search.goal.step_ms,
             **_record_data(request),
         },
-        "client": json_results.settings(connection.settings),
+        "client": json_results.configs(connection.configs),
     }
     failures = [*stopped.lines] if isinstance(stopped, Failure) else []
     if request.png is not None and search.steps:

@@ -11,7 +11,7 @@ from typing import NamedTuple
 from kcli.client.connection import Connection
 from kcli.client.consumer.fetcher import Fetcher
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.client_settings import FetchSettings, ProducerSettings
+from kcli.client.pipeline.client_configs import FetchConfig, ProducerConfig
 from kcli.client.pipeline.encoding import RECORD_OVERHEAD, Batch, Headers
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.stop_signals import DeferredStop, Stopped
@@ -46,8 +46,8 @@ class Workload(NamedTuple):
     """
 
     connection: Connection
-    producer: ProducerSettings
-    fetch: FetchSettings
+    producer: ProducerConfig
+    fetch: FetchConfig
     payloads: Payloads
     headers: Headers
     record_bytes: int
@@ -66,13 +66,13 @@ class _StepProducer:
         self._plan = plan
         self._headers = workload.headers
         self._timestamp_ms = int(_wall_clock_ms())
-        settings = workload.producer
-        self._is_transactional = settings.transactional_id is not None
+        configs = workload.producer
+        self._is_transactional = configs.transactional_id is not None
         if self._is_transactional:  # producers with the same id would fence each other
-            settings = settings._replace(transactional_id=f"{settings.transactional_id}-{number}")
+            configs = configs._replace(transactional_id=f"{configs.transactional_id}-{number}")
         self._transactions = PeriodicTransactions(
             network,
-            settings,
+            configs,
             workload.transaction_ms,
             failed=self._on_failed,
             delivered=self._on_delivered,

@@ -191,8 +191,8 @@ class SearchTopic:
         if not isinstance(result, Refused):
             return result.replication_factor
         # Hosted clusters allow only some configs.
-        is_about_settings = result.code in (ErrorCode.POLICY_VIOLATION, ErrorCode.INVALID_CONFIG)
-        if is_about_settings and self._template.configs != SHORT_RETENTION:
+        is_about_configs = result.code in (ErrorCode.POLICY_VIOLATION, ErrorCode.INVALID_CONFIG)
+        if is_about_configs and self._template.configs != SHORT_RETENTION:
             self._template = self._template._replace(configs=SHORT_RETENTION)
             return self._request_creation()
         if result.code == ErrorCode.TOPIC_AUTHORIZATION_FAILED:

@@ -12,7 +12,7 @@ from typing import Any, Generic, TypeVar
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.hashing import partition_for
 from kcli_protocol.ids import TopicId
-from kcli_server.broker.coordinators.coordinator_shard import CoordinatorSettings, CoordinatorShard, ShardState
+from kcli_server.broker.coordinators.coordinator_shard import CoordinatorConfig, CoordinatorShard, ShardState
 from kcli_server.broker.coordinators.legacy_group_migration import LegacyGroupMigration
 from kcli_server.broker.coordinators.shard_timers import ShardTurns
 from kcli_server.broker.partitions.partition import Partition
@@ -20,7 +20,7 @@ from kcli_server.metadata.image import Topic
 from kcli_server.model.coordination import Core
 from kcli_server.ports import Clock
 
-__all__ = ["CoordinatorRuntime", "CoordinatorSettings", "CoordinatorShard", "ShardState"]
+__all__ = ["CoordinatorConfig", "CoordinatorRuntime", "CoordinatorShard", "ShardState"]
 
 logger = logging.getLogger(__name__)
 
@@ -39,7 +39,7 @@ class CoordinatorRuntime(Generic[C]):
         topic: str,
         make_core: Callable[[int], C],
         clock: Clock,
-        settings: CoordinatorSettings,
+        config: CoordinatorConfig,
         partitions: int,
         perform: Callable[[CoordinatorShard[C], Any], None] = lambda shard, effect: None,
         migration: LegacyGroupMigration | None = None,
@@ -56,7 +56,7 @@ class CoordinatorRuntime(Generic[C]):
         self.counts = Counter() if counts is None else counts
         self._make_core = make_core
         self._clock = clock
-        self._settings = settings
+        self._config = config
         self._perform = perform
         self._migration = migration
         self._configured_partitions = partitions
@@ -119,7 +119,7 @@ class CoordinatorRuntime(Generic[C]):
             migration = self._migration
             migrate = None if migration is None else lambda: migration.of_shard(partition, self._partitions)
             core = self._make_core(partition.index)
-            shard = CoordinatorShard(partition, core, self._clock, self._settings, self._perform, self._turns, migrate)
+            shard = CoordinatorShard(partition, core, self._clock, self._config, self._perform, self._turns, migrate)
             self._shards[partition.index] = shard
             shard.start()
 

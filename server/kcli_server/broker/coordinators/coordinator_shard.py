@@ -65,7 +65,7 @@ TOO_LARGE = (ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE)
 
 
 @value_class
-class CoordinatorSettings:
+class CoordinatorConfig:
     """The configs of a coordinator's shards.
 
     load_bytes         how much to read at a time while loading
@@ -102,7 +102,7 @@ class CoordinatorShard(Generic[C]):
         partition: Partition,
         core: C,
         clock: Clock,
-        settings: CoordinatorSettings,
+        config: CoordinatorConfig,
         perform: Callable[["CoordinatorShard[C]", Any], None],
         turns: ShardTurns,
         migrate: Callable[[], ShardMigration] | None = None,
@@ -116,7 +116,7 @@ class CoordinatorShard(Generic[C]):
         self.epoch = partition.leader_epoch
         self.state = ShardState.LOADING
         self._clock = clock
-        self._settings = settings
+        self._configs = config
         self._perform_own = perform
         self._migrate = migrate
         self._end = partition.leo  # of all records appended or loaded; responses wait until it is committed
@@ -264,7 +264,7 @@ class CoordinatorShard(Generic[C]):
         producer_id, epoch = producer or (batch.NO_PRODUCER_ID, -1)
         data = build.build(
             records,
-            codec=self._settings.codec,
+            codec=self._configs.codec,
             producer_id=producer_id,
             producer_epoch=epoch,
             transactional=producer is not None,
@@ -291,7 +291,7 @@ class CoordinatorShard(Generic[C]):
 
     def _nearly_full(self) -> bool:
         log = self.partition.log
-        return log.roll_needs_sync(log.settings.segment_bytes // FREE_PART)
+        return log.roll_needs_sync(log.configs.segment_bytes // FREE_PART)
 
     async def _roll(self) -> None:
         """Roll the log slightly early, once the active segment is flushed, so that requests need not wait for the
@@ -387,7 +387,7 @@ class CoordinatorShard(Generic[C]):
 
         self._call_when_committed(finish)
         timeout = Rejected(ErrorCode.COORDINATOR_NOT_AVAILABLE)
-        timer = loop.call_later(self._settings.commit_timeout_ms / 1000, finish, timeout)
+        timer = loop.call_later(self._configs.commit_timeout_ms / 1000, finish, timeout)
         try:
             await future
         finally:
@@ -416,7 +416,7 @@ class CoordinatorShard(Generic[C]):
         try:
             migration = None if self._migrate is None else self._migrate()
             is_relevant = None if migration is None else migration.is_own_record
-            count = await load(self.partition, self.core, self._settings.load_bytes, self._clock, is_relevant)
+            count = await load(self.partition, self.core, self._configs.load_bytes, self._clock, is_relevant)
             self.state = ShardState.REPLAYED
             self._end = self.partition.leo
             if migration is not None:
@@ -439,7 +439,7 @@ class CoordinatorShard(Generic[C]):
         """
         base_offset = -len(records)  # older than all records of this log
         if persist:
-            base_offset = self._append(build.build(records, codec=self._settings.codec), self.partition.append)
+            base_offset = self._append(build.build(records, codec=self._configs.codec), self.partition.append)
         for offset, record in enumerate(records, base_offset):
             assert record.key is not None
             self.core.replay(Entry(record.key, record.value), offset, batch.NO_PRODUCER_ID)

@@ -8,8 +8,8 @@ from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import OFFSETS_TOPIC
 from kcli_server.broker.coordinators.coordinator_log_reader import CoordinatorLogReader
 from kcli_server.broker.coordinators.coordinator_runtime import (
+    CoordinatorConfig,
     CoordinatorRuntime,
-    CoordinatorSettings,
     CoordinatorShard,
 )
 from kcli_server.broker.coordinators.legacy_group_migration import LegacyGroupMigration
@@ -19,18 +19,18 @@ from kcli_server.broker.partitions.partition import Partition
 from kcli_server.config import ConfigError, NodeConfig
 from kcli_server.groups.consumer.consumer_assignors import ASSIGNORS
 from kcli_server.groups.consumer.consumer_group_update import ResolveRegexes
+from kcli_server.groups.group_configs import ConsumerConfig, GroupConfig, ShareConfig, StreamsConfig
 from kcli_server.groups.group_coordinator_shard import GroupCoordinatorShard
-from kcli_server.groups.group_settings import ConsumerSettings, GroupSettings, ShareSettings, StreamsSettings
 from kcli_server.groups.share.share_group import ASSIGNOR
 from kcli_server.groups.streams.sticky_task_assignor import ASSIGNOR as STREAMS_ASSIGNOR
 from kcli_server.groups.streams.topology_description import IN_MEMORY_PLUGIN
+from kcli_server.metadata.configs_lookup import group_bounds
 from kcli_server.metadata.delta import Delta
 from kcli_server.metadata.image import Image
-from kcli_server.metadata.settings_lookup import group_bounds
+from kcli_server.model.configs.definition import ResourceType, parse
+from kcli_server.model.configs.effective import BrokerConfig
+from kcli_server.model.configs.group import GROUP, within_bounds
 from kcli_server.model.features import GROUP_VERSION, SHARE_VERSION, STREAMS_VERSION
-from kcli_server.model.settings.definition import ResourceType, parse
-from kcli_server.model.settings.effective import BrokerSettings
-from kcli_server.model.settings.group import GROUP, within_bounds
 
 MINUTE_MS = 60_000
 ASSIGNMENT_INTERVAL = "group.consumer.assignment.interval.ms"
@@ -43,7 +43,7 @@ DESCRIPTION_PLUGIN = "group.streams.topology.description.plugin.class"
 MIN_INITIAL_DELAY_MS = 50
 
 
-def group_settings(config: NodeConfig) -> GroupSettings:
+def group_configs(config: NodeConfig) -> GroupConfig:
     number = config.number
     policy = config.word("group.consumer.migration.policy").lower()
     for name, assignor in (("group.share.assignors", ASSIGNOR), ("group.streams.assignors", STREAMS_ASSIGNOR)):
@@ -51,7 +51,7 @@ def group_settings(config: NodeConfig) -> GroupSettings:
             raise ConfigError(f"{config.path}: {name}: there is one assignor; use {assignor}")
     if config.values[DESCRIPTION_PLUGIN] not in (None, IN_MEMORY_PLUGIN):
         raise ConfigError(f"{config.path}: {DESCRIPTION_PLUGIN}: there is one plugin; use {IN_MEMORY_PLUGIN}")
-    return GroupSettings(
+    return GroupConfig(
         initial_rebalance_delay_ms=max(number("group.initial.rebalance.delay.ms"), MIN_INITIAL_DELAY_MS),
         min_session_timeout_ms=number("group.min.session.timeout.ms"),
         max_session_timeout_ms=number("group.max.session.timeout.ms"),
@@ -59,7 +59,7 @@ def group_settings(config: NodeConfig) -> GroupSettings:
         metadata_max_bytes=number("offset.metadata.max.bytes"),
         retention_ms=number("offsets.retention.minutes") * MINUTE_MS,
         retention_check_interval_ms=number("offsets.retention.check.interval.ms"),
-        consumer=ConsumerSettings(
+        consumer=ConsumerConfig(
             max_size=number("group.consumer.max.size"),
             assignors=_assignors(config),
             session_ms=number("group.consumer.session.timeout.ms"),
@@ -68,13 +68,13 @@ def group_settings(config: NodeConfig) -> GroupSettings:
             upgrades=policy in ("upgrade", "bidirectional"),
             downgrades=policy in ("downgrade", "bidirectional"),
         ),
-        share=ShareSettings(
+        share=ShareConfig(
             max_size=number("group.share.max.size"),
             session_ms=number("group.share.session.timeout.ms"),
             heartbeat_ms=number("group.share.heartbeat.interval.ms"),
             assignment_ms=number(SHARE_ASSIGNMENT_INTERVAL),
         ),
-        streams=StreamsSettings(
+        streams=StreamsConfig(
             max_size=number("group.streams.max.size"),
             session_ms=number("group.streams.session.timeout.ms"),
             heartbeat_ms=number("group.streams.heartbeat.interval.ms"),
@@ -101,9 +101,9 @@ def _assignors(config: NodeConfig) -> tuple[str, ...]:
     return names
 
 
-def consumer_group_settings(
-    defaults: ConsumerSettings, broker: BrokerSettings, group_config: Mapping[str, str]
-) -> ConsumerSettings:
+def consumer_group_configs(
+    defaults: ConsumerConfig, broker: BrokerConfig, group_config: Mapping[str, str]
+) -> ConsumerConfig:
     """Return a consumer group's effective configs: its group configs, with the broker's values as defaults."""
     assignment_ms = broker.value(ASSIGNMENT_INTERVAL)  # the only one of these configs that is dynamic
     assert isinstance(assignment_ms, int)
@@ -119,9 +119,7 @@ def consumer_group_settings(
     )
 
 
-def share_group_settings(
-    defaults: ShareSettings, broker: BrokerSettings, group_config: Mapping[str, str]
-) -> ShareSettings:
+def share_group_configs(defaults: ShareConfig, broker: BrokerConfig, group_config: Mapping[str, str]) -> ShareConfig:
     """Return a share group's effective configs: its group configs, with the broker's values as defaults."""
     assignment_ms = broker.value(SHARE_ASSIGNMENT_INTERVAL)
     assert isinstance(assignment_ms, int)
@@ -133,9 +131,9 @@ def share_group_settings(
     )
 
 
-def streams_group_settings(
-    defaults: StreamsSettings, broker: BrokerSettings, group_config: Mapping[str, str]
-) -> StreamsSettings:
+def streams_group_configs(
+    defaults: StreamsConfig, broker: BrokerConfig, group_config: Mapping[str, str]
+) -> StreamsConfig:
     """Return a streams group's effective configs: its group configs, with the broker's values as defaults."""
     assignment_ms = broker.value(STREAMS_ASSIGNMENT_INTERVAL)  # the only one of these configs that is dynamic
     assert isinstance(assignment_ms, int)
@@ -162,8 +160,8 @@ def _list_config(group_config: Mapping[str, str], name: str) -> tuple[str, ...] 
 
 def make_group_runtime(
     environment: BrokerEnvironment,
-    settings: GroupSettings,
-    broker_settings: Callable[[], BrokerSettings],
+    configs: GroupConfig,
+    broker_configs: Callable[[], BrokerConfig],
     find: Callable[[str, int], Partition],
     connections: BrokerConnections,
     resolve: Callable[[CoordinatorShard[GroupCoordinatorShard], ResolveRegexes], None],
@@ -173,30 +171,30 @@ def make_group_runtime(
     resolve            finds the topics that regular expressions match
     """
     config, clock, image = environment.config, environment.clock, environment.image
-    coordinator_settings = CoordinatorSettings(
+    coordinator_configs = CoordinatorConfig(
         config.number("offsets.load.buffer.size"),
         config.number("offsets.commit.timeout.ms"),
         config.number("offsets.topic.compression.codec"),
     )
-    load_bytes = coordinator_settings.load_bytes
+    load_bytes = coordinator_configs.load_bytes
     counts: Counter[str] = Counter()
-    bounds = group_bounds(config.settings)
+    bounds = group_bounds(config.configs)
 
     def group_config(group_id: str) -> Mapping[str, str]:
         return within_bounds(image().config(ResourceType.GROUP, group_id), bounds)
 
     def make_shard(index: int) -> GroupCoordinatorShard:
         return GroupCoordinatorShard(
-            settings=settings,
+            config=configs,
             topics=lambda: image().topics,
-            consumer_settings_of=lambda group_id: consumer_group_settings(
-                settings.consumer, broker_settings(), group_config(group_id)
+            consumer_configs_of=lambda group_id: consumer_group_configs(
+                configs.consumer, broker_configs(), group_config(group_id)
             ),
-            share_settings_of=lambda group_id: share_group_settings(
-                settings.share, broker_settings(), group_config(group_id)
+            share_configs_of=lambda group_id: share_group_configs(
+                configs.share, broker_configs(), group_config(group_id)
             ),
-            streams_settings_of=lambda group_id: streams_group_settings(
-                settings.streams, broker_settings(), group_config(group_id)
+            streams_configs_of=lambda group_id: streams_group_configs(
+                configs.streams, broker_configs(), group_config(group_id)
             ),
             counts=counts,
         )
@@ -214,7 +212,7 @@ def make_group_runtime(
         topic=OFFSETS_TOPIC,
         make_core=make_shard,
         clock=clock,
-        settings=coordinator_settings,
+        config=coordinator_configs,
         partitions=config.number("offsets.topic.num.partitions"),
         perform=resolve,
         migration=LegacyGroupMigration(reader, clock, load_bytes),

@@ -33,7 +33,7 @@ from kcli_protocol.messages.read_share_group_state_summary import (
 )
 from kcli_protocol.messages.write_share_group_state import WriteShareGroupStateRequest, WriteShareGroupStateResponse
 from kcli_server.broker.coordinators.coordinator_runtime import CoordinatorRuntime
-from kcli_server.broker.coordinators.coordinator_shard import CoordinatorSettings, CoordinatorShard
+from kcli_server.broker.coordinators.coordinator_shard import CoordinatorConfig, CoordinatorShard
 from kcli_server.config import NodeConfig
 from kcli_server.metadata.delta import Delta
 from kcli_server.metadata.image import Image
@@ -41,7 +41,7 @@ from kcli_server.model.coordination import Decision, Now
 from kcli_server.ports import Clock
 from kcli_server.shares.share_coordinator_shard import (
     DeleteBefore,
-    ShareCoordinatorSettings,
+    ShareCoordinatorConfig,
     ShareCoordinatorShard,
     SharePartitionKey,
     StateWrite,
@@ -65,12 +65,12 @@ class ShareCoordinator:
             topic = image().topic_of(TopicId(topic_id))
             return topic is not None and partition in topic.partitions
 
-        settings = ShareCoordinatorSettings(number("share.coordinator.snapshot.update.records.per.snapshot"))
+        configs = ShareCoordinatorConfig(number("share.coordinator.snapshot.update.records.per.snapshot"))
         self.shards: CoordinatorRuntime[ShareCoordinatorShard] = CoordinatorRuntime(
             topic=SHARE_STATE_TOPIC,
-            make_core=lambda index: ShareCoordinatorShard(settings, exists),
+            make_core=lambda index: ShareCoordinatorShard(configs, exists),
             clock=clock,
-            settings=CoordinatorSettings(
+            config=CoordinatorConfig(
                 number("share.coordinator.load.buffer.size"),
                 number("share.coordinator.write.timeout.ms"),
                 number("share.coordinator.state.topic.compression.codec"),

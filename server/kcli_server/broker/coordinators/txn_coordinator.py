@@ -13,7 +13,7 @@ from typing import Any, TypeVar
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import TRANSACTIONS_TOPIC
 from kcli_server.broker.coordinators.coordinator_runtime import CoordinatorRuntime
-from kcli_server.broker.coordinators.coordinator_shard import CoordinatorSettings, CoordinatorShard
+from kcli_server.broker.coordinators.coordinator_shard import CoordinatorConfig, CoordinatorShard
 from kcli_server.broker.coordinators.producer_id_manager import ProducerIdManager
 from kcli_server.broker.coordinators.txn_marker_sender import TxnMarkerSender
 from kcli_server.broker.coordinators.txn_marker_writer import TxnMarkerWriter
@@ -26,7 +26,7 @@ from kcli_server.ports import Clock
 from kcli_server.txn import add_partitions, end_transaction, init_producer_id
 from kcli_server.txn.transaction_coordinator_shard import TransactionCoordinatorShard
 from kcli_server.txn.transaction_metadata import TopicPartition, TransactionMetadata
-from kcli_server.txn.transaction_state_manager import TransactionSettings
+from kcli_server.txn.transaction_state_manager import TransactionConfig
 
 R = TypeVar("R")
 
@@ -51,7 +51,7 @@ class TxnCoordinator:
         """
         number = config.number
         self._image, self._producer_ids, self._clock = image, producer_ids, clock
-        self._settings = TransactionSettings(
+        self._configs = TransactionConfig(
             number("transaction.max.timeout.ms"),
             number("transactional.id.expiration.ms"),
             number("transaction.abort.timed.out.transaction.cleanup.interval.ms"),
@@ -62,12 +62,10 @@ class TxnCoordinator:
         self.shards: CoordinatorRuntime[TransactionCoordinatorShard] = CoordinatorRuntime(
             topic=TRANSACTIONS_TOPIC,
             make_core=lambda index: TransactionCoordinatorShard(
-                self._settings, self.transaction_version, lambda id_: self.shards.partition_for(id_) == index, counts
+                self._configs, self.transaction_version, lambda id_: self.shards.partition_for(id_) == index, counts
             ),
             clock=clock,
-            settings=CoordinatorSettings(
-                number("transaction.state.log.load.buffer.size"), number("request.timeout.ms")
-            ),
+            config=CoordinatorConfig(number("transaction.state.log.load.buffer.size"), number("request.timeout.ms")),
             partitions=number("transaction.state.log.num.partitions"),
             perform=self._perform,
             counts=counts,

@@ -97,7 +97,7 @@ class ReplicaMoves:
             return
         if any(log_dir.offline is not None for log_dir in self._logs.dirs):
             raise Rejected(ErrorCode.KAFKA_STORAGE_ERROR)
-        future_logs.create(*tp, TopicId(partition.topic_id), partition.log.settings, directory)
+        future_logs.create(*tp, TopicId(partition.topic_id), partition.log.configs, directory)
         self.resume(partition)
 
     def _check_directory(self, topic: str, index: int, path: str) -> LogDir:
@@ -202,7 +202,7 @@ class ReplicaMoves:
                 await wait_until_flushed(future.log)
                 continue  # the log has grown meanwhile
             if future.caught_up and confirmed:  # no await before the swap: nothing may be appended in between
-                future.log.settings = partition.log.settings
+                future.log.configs = partition.log.configs
                 self._swap(partition)
                 return
             if future.caught_up:

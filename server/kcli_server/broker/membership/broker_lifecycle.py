@@ -23,8 +23,8 @@ from kcli_server.metadata.controller.configs import CORDONED
 from kcli_server.metadata.delta import Delta
 from kcli_server.metadata.image import Image
 from kcli_server.metadata.metadata_records import EndPoint
+from kcli_server.model.configs.definition import ResourceType
 from kcli_server.model.features import CORDONED_SINCE, SUPPORTED, unsupported_level
-from kcli_server.model.settings.definition import ResourceType
 
 logger = logging.getLogger(__name__)
 

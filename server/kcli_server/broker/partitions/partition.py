@@ -458,7 +458,7 @@ class Partition:
         Raises Rejected(OFFSET_OUT_OF_RANGE): above HW, or negative; POLICY_VIOLATION: the topic is compacted only.
         """
         leader = self.require_leader()
-        if self.log.settings.cleanup_policy == {"compact"}:  # without any policy, this is the only way to delete
+        if self.log.configs.cleanup_policy == {"compact"}:  # without any policy, this is the only way to delete
             raise Rejected(ErrorCode.POLICY_VIOLATION)
         offset = leader.hw if offset == TO_HW else offset
         if not 0 <= offset <= leader.hw:

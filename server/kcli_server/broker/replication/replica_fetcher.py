@@ -51,7 +51,7 @@ Address = tuple[str, int]
 
 
 @value_class
-class ReplicaFetcherSettings:
+class ReplicaFetcherConfig:
     """The configs replica.fetch.* and replica.socket.timeout.ms."""
 
     partition_bytes: int
@@ -62,10 +62,10 @@ class ReplicaFetcherSettings:
     timeout_ms: int
 
     @staticmethod
-    def of(config: NodeConfig) -> "ReplicaFetcherSettings":
+    def of(config: NodeConfig) -> "ReplicaFetcherConfig":
         limits = "replica.fetch.max.bytes", "replica.fetch.response.max.bytes", "replica.fetch.min.bytes"
         times = "replica.fetch.wait.max.ms", "replica.fetch.backoff.ms", "replica.socket.timeout.ms"
-        return ReplicaFetcherSettings(*map(config.number, limits), *map(config.number, times))
+        return ReplicaFetcherConfig(*map(config.number, limits), *map(config.number, times))
 
     def delay_s(self, failures: int) -> float:
         return min(FIRST_BACKOFF_MS << min(failures, 16), self.backoff_ms) / 1000
@@ -76,7 +76,7 @@ class FetchingEnvironment:
     """What all fetchers of a node share."""
 
     node_id: NodeId
-    settings: ReplicaFetcherSettings
+    configs: ReplicaFetcherConfig
     broker_epoch: Callable[[], BrokerEpoch]
     throttles: ReplicationThrottles
     clock: Clock
@@ -166,7 +166,7 @@ class ReplicaFetcher:
         self.leader = leader
         self._connection = connection
         self._node_id = environment.node_id
-        self._settings = environment.settings
+        self._config = environment.configs
         self._broker_epoch = environment.broker_epoch
         self._throttles = environment.throttles
         self._clock = environment.clock
@@ -209,7 +209,7 @@ class ReplicaFetcher:
         """Whether the connection to the leader has just broken. If it stays down, another leader will be elected."""
         if self._connection.connected or self._last_response_ms is None:
             return False
-        return self._clock.now_ms() - self._last_response_ms < self._settings.wait_ms + DISCONNECTED_MS
+        return self._clock.now_ms() - self._last_response_ms < self._config.wait_ms + DISCONNECTED_MS
 
     def close(self) -> None:
         self._closed = True
@@ -233,23 +233,23 @@ class ReplicaFetcher:
             except (Unreachable, Rejected) as e:
                 self._session.reset()
                 self._warn_if_unreachable(str(e))
-                await asyncio.sleep(self._settings.delay_s(self._failed_requests))
+                await asyncio.sleep(self._config.delay_s(self._failed_requests))
                 self._failed_requests += 1
             except Exception as e:
                 # A bug must not end the replication of all partitions of this leader.
                 self._session.reset()
                 logger.error("fetching from broker %d failed", self.leader, exc_info=e)
-                await asyncio.sleep(self._settings.backoff_ms / 1000)
+                await asyncio.sleep(self._config.backoff_ms / 1000)
 
     async def _fetch(self) -> FetchResponse:
         session_request = self._session.request()
-        settings = self._settings
+        configs = self._config
         request = FetchRequest(
             replica_id=self._node_id,
             replica_state=ReplicaState(self._node_id, self._broker_epoch()),
             max_wait_ms=self._wait_ms(),
-            min_bytes=settings.min_bytes,
-            max_bytes=settings.response_bytes,
+            min_bytes=configs.min_bytes,
+            max_bytes=configs.response_bytes,
             session_id=session_request.session_id,
             session_epoch=session_request.session_epoch,
             topics=session_request.topics,
@@ -259,7 +259,7 @@ class ReplicaFetcher:
         repeated_request = self._hooks.handle_responses(
             request, unthrottled, self._session, self._broker_epoch, self._catching_up, self._on_response
         )
-        response = await self._connection.request(ApiKey.FETCH, request, settings.timeout_ms, again=repeated_request)
+        response = await self._connection.request(ApiKey.FETCH, request, configs.timeout_ms, again=repeated_request)
         assert isinstance(response, FetchResponse)
         self._on_response()
         return response
@@ -268,7 +268,7 @@ class ReplicaFetcher:
         """Return how long the leader may wait for records; 0 if more partitions are waiting for the next request."""
         if self._session.has_changes:
             return 0
-        return min(self._settings.wait_ms, CATCHING_UP_MS) if self._catching_up else self._settings.wait_ms
+        return min(self._config.wait_ms, CATCHING_UP_MS) if self._catching_up else self._config.wait_ms
 
     def _warn_if_unreachable(self, reason: str) -> None:
         """Warn once if a leader stays unreachable.
@@ -372,11 +372,11 @@ class ReplicaFetcher:
         """How many bytes to request of a partition at a time."""
         if partition.in_sync or not self._throttles.throttles_follower(partition.topic, partition.index):
             self._throttled.discard(tp)
-            return self._settings.partition_bytes
+            return self._config.partition_bytes
         self._throttled.add(tp)
         throttle = self._throttles.follower
         share = max(throttle.allowance(self._clock.now_ms()), throttle.least) // len(self._throttled)
-        return min(max(share, 1), self._settings.partition_bytes)
+        return min(max(share, 1), self._config.partition_bytes)
 
     async def _find_leader_ranges(self, out_of_range: list[tuple[TopicIdPartition, Position]]) -> None:
         """Query the leader's log start and end offsets for out-of-range partitions, and resume fetching in that
@@ -417,7 +417,7 @@ class ReplicaFetcher:
             self._node_id, topics=[ListOffsetsTopic(name, partitions) for name, partitions in by_topic.items()]
         )
         try:
-            response = await self._connection.request(ApiKey.LIST_OFFSETS, request, self._settings.timeout_ms)
+            response = await self._connection.request(ApiKey.LIST_OFFSETS, request, self._config.timeout_ms)
         except Unreachable:
             return {}
         return {
@@ -464,7 +464,7 @@ class ReplicaFetcher:
         if not self.partitions[tp].log.failed:
             failures = self._failures.get(tp, 0)
             self._failures[tp] = failures + 1
-            delay_s = self._settings.delay_s(failures)
+            delay_s = self._config.delay_s(failures)
             self._timers[tp] = asyncio.get_running_loop().call_later(delay_s, self._resume, tp)
 
     def _resume(self, tp: TopicIdPartition) -> None:

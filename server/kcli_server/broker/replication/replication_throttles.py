@@ -13,10 +13,10 @@ from collections.abc import Iterable
 from kcli_protocol.ids import NodeId
 from kcli_server.config import NodeConfig
 from kcli_server.metadata.image import Image
-from kcli_server.model.settings.broker import DYNAMIC
-from kcli_server.model.settings.definition import ResourceType, parse
-from kcli_server.model.settings.effective import BrokerSettings
-from kcli_server.model.settings.topic import TOPIC
+from kcli_server.model.configs.broker import DYNAMIC
+from kcli_server.model.configs.definition import ResourceType, parse
+from kcli_server.model.configs.effective import BrokerConfig
+from kcli_server.model.configs.topic import TOPIC
 from kcli_server.replication.replication_throttle import UNLIMITED, ReplicationThrottle, Throttled
 
 LEADER_RATE, FOLLOWER_RATE = "leader.replication.throttled.rate", "follower.replication.throttled.rate"
@@ -42,14 +42,14 @@ class ReplicationThrottles:
         windows = "replication.quota.window.size.seconds", "alter.log.dirs.replication.quota.window.size.seconds"
         return ReplicationThrottles(config.node_id, *(config.number(name) * 1000 // 2 for name in windows))
 
-    def apply_settings(self, image: Image, settings: BrokerSettings, topics: Iterable[str], now_ms: int) -> None:
+    def apply_configs(self, image: Image, configs: BrokerConfig, topics: Iterable[str], now_ms: int) -> None:
         """Apply the rates, and the throttled replicas of these topics, some of which may have been deleted."""
         for name in topics:
             config = image.config(ResourceType.TOPIC, name)
             self.leaders.set(name, _replicas(config.get(LEADERS)))
             self.followers.set(name, _replicas(config.get(FOLLOWERS)))
-        for throttle, setting in ((self.leader, LEADER_RATE), (self.follower, FOLLOWER_RATE), (self.moves, MOVES_RATE)):
-            throttle.set_rate(_rate(settings, setting), now_ms)
+        for throttle, entry in ((self.leader, LEADER_RATE), (self.follower, FOLLOWER_RATE), (self.moves, MOVES_RATE)):
+            throttle.set_rate(_rate(configs, entry), now_ms)
 
     def throttles_leader(self, topic: str, index: int) -> bool:
         """Whether the leader of this partition is throttled when it sends to followers that are not in sync."""
@@ -60,9 +60,9 @@ class ReplicationThrottles:
         return not self.follower.unlimited and (topic, index) in self.followers
 
 
-def _rate(settings: BrokerSettings, name: str) -> int:
-    setting = next(settings.layers(name), None)
-    rate = UNLIMITED if setting is None else parse(DYNAMIC[name], setting[1])
+def _rate(config: BrokerConfig, name: str) -> int:
+    entry = next(config.layers(name), None)
+    rate = UNLIMITED if entry is None else parse(DYNAMIC[name], entry[1])
     assert isinstance(rate, int)
     return rate
 

@@ -12,14 +12,14 @@ from typing import Any, Generic, TypeVar
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.values import value_class
 from kcli_server.broker.broker import Broker
-from kcli_server.broker.settings import logger_levels
+from kcli_server.broker.configs import logger_levels
 from kcli_server.metadata import reconfiguration_checks
+from kcli_server.metadata.configs_lookup import StaticConfigs
 from kcli_server.metadata.controller.configs import CORDONED, Changes, refuse_new_cordons
 from kcli_server.metadata.controller.controller_result import ControllerResult
 from kcli_server.metadata.image import Image
-from kcli_server.metadata.settings_lookup import StaticSettings
-from kcli_server.model.settings.definition import ResourceType
-from kcli_server.model.settings.dynamic import KEY_STORES
+from kcli_server.model.configs.definition import ResourceType
+from kcli_server.model.configs.dynamic import KEY_STORES
 from kcli_server.request_context import RequestContext
 
 # A request to the controller has at most this many resources, so that other requests are served in between.
@@ -40,8 +40,8 @@ class AlterApi(Generic[Row]):
     """
 
     key: int
-    changes_of: Callable[[Image, StaticSettings, Any], Changes]
-    decide: Callable[[Image, StaticSettings, Any], ControllerResult[Any]]
+    changes_of: Callable[[Image, StaticConfigs, Any], Changes]
+    decide: Callable[[Image, StaticConfigs, Any], ControllerResult[Any]]
     row: Callable[[int, str | None, int, str], Row]
     sets_loggers: bool
 
@@ -124,12 +124,12 @@ def _check_own(broker: Broker, name: str, changes: Changes) -> None:
         _check_stores(broker, {**broker.image.config(ResourceType.BROKER, name), **changes})
 
 
-def _check_stores(broker: Broker, settings: Changes) -> None:
+def _check_stores(broker: Broker, configs: Changes) -> None:
     """Check that the listeners can use the changed key and truststores."""
     from kcli_security.security_error import SecurityError
 
     try:
-        broker.listener_security.check_stores({key: value for key, value in settings.items() if value is not None})
+        broker.listener_security.check_stores({key: value for key, value in configs.items() if value is not None})
     except SecurityError as error:
         reason = f"Validation of dynamic config update of SSLFactory failed: {error.message}"
         raise Rejected(ErrorCode.INVALID_REQUEST, reconfiguration_checks.invalid_dynamic_config(reason)) from None

@@ -185,7 +185,7 @@ class ShareFetchReader:
         deliveries.on_log_start_moved(partition.log_start_offset)
         if not deliveries.can_acquire(share_partition.limits()):
             return None
-        committed = self.broker.share_settings.reads_committed(share_partition.group_id)
+        committed = self.broker.share_configs.reads_committed(share_partition.group_id)
         offset, end = deliveries.next_offset(), partition.lso if committed else partition.hw
         if offset >= end:
             return None

@@ -48,7 +48,7 @@ class TxnBatchChecks:
         assert request.transactional_id is not None
         self._broker, self._transactional_id = broker, request.transactional_id
         self._support = _support(api_version)
-        enabled = broker.settings.value("transaction.partition.verification.enable")
+        enabled = broker.configs.value("transaction.partition.verification.enable")
         self._verifies = bool(enabled) or self._support is TxnSupport.ADDS
         self._checks: dict[Partition, BatchCheck] = {}
         self._producer: Producer | None = None

@@ -28,7 +28,7 @@ from kcli_server.background.jobs import run_in_thread
 from kcli_server.broker.environment import BrokerEnvironment
 from kcli_server.broker.membership.broker_connections import BrokerConnections
 from kcli_server.broker.partitions.partition import Partition
-from kcli_server.broker.shares.share_group_settings import ShareGroupSettings
+from kcli_server.broker.shares.share_group_configs import ShareGroupConfig
 from kcli_server.broker.topics.auto_topic_creation import CREATED, AutoTopicCreation
 from kcli_server.broker.topics.auto_topic_creation import RETRIABLE as RETRIABLE_CREATION
 from kcli_server.metadata.image import Topic
@@ -78,12 +78,12 @@ class DeadLetterCounts:
 
 class DeadLetterWriter:
     def __init__(
-        self, environment: BrokerEnvironment, settings: ShareGroupSettings, topic_creation: AutoTopicCreation
+        self, environment: BrokerEnvironment, config: ShareGroupConfig, topic_creation: AutoTopicCreation
     ) -> None:
         self._image = environment.image
         self._clock = environment.clock
         self._workers = environment.logs.workers
-        self._settings = settings
+        self._config = config
         self._topic_creation = topic_creation
         self._connections = BrokerConnections(
             environment.network, f"broker-{environment.node_id}-dead-letters", environment.metadata.address_of
@@ -100,7 +100,7 @@ class DeadLetterWriter:
             while first <= dead.last_offset:
                 offsets = range(first, min(dead.last_offset + 1, first + RECORDS_PER_WRITE))
                 originals: Mapping[int, Record] = {}
-                if self._settings.copies_dead_records(group_id):
+                if self._config.copies_dead_records(group_id):
                     offsets, originals = await self._read_originals(partition, offsets)
                 await self._write_dead_letters(source, dead, offsets, originals)
                 first = offsets.stop
@@ -131,8 +131,8 @@ class DeadLetterWriter:
         if len(self.counts) > MAX_COUNTED_GROUPS:
             del self.counts[next(iter(self.counts))]
         records = dead_letters_of(source, dead, offsets, originals, self._clock.timestamp_ms())
-        topic = self._settings.dead_letter_topic(source.group_id)
-        for data in batches_of(records, self._settings.max_message_bytes(topic.name)):
+        topic = self._config.dead_letter_topic(source.group_id)
+        for data in batches_of(records, self._config.max_message_bytes(topic.name)):
             count = batch.header(data).count
             refusal = await self._write_batch(source, data, counts)
             if refusal is None:
@@ -147,7 +147,7 @@ class DeadLetterWriter:
     async def _write_batch(self, source: Source, data: bytes, counts: DeadLetterCounts) -> str | None:
         """Write a dead-letter batch, retrying while the topic is valid. Return None, or why it cannot be written."""
         for attempt, pause_ms in enumerate(_pauses(), 1):
-            dead_letter_topic = self._settings.dead_letter_topic(source.group_id)
+            dead_letter_topic = self._config.dead_letter_topic(source.group_id)
             refusal = dead_letter_topic.refusal(source.group_id)
             if refusal is not None:
                 return refusal
@@ -179,8 +179,8 @@ class DeadLetterWriter:
 
     async def _create(self, name: str) -> str | None:
         """Create a dead-letter topic with default partitions and replicas. Return the reason if that is impossible."""
-        settings = {"errors.deadletterqueue.group.enable": "true", "message.timestamp.type": "CreateTime"}
-        configs = [CreatableTopicConfig(*setting) for setting in settings.items()]
+        config_values = {"errors.deadletterqueue.group.enable": "true", "message.timestamp.type": "CreateTime"}
+        configs = [CreatableTopicConfig(*config) for config in config_values.items()]
         result = (await self._topic_creation.create([CreatableTopic(name, -1, -1, configs=configs)])).get(name)
         if result is None or result.error_code in CREATED or result.error_code in RETRIABLE_CREATION:
             return None

@@ -20,7 +20,7 @@ def _offsets(config: NodeConfig) -> CreatableTopic:
     return _topic(
         OFFSETS_TOPIC,
         config.number("offsets.topic.num.partitions"),
-        config.number(_REPLICATION_SETTINGS[OFFSETS_TOPIC]),
+        config.number(_REPLICATION_CONFIGS[OFFSETS_TOPIC]),
         {
             "cleanup.policy": "compact",
             "compression.type": "producer",
@@ -33,7 +33,7 @@ def _transactions(config: NodeConfig) -> CreatableTopic:
     return _topic(
         TRANSACTIONS_TOPIC,
         config.number("transaction.state.log.num.partitions"),
-        config.number(_REPLICATION_SETTINGS[TRANSACTIONS_TOPIC]),
+        config.number(_REPLICATION_CONFIGS[TRANSACTIONS_TOPIC]),
         {
             "cleanup.policy": "compact",
             "compression.type": "uncompressed",
@@ -49,7 +49,7 @@ def _share_states(config: NodeConfig) -> CreatableTopic:
     return _topic(
         SHARE_STATE_TOPIC,
         config.number("share.coordinator.state.topic.num.partitions"),
-        config.number(_REPLICATION_SETTINGS[SHARE_STATE_TOPIC]),
+        config.number(_REPLICATION_CONFIGS[SHARE_STATE_TOPIC]),
         {
             "cleanup.policy": "delete",
             "compression.type": "producer",
@@ -65,7 +65,7 @@ _DEFINITIONS: dict[str, Callable[[NodeConfig], CreatableTopic]] = {
     TRANSACTIONS_TOPIC: _transactions,
     SHARE_STATE_TOPIC: _share_states,
 }
-_REPLICATION_SETTINGS = {
+_REPLICATION_CONFIGS = {
     OFFSETS_TOPIC: "offsets.topic.replication.factor",
     TRANSACTIONS_TOPIC: "transaction.state.log.replication.factor",
     SHARE_STATE_TOPIC: "share.coordinator.state.topic.replication.factor",
@@ -73,8 +73,8 @@ _REPLICATION_SETTINGS = {
 _USERS = {OFFSETS_TOPIC: "Groups", TRANSACTIONS_TOPIC: "Transactions", SHARE_STATE_TOPIC: "Share groups"}
 
 
-def _topic(name: str, partitions: int, replication_factor: int, settings: dict[str, str]) -> CreatableTopic:
-    configs = [CreatableTopicConfig(name, value) for name, value in settings.items()]
+def _topic(name: str, partitions: int, replication_factor: int, config_values: dict[str, str]) -> CreatableTopic:
+    configs = [CreatableTopicConfig(name, value) for name, value in config_values.items()]
     return CreatableTopic(name, partitions, replication_factor, configs=configs)
 
 
@@ -100,7 +100,7 @@ class InternalTopics:
         reason = result.error_message or ErrorCode(result.error_code).name
         if result.error_code == ErrorCode.INVALID_REPLICATION_FACTOR:
             brokers = "1 broker is" if live_brokers == 1 else f"{live_brokers} brokers are"
-            reason = f"{_REPLICATION_SETTINGS[topic]} is {definition.replication_factor}, and {brokers} alive"
+            reason = f"{_REPLICATION_CONFIGS[topic]} is {definition.replication_factor}, and {brokers} alive"
         reason = f"{topic} cannot be created: {reason}"
         if self._warned.get(topic) != reason:
             self._warned[topic] = reason

@@ -17,7 +17,7 @@ from kcli_protocol.messages.join_group import JoinGroupRequest, JoinGroupRespons
 from kcli_protocol.messages.sync_group import SyncGroupResponse
 from kcli_server.groups.classic.classic_group import ClassicGroup, ClassicGroupMember, ClassicGroupState, Protocols
 from kcli_server.groups.decision_builder import NO_TOKEN, DecisionBuilder
-from kcli_server.groups.group_settings import GroupSettings
+from kcli_server.groups.group_configs import GroupConfig
 
 # How long the first JoinGroup may take: new members send no heartbeats yet.
 NEW_MEMBER_JOIN_TIMEOUT_MS = 5 * 60_000
@@ -70,10 +70,10 @@ def update_member(
 class ClassicGroupRebalance:
     """The steps of a rebalance of one group within one decision."""
 
-    def __init__(self, group: ClassicGroup, decision: DecisionBuilder, settings: GroupSettings) -> None:
+    def __init__(self, group: ClassicGroup, decision: DecisionBuilder, config: GroupConfig) -> None:
         self.group = group
         self.decision = decision
-        self.settings = settings
+        self.configs = config
 
     # members join
 
@@ -119,7 +119,7 @@ class ClassicGroupRebalance:
         decision.cancel_timer(("sync", group.group_id))
         group.transition_to(ClassicGroupState.PREPARING, decision.now.timestamp_ms)
         if group.is_initial_rebalance:
-            delay_ms = self.settings.initial_rebalance_delay_ms
+            delay_ms = self.configs.initial_rebalance_delay_ms
             # Members with a pending id are about to join.
             group.new_member_added = bool(group.pending_member_ids)
             group.remaining_delay_ms = max(group.rebalance_timeout_ms - delay_ms, 0)
@@ -206,7 +206,7 @@ class ClassicGroupRebalance:
             self.complete()
             return
         group.new_member_added = False
-        delay_ms = min(self.settings.initial_rebalance_delay_ms, group.remaining_delay_ms)
+        delay_ms = min(self.configs.initial_rebalance_delay_ms, group.remaining_delay_ms)
         group.remaining_delay_ms = max(group.remaining_delay_ms - delay_ms, 0)
         self.decision.set_timer(("join", group.group_id), delay_ms)
 
@@ -218,10 +218,8 @@ class ClassicGroupRebalance:
             self.prepare()
 
 
-def on_timer(
-    group: ClassicGroup, decision: DecisionBuilder, settings: GroupSettings, kind: str, member_id: str
-) -> None:
-    rebalance = ClassicGroupRebalance(group, decision, settings)
+def on_timer(group: ClassicGroup, decision: DecisionBuilder, config: GroupConfig, kind: str, member_id: str) -> None:
+    rebalance = ClassicGroupRebalance(group, decision, config)
     match kind:
         case "session":
             rebalance.on_session_timeout(member_id)
@@ -231,9 +229,9 @@ def on_timer(
             rebalance.on_sync_timeout()
 
 
-def on_loaded(group: ClassicGroup, decision: DecisionBuilder, settings: GroupSettings) -> None:
+def on_loaded(group: ClassicGroup, decision: DecisionBuilder, config: GroupConfig) -> None:
     """Start the sessions of all members. A group that is larger than the current limit has to rebalance."""
     for member in group.members.values():
         group.restart_session(decision, member)
-    if len(group.members) > settings.max_size:
-        ClassicGroupRebalance(group, decision, settings).prepare()
+    if len(group.members) > config.max_size:
+        ClassicGroupRebalance(group, decision, config).prepare()

@@ -24,7 +24,7 @@ from kcli_server.groups.classic.classic_group_rebalance import (
     update_member,
 )
 from kcli_server.groups.decision_builder import NO_TOKEN, DecisionBuilder
-from kcli_server.groups.group_settings import GroupSettings
+from kcli_server.groups.group_configs import GroupConfig
 
 # From this version of JoinGroup on, a member gets its id first, and joins with it.
 FIRST_KNOWN_MEMBER_VERSION = 4
@@ -49,7 +49,7 @@ class JoinGroupCaller:
 def join_group(
     group: ClassicGroup,
     decision: DecisionBuilder,
-    settings: GroupSettings,
+    config: GroupConfig,
     request: JoinGroupRequest,
     caller: JoinGroupCaller,
 ) -> JoinGroupResponse | None:
@@ -60,8 +60,8 @@ def join_group(
     """
     member_id, instance_id = request.member_id, request.group_instance_id
     protocols = tuple((protocol.name, bytes(protocol.metadata)) for protocol in request.protocols)
-    rebalance = ClassicGroupRebalance(group, decision, settings)
-    if not _has_room(group, settings, member_id):
+    rebalance = ClassicGroupRebalance(group, decision, config)
+    if not _has_room(group, config, member_id):
         rebalance.remove_members([member_id])
         rebalance.complete_if_all_joined()
         return join_error(UNKNOWN_MEMBER, ErrorCode.GROUP_MAX_SIZE_REACHED)
@@ -80,7 +80,7 @@ def join_group(
     return None
 
 
-def _has_room(group: ClassicGroup, settings: GroupSettings, member_id: str) -> bool:
+def _has_room(group: ClassicGroup, config: GroupConfig, member_id: str) -> bool:
     """Return whether group.max.size allows this member to join.
 
     During a rebalance only members that have rejoined count, so that a group above a lowered limit shrinks.
@@ -91,9 +91,9 @@ def _has_room(group: ClassicGroup, settings: GroupSettings, member_id: str) -> b
             return True
         case ClassicGroupState.PREPARING:
             waits = member is not None and member.join_token != NO_TOKEN
-            return waits or len(group.members) < settings.max_size or group.joining_count < settings.max_size
+            return waits or len(group.members) < config.max_size or group.joining_count < config.max_size
         case _:
-            return member is not None or len(group.members) < settings.max_size
+            return member is not None or len(group.members) < config.max_size
 
 
 def _new_member(
@@ -210,7 +210,7 @@ def _sync_success(group: ClassicGroup, assignment: bytes) -> SyncGroupResponse:
 
 
 def heartbeat(
-    group: ClassicGroup, decision: DecisionBuilder, settings: GroupSettings, request: HeartbeatRequest
+    group: ClassicGroup, decision: DecisionBuilder, config: GroupConfig, request: HeartbeatRequest
 ) -> ErrorCode:
     """Restart a member's session timer, and return REBALANCE_IN_PROGRESS if it must rejoin.
 
@@ -224,10 +224,10 @@ def heartbeat(
 
 
 def leave_group(
-    group: ClassicGroup, decision: DecisionBuilder, settings: GroupSettings, request: LeaveGroupRequest
+    group: ClassicGroup, decision: DecisionBuilder, config: GroupConfig, request: LeaveGroupRequest
 ) -> LeaveGroupResponse:
     """Handle a LeaveGroup request. Per-member errors: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID."""
-    rebalance = ClassicGroupRebalance(group, decision, settings)
+    rebalance = ClassicGroupRebalance(group, decision, config)
     results = [_leave(rebalance, member) for member in request.members]
     if any(result.error_code == ErrorCode.NONE for result in results):
         rebalance.after_removal()

@@ -26,7 +26,7 @@ from kcli_server.groups.consumer.consumer_group_update import REJOIN, SYNC, Cons
 from kcli_server.groups.consumer.joining_member import joining_member
 from kcli_server.groups.consumer.migration import classic_metadata, encode_assignment, existing_partitions
 from kcli_server.groups.decision_builder import DecisionBuilder
-from kcli_server.groups.group_settings import GroupSettings
+from kcli_server.groups.group_configs import GroupConfig
 from kcli_server.groups.modern_group_records import ClassicMember
 from kcli_server.groups.modern_group_update import SESSION
 from kcli_server.groups.reconciliation import MemberState
@@ -35,7 +35,7 @@ from kcli_server.groups.reconciliation import MemberState
 def join_group(
     group: ConsumerGroup,
     decision: DecisionBuilder,
-    settings: GroupSettings,
+    config: GroupConfig,
     request: JoinGroupRequest,
     caller: JoinGroupCaller,
 ) -> JoinGroupResponse:
@@ -43,9 +43,9 @@ def join_group(
 
     Raises Rejected: FENCED_INSTANCE_ID, GROUP_MAX_SIZE_REACHED, INCONSISTENT_GROUP_PROTOCOL, UNKNOWN_MEMBER_ID.
     """
-    if not (settings.consumer.upgrades or settings.consumer.downgrades):
+    if not (config.consumer.upgrades or config.consumer.downgrades):
         raise Rejected(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
-    update = ConsumerGroupUpdate(group, decision, settings)
+    update = ConsumerGroupUpdate(group, decision, config)
     member_id, instance_id = request.member_id or caller.new_member_id, request.group_instance_id
     if member_id not in group.members:
         update.check_max_size()
@@ -114,7 +114,7 @@ def sync_group(group: ConsumerGroup, decision: DecisionBuilder, request: SyncGro
 
 
 def heartbeat(
-    group: ConsumerGroup, decision: DecisionBuilder, settings: GroupSettings, request: HeartbeatRequest
+    group: ConsumerGroup, decision: DecisionBuilder, config: GroupConfig, request: HeartbeatRequest
 ) -> ErrorCode:
     """Restart a classic member's session timer, and return REBALANCE_IN_PROGRESS if it must rejoin.
 
@@ -125,7 +125,7 @@ def heartbeat(
     target_epoch = group.target_epoch
     if group.topics_may_have_changed and all(peer.classic_metadata is not None for peer in group.members.values()):
         # No heartbeat of the new protocol will check the topics.
-        update = ConsumerGroupUpdate(group, decision, settings)
+        update = ConsumerGroupUpdate(group, decision, config)
         update.refresh_topics(subscription_changed=False)
         update.update_target_assignment()
         target_epoch = update.target_epoch
@@ -138,7 +138,7 @@ def heartbeat(
 
 
 def leave_group(
-    group: ConsumerGroup, decision: DecisionBuilder, settings: GroupSettings, request: LeaveGroupRequest
+    group: ConsumerGroup, decision: DecisionBuilder, config: GroupConfig, request: LeaveGroupRequest
 ) -> LeaveGroupResponse:
     """Handle a LeaveGroup request. Per-member errors: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID.
 
@@ -157,7 +157,7 @@ def leave_group(
             continue
         left_member_ids.append(member.member_id)
     if left_member_ids:
-        ConsumerGroupUpdate(group, decision, settings).fence_members(*left_member_ids)
+        ConsumerGroupUpdate(group, decision, config).fence_members(*left_member_ids)
     return LeaveGroupResponse(members=results)
 
 

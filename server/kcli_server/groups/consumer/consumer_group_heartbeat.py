@@ -25,7 +25,7 @@ from kcli_server.groups.consumer.consumer_group_member import (
 from kcli_server.groups.consumer.consumer_group_update import REJOIN, SYNC, ConsumerGroupUpdate
 from kcli_server.groups.consumer.joining_member import joining_member
 from kcli_server.groups.decision_builder import DecisionBuilder
-from kcli_server.groups.group_settings import GroupSettings
+from kcli_server.groups.group_configs import GroupConfig
 from kcli_server.groups.modern_group_update import ASSIGN, REBALANCE, SESSION
 from kcli_server.groups.reconciliation import JOIN_EPOCH, LEAVE_EPOCH, STATIC_LEAVE_EPOCH, MemberState
 
@@ -53,7 +53,7 @@ class HeartbeatCaller(NamedTuple):
 def heartbeat(
     group: ConsumerGroup,
     decision: DecisionBuilder,
-    settings: GroupSettings,
+    config: GroupConfig,
     request: ConsumerGroupHeartbeatRequest,
     caller: HeartbeatCaller,
 ) -> ConsumerGroupHeartbeatResponse:
@@ -62,7 +62,7 @@ def heartbeat(
     Raises Rejected: FENCED_INSTANCE_ID, FENCED_MEMBER_EPOCH, GROUP_MAX_SIZE_REACHED, UNKNOWN_MEMBER_ID,
     UNRELEASED_INSTANCE_ID.
     """
-    update = ConsumerGroupUpdate(group, decision, settings, caller.can_see_topic)
+    update = ConsumerGroupUpdate(group, decision, config, caller.can_see_topic)
     if request.member_epoch in (LEAVE_EPOCH, STATIC_LEAVE_EPOCH):
         return _leave(update, request)
     owned = _owned_partitions(request)
@@ -73,12 +73,12 @@ def heartbeat(
         former = group.require_sender(request.member_id, request.instance_id)
         group.check_epoch(former, request.member_epoch, owned)
     member = update.update_member(former, _updated_member(former, request, caller), owned)
-    decision.set_timer((SESSION, group.group_id, member.member_id), settings.consumer.session_ms)
+    decision.set_timer((SESSION, group.group_id, member.member_id), config.consumer.session_ms)
     age_ms = 0 if update.resolves_regex else decision.now.timestamp_ms - update.target_timestamp_ms
     response = ConsumerGroupHeartbeatResponse(
         member_id=member.member_id,
         member_epoch=member.epoch,
-        heartbeat_interval_ms=next_heartbeat_ms(settings.consumer.heartbeat_ms, age_ms, len(update.members)),
+        heartbeat_interval_ms=next_heartbeat_ms(config.consumer.heartbeat_ms, age_ms, len(update.members)),
     )
     if _is_full_request(request) or member.assigned.keys() != former.assigned.keys():
         by_topic = partitions_by_topic(member.assigned)
@@ -142,11 +142,9 @@ def _leave(update: ConsumerGroupUpdate, request: ConsumerGroupHeartbeatRequest) 
     return ConsumerGroupHeartbeatResponse(member_id=request.member_id, member_epoch=request.member_epoch)
 
 
-def on_timer(
-    group: ConsumerGroup, decision: DecisionBuilder, settings: GroupSettings, kind: str, member_id: str
-) -> None:
+def on_timer(group: ConsumerGroup, decision: DecisionBuilder, config: GroupConfig, kind: str, member_id: str) -> None:
     """Compute a deferred target assignment, or remove a member that has missed a deadline."""
-    update = ConsumerGroupUpdate(group, decision, settings)
+    update = ConsumerGroupUpdate(group, decision, config)
     if kind == ASSIGN:
         update.update_target_assignment()
         return
@@ -157,11 +155,11 @@ def on_timer(
         update.fence_members(member_id)
 
 
-def on_loaded(group: ConsumerGroup, decision: DecisionBuilder, settings: GroupSettings) -> None:
+def on_loaded(group: ConsumerGroup, decision: DecisionBuilder, config: GroupConfig) -> None:
     """Restart the timers of all members. Topics may have changed in the meantime."""
     group.topics_may_have_changed = True
     for member in group.members.values():
-        classic_metadata, session_ms = member.classic_metadata, settings.consumer.session_ms
+        classic_metadata, session_ms = member.classic_metadata, config.consumer.session_ms
         if classic_metadata is not None:
             session_ms = classic_metadata.session_timeout_ms
         decision.set_timer((SESSION, group.group_id, member.member_id), session_ms)

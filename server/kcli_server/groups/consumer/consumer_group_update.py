@@ -25,7 +25,7 @@ from kcli_server.groups.consumer.consumer_group import (
 from kcli_server.groups.consumer.consumer_group_member import NO_PARTITIONS, ConsumerGroupMember
 from kcli_server.groups.consumer.migration import can_downgrade, downgrade_to_classic_group
 from kcli_server.groups.decision_builder import DecisionBuilder
-from kcli_server.groups.group_settings import GroupSettings
+from kcli_server.groups.group_configs import GroupConfig
 from kcli_server.groups.modern_group_update import ASSIGN, REBALANCE, SESSION, ModernGroupUpdate
 from kcli_server.groups.reconciliation import JOIN_EPOCH, ReconciliationStep
 
@@ -63,12 +63,12 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
         self,
         group: ConsumerGroup,
         decision: DecisionBuilder,
-        settings: GroupSettings,
+        config: GroupConfig,
         can_see_topic: Callable[[str], bool] | None = None,
     ) -> None:
         super().__init__(group, decision)
         self.group = group
-        self.settings = settings
+        self.configs = config
         self.can_see_topic = can_see_topic
         self.resolved_regexes = group.resolved_regexes
         self.resolves_regex = False
@@ -77,7 +77,7 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
 
     def check_max_size(self) -> None:
         """Check that the group has room for another member. Raises Rejected(GROUP_MAX_SIZE_REACHED)."""
-        max_size = self.settings.consumer.max_size
+        max_size = self.configs.consumer.max_size
         if len(self.group.members) >= max_size:
             message = f"The consumer group has reached its maximum capacity of {max_size} members."
             raise Rejected(ErrorCode.GROUP_MAX_SIZE_REACHED, message)
@@ -99,8 +99,8 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
         """
         remaining = [member for id_, member in self.members.items() if id_ not in member_ids]
         only_classic = bool(remaining) and all(member.classic_metadata is not None for member in remaining)
-        if only_classic and can_downgrade(self.settings, len(remaining)):
-            downgrade_to_classic_group(self.group, remaining, self.decision, self.settings)
+        if only_classic and can_downgrade(self.configs, len(remaining)):
+            downgrade_to_classic_group(self.group, remaining, self.decision, self.configs)
             return
         for member_id in member_ids:
             self.remove_member(member_id)
@@ -119,13 +119,13 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
         """
         members = list(self.members.values())
         only_classic = all(member.classic_metadata is not None for member in members)
-        if only_classic and can_downgrade(self.settings, len(members)):
+        if only_classic and can_downgrade(self.configs, len(members)):
             is_stable = self.epoch == self.target_epoch and all(member.has_reached(self.epoch) for member in members)
             for member_id in self.members.keys() - self.group.members.keys():
                 self.decision.records += records.member_tombstones(
                     records.CONSUMER_TYPES, self.group.group_id, member_id
                 )
-            downgrade_to_classic_group(self.group, members, self.decision, self.settings, rebalance=not is_stable)
+            downgrade_to_classic_group(self.group, members, self.decision, self.configs, rebalance=not is_stable)
 
     def replace_static_member(self, former: ConsumerGroupMember, new_id: str) -> ConsumerGroupMember:
         """Give a returning static member a new member id. It keeps its assignment."""
@@ -228,10 +228,10 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
         """
         if self.epoch <= self.target_epoch:
             return
-        settings, now_ms = self.settings.consumer, self.decision.now.timestamp_ms
+        configs, now_ms = self.configs.consumer, self.decision.now.timestamp_ms
         age_ms = now_ms - self.target_timestamp_ms
-        if self.target_epoch and 0 <= age_ms < settings.assignment_ms:
-            self.decision.set_timer((ASSIGN, self.group.group_id), settings.assignment_ms - age_ms)
+        if self.target_epoch and 0 <= age_ms < configs.assignment_ms:
+            self.decision.set_timer((ASSIGN, self.group.group_id), configs.assignment_ms - age_ms)
             return
         topics = self.group.topics()
         subscribers = {
@@ -250,7 +250,7 @@ class ConsumerGroupUpdate(ModernGroupUpdate[ConsumerGroupMember]):
         self.set_target_assignments(assignor(subscribers, partition_counts), target_value)
 
     def _assignor_of(self, members: Mapping[str, ConsumerGroupMember]) -> str:
-        return preferred_assignor(members.values(), self.settings.consumer.assignors)
+        return preferred_assignor(members.values(), self.configs.consumer.assignors)
 
     def _subscribed_topic_ids(self, member: ConsumerGroupMember) -> frozenset[UUID]:
         topics = self.group.topics()

@@ -30,23 +30,23 @@ from kcli_server.groups.classic.classic_group_rebalance import (
 from kcli_server.groups.consumer.consumer_group import ConsumerGroup, hash_of_topics, target_value
 from kcli_server.groups.consumer.consumer_group_member import ConsumerGroupMember, TopicIdPartitions
 from kcli_server.groups.decision_builder import DecisionBuilder
-from kcli_server.groups.group_settings import GroupSettings
+from kcli_server.groups.group_configs import GroupConfig
 from kcli_server.groups.modern_group import Topic, Topics
 
 
 def upgrade_to_consumer_group(
-    classic_group: ClassicGroup, topics: Topics, decision: DecisionBuilder, settings: GroupSettings
+    classic_group: ClassicGroup, topics: Topics, decision: DecisionBuilder, config: GroupConfig
 ) -> ConsumerGroup:
     """The consumer group that replaces a classic group; its records are added to the decision.
 
     Raises Rejected(GROUP_ID_NOT_FOUND): the group cannot be upgraded.
     """
     group_id = classic_group.group_id
-    if not settings.consumer.upgrades:
+    if not config.consumer.upgrades:
         raise _upgrade_error(group_id, "online upgrade is disabled")
     if classic_group.protocol_type != CONSUMER_PROTOCOL:
         raise _upgrade_error(group_id, "the group does not use the consumer embedded protocol")
-    if len(classic_group.members) > settings.consumer.max_size:
+    if len(classic_group.members) > config.consumer.max_size:
         raise _upgrade_error(group_id, "the group size exceeds the consumer group maximum size")
     try:
         members = [_upgrade_member(classic_group, member, topics()) for member in classic_group.members.values()]
@@ -130,16 +130,16 @@ def send_members_back_to_join(classic_group: ClassicGroup, decision: DecisionBui
         respond_to_pending_sync(decision, member, SyncGroupResponse(error_code=code))
 
 
-def can_downgrade(settings: GroupSettings, member_count: int) -> bool:
+def can_downgrade(config: GroupConfig, member_count: int) -> bool:
     """Whether a consumer group may become a classic group of this size."""
-    return settings.consumer.downgrades and member_count <= settings.max_size
+    return config.consumer.downgrades and member_count <= config.max_size
 
 
 def downgrade_to_classic_group(
     group: ConsumerGroup,
     members: Collection[ConsumerGroupMember],
     decision: DecisionBuilder,
-    settings: GroupSettings,
+    config: GroupConfig,
     *,
     rebalance: bool = True,
 ) -> None:
@@ -177,7 +177,7 @@ def downgrade_to_classic_group(
     # the members that their generation is over, so they rejoin.
     decision.records.append(classic_group.to_record(generation=classic_group.generation + rebalance))
     if rebalance:
-        ClassicGroupRebalance(classic_group, decision, settings).prepare()
+        ClassicGroupRebalance(classic_group, decision, config).prepare()
 
 
 def encode_assignment(group: ConsumerGroup, partitions: Iterable[TopicIdPartition], subscription: bytes) -> bytes:

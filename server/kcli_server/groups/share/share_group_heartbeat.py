@@ -23,7 +23,7 @@ from kcli_server.groups.consumer.consumer_group import hash_of_topics
 from kcli_server.groups.consumer.consumer_group_heartbeat import HeartbeatCaller, next_heartbeat_ms
 from kcli_server.groups.consumer.consumer_group_member import NO_PARTITIONS, TopicIdPartitions, partitions_by_topic
 from kcli_server.groups.decision_builder import DecisionBuilder
-from kcli_server.groups.group_settings import ShareSettings
+from kcli_server.groups.group_configs import ShareConfig
 from kcli_server.groups.reconciliation import JOIN_EPOCH, LEAVE_EPOCH
 from kcli_server.groups.share.share_group import ShareGroup, ShareGroupMember, partition_entries
 from kcli_server.groups.share.share_partition_states import begin_initialization
@@ -46,7 +46,7 @@ class ShareHeartbeatResult(NamedTuple):
 def heartbeat(
     group: ShareGroup,
     decision: DecisionBuilder,
-    settings: ShareSettings,
+    config: ShareConfig,
     request: ShareGroupHeartbeatRequest,
     caller: HeartbeatCaller,
     *,
@@ -60,7 +60,7 @@ def heartbeat(
         remove_member(group, decision, group.require_member(request.member_id).member_id)
         response = ShareGroupHeartbeatResponse(member_id=request.member_id, member_epoch=LEAVE_EPOCH)
         return ShareHeartbeatResult(response, {}, 0)
-    former = _requesting_member(group, settings, request)
+    former = _requesting_member(group, config, request)
     described = _updated_member(former, request, caller)
     member_id = described.member_id
     if described != former or member_id not in group.members:
@@ -68,17 +68,17 @@ def heartbeat(
     members = {**group.members, member_id: described}
     subscription_changed = described.topic_names != former.topic_names
     epoch = _update_epoch(group, decision, members, subscription_changed=subscription_changed)
-    targets, target_epoch = _update_target_assignments(group, decision, settings, members, epoch)
+    targets, target_epoch = _update_target_assignments(group, decision, config, members, epoch)
     member = _reconcile(group, described, targets.get(member_id, NO_PARTITIONS), target_epoch)
     if member != described:
         _add_record(decision, records.CurrentKey(group.group_id, member_id), member.to_current_value())
-    decision.set_timer((SESSION, group.group_id, member_id), settings.session_ms)
+    decision.set_timer((SESSION, group.group_id, member_id), config.session_ms)
     is_new_target = target_epoch != group.target_epoch
     age_ms = 0 if is_new_target else decision.now.timestamp_ms - group.target_timestamp_ms
     response = ShareGroupHeartbeatResponse(
         member_id=member_id,
         member_epoch=member.epoch,
-        heartbeat_interval_ms=next_heartbeat_ms(settings.heartbeat_ms, age_ms, len(members)),
+        heartbeat_interval_ms=next_heartbeat_ms(config.heartbeat_ms, age_ms, len(members)),
     )
     is_full = full or request.member_epoch == JOIN_EPOCH or request.subscribed_topic_names is not None
     if is_full or member.assigned != former.assigned:
@@ -91,13 +91,11 @@ def _add_record(decision: DecisionBuilder, key: records.GroupKey, value: object 
     decision.records.append(records.SHARE_TYPES.entry(key, value))
 
 
-def _requesting_member(
-    group: ShareGroup, settings: ShareSettings, request: ShareGroupHeartbeatRequest
-) -> ShareGroupMember:
+def _requesting_member(group: ShareGroup, config: ShareConfig, request: ShareGroupHeartbeatRequest) -> ShareGroupMember:
     """Return the heartbeat's member as it was before the request. A new member is not added yet. Raises Rejected."""
     member = group.members.get(request.member_id)
-    if member is None and len(group.members) >= settings.max_size:
-        message = f"The share group has reached its maximum capacity of {settings.max_size} members."
+    if member is None and len(group.members) >= config.max_size:
+        message = f"The share group has reached its maximum capacity of {config.max_size} members."
         raise Rejected(ErrorCode.GROUP_MAX_SIZE_REACHED, message)
     epoch = request.member_epoch
     if epoch == JOIN_EPOCH:
@@ -170,14 +168,14 @@ def _initialized_partitions(group: ShareGroup, members: Members) -> TopicIdParti
 
 
 def _update_target_assignments(
-    group: ShareGroup, decision: DecisionBuilder, settings: ShareSettings, members: Members, epoch: int
+    group: ShareGroup, decision: DecisionBuilder, config: ShareConfig, members: Members, epoch: int
 ) -> tuple[Mapping[str, TopicIdPartitions], int]:
     """Return the target assignments and their epoch, recomputing them for a new epoch unless they are very recent.
 
     Assignments without any partition may be replaced at once, as partitions have been initialized since.
     """
     now_ms = decision.now.timestamp_ms
-    is_recent = 0 <= now_ms - group.target_timestamp_ms < settings.assignment_ms
+    is_recent = 0 <= now_ms - group.target_timestamp_ms < config.assignment_ms
     if group.target_epoch >= epoch or (is_recent and any(group.target_assignments.values())):
         return group.target_assignments, group.target_epoch
     subscribers = {
@@ -237,14 +235,14 @@ def remove_member(group: ShareGroup, decision: DecisionBuilder, member_id: str) 
     decision.cancel_timer((SESSION, group.group_id, member_id), if_recorded=True)
 
 
-def on_timer(group: ShareGroup, decision: DecisionBuilder, settings: ShareSettings, kind: str, member_id: str) -> None:
+def on_timer(group: ShareGroup, decision: DecisionBuilder, config: ShareConfig, kind: str, member_id: str) -> None:
     """Remove a member whose session has timed out."""
     if kind == SESSION and member_id in group.members:
         remove_member(group, decision, member_id)
 
 
-def on_loaded(group: ShareGroup, decision: DecisionBuilder, settings: ShareSettings) -> None:
+def on_loaded(group: ShareGroup, decision: DecisionBuilder, config: ShareConfig) -> None:
     """Restart the sessions of all members. Topics may have changed in the meantime."""
     group.topics_may_have_changed = True
     for member_id in group.members:
-        decision.set_timer((SESSION, group.group_id, member_id), settings.session_ms)
+        decision.set_timer((SESSION, group.group_id, member_id), config.session_ms)

@@ -13,7 +13,7 @@ from kcli_protocol.messages.create_topics import CreatableTopic
 from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.consumer.consumer_group_heartbeat import HeartbeatCaller, next_heartbeat_ms
 from kcli_server.groups.decision_builder import DecisionBuilder
-from kcli_server.groups.group_settings import StreamsSettings
+from kcli_server.groups.group_configs import StreamsConfig
 from kcli_server.groups.modern_group import unreleased_instance_error
 from kcli_server.groups.modern_group_update import ASSIGN, REBALANCE, SESSION
 from kcli_server.groups.reconciliation import JOIN_EPOCH, LEAVE_EPOCH, STATIC_LEAVE_EPOCH, MemberState
@@ -47,7 +47,7 @@ class StreamsHeartbeatResult(NamedTuple):
 def heartbeat(
     group: StreamsGroup,
     decision: DecisionBuilder,
-    settings: StreamsSettings,
+    config: StreamsConfig,
     request: messages.StreamsGroupHeartbeatRequest,
     caller: HeartbeatCaller,
     *,
@@ -58,7 +58,7 @@ def heartbeat(
     Raises Rejected: FENCED_INSTANCE_ID, FENCED_MEMBER_EPOCH, GROUP_MAX_SIZE_REACHED, INVALID_REQUEST,
     STREAMS_INVALID_TOPOLOGY, UNKNOWN_MEMBER_ID, UNRELEASED_INSTANCE_ID.
     """
-    update = StreamsGroupUpdate(group, decision, settings)
+    update = StreamsGroupUpdate(group, decision, config)
     if request.member_epoch in (LEAVE_EPOCH, STATIC_LEAVE_EPOCH):
         return _leave(update, request)
     owned = _owned_tasks(request)
@@ -80,13 +80,13 @@ def heartbeat(
     _note_shutdown(group, request)
     delay_reason = update.update_target_assignment()
     member = update.reconcile(described, owned)
-    decision.set_timer((SESSION, group.group_id, member.member_id), settings.session_ms)
+    decision.set_timer((SESSION, group.group_id, member.member_id), config.session_ms)
     response = messages.StreamsGroupHeartbeatResponse(
         member_id=member.member_id,
         member_epoch=member.epoch,
         heartbeat_interval_ms=_interval_ms(update, configured, delay_reason),
-        task_offset_interval_ms=settings.offset_ms,
-        acceptable_recovery_lag=settings.acceptable_lag,
+        task_offset_interval_ms=config.offset_ms,
+        acceptable_recovery_lag=config.acceptable_lag,
         status=[
             messages.Status(*status) for status in _statuses(update, member, configured, delay_reason, api_version)
         ],
@@ -109,7 +109,7 @@ def heartbeat(
         members = {**update.members, member.member_id: member}
         response.partitions_by_user_endpoint = partitions_by_endpoint(members.values(), update.topology, group.topics())
     response.endpoint_information_epoch = group.endpoint_epoch
-    return StreamsHeartbeatResult(response, configured.missing_topics, settings.heartbeat_ms)
+    return StreamsHeartbeatResult(response, configured.missing_topics, config.heartbeat_ms)
 
 
 def _leave(update: StreamsGroupUpdate, request: messages.StreamsGroupHeartbeatRequest) -> StreamsHeartbeatResult:
@@ -230,7 +230,7 @@ def _interval_ms(update: StreamsGroupUpdate, configured: ConfiguredTopology, del
 
     It is not shortened while source topics are missing, because clients give up after two intervals.
     """
-    interval_ms = update.settings.heartbeat_ms
+    interval_ms = update.configs.heartbeat_ms
     if configured.problem is not None and configured.problem[0] is not StreamsGroupStatus.MISSING_INTERNAL_TOPICS:
         return interval_ms
     if delay_reason is not None and configured.is_ready:
@@ -260,7 +260,7 @@ def _statuses(
             f"Streams group member {update.group.shutdown_by} encountered a fatal error and requested a shutdown for"
             " the entire application.",
         )
-    missing_tags = [tag for tag in update.settings.rack_tags if tag not in {pair.key for pair in member.tags}]
+    missing_tags = [tag for tag in update.configs.rack_tags if tag not in {pair.key for pair in member.tags}]
     if missing_tags and api_version >= FIRST_TAGS_VERSION:
         yield (
             StreamsGroupStatus.MISSING_CLIENT_TAGS,
@@ -269,11 +269,9 @@ def _statuses(
         )
 
 
-def on_timer(
-    group: StreamsGroup, decision: DecisionBuilder, settings: StreamsSettings, kind: str, member_id: str
-) -> None:
+def on_timer(group: StreamsGroup, decision: DecisionBuilder, config: StreamsConfig, kind: str, member_id: str) -> None:
     """Compute a deferred target assignment, or remove a member that has missed a deadline."""
-    update = StreamsGroupUpdate(group, decision, settings)
+    update = StreamsGroupUpdate(group, decision, config)
     if kind == ASSIGN:
         update.assign_now()
         return
@@ -284,10 +282,10 @@ def on_timer(
         update.fence_member(member_id)
 
 
-def on_loaded(group: StreamsGroup, decision: DecisionBuilder, settings: StreamsSettings) -> None:
+def on_loaded(group: StreamsGroup, decision: DecisionBuilder, config: StreamsConfig) -> None:
     """Restart the timers of all members. Topics may have changed in the meantime."""
     group.topics_may_have_changed = True
     for member in group.members.values():
-        decision.set_timer((SESSION, group.group_id, member.member_id), settings.session_ms)
+        decision.set_timer((SESSION, group.group_id, member.member_id), config.session_ms)
         if member.state is MemberState.UNREVOKED:
             decision.set_timer((REBALANCE, group.group_id, member.member_id), member.rebalance_timeout_ms)

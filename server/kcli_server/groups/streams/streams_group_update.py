@@ -15,7 +15,7 @@ from kcli_protocol.messages import streams_group_heartbeat as messages
 from kcli_protocol.messages.streams_group_topology_description_update import TopologyDescription
 from kcli_server.groups import modern_group_records as records
 from kcli_server.groups.decision_builder import DecisionBuilder
-from kcli_server.groups.group_settings import StreamsSettings
+from kcli_server.groups.group_configs import StreamsConfig
 from kcli_server.groups.modern_group_update import ASSIGN, REBALANCE, SESSION, ModernGroupUpdate
 from kcli_server.groups.reconciliation import JOIN_EPOCH, ReconciliationStep
 from kcli_server.groups.streams.configured_topology import ConfiguredTopology
@@ -34,17 +34,17 @@ STANDBY_REPLICAS, RACK_TAGS = "num.standby.replicas", "rack.aware.assignment.tag
 class StreamsGroupUpdate(ModernGroupUpdate[StreamsGroupMember]):
     record_types = records.STREAMS_TYPES
 
-    def __init__(self, group: StreamsGroup, decision: DecisionBuilder, settings: StreamsSettings) -> None:
+    def __init__(self, group: StreamsGroup, decision: DecisionBuilder, config: StreamsConfig) -> None:
         super().__init__(group, decision)
         self.group = group
-        self.settings = settings
+        self.configs = config
         self.topology = group.topology
 
     # members
 
     def check_max_size(self) -> None:
         """Check that the group has room for another member. Raises Rejected(GROUP_MAX_SIZE_REACHED)."""
-        max_size = self.settings.max_size
+        max_size = self.configs.max_size
         if len(self.group.members) >= max_size:
             message = f"The streams group has reached its maximum capacity of {max_size} members."
             raise Rejected(ErrorCode.GROUP_MAX_SIZE_REACHED, message)
@@ -113,7 +113,7 @@ class StreamsGroupUpdate(ModernGroupUpdate[StreamsGroupMember]):
         """
         group, now_ms = self.group, self.decision.now.ms
         is_settled = group.available_description is not None or group.undescribed_epoch == group.topology_epoch
-        if not self.settings.keeps_topologies or is_settled or now_ms < group.next_description_request_ms:
+        if not self.configs.keeps_topologies or is_settled or now_ms < group.next_description_request_ms:
             return False
         group.next_description_request_ms = now_ms + pause_ms(group.description_requests)
         group.description_requests += 1
@@ -130,9 +130,9 @@ class StreamsGroupUpdate(ModernGroupUpdate[StreamsGroupMember]):
             metadata_hash, configured = group.configure_topology(self.topology)
             group.configured = configured
         validated_epoch = self.topology.epoch if configured.is_ready else records.NO_TOPOLOGY
-        configs = {STANDBY_REPLICAS: str(self.settings.standbys)}
-        if self.settings.rack_tags:
-            configs[RACK_TAGS] = ",".join(self.settings.rack_tags)
+        configs = {STANDBY_REPLICAS: str(self.configs.standbys)}
+        if self.configs.rack_tags:
+            configs[RACK_TAGS] = ",".join(self.configs.rack_tags)
         former = (group.metadata_hash, group.validated_epoch, group.configs)
         if member_changed or (metadata_hash, validated_epoch, configs) != former:
             self._bump_epoch(metadata_hash, validated_epoch, configs)
@@ -166,11 +166,11 @@ class StreamsGroupUpdate(ModernGroupUpdate[StreamsGroupMember]):
         if self.epoch <= self.target_epoch:
             return None
         if not self.target_assignments:
-            delay_ms, reason = self.settings.initial_delay_ms, "initial rebalance delay"
+            delay_ms, reason = self.configs.initial_delay_ms, "initial rebalance delay"
         else:
             age_ms = self.decision.now.timestamp_ms - self.target_timestamp_ms
             # A negative age means that the clock was set back.
-            delay_ms, reason = self.settings.assignment_ms - age_ms if age_ms >= 0 else 0, "assignment interval"
+            delay_ms, reason = self.configs.assignment_ms - age_ms if age_ms >= 0 else 0, "assignment interval"
         if delay_ms > 0:
             self.decision.set_timer((ASSIGN, self.group.group_id), delay_ms, keep_existing=True)
             return f"Assignment delayed due to the configured {reason}."
@@ -197,7 +197,7 @@ class StreamsGroupUpdate(ModernGroupUpdate[StreamsGroupMember]):
             )
             for member_id, member in self.members.items()
         }
-        self.set_target_assignments(assign_tasks(members, tasks, self.settings.standbys), target_value)
+        self.set_target_assignments(assign_tasks(members, tasks, self.configs.standbys), target_value)
 
     def reconcile(self, member: StreamsGroupMember, owned: TaskCopies | None) -> StreamsGroupMember:
         """Bring the member as close to its target assignment as the other members allow."""

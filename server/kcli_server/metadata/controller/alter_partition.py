@@ -20,6 +20,7 @@ from kcli_protocol.messages.alter_partition import (
     ResponsePartitionData,
     ResponseTopicData,
 )
+from kcli_server.metadata.configs_lookup import StaticConfigs
 from kcli_server.metadata.controller.brokers import require_broker
 from kcli_server.metadata.controller.controller_result import ControllerResult
 from kcli_server.metadata.controller.leader_election import (
@@ -31,13 +32,12 @@ from kcli_server.metadata.controller.leader_election import (
 from kcli_server.metadata.delta import apply_partition_change
 from kcli_server.metadata.image import RECOVERED, RECOVERING, Image, Partition, Topic
 from kcli_server.metadata.metadata_records import PartitionChangeRecord
-from kcli_server.metadata.settings_lookup import StaticSettings
 
 ANY_EPOCH = -1  # the leader does not know the broker epoch of a replica
 
 
 def alter_isr(
-    image: Image, static: StaticSettings, request: AlterPartitionRequest
+    image: Image, static: StaticConfigs, request: AlterPartitionRequest
 ) -> ControllerResult[AlterPartitionResponse]:
     """Accept the proposed ISRs; each partition succeeds or fails independently.
 

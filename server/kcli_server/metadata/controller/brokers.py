@@ -19,6 +19,7 @@ from kcli_protocol.messages.broker_heartbeat import BrokerHeartbeatRequest, Brok
 from kcli_protocol.messages.broker_registration import BrokerRegistrationRequest, BrokerRegistrationResponse
 from kcli_protocol.messages.unregister_broker import UnregisterBrokerRequest, UnregisterBrokerResponse
 from kcli_protocol.values import value_class
+from kcli_server.metadata.configs_lookup import StaticConfigs
 from kcli_server.metadata.controller.controller_result import ControllerResult
 from kcli_server.metadata.controller.leader_election import (
     leads_any_partition,
@@ -38,7 +39,6 @@ from kcli_server.metadata.metadata_records import (
     RegisterBrokerRecord,
     UnregisterBrokerRecord,
 )
-from kcli_server.metadata.settings_lookup import StaticSettings
 from kcli_server.model.features import (
     CORDONED_SINCE,
     DIRECTORIES_SINCE,
@@ -53,7 +53,7 @@ PartitionUpdate = Callable[[Image, Iterable[PartitionRow]], Iterable[PartitionCh
 
 def register_broker(
     image: Image,
-    static: StaticSettings,
+    static: StaticConfigs,
     request: BrokerRegistrationRequest,
     *,
     cluster_id: str,
@@ -198,7 +198,7 @@ def _split_update(
 
 def prepare_restart(
     image: Image,
-    static: StaticSettings,
+    static: StaticConfigs,
     request: BrokerRegistrationRequest,
     *,
     cluster_id: str,
@@ -220,7 +220,7 @@ def prepare_restart(
 
 
 def prepare_unfencing(
-    image: Image, static: StaticSettings, request: BrokerHeartbeatRequest
+    image: Image, static: StaticConfigs, request: BrokerHeartbeatRequest
 ) -> list[Callable[[Image], ControllerResult[None]]]:
     """Let a broker lead partitions without a leader before its heartbeat unfences it, in several decisions.
 
@@ -239,7 +239,7 @@ def prepare_unfencing(
 
 
 def prepare_fencing(
-    image: Image, static: StaticSettings, broker_id: NodeId
+    image: Image, static: StaticConfigs, broker_id: NodeId
 ) -> list[Callable[[Image], ControllerResult[None]]]:
     """Remove a broker from its ISRs, in several decisions.
 
@@ -256,7 +256,7 @@ def prepare_fencing(
     return _split_update(partitions_in_isr(image, broker_id), update)
 
 
-def fence_broker(image: Image, static: StaticSettings, broker_id: NodeId) -> ControllerResult[None]:
+def fence_broker(image: Image, static: StaticConfigs, broker_id: NodeId) -> ControllerResult[None]:
     """Remove a broker from every ISR, and fence it. Does nothing if it is fenced or unknown."""
     broker = image.brokers.get(broker_id)
     if broker is None or broker.fenced:
@@ -265,7 +265,7 @@ def fence_broker(image: Image, static: StaticSettings, broker_id: NodeId) -> Con
     return ControllerResult((*changes, BrokerRegistrationChangeRecord(broker_id, broker.epoch, fenced=FENCE)), None)
 
 
-def unfence_broker(image: Image, static: StaticSettings, broker_id: NodeId) -> ControllerResult[None]:
+def unfence_broker(image: Image, static: StaticConfigs, broker_id: NodeId) -> ControllerResult[None]:
     """Unfence a broker, and elect it as the leader of the leaderless partitions for which it is eligible.
 
     Does nothing if it is unfenced or unknown, or after a controlled shutdown: it comes back as a new incarnation.
@@ -287,7 +287,7 @@ class _NextState:
 
 
 def broker_heartbeat(
-    image: Image, static: StaticSettings, request: BrokerHeartbeatRequest, *, others_caught_up: bool = True
+    image: Image, static: StaticConfigs, request: BrokerHeartbeatRequest, *, others_caught_up: bool = True
 ) -> ControllerResult[BrokerHeartbeatResponse]:
     """Determine the next state of a broker from its request.
 
@@ -346,7 +346,7 @@ def _next_state(broker: Broker, request: BrokerHeartbeatRequest, *, is_caught_up
     return _NextState(fenced=request.want_fence, shutting_down=False)
 
 
-def _begin_controlled_shutdown(image: Image, static: StaticSettings, broker: Broker) -> Iterator[Record]:
+def _begin_controlled_shutdown(image: Image, static: StaticConfigs, broker: Broker) -> Iterator[Record]:
     """Yield the records that start a controlled shutdown, and remove the broker from the ISRs of up to PIECE
     partitions.
     """
@@ -358,7 +358,7 @@ def _begin_controlled_shutdown(image: Image, static: StaticSettings, broker: Bro
 
 
 def _directory_changes(
-    image: Image, static: StaticSettings, broker: Broker, request: BrokerHeartbeatRequest
+    image: Image, static: StaticConfigs, broker: Broker, request: BrokerHeartbeatRequest
 ) -> Iterator[Record]:
     """Remove the replicas in failed directories from their ISRs; store which directories are cordoned."""
     broker_id = broker.broker_id
@@ -380,7 +380,7 @@ def _directory_changes(
 
 
 def unregister_broker(
-    image: Image, static: StaticSettings, request: UnregisterBrokerRequest
+    image: Image, static: StaticConfigs, request: UnregisterBrokerRequest
 ) -> ControllerResult[UnregisterBrokerResponse]:
     """Remove the registration of a broker, active or not. Raises Rejected(BROKER_ID_NOT_REGISTERED)."""
     broker_id = NodeId(request.broker_id)

@@ -10,8 +10,8 @@ from kcli_server.metadata import metadata_records as records
 from kcli_server.metadata.controller.configs import MIN_INSYNC
 from kcli_server.metadata.controller.controller_result import ControllerResult
 from kcli_server.metadata.image import Image, Resource
+from kcli_server.model.configs.definition import ResourceType
 from kcli_server.model.features import ELR_VERSION
-from kcli_server.model.settings.definition import ResourceType
 
 RECORDS_PER_DECISION = 1_000
 ALL_BROKERS = Resource(ResourceType.BROKER, "")

@@ -16,16 +16,16 @@ from typing import TypeVar
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages import alter_configs, incremental_alter_configs
+from kcli_server.metadata.configs_lookup import StaticConfigs, broker_configs, group_bounds, topic_config_default
 from kcli_server.metadata.controller.controller_result import ControllerResult
 from kcli_server.metadata.delta import apply_records
 from kcli_server.metadata.image import Image
 from kcli_server.metadata.metadata_records import ClearElrRecord, ConfigRecord, Record
-from kcli_server.metadata.settings_lookup import StaticSettings, broker_settings, group_bounds, topic_setting_default
 from kcli_server.model import topic_names
+from kcli_server.model.configs import dynamic, group, topic
+from kcli_server.model.configs.broker import DYNAMIC
+from kcli_server.model.configs.definition import REQUIRED, ConfigDefinition, ResourceType, Type, text_of
 from kcli_server.model.features import CORDONED_SINCE, ELR_VERSION
-from kcli_server.model.settings import dynamic, group, topic
-from kcli_server.model.settings.broker import DYNAMIC
-from kcli_server.model.settings.definition import REQUIRED, ResourceType, Setting, Type, text_of
 
 MAX_VALUE_BYTES = 32_767
 MIN_INSYNC = "min.insync.replicas"
@@ -43,7 +43,7 @@ class Operation(IntEnum):
 
 
 def alter_configs_incrementally(
-    image: Image, static: StaticSettings, request: incremental_alter_configs.IncrementalAlterConfigsRequest
+    image: Image, static: StaticConfigs, request: incremental_alter_configs.IncrementalAlterConfigsRequest
 ) -> ControllerResult[incremental_alter_configs.IncrementalAlterConfigsResponse]:
     """Handle IncrementalAlterConfigs, which changes individual configs of resources.
 
@@ -64,7 +64,7 @@ def alter_configs_incrementally(
 
 
 def replace_configs(
-    image: Image, static: StaticSettings, request: alter_configs.AlterConfigsRequest
+    image: Image, static: StaticConfigs, request: alter_configs.AlterConfigsRequest
 ) -> ControllerResult[alter_configs.AlterConfigsResponse]:
     """Handle AlterConfigs, which resets the configs that it omits. Errors are as for `alter_configs_incrementally`."""
     records, results = _alter_resources(
@@ -82,7 +82,7 @@ Resource = TypeVar("Resource", alter_configs.AlterConfigsResource, incremental_a
 
 
 def _alter_resources(
-    image: Image, static: StaticSettings, resources: Sequence[Resource], changes_of: Callable[[Resource], Changes]
+    image: Image, static: StaticConfigs, resources: Sequence[Resource], changes_of: Callable[[Resource], Changes]
 ) -> tuple[tuple[Record, ...], list[tuple[int, str | None]]]:
     """The records of all valid changes, and the (error code, message) of each resource."""
     records: list[Record] = []
@@ -122,7 +122,7 @@ def replacement_changes(image: Image, resource: alter_configs.AlterConfigsResour
 
 
 def incremental_changes(
-    image: Image, static: StaticSettings, resource: incremental_alter_configs.AlterConfigsResource
+    image: Image, static: StaticConfigs, resource: incremental_alter_configs.AlterConfigsResource
 ) -> Changes:
     """Return the config changes for an IncrementalAlterConfigs resource's operations. Raises Rejected."""
     _refuse_nulls(
@@ -154,32 +154,32 @@ def incremental_changes(
 
 def _list_elements(
     image: Image,
-    static: StaticSettings,
+    static: StaticConfigs,
     resource_type: int,
     name: str,
     current: Mapping[str, str],
     operation: Operation,
 ) -> list[str]:
     """Return the current elements of a list config, or its default elements. Raises Rejected if it is not a list."""
-    setting = _find_setting(resource_type, name)
+    config = _find_config(resource_type, name)
     if resource_type == ResourceType.BROKER:
-        if setting is None:
+        if config is None:
             raise Rejected(ErrorCode.INVALID_CONFIG, f"Unknown config name: {name}")
-        if setting.type is not Type.LIST:
+        if config.type is not Type.LIST:
             message = f"Config value {operation.name.lower()} is not allowed for config key: {name}"
             raise Rejected(ErrorCode.INVALID_CONFIG, message)
-    if setting is None or setting.type is not Type.LIST or resource_type == ResourceType.CLIENT_METRICS:
+    if config is None or config.type is not Type.LIST or resource_type == ResourceType.CLIENT_METRICS:
         message = f"Can't {operation.name} to key {name} because its type is not LIST."
         raise Rejected(ErrorCode.INVALID_CONFIG, message)
     text = current.get(name)
     if text is None and resource_type == ResourceType.BROKER:
-        text = next((value for _, value in broker_settings(image, static).layers(name)), None)
-    if text is None and setting.default is not REQUIRED:
-        text = text_of(setting.default)
+        text = next((value for _, value in broker_configs(image, static).layers(name)), None)
+    if text is None and config.default is not REQUIRED:
+        text = text_of(config.default)
     return [element.strip() for element in text.split(",")] if text else []
 
 
-def _find_setting(resource_type: int, name: str) -> Setting | None:
+def _find_config(resource_type: int, name: str) -> ConfigDefinition | None:
     tables = {
         ResourceType.TOPIC: topic.TOPIC,
         ResourceType.BROKER: DYNAMIC,
@@ -191,9 +191,7 @@ def _find_setting(resource_type: int, name: str) -> Setting | None:
     return tables[ResourceType(resource_type)].get(name)
 
 
-def _alter_resource(
-    image: Image, static: StaticSettings, type_: int, name: str, changes: Changes
-) -> tuple[Record, ...]:
+def _alter_resource(image: Image, static: StaticConfigs, type_: int, name: str, changes: Changes) -> tuple[Record, ...]:
     """Check the changes to the configs of one resource, and return their records. Raises Rejected."""
     _check_resource(image, type_, name)
     _check_min_insync(image, type_, name, changes)
@@ -210,7 +208,7 @@ def _alter_resource(
     return tuple(_config_records(image, type_, name, current, changes))
 
 
-def new_topic_config_records(image: Image, static: StaticSettings, name: str, overrides: Changes) -> tuple[Record, ...]:
+def new_topic_config_records(image: Image, static: StaticConfigs, name: str, overrides: Changes) -> tuple[Record, ...]:
     """The configs of a topic that is being created. Raises Rejected(INVALID_CONFIG)."""
     values = {key: value for key, value in overrides.items() if value is not None}
     _check_values(image, static, type_=ResourceType.TOPIC, name=name, new_values=values, changes=overrides)
@@ -301,7 +299,7 @@ def _check_node(image: Image, name: str) -> None:
 
 
 def _check_values(
-    image: Image, static: StaticSettings, type_: int, name: str, new_values: dict[str, str], changes: Changes
+    image: Image, static: StaticConfigs, type_: int, name: str, new_values: dict[str, str], changes: Changes
 ) -> None:
     """Check that all configs of a resource are valid together after the change. Raises Rejected."""
     if any(value is not None and len(value.encode()) > MAX_VALUE_BYTES for value in changes.values()):
@@ -312,7 +310,7 @@ def _check_values(
         )
     match type_:
         case ResourceType.TOPIC:
-            defaults = {key: topic_setting_default(image, static, key) for key in topic.LAGS}
+            defaults = {key: topic_config_default(image, static, key) for key in topic.LAGS}
             if topic.check(new_values, defaults).get("remote.storage.enable"):
                 raise Rejected(
                     ErrorCode.INVALID_CONFIG,
@@ -320,10 +318,10 @@ def _check_values(
                     " storage.",
                 )
         case ResourceType.GROUP:
-            settings = broker_settings(image, static)
-            assignors = settings.value("group.streams.assignors")
+            configs = broker_configs(image, static)
+            assignors = configs.value("group.streams.assignors")
             assert isinstance(assignors, tuple)
-            group.check_group(new_values, group_bounds(settings), assignors)
+            group.check_group(new_values, group_bounds(configs), assignors)
         case ResourceType.CLIENT_METRICS:
             group.check_client_metrics(new_values)
         case _:

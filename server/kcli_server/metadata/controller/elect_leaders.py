@@ -21,6 +21,7 @@ from kcli_protocol.messages.elect_leaders import (
     ReplicaElectionResult,
     TopicPartitions,
 )
+from kcli_server.metadata.configs_lookup import StaticConfigs
 from kcli_server.metadata.controller.controller_result import MAX_RECORDS_A_REQUEST, ControllerResult
 from kcli_server.metadata.controller.leader_election import (
     Election,
@@ -32,7 +33,6 @@ from kcli_server.metadata.controller.leader_election import (
 )
 from kcli_server.metadata.image import Image, PartitionRow
 from kcli_server.metadata.metadata_records import PartitionChangeRecord
-from kcli_server.metadata.settings_lookup import StaticSettings
 
 ELECTIONS_A_BATCH = 200
 
@@ -47,7 +47,7 @@ NOT_AVAILABLE = {
 
 
 def elect_leaders(
-    image: Image, static: StaticSettings, request: ElectLeadersRequest
+    image: Image, static: StaticConfigs, request: ElectLeadersRequest
 ) -> ControllerResult[ElectLeadersResponse]:
     """Elect leaders for the listed partitions, or for all. For all, the response omits those that need no election.
 
@@ -128,13 +128,13 @@ def _elect(
     return record
 
 
-def elect_preferred_leaders(image: Image, static: StaticSettings) -> ControllerResult[bool]:
+def elect_preferred_leaders(image: Image, static: StaticConfigs) -> ControllerResult[bool]:
     """Elect one batch of preferred leaders. The response is True if more elections may be needed."""
     entries = (entry for entry in image.all_partitions() if entry.partition.leader != entry.partition.replicas[0])
     return _elect_batch(image, static, entries, Election.PREFERRED)
 
 
-def elect_unclean_leaders(image: Image, static: StaticSettings) -> ControllerResult[bool]:
+def elect_unclean_leaders(image: Image, static: StaticConfigs) -> ControllerResult[bool]:
     """Elect one batch of leaders for leaderless partitions whose topics allow unclean election.
 
     True if more may remain.
@@ -142,7 +142,7 @@ def elect_unclean_leaders(image: Image, static: StaticSettings) -> ControllerRes
     return _elect_batch(image, static, partitions_without_leader(image), Election.UNCLEAN)
 
 
-def elect_next_leaders(image: Image, static: StaticSettings, name: str) -> ControllerResult[int]:
+def elect_next_leaders(image: Image, static: StaticConfigs, name: str) -> ControllerResult[int]:
     """Move the leadership of a topic's partitions (one batch) to the next in-sync replica.
 
     The response is the count.
@@ -161,7 +161,7 @@ def elect_next_leaders(image: Image, static: StaticSettings, name: str) -> Contr
 
 
 def _elect_batch(
-    image: Image, static: StaticSettings, entries: Iterable[PartitionRow], election: Election
+    image: Image, static: StaticConfigs, entries: Iterable[PartitionRow], election: Election
 ) -> ControllerResult[bool]:
     records: list[PartitionChangeRecord] = []
     rules_by_topic: dict[str, ElectionRules] = {}

@@ -13,10 +13,11 @@ from typing import NamedTuple
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import NodeId
 from kcli_protocol.messages.update_features import FeatureUpdateKey, UpdateFeaturesRequest, UpdateFeaturesResponse
+from kcli_server.metadata.configs_lookup import StaticConfigs, broker_configs
 from kcli_server.metadata.controller.controller_result import ControllerResult
 from kcli_server.metadata.image import Image
 from kcli_server.metadata.metadata_records import ConfigRecord, FeatureLevelRecord, FeatureRange, Record
-from kcli_server.metadata.settings_lookup import StaticSettings, broker_settings
+from kcli_server.model.configs.definition import ResourceType, text_of
 from kcli_server.model.features import (
     CHANGED_METADATA,
     CONTROLLER_REGISTRATION_SINCE,
@@ -26,7 +27,6 @@ from kcli_server.model.features import (
     METADATA_VERSION,
     SUPPORTED,
 )
-from kcli_server.model.settings.definition import ResourceType, text_of
 
 MIN_INSYNC = "min.insync.replicas"
 
@@ -51,7 +51,7 @@ class QuorumVersions(NamedTuple):
 
 
 def update_features(
-    image: Image, static: StaticSettings, request: UpdateFeaturesRequest, *, node_id: NodeId, quorum: QuorumVersions
+    image: Image, static: StaticConfigs, request: UpdateFeaturesRequest, *, node_id: NodeId, quorum: QuorumVersions
 ) -> ControllerResult[UpdateFeaturesResponse]:
     """Set the levels of features. The error of the response is INVALID_UPDATE_VERSION.
 
@@ -190,11 +190,11 @@ def _missing_dependency(feature: str, level: int, levels: Mapping[str, int]) -> 
     return None
 
 
-def _unify_min_insync(image: Image, static: StaticSettings) -> Iterator[Record]:
+def _unify_min_insync(image: Image, static: StaticConfigs) -> Iterator[Record]:
     """Yield the records that give all brokers the same min.insync.replicas, as eligible leader replicas require."""
     if MIN_INSYNC not in image.config(ResourceType.BROKER, ""):
         yield ConfigRecord(
-            ResourceType.BROKER, "", MIN_INSYNC, text_of(broker_settings(image, static).value(MIN_INSYNC))
+            ResourceType.BROKER, "", MIN_INSYNC, text_of(broker_configs(image, static).value(MIN_INSYNC))
         )
     for resource, values in image.configs.items():
         if resource.type == ResourceType.BROKER and resource.name and MIN_INSYNC in values:

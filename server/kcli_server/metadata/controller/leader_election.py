@@ -19,9 +19,9 @@ from functools import cache
 
 from kcli_protocol.ids import LOST_DIR, NO_LEADER, RESERVED_UUIDS, DirectoryId, NodeId, TopicId
 from kcli_protocol.values import value_class
+from kcli_server.metadata.configs_lookup import StaticConfigs, topic_config
 from kcli_server.metadata.image import RECOVERED, RECOVERING, Image, Partition, PartitionRow
 from kcli_server.metadata.metadata_records import NO_LEADER_CHANGE, PartitionChangeRecord
-from kcli_server.metadata.settings_lookup import StaticSettings, topic_setting
 from kcli_server.model.features import DIRECTORIES_SINCE, ELR_VERSION, LEVELS
 
 # Below this metadata.version, nodes learn that the ISR has shrunk from a new leader epoch.
@@ -235,7 +235,7 @@ def is_lost(partition: Partition) -> bool:
 
 def partition_changes(
     image: Image,
-    static: StaticSettings,
+    static: StaticConfigs,
     rows: Iterable[PartitionRow],
     *,
     remove: NodeId | None = None,
@@ -266,11 +266,11 @@ def partition_changes(
             yield record
 
 
-def election_rules(image: Image, static: StaticSettings, topic: str) -> ElectionRules:
+def election_rules(image: Image, static: StaticConfigs, topic: str) -> ElectionRules:
     """The rules of one topic, by its configs and the features of the cluster. Every active broker can lead."""
-    min_isr = topic_setting(image, static, topic, "min.insync.replicas")
+    min_isr = topic_config(image, static, topic, "min.insync.replicas")
     assert isinstance(min_isr, int)
-    allows_unclean = topic_setting(image, static, topic, "unclean.leader.election.enable")
+    allows_unclean = topic_config(image, static, topic, "unclean.leader.election.enable")
     return ElectionRules(
         can_lead=image.is_active,
         min_isr=min(min_isr, len(image.topics[topic].partitions[0].replicas)),

@@ -30,6 +30,7 @@ from kcli_protocol.messages.list_partition_reassignments import (
     OngoingPartitionReassignment,
     OngoingTopicReassignment,
 )
+from kcli_server.metadata.configs_lookup import StaticConfigs
 from kcli_server.metadata.controller.controller_result import MAX_RECORDS_A_REQUEST, ControllerResult
 from kcli_server.metadata.controller.leader_election import (
     Election,
@@ -45,12 +46,11 @@ from kcli_server.metadata.controller.replica_placement import new_directory
 from kcli_server.metadata.delta import apply_partition_change
 from kcli_server.metadata.image import Image, Partition, PartitionRow, Topic
 from kcli_server.metadata.metadata_records import PartitionChangeRecord
-from kcli_server.metadata.settings_lookup import StaticSettings
 
 
 def alter_reassignments(
     image: Image,
-    static: StaticSettings,
+    static: StaticConfigs,
     request: AlterPartitionReassignmentsRequest,
     max_changes: int = MAX_RECORDS_A_REQUEST,
 ) -> ControllerResult[AlterPartitionReassignmentsResponse]:
@@ -127,7 +127,7 @@ def _reassign(
 class _TopicRules:
     """A topic's election rules, computed lazily, because possibly none of its thousands of partitions needs them."""
 
-    def __init__(self, image: Image, static: StaticSettings, topic: str) -> None:
+    def __init__(self, image: Image, static: StaticConfigs, topic: str) -> None:
         self._image = image
         self._static = static
         self._topic = topic

@@ -20,18 +20,18 @@ from kcli_protocol.messages.assign_replicas_to_dirs import (
     ResponsePartitionData,
     ResponseTopicData,
 )
+from kcli_server.metadata.configs_lookup import StaticConfigs
 from kcli_server.metadata.controller.brokers import require_broker
 from kcli_server.metadata.controller.controller_result import ControllerResult
 from kcli_server.metadata.controller.leader_election import is_online, partition_changes
 from kcli_server.metadata.delta import apply_records
 from kcli_server.metadata.image import Image, PartitionRow
 from kcli_server.metadata.metadata_records import PartitionChangeRecord, Record
-from kcli_server.metadata.settings_lookup import StaticSettings
 from kcli_server.model.features import ELR_VERSION
 
 
 def assign_directories(
-    image: Image, static: StaticSettings, request: AssignReplicasToDirsRequest
+    image: Image, static: StaticConfigs, request: AssignReplicasToDirsRequest
 ) -> ControllerResult[AssignReplicasToDirsResponse]:
     """Store the directories of replicas; each partition succeeds or fails independently.
 
@@ -64,7 +64,7 @@ def assign_directories(
 
 
 def _assign_directory(
-    image: Image, static: StaticSettings, broker_id: NodeId, directory: UUID, topic_id: TopicId, index: int
+    image: Image, static: StaticConfigs, broker_id: NodeId, directory: UUID, topic_id: TopicId, index: int
 ) -> Sequence[PartitionChangeRecord]:
     """Return the records that store the log directory of a broker's replica of a partition. Raises Rejected."""
     topic = image.topic_of(topic_id)

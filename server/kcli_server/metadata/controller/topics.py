@@ -26,17 +26,17 @@ from kcli_protocol.messages.delete_topics import (
 )
 from kcli_server.metadata.config_descriptions import (
     DescribedConfig,
-    describe_internal_settings,
+    describe_internal_configs,
     describe_topic_defaults,
     with_overrides,
 )
+from kcli_server.metadata.configs_lookup import StaticConfigs, broker_configs
 from kcli_server.metadata.controller.configs import new_topic_config_records
 from kcli_server.metadata.controller.controller_result import ChargeQuota, ControllerResult, no_quota
 from kcli_server.metadata.controller.new_partitions import assign_partitions, place_partitions
 from kcli_server.metadata.controller.replica_placement import RandomBelow
 from kcli_server.metadata.image import Image
 from kcli_server.metadata.metadata_records import ConfigRecord, PartitionRecord, Record, RemoveTopicRecord, TopicRecord
-from kcli_server.metadata.settings_lookup import StaticSettings, broker_settings
 from kcli_server.model import topic_names
 
 MAX_PARTITIONS_A_REQUEST = 10_000
@@ -49,7 +49,7 @@ NewId = Callable[[], TopicId]
 
 def create_topics(
     image: Image,
-    static: StaticSettings,
+    static: StaticConfigs,
     request: CreateTopicsRequest,
     new_id: NewId,
     random_below: RandomBelow,
@@ -118,7 +118,7 @@ def check_new_topic_name(image: Image, name: str, colliding_topic: str | None) -
         raise Rejected(ErrorCode.INVALID_TOPIC_EXCEPTION, message)
 
 
-def _config_records(image: Image, static: StaticSettings, topic: CreatableTopic) -> tuple[Record, ...]:
+def _config_records(image: Image, static: StaticConfigs, topic: CreatableTopic) -> tuple[Record, ...]:
     """Check the configs of a new topic, and return their records. Raises Rejected."""
     null_names = [config.name for config in topic.configs if config.value is None]
     if null_names:
@@ -129,7 +129,7 @@ def _config_records(image: Image, static: StaticSettings, topic: CreatableTopic)
 
 def _partition_records(
     image: Image,
-    static: StaticSettings,
+    static: StaticConfigs,
     topic: CreatableTopic,
     topic_id: TopicId,
     random_below: RandomBelow,
@@ -150,11 +150,11 @@ def _partition_records(
         )
     if topic.num_partitions != DEFAULT and topic.num_partitions < 1:
         raise Rejected(ErrorCode.INVALID_PARTITIONS, "Number of partitions was set to an invalid non-positive value.")
-    settings = broker_settings(image, static)
-    count = _or_default(topic.num_partitions, settings.value("num.partitions"))
+    configs = broker_configs(image, static)
+    count = _or_default(topic.num_partitions, configs.value("num.partitions"))
     if count > max_partitions:
         raise Rejected(ErrorCode.POLICY_VIOLATION, TOO_MANY)
-    replication_factor = _or_default(topic.replication_factor, settings.value("default.replication.factor"))
+    replication_factor = _or_default(topic.replication_factor, configs.value("default.replication.factor"))
     return place_partitions(
         image, topic_id, first_index=0, count=count, replication_factor=replication_factor, random_below=random_below
     )
@@ -193,8 +193,8 @@ class _ResponseConfigs:
     configs.
     """
 
-    def __init__(self, image: Image, static: StaticSettings) -> None:
-        self._broker_settings = broker_settings(image, static)
+    def __init__(self, image: Image, static: StaticConfigs) -> None:
+        self._broker_configs = broker_configs(image, static)
         self._defaults: list[DescribedConfig] = []
         self._cache: dict[frozenset[tuple[str, str]], tuple[CreatableTopicConfigs, ...]] = {}  # by overrides
 
@@ -213,8 +213,8 @@ class _ResponseConfigs:
         return self._cache[overrides]
 
     def _describe(self, overrides: dict[str, str]) -> tuple[CreatableTopicConfigs, ...]:
-        self._defaults = self._defaults or describe_topic_defaults(self._broker_settings)
-        configs = [*with_overrides(self._defaults, overrides), *describe_internal_settings(overrides)]
+        self._defaults = self._defaults or describe_topic_defaults(self._broker_configs)
+        configs = [*with_overrides(self._defaults, overrides), *describe_internal_configs(overrides)]
         return tuple(
             CreatableTopicConfigs(
                 config.name,

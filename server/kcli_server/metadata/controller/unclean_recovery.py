@@ -25,6 +25,7 @@ from typing import NamedTuple
 
 from kcli_protocol.ids import BrokerEpoch, NodeId, TopicId
 from kcli_protocol.values import value_class
+from kcli_server.metadata.configs_lookup import StaticConfigs
 from kcli_server.metadata.controller.controller_result import ControllerResult
 from kcli_server.metadata.controller.leader_election import (
     ElectionRules,
@@ -35,7 +36,6 @@ from kcli_server.metadata.controller.leader_election import (
 )
 from kcli_server.metadata.image import Image, Partition
 from kcli_server.metadata.metadata_records import PartitionChangeRecord
-from kcli_server.metadata.settings_lookup import StaticSettings
 
 PartitionKey = tuple[TopicId, int]
 
@@ -109,7 +109,7 @@ def choose_leader(partition: Partition, replies: ReplicaLogEnds, *, late: bool) 
 
 
 def elect_chosen_leaders(
-    image: Image, static: StaticSettings, choices: Mapping[PartitionKey, ChosenLeader]
+    image: Image, static: StaticConfigs, choices: Mapping[PartitionKey, ChosenLeader]
 ) -> ControllerResult[None]:
     """Elect the chosen replicas, unless something has changed since their logs were queried."""
     records: list[PartitionChangeRecord] = []

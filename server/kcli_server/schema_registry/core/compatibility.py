@@ -36,7 +36,7 @@ def problems(call: Call, schema: Schema, earlier_versions: Sequence[Version]) ->
     findings = dict(zip(comparisons, call.findings([*comparisons.values()]), strict=True))
     for version in versions:
         if version.schema.type != schema.type:
-            return ["Incompatible because of different schema type", _settings_message(config)]
+            return ["Incompatible because of different schema type", _configs_message(config)]
         messages = []
         for reader, writer in directions:
             finding = findings[version.version, reader]
@@ -46,7 +46,7 @@ def problems(call: Call, schema: Schema, earlier_versions: Sequence[Version]) ->
                 sentence = description.replace("{reader}", reader).replace("{writer}", writer)
                 messages.append(f"{{errorType:'{kind}', description:'{sentence}'}}")
         if messages:
-            return [*messages, *_old_version_messages(version), _settings_message(config)]
+            return [*messages, *_old_version_messages(version), _configs_message(config)]
     return []
 
 
@@ -65,5 +65,5 @@ def _old_version_messages(version: Version) -> list[str]:
     return [f"{{oldSchemaVersion: {version.version}}}", f"{{oldSchema: {quoted}}}"]
 
 
-def _settings_message(config: Config) -> str:
+def _configs_message(config: Config) -> str:
     return f"{{validateFields: 'false', compatibility: '{config.level}'}}"

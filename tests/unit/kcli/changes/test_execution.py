@@ -75,13 +75,13 @@ class Session:
 
     def replace_topic(self) -> None:
         self.world.add("t", self.world.topics["t"].partitions)
-        self.world.settings["t"] = {"retention.ms": "604800000"}
+        self.world.configs["t"] = {"retention.ms": "604800000"}
         self.world.committed["app"].clear()
         self.world.begins["jobs"].clear()
 
     @property
     def retention(self) -> str:
-        return self.world.settings["t"]["retention.ms"]
+        return self.world.configs["t"]["retention.ms"]
 
 
 @pytest.fixture

@@ -108,7 +108,7 @@ def test_deleting_a_retention_override_prompts_if_default_is_unreadable(world, t
     Keyboard("n\n", os.getpid(), monkeypatch)
     _, err, code = run(["configs", "alter", "rides", "--delete-config", "retention.ms"], world, tmp_path)
     assert "The retention that will apply could not be read" in err
-    assert (code, world.settings["rides"]["retention.ms"]) == (1, "-1")
+    assert (code, world.configs["rides"]["retention.ms"]) == (1, "-1")
 
 
 def test_preview_warns_that_hidden_groups_may_consume_the_records(world, tmp_path, monkeypatch):
@@ -122,18 +122,18 @@ def test_confirmed_change_fails_if_default_retention_drops_during_prompt(world, 
     keyboard = Keyboard("y\n", os.getpid(), monkeypatch)
 
     def lower_default_and_agree():
-        world.settings["1"]["log.retention.hours"] = "1"
+        world.configs["1"]["log.retention.hours"] = "1"
         return "y\n"
 
     keyboard.readline = lower_default_and_agree
     _, err, code = run(["configs", "alter", "rides", "--delete-config", "retention.ms"], world, tmp_path)
     assert "The effect on the records of topic rides may have changed" in err
-    assert (code, world.settings["rides"]["retention.ms"]) == (1, "-1")
+    assert (code, world.configs["rides"]["retention.ms"]) == (1, "-1")
 
 
 def test_undo_preview_computes_the_loss_from_the_current_default_retention(world, tmp_path):
     run(["configs", "alter", "trips", "--add-config", "retention.ms=-1"], world, tmp_path)
-    world.settings["1"]["log.retention.hours"] = "1"
+    world.configs["1"]["log.retention.hours"] = "1"
     assert run(["undo", "--dry-run"], world, tmp_path)[0].splitlines()[1:3] == [
         "  retention.ms: -1 -> not set (the default was 7d 0h)",
         "Brokers will delete records older than 1h 0m: 30 now.",

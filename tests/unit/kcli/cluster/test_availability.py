@@ -4,7 +4,7 @@ import pytest
 
 from kcli.client.model import LocalNode, Partition, Quorum, QuorumReplica, Topic
 from kcli.cluster import availability, network_partition
-from kcli.cluster.node_settings import NodeAddresses, plan_nodes
+from kcli.cluster.node_configs import NodeAddresses, plan_nodes
 from kcli.errors import Failure
 
 BOTH = ("broker", "controller")

@@ -17,9 +17,9 @@ def control_directory(tmp_path, monkeypatch):
     monkeypatch.setattr(container_node, "CONTROL_DIRECTORY", str(tmp_path))
 
 
-def connection_to(settings):
+def connection_to(configs):
     """Return the connection of kcli's own client, with this process standing in for the server."""
-    container_node.create_folder(NODE | settings).record_process(processes.find_process(os.getpid()))
+    container_node.create_folder(NODE | configs).record_process(processes.find_process(os.getpid()))
     return own_connection(container_node.container_cluster())
 
 
@@ -32,12 +32,12 @@ def test_the_listener_between_brokers_is_preferred() -> None:
             "listener.security.protocol.map": "BROKER:PLAINTEXT, PLAINTEXT:PLAINTEXT",
         }
     )
-    assert (connection.bootstrap, connection.settings[ROUTES]) == ((("localhost", 9092),), "kafka:9092=localhost:9092")
+    assert (connection.bootstrap, connection.configs[ROUTES]) == ((("localhost", 9092),), "kafka:9092=localhost:9092")
 
 
 def test_a_mapped_port_is_reached_at_its_listener() -> None:
     connection = connection_to({"listeners": "PLAINTEXT://:9092", "advertised.listeners": "PLAINTEXT://[::1]:32771"})
-    assert connection.settings[ROUTES] == "::1:32771=localhost:9092"
+    assert connection.configs[ROUTES] == "::1:32771=localhost:9092"
 
 
 def test_a_node_without_a_plaintext_listener_says_what_it_needs() -> None:

@@ -21,27 +21,27 @@ def test_nodes_are_the_directories_that_have_a_server_properties(tmp_path: Path)
     cluster = LocalCluster(str(tmp_path / "c"))
     assert cluster.folders() == []
     for node in (10, 2):
-        cluster.folder(node).write_settings({"a": "b"})
+        cluster.folder(node).write_configs({"a": "b"})
     os.makedirs(tmp_path / "c" / "node-3")
     os.makedirs(tmp_path / "c" / "node-x")
     assert [folder.node for folder in cluster.folders()] == [2, 10]
-    assert cluster.folder(2).load_settings() == {"a": "b"}
+    assert cluster.folder(2).load_configs() == {"a": "b"}
 
 
 def test_cluster_is_complete_if_every_node_from_0_has_a_config_file(tmp_path: Path) -> None:
     cluster = LocalCluster(str(tmp_path / "c"))
-    assert cluster.missing_settings_file() is None
-    cluster.folder(1).write_settings({})
-    assert cluster.missing_settings_file() == cluster.folder(0).settings
-    cluster.folder(0).write_settings({})
-    assert cluster.missing_settings_file() is None
+    assert cluster.missing_configs_file() is None
+    cluster.folder(1).write_configs({})
+    assert cluster.missing_configs_file() == cluster.folder(0).configs
+    cluster.folder(0).write_configs({})
+    assert cluster.missing_configs_file() is None
     os.makedirs(cluster.folder(2).path)
-    assert cluster.missing_settings_file() == cluster.folder(2).settings
+    assert cluster.missing_configs_file() == cluster.folder(2).configs
 
 
 def test_network_partition_and_blocked_addresses_are_stored_in_files(tmp_path: Path) -> None:
     cluster = LocalCluster(str(tmp_path / "c"))
-    cluster.folder(0).write_settings({})
+    cluster.folder(0).write_configs({})
     assert cluster.partition_text() == ""
     cluster.set_partition_text("0 | 1")
     assert cluster.partition_text() == "0 | 1"
@@ -54,7 +54,7 @@ def test_network_partition_and_blocked_addresses_are_stored_in_files(tmp_path: P
 
 def test_node_without_pid_file_is_stopped_and_with_a_stale_one_has_crashed(tmp_path: Path) -> None:
     folder = LocalCluster(str(tmp_path)).folder(0)
-    folder.write_settings({})
+    folder.write_configs({})
     assert folder.state() == NodeState("stopped")
     with subprocess.Popen(["sleep", "60"]) as other_process:
         process_record.write_record(f"{folder.path}/process", ProcessRecord(Process(other_process.pid, "1")))
@@ -69,7 +69,7 @@ def test_node_without_pid_file_is_stopped_and_with_a_stale_one_has_crashed(tmp_p
 def test_only_one_command_can_change_a_cluster(tmp_path: Path) -> None:
     cluster = LocalCluster(str(tmp_path / "c"))
     with cluster.locked():
-        cluster.folder(0).write_settings({})
+        cluster.folder(0).write_configs({})
         with pytest.raises(Failure, match="Another kcli cluster command"), cluster.locked():
             pass
     with cluster.locked():
@@ -86,7 +86,7 @@ def test_failed_cluster_creation_leaves_no_directory(tmp_path: Path) -> None:
 def test_files_of_the_user_are_not_removed(tmp_path: Path) -> None:
     cluster = LocalCluster(str(tmp_path / "c"))
     with cluster.locked():
-        cluster.folder(0).write_settings({})
+        cluster.folder(0).write_configs({})
         (tmp_path / "c" / "notes.txt").write_text("mine")
         cluster.remove()
     assert sorted(os.listdir(cluster.path)) == [".lock", "notes.txt"]
@@ -95,7 +95,7 @@ def test_files_of_the_user_are_not_removed(tmp_path: Path) -> None:
 def node_folder(cluster: LocalCluster, log_dirs: str | None = None) -> NodeFolder:
     """Create a node's directory as `kcli cluster up` does, without a process."""
     folder = cluster.folder(0)
-    folder.write_settings({"log.dirs": log_dirs or folder.data, "node.id": "0"})
+    folder.write_configs({"log.dirs": log_dirs or folder.data, "node.id": "0"})
     os.makedirs(folder.data, exist_ok=True)
     Path(folder.data, "meta.properties").touch()
     return folder
@@ -103,11 +103,11 @@ def node_folder(cluster: LocalCluster, log_dirs: str | None = None) -> NodeFolde
 
 def start(folder: NodeFolder, monkeypatch: pytest.MonkeyPatch) -> str:
     """Start a node with a process that only prints its configs; returns log.dirs afterwards."""
-    command = [sys.executable, "-c", f"print(open({folder.settings!r}).read())"]
+    command = [sys.executable, "-c", f"print(open({folder.configs!r}).read())"]
     monkeypatch.setattr(servers, "server_command", lambda config: command)
     with pytest.raises(Failure, match="ended during startup"):
         folder.wait_ready(folder.start(), lambda: None)
-    return folder.load_settings()["log.dirs"]
+    return folder.load_configs()["log.dirs"]
 
 
 def test_copied_or_moved_cluster_directory_uses_its_own_data(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -243,8 +243,8 @@ def test_a_node_that_ends_after_a_stop_request_has_not_crashed(tmp_path: Path) -
 
 def test_config_change_preserves_comments_in_any_encoding(tmp_path: Path) -> None:
     folder = LocalCluster(str(tmp_path)).folder(0)
-    folder.write_settings({"a": "1"})
+    folder.write_configs({"a": "1"})
     comment = "# 服务器\r\n".encode("gbk")
-    Path(folder.settings).write_bytes(comment + b"a=1\r\n")
-    folder.change_settings({"a": "2"})
-    assert Path(folder.settings).read_bytes() == comment + b"a=2\n"
+    Path(folder.configs).write_bytes(comment + b"a=1\r\n")
+    folder.change_configs({"a": "2"})
+    assert Path(folder.configs).read_bytes() == comment + b"a=2\n"

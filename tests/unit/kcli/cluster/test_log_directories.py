@@ -23,12 +23,12 @@ def formatted(path: str, number: int) -> str:
     return path
 
 
-def cluster(path: Path, *directories: str, **settings: str) -> NodeFolder:
+def cluster(path: Path, *directories: str, **configs: str) -> NodeFolder:
     """Create a cluster of one node that has been started once. `{}` in a path stands for the cluster's directory."""
     folder = LocalCluster(str(path)).folder(0)
     paths = [formatted(directory.format(path), number) for number, directory in enumerate(directories, 1)]
-    others = {name.replace("_", "."): value.format(path) for name, value in settings.items()}
-    folder.write_settings({"node.id": "0", "log.dirs": ",".join(paths)} | others)
+    others = {name.replace("_", "."): value.format(path) for name, value in configs.items()}
+    folder.write_configs({"node.id": "0", "log.dirs": ",".join(paths)} | others)
     folder.prepare_data()
     return folder
 
@@ -54,11 +54,11 @@ def test_log_dirs_inside_the_cluster_directory_follow_a_copy_or_move(
     here = [path.format(tmp_path / "b") for path in INSIDE]
     assert sorted(after.log_dirs) == sorted(here)
     after.prepare_data()
-    settings = after.load_settings()
-    assert (settings["log.dirs"], settings["metadata.log.dir"]) == (",".join(here), here[1])
+    configs = after.load_configs()
+    assert (configs["log.dirs"], configs["metadata.log.dir"]) == (",".join(here), here[1])
     if act is shutil.copytree:
         before.prepare_data()
-        assert before.load_settings()["log.dirs"] == ",".join(path.format(tmp_path / "a") for path in INSIDE)
+        assert before.load_configs()["log.dirs"] == ",".join(path.format(tmp_path / "a") for path in INSIDE)
 
 
 def test_an_incomplete_copy_does_not_use_directories_of_the_original(tmp_path: Path) -> None:
@@ -85,7 +85,7 @@ def test_a_copy_must_not_use_external_directories_of_the_original(tmp_path: Path
     )
     first.prepare_data()
     shutil.copytree(large, tmp_path / "copied")
-    copy.change_settings({"log.dirs": f"{tmp_path}/b/node-0/data,{tmp_path}/copied"})
+    copy.change_configs({"log.dirs": f"{tmp_path}/b/node-0/data,{tmp_path}/copied"})
     copy.prepare_data()
     first.prepare_data()
 
@@ -109,7 +109,7 @@ def test_a_moved_cluster_keeps_its_external_directories(tmp_path: Path) -> None:
     os.rename(tmp_path / "a", tmp_path / "moved")
     moved = node_in(tmp_path / "moved")
     moved.prepare_data()
-    assert moved.load_settings()["log.dirs"] == large
+    assert moved.load_configs()["log.dirs"] == large
     with pytest.raises(Failure, match=f"belongs to the cluster in {tmp_path}/moved"):
         node_in(tmp_path / "copy").prepare_data()
 
@@ -139,7 +139,7 @@ def test_log_dirs_added_to_the_config_are_formatted(has_run: bool, tmp_path: Pat
     folder = cluster(tmp_path / "a", "{}/node-0/data")
     if has_run:
         register(folder, 1)
-    folder.change_settings({"log.dirs": f"{folder.data},{tmp_path}/new,more"})
+    folder.change_configs({"log.dirs": f"{folder.data},{tmp_path}/new,more"})
     folder.prepare_data()
     metas = [storage.read_meta(path) for path in (folder.data, f"{tmp_path}/new", f"{folder.path}/more")]
     assert [(meta.cluster_id, meta.node_id) for meta in metas if meta] == [(CLUSTER, 0)] * 3

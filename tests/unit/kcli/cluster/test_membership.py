@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from kcli.cluster import membership, node_settings
+from kcli.cluster import membership, node_configs
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import LocalCluster
-from kcli.cluster.node_settings import NodeAddresses
+from kcli.cluster.node_configs import NodeAddresses
 from kcli.errors import Failure
 
 
@@ -18,7 +18,7 @@ def cluster(tmp_path: Path) -> Iterator[LocalCluster]:
     """A cluster of one node that has not been started."""
     new_cluster = LocalCluster(str(tmp_path / "c"))
     membership.create_cluster(
-        new_cluster, node_settings.plan_nodes(1, None, NodeAddresses(port=0), local.port_allocator("localhost")), {}
+        new_cluster, node_configs.plan_nodes(1, None, NodeAddresses(port=0), local.port_allocator("localhost")), {}
     )
     yield new_cluster
     local.kill_nodes(new_cluster.folders())
@@ -81,10 +81,10 @@ def test_no_broker_is_added_without_a_cluster_id_or_a_count(cluster: LocalCluste
 
 def test_without_another_running_broker_a_broker_is_only_removed_by_force(cluster: LocalCluster) -> None:
     (added,) = membership.add_brokers(cluster, 1, 0, {"broker.rack": "b"})
-    assert added.load_settings()["broker.rack"] == "b"
+    assert added.load_configs()["broker.rack"] == "b"
     with pytest.raises(Failure, match=r"^Node 1: cannot check for replicas, because no other broker is running"):
         membership.remove_brokers(cluster, [added], force=False)
     assert "kcli cluster unregister --id 1 --bootstrap-server" in membership.remove_brokers(
         cluster, [added], force=True
     )
-    assert (cluster.missing_settings_file(), cluster.next_node_id()) == (None, 2)
+    assert (cluster.missing_configs_file(), cluster.next_node_id()) == (None, 2)

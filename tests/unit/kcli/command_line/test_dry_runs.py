@@ -35,8 +35,8 @@ def test_dry_run_output_ends_with_a_single_nothing_was_changed(line, tmp_path, m
 
 def test_a_dry_run_formats_no_directory(tmp_path):
     data = tmp_path / "data"
-    settings = f"process.roles=broker\nnode.id=1\ncontroller.quorum.voters=2@localhost:9093\nlog.dirs={data}\n"
-    (tmp_path / "server.properties").write_text(f"{settings}controller.listener.names=CONTROLLER\n")
+    configs = f"process.roles=broker\nnode.id=1\ncontroller.quorum.voters=2@localhost:9093\nlog.dirs={data}\n"
+    (tmp_path / "server.properties").write_text(f"{configs}controller.listener.names=CONTROLLER\n")
     printed = Script(tmp_path)(f"kcli storage format -t {CLUSTER_ID} -c server.properties --dry-run")
     assert printed.splitlines()[0].endswith(f"data for node 1 of the cluster {CLUSTER_ID}.")
     assert not data.exists()

@@ -198,8 +198,8 @@ def test_command_line_configs_take_precedence_over_the_config_file(
     monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
     config = tmp_path / "client.properties"
     config.write_text("bootstrap.servers=file:1\nclient.id=a\nsecurity.protocol=SSL\n")
-    settings = {"bootstrap.servers": "file:1", "client.id": "b", "security.protocol": "SSL"}
-    assert options.connect_to(None, str(config), ["client.id=b"]) == Connection((("file", 1),), settings, pin=ANY)
+    configs = {"bootstrap.servers": "file:1", "client.id": "b", "security.protocol": "SSL"}
+    assert options.connect_to(None, str(config), ["client.id=b"]) == Connection((("file", 1),), configs, pin=ANY)
     assert options.connect_to("typed:2", str(config), ["client.id=b"]).bootstrap == (("typed", 2),)
 
 

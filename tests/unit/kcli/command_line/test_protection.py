@@ -45,8 +45,8 @@ class Result(NamedTuple):
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
-    settings = {"schema.registry.listener": f"{HOST}:{free_port()}"}
-    with Broker(tmp_path_factory.mktemp("prod"), OPEN_WITH_ACLS | QUIET | settings) as broker:
+    configs = {"schema.registry.listener": f"{HOST}:{free_port()}"}
+    with Broker(tmp_path_factory.mktemp("prod"), OPEN_WITH_ACLS | QUIET | configs) as broker:
         yield broker
 
 

@@ -66,15 +66,15 @@ def test_internal_topics_are_read_on_request(kcli: Kcli) -> None:
 
 
 @pytest.mark.parametrize(
-    ("setting", "message"),
+    ("config", "message"),
     [
         ("group.id=mine", "The config 'group.id' is ignored: --group overrides it"),
         ("group.protocol=consumer", "Ignored without --group: group.protocol"),
     ],
 )
-def test_ignored_client_configs_are_reported(kcli: Kcli, setting: str, message: str) -> None:
+def test_ignored_client_configs_are_reported(kcli: Kcli, config: str, message: str) -> None:
     fill(kcli.cluster, *numbers(10))
-    _, err, code = perf(kcli, f"--topic t --num-records 10 --command-property {setting}")
+    _, err, code = perf(kcli, f"--topic t --num-records 10 --command-property {config}")
     assert (err, code) == (f"{message}\n", 0)
 
 

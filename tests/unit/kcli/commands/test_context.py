@@ -8,7 +8,7 @@ import jsonschema
 import pytest
 
 from kcli import server_files
-from kcli.client.pipeline import known_settings
+from kcli.client.pipeline import known_configs
 from kcli.command_line import options
 from kcli.commands.context import aligned
 from kcli_protocol.properties import parse_to_dict
@@ -50,7 +50,7 @@ def test_properties_examples_in_the_docs_use_only_known_configs() -> None:
     assert not [
         unknown
         for file in files
-        if (unknown := known_settings.unknown_settings(parse_to_dict(file), server_files.broker_settings))
+        if (unknown := known_configs.unknown_configs(parse_to_dict(file), server_files.broker_configs))
     ]
 
 

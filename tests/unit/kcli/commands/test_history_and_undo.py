@@ -72,11 +72,11 @@ def test_changes_within_one_second_get_distinct_ids_and_list_newest_first(kcli):
 
 def test_undo_reverts_the_last_change_once_and_suggests_the_previous_one(kcli):
     make_changes(kcli)
-    settings, reset, _ = history(kcli)
+    configs, reset, _ = history(kcli)
     assert kcli("undo --dry-run")[0].endswith("Nothing was changed.\n")
     assert len(history(kcli)) == 3
     undone = kcli("undo --json")[0]
-    assert (undone["tool"], undone["id"], undone["result"]["changed"]) == ("configs", settings["id"], True)
+    assert (undone["tool"], undone["id"], undone["result"]["changed"]) == ("configs", configs["id"], True)
     assert "segment.ms" not in kcli("configs describe orders")[0]
 
     out, err, code = kcli("undo --json")
@@ -118,8 +118,8 @@ def test_undo_does_not_skip_an_entry_that_it_cannot_read(kcli, tmp_path):
 
 def test_undo_rejects_an_ambiguous_id_that_two_tools_journals_share(kcli, tmp_path):
     make_changes(kcli)
-    settings, reset, _ = history(kcli)
-    path = journal_file(tmp_path, settings)
+    configs, reset, _ = history(kcli)
+    path = journal_file(tmp_path, configs)
     path.rename(path.with_stem(reset["id"]))
     _, err, code = kcli(f"undo {reset['id']}")
     assert ([line.split()[1] for line in err.splitlines()[2:]], code) == (["configs", "consumer-groups"], 1)
@@ -172,7 +172,7 @@ def test_undo_does_not_mistake_a_recreated_topic_for_the_deleted_one(kcli):
     kcli("topics create users --partitions 12 --replication-factor 1 --config cleanup.policy=compact")
     kcli("topics --delete --topic users|orders")
     kcli.script("topic users 1:1:1")
-    kcli.script.world.settings["users"].clear()
+    kcli.script.world.configs["users"].clear()
     out, err, code = kcli("undo")
     assert (out, code) == ("Created topic orders, without records.\n", 1)
     assert err.splitlines()[-1] == (

@@ -93,8 +93,8 @@ def test_daemons_are_ready_after_start_and_gone_after_stop(work: Work) -> None:
 
 def test_daemon_start_returns_without_a_majority_of_controllers(work: Work) -> None:
     """Otherwise a script could not start the other controllers."""
-    settings = work.folder / "server.properties"
-    settings.write_text(settings.read_text().replace("voters=", f"voters=6@127.0.0.1:{free_port()},"))
+    configs = work.folder / "server.properties"
+    configs.write_text(configs.read_text().replace("voters=", f"voters=6@127.0.0.1:{free_port()},"))
     work.format()
     out, err, code = work("server-start", "-daemon", "server.properties")
     assert (err, code) == ("", 0)
@@ -219,8 +219,8 @@ def test_copied_local_cluster_node_gets_log_dirs_rewritten_to_the_copy(work: Wor
     folder = work.folder / "copy" / "node-5"
     (folder / "data").mkdir(parents=True)
     (folder / "data" / "meta.properties").touch()
-    settings = (work.folder / "server.properties").read_text()
-    (folder / "server.properties").write_text(settings.replace("=data", f"={work.folder}/original/node-5/data"))
+    configs = (work.folder / "server.properties").read_text()
+    (folder / "server.properties").write_text(configs.replace("=data", f"={work.folder}/original/node-5/data"))
     assert work("server-start", "copy/node-5/server.properties")[2] == 1
     assert f"log.dirs={folder}/data\n" in (folder / "server.properties").read_text()
 

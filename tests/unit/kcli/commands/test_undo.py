@@ -37,7 +37,7 @@ def world(tmp_path: Path) -> World:
 
 def state(world: World) -> object:
     starts = {partition: start and start.offset for partition, start in world.begins["queue"].items()}
-    return {*world.acls}, {**world.settings["t"]}, {**world.committed["app"]}, starts, {**world.features}
+    return {*world.acls}, {**world.configs["t"]}, {**world.committed["app"]}, starts, {**world.features}
 
 
 @pytest.mark.parametrize("tool", CHANGES)

@@ -43,7 +43,7 @@ READERS: dict[str, tuple[Any, Callable[[str], object]]] = {
             "mail": {"from": "a@b", "to": ["c@d"]},
             "quiet": ["22:00-06:30"],
         },
-        alerting.load_settings,
+        alerting.load_configs,
     ),
 }
 ODD = [None, True, -1, 2.5, 1e300, 1 << 70, "", "\x00", "\ud83d\ude00", "(", "*", [], [[]], {}, {"a": 1}, "22:00-22:00"]

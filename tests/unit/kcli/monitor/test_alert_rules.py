@@ -108,7 +108,7 @@ def test_alert_command_receives_alerts_on_standard_input(tmp_path: Path) -> None
     command = json.dumps(python(f"import sys; open({str(out)!r}, 'a').write(sys.stdin.read())"))
     rules = tmp_path / "alerts.yaml"
     rules.write_text(f"rules: [{{when: lag, above: 50}}, {{when: no answer}}]\nlasting: 0\ncommand: {command}\n")
-    alerts = alerting.Alerting(alerting.load_settings(str(rules)), "here")
+    alerts = alerting.Alerting(alerting.load_configs(str(rules)), "here")
     late = state_after(tmp_path, LATE, LATE)
     alerts.update(late, None)
     alerts.update(late, Unreachable("No broker answers"))
@@ -126,7 +126,7 @@ def test_alert_command_receives_alerts_on_standard_input(tmp_path: Path) -> None
 def test_failed_alert_delivery_is_retried(tmp_path: Path) -> None:
     flag, out = tmp_path / "ready", tmp_path / "alerts"
     command = python(f"import sys; open({str(flag)!r}); open({str(out)!r}, 'a').write(sys.stdin.read())")
-    alerts = alerting.Alerting(alerting.AlertSettings((AlertRule("lag"),), 0, None, command), "here")
+    alerts = alerting.Alerting(alerting.AlertConfig((AlertRule("lag"),), 0, None, command), "here")
     alerts.update(state_after(tmp_path, LATE, LATE), None)
     assert "The command: FileNotFoundError" in deliver(alerts)
     flag.touch()
@@ -137,7 +137,7 @@ def test_failed_alert_delivery_is_retried(tmp_path: Path) -> None:
 def test_alert_delivery_is_retried_only_for_the_failed_receiver(tmp_path: Path) -> None:
     with webhook() as server:
         alerts = alerting.Alerting(
-            alerting.AlertSettings((AlertRule("lag"),), 0, f"{server.url}/take", [str(tmp_path / "missing")]), "here"
+            alerting.AlertConfig((AlertRule("lag"),), 0, f"{server.url}/take", [str(tmp_path / "missing")]), "here"
         )
         for _ in range(3):
             alerts.update(state_after(tmp_path, LATE, LATE), None)
@@ -151,9 +151,7 @@ def test_webhook_delivery_with_an_endless_response_times_out(tmp_path: Path, mon
     out = tmp_path / "alerts"
     command = python(f"import sys; open({str(out)!r}, 'a').write(sys.stdin.read())")
     with webhook() as server:
-        alerts = alerting.Alerting(
-            alerting.AlertSettings((AlertRule("lag"),), 0, f"{server.url}/drip", command), "here"
-        )
+        alerts = alerting.Alerting(alerting.AlertConfig((AlertRule("lag"),), 0, f"{server.url}/drip", command), "here")
         alerts.update(state_after(tmp_path, LATE, LATE), None)
         assert "The webhook: no answer within 1 s" in deliver(alerts)
     assert len(out.read_text().splitlines()) == 1
@@ -161,7 +159,7 @@ def test_webhook_delivery_with_an_endless_response_times_out(tmp_path: Path, mon
 
 def test_alert_command_may_leave_a_background_process(tmp_path: Path) -> None:
     command = ["sh", "-c", f"sleep 60 & echo $! > {tmp_path}/pid"]
-    alerts = alerting.Alerting(alerting.AlertSettings((AlertRule("lag"),), 0, None, command), "here")
+    alerts = alerting.Alerting(alerting.AlertConfig((AlertRule("lag"),), 0, None, command), "here")
     alerts.update(state_after(tmp_path, LATE, LATE), None)
     assert deliver(alerts) is None
     os.kill(int((tmp_path / "pid").read_text()), signal.SIGTERM)
@@ -180,13 +178,13 @@ def test_alert_command_may_leave_a_background_process(tmp_path: Path) -> None:
 def test_invalid_alert_rules_are_rejected(tmp_path: Path, text: str) -> None:
     (tmp_path / "alerts.yaml").write_text(text)
     with pytest.raises(Setup):
-        alerting.load_settings(str(tmp_path / "alerts.yaml"))
+        alerting.load_configs(str(tmp_path / "alerts.yaml"))
 
 
 def test_alert_rules_without_a_receiver_are_rejected(tmp_path: Path) -> None:
     (tmp_path / "alerts.yaml").write_text("rules: [{when: lag}]")
     with pytest.raises(Setup, match="the document: it needs one of webhook, command, mail"):
-        alerting.load_settings(str(tmp_path / "alerts.yaml"))
+        alerting.load_configs(str(tmp_path / "alerts.yaml"))
 
 
 class WebhookHandler(BaseHTTPRequestHandler):
@@ -226,7 +224,7 @@ def test_a_webhook_gets_alerts_and_redirects_are_not_followed(tmp_path: Path) ->
     late = state_after(tmp_path, LATE, LATE)
     with webhook() as server:
         for path, failure in (("take", None), ("moved", "302")):
-            alerts = alerting.Alerting(alerting.AlertSettings((AlertRule("lag"),), 0, f"{server.url}/{path}"), "here")
+            alerts = alerting.Alerting(alerting.AlertConfig((AlertRule("lag"),), 0, f"{server.url}/{path}"), "here")
             alerts.update(late, None)
             assert (failure or "") in (deliver(alerts) or "")
             assert bool(alerts.error) == bool(failure)
@@ -249,10 +247,10 @@ class MailHandler(StreamRequestHandler):
 def test_an_alert_is_sent_by_mail(tmp_path: Path) -> None:
     with TCPServer(("127.0.0.1", 0), MailHandler) as server:
         threading.Thread(target=server.handle_request, daemon=True).start()
-        mail = alerting.MailSettings(f"127.0.0.1:{server.server_address[1]}", "kcli@here.example", ["ops@here.example"])
+        mail = alerting.MailConfig(f"127.0.0.1:{server.server_address[1]}", "kcli@here.example", ["ops@here.example"])
         text = LATE.replace(" g ", " g\x1b ")
         late = state_after(tmp_path, text, text)
-        alerts = alerting.Alerting(alerting.AlertSettings((AlertRule("lag"),), 0, mail=mail), "production")
+        alerts = alerting.Alerting(alerting.AlertConfig((AlertRule("lag"),), 0, mail=mail), "production")
         alerts.update(late, None)
         assert deliver(alerts) is None
     message = message_from_bytes(server.mail)

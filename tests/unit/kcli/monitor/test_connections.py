@@ -10,7 +10,7 @@ import uvicorn
 from starlette.responses import PlainTextResponse
 
 from kcli.monitor.connections import MAX_CONNECTIONS
-from kcli.monitor.server import server_settings
+from kcli.monitor.server import server_configs
 
 REQUEST = b"GET / HTTP/1.1\r\nhost: here\r\nconnection: close\r\n\r\n"
 
@@ -19,7 +19,7 @@ REQUEST = b"GET / HTTP/1.1\r\nhost: here\r\nconnection: close\r\n\r\n"
 async def running_server() -> AsyncIterator[int]:
     """Run a server with one page, and yield its port."""
     listener = socket.create_server(("127.0.0.1", 0))
-    server = uvicorn.Server(server_settings(PlainTextResponse("the page")))
+    server = uvicorn.Server(server_configs(PlainTextResponse("the page")))
     serving = asyncio.create_task(server.serve([listener]))
     try:
         yield listener.getsockname()[1]

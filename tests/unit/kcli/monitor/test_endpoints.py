@@ -8,17 +8,17 @@ import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
 from kcli.client.connection import Connection, contexts
-from kcli.client.model import Setting, Synonym
+from kcli.client.model import ConfigEntry, Synonym
 from kcli.errors import Unreachable
 from kcli.monitor.application import Access, create_application
 from kcli.monitor.audit_log import AuditLog
+from kcli.monitor.config_rows import configs, differing_configs
 from kcli.monitor.doctor_loop import DoctorLoop
 from kcli.monitor.endpoints import Endpoints
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.passwords import User
 from kcli.monitor.poll_loop import PollLoop
-from kcli.monitor.setting_rows import differing_settings, settings
-from kcli.server_files import setting_manuals
+from kcli.server_files import config_manuals
 from tests.support.world import Script, World
 from tests.unit.kcli.monitor.asgi import get
 
@@ -149,12 +149,10 @@ def test_topic_page_has_partitions_configs_and_groups(poll_loop: PollLoop, fetch
 
 
 def test_configs_that_differ_between_brokers_are_listed() -> None:
-    def broker(**values: str) -> list[Setting]:
-        return [Setting(name.replace("_", "."), value, "STATIC_BROKER_CONFIG") for name, value in values.items()]
+    def broker(**values: str) -> list[ConfigEntry]:
+        return [ConfigEntry(name.replace("_", "."), value, "STATIC_BROKER_CONFIG") for name, value in values.items()]
 
-    result = differing_settings(
-        {1: broker(node_id="1", num_io_threads="8"), 2: broker(node_id="2", num_io_threads="4")}
-    )
+    result = differing_configs({1: broker(node_id="1", num_io_threads="8"), 2: broker(node_id="2", num_io_threads="4")})
     values = [{"broker": 1, "value": "8"}, {"broker": 2, "value": "4"}]
     assert result == [{"name": "num.io.threads", "values": values}]
 
@@ -260,9 +258,9 @@ def test_acl_table_shows_the_broker_error_if_describe_acls_fails(fetch, script: 
 
 def test_overridden_config_shows_the_default_it_would_revert_to() -> None:
     levels = (Synonym("retention.ms", "5", "DYNAMIC_TOPIC_CONFIG"), Synonym("log.retention.hours", "2", "STATIC"))
-    changed = Setting("retention.ms", "5", "DYNAMIC_TOPIC_CONFIG", synonyms=levels)
-    first, second = settings(
-        "topic", [Setting("preallocate", "false", "DEFAULT_CONFIG"), changed], setting_manuals("topic")
+    changed = ConfigEntry("retention.ms", "5", "DYNAMIC_TOPIC_CONFIG", synonyms=levels)
+    first, second = configs(
+        "topic", [ConfigEntry("preallocate", "false", "DEFAULT_CONFIG"), changed], config_manuals("topic")
     )
     assert (first["name"], first["source"], first["default"]) == ("retention.ms", "this topic", "7200000")
     assert (second["changed"], second["choices"]) == (False, ("true", "false"))
@@ -362,9 +360,7 @@ def test_recreated_topic_does_not_show_the_configs_of_the_old_topic(script: Scri
     def retention() -> list[str | None]:
         poll_loop.run_once()
         return [
-            config.value
-            for config in poll_loop.current_state().poll.settings["orders"]
-            if config.name == "retention.ms"
+            config.value for config in poll_loop.current_state().poll.configs["orders"] if config.name == "retention.ms"
         ]
 
     script("set orders retention.ms=1000")

@@ -13,14 +13,14 @@ ENVIRONMENT = {"DB_PASSWORD": "a", "HTTP_PROXY": "b", "KAFKA_OPTS": "c", "PYTHON
 
 
 @pytest.mark.parametrize(
-    ("settings", "names"),
+    ("configs", "names"),
     [({}, {"PYTHONPATH"}), ({"security.protocol": "SASL_SSL"}, {"PYTHONPATH", "KAFKA_OPTS", "HTTP_PROXY"})],
 )
-def test_query_gets_only_the_env_vars_needed_for_python_and_authentication(settings, names):
-    assert query_environment(ENVIRONMENT, settings).keys() & ENVIRONMENT.keys() == names
+def test_query_gets_only_the_env_vars_needed_for_python_and_authentication(configs, names):
+    assert query_environment(ENVIRONMENT, configs).keys() & ENVIRONMENT.keys() == names
 
 
-def test_duckdb_settings_reveal_nothing_about_the_environment(monkeypatch):
+def test_duckdb_configs_reveal_nothing_about_the_environment(monkeypatch):
     monkeypatch.setenv("HTTP_PROXY", "http://ann:private@127.0.0.1:1")
     monkeypatch.setenv("HOME", "/home/private")
     with database.open_database(None, read_only=True) as duck:

@@ -8,7 +8,7 @@ from kcli.perf.model import Latencies
 
 def test_secrets_are_hidden() -> None:
     texts = {"sasl.jaas.config": "x", "ssl.key.password": "x", "acks": "1"}
-    assert json_results.settings(texts) == {"acks": "1", "sasl.jaas.config": "(hidden)", "ssl.key.password": "(hidden)"}
+    assert json_results.configs(texts) == {"acks": "1", "sasl.jaas.config": "(hidden)", "ssl.key.password": "(hidden)"}
 
 
 def test_latencies_are_null_without_records() -> None:

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from kcli.client.consumer.group.group_settings import CLASSIC, CONSUMER
+from kcli.client.consumer.group.group_configs import CLASSIC, CONSUMER
 from kcli.client.pipeline.meter import CLIENT, Meter, timing
 from kcli.perf.kafka_metrics import consumer_metrics, producer_metrics
 from kcli_protocol.api_keys import ApiKey

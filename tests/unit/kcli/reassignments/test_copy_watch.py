@@ -30,7 +30,7 @@ class BusyCluster(World):
 
     @property
     def rate(self):
-        return int(self.settings["3"][LEADER_RATE])
+        return int(self.configs["3"][LEADER_RATE])
 
     def set_rate(self, rate):
         with self.operator.machine():

@@ -31,7 +31,7 @@ def test_a_rollback_waits_until_the_controller_knows_that_the_cordon_is_lifted(t
     script(f"{CLUSTER}\n{DRAIN}")
     world.refusals_left = 2
     assert "exit" not in script("kcli reassign rollback --interval 1")
-    assert (world.topics["orders"].partitions[0].replicas, world.settings["2"]) == ((2,), {})
+    assert (world.topics["orders"].partitions[0].replicas, world.configs["2"]) == ((2,), {})
 
 
 def test_a_cluster_before_kafka_4_3_is_drained_without_a_cordon(tmp_path: Path) -> None:

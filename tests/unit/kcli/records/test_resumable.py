@@ -13,7 +13,7 @@ from kcli.client.pipeline.encoding import encode_values
 from kcli.errors import ClusterChanged, Failure, Setup
 from kcli.records.ranges.identity import Replaced
 from kcli.records.resumable.run_journal import RunJournal
-from kcli.records.resumable.target_writer import TargetWriter, WriteStart, producer_settings
+from kcli.records.resumable.target_writer import TargetWriter, WriteStart, producer_configs
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import GZIP
 from tests.support.log_broker import LOSE, LogCluster
@@ -27,7 +27,7 @@ BATCHES = [encode_values(VALUES[index : index + 2], [1, 1], 1000, 0, None) for i
 @contextmanager
 def process(cluster: LogCluster) -> Iterator[TargetWriter]:
     with opened(cluster) as source:
-        yield TargetWriter(source, producer_settings(QUICK))
+        yield TargetWriter(source, producer_configs(QUICK))
 
 
 def interrupted_write(cluster: LogCluster) -> dict[tuple[str, int], WriteStart]:
@@ -123,7 +123,7 @@ def test_rejected_batch_that_cannot_be_split_fails_as_a_whole() -> None:
 
 def test_producer_configs_that_disable_idempotence_are_rejected() -> None:
     with pytest.raises(Setup, match="disable idempotence"):
-        producer_settings({"acks": "1"})
+        producer_configs({"acks": "1"})
 
 
 def test_run_journal_lock_excludes_a_second_run_on_the_same_records(

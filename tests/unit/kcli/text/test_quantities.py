@@ -4,10 +4,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kcli.manifests.notation.values import exact_setting
+from kcli.manifests.notation.values import exact_config
 from kcli.monitor.forms.command import byte_count, milliseconds
 from kcli.text.parse_timestamps import parse_timestamp
-from kcli.text.quantities import parse_duration_ms, parse_rate, plain_record_rate, plain_setting, setting_with_unit
+from kcli.text.quantities import config_with_unit, parse_duration_ms, parse_rate, plain_config, plain_record_rate
 from kcli.text.typed_timestamp import TypedTimestamp
 
 SECOND, MINUTE, HOUR, DAY = 1000, 60_000, 3_600_000, 86_400_000
@@ -26,7 +26,7 @@ def test_a_duration_means_the_same_in_options_manifests_and_forms(parts: list[tu
     text = gap.join(f"{number}{blank}{unit}" for number, blank, unit in parts)
     duration_ms = sum(number * DURATION_UNITS[unit] for number, _, unit in parts)
     assert parse_timestamp(f"-{text}", now_ms=duration_ms + 5) == TypedTimestamp(5)
-    assert exact_setting("retention.ms", text, "long") == str(duration_ms)
+    assert exact_config("retention.ms", text, "long") == str(duration_ms)
     assert milliseconds(text) == duration_ms
 
 
@@ -35,7 +35,7 @@ def test_a_duration_means_the_same_in_options_manifests_and_forms(parts: list[tu
 def test_a_size_means_the_same_in_options_manifests_and_forms(number: int, blank: str, unit: str) -> None:
     text, size = f"{number}{blank}{unit}", number * SIZE_UNITS[unit]
     assert parse_rate(text) == parse_rate(f"{text}/s") == byte_count(text) == size
-    assert exact_setting("retention.bytes", text, "long") == str(size)
+    assert exact_config("retention.bytes", text, "long") == str(size)
 
 
 @pytest.mark.parametrize(("text", "duration_ms"), [("1.5h", 90 * MINUTE), ("0.001s", 1), (" 1h 30m ", 90 * MINUTE)])
@@ -63,7 +63,7 @@ def test_invalid_or_ambiguous_duration_is_rejected(text: str) -> None:
     ],
 )
 def test_config_value_accepts_the_units_that_fit_its_name(name: str, value: str, plain: str) -> None:
-    assert plain_setting(name, value) == plain
+    assert plain_config(name, value) == plain
 
 
 def test_record_rate_accepts_k_and_m_suffixes() -> None:
@@ -89,5 +89,5 @@ def test_record_rate_accepts_k_and_m_suffixes() -> None:
     ],
 )
 def test_config_value_shown_with_a_unit_parses_back_to_the_same_value(name, value, shown):
-    assert setting_with_unit(name, value) == shown
-    assert plain_setting(name, shown) == value
+    assert config_with_unit(name, value) == shown
+    assert plain_config(name, shown) == value

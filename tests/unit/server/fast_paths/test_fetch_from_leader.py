@@ -135,7 +135,7 @@ def elected(f: Following) -> None:
 
 def rolls(f: Following) -> None:
     log = f.partition.log
-    log.settings = replace(log.settings, cleanup_policy=frozenset({"compact"}), segment_bytes=log.size)
+    log.configs = replace(log.configs, cleanup_policy=frozenset({"compact"}), segment_bytes=log.size)
 
 
 CHANGES: dict[str, Callable[[Following], Any]] = {

@@ -21,8 +21,8 @@ from kcli_protocol.messages.offset_commit import (
 from kcli_protocol.messages.offset_fetch import OffsetFetchRequestGroup, OffsetFetchRequestTopics
 from kcli_protocol.messages.sync_group import SyncGroupRequest, SyncGroupRequestAssignment
 from kcli_server.groups.classic.classic_group_requests import JoinGroupCaller
+from kcli_server.groups.group_configs import GroupConfig
 from kcli_server.groups.group_coordinator_shard import GroupCoordinatorShard
-from kcli_server.groups.group_settings import GroupSettings
 from kcli_server.model.coordination import Cancel, Decision, Entry, Now, Respond, Timer
 
 R = TypeVar("R")
@@ -37,8 +37,8 @@ class ClassicGroupSimulation:
     `log` has (entry, producer id) for everything that was appended.
     """
 
-    def __init__(self, settings: GroupSettings | None = None) -> None:
-        self.settings = settings or GroupSettings()
+    def __init__(self, config: GroupConfig | None = None) -> None:
+        self.configs = config or GroupConfig()
         self.now_ms = 0
         self.log: list[tuple[Entry | bool, int]] = []
         self.responses: dict[int, Any] = {}
@@ -52,7 +52,7 @@ class ClassicGroupSimulation:
         return Now(self.now_ms, START_TIMESTAMP_MS + self.now_ms)
 
     def create_shard(self) -> GroupCoordinatorShard:
-        return GroupCoordinatorShard(self.settings)
+        return GroupCoordinatorShard(self.configs)
 
     def restart(self) -> None:
         """Load the log into a new shard, as another broker does. Waiting requests are lost."""
@@ -166,9 +166,9 @@ class ClassicGroupSimulation:
     def start_stable_group(self, *names: str, **fields: Any) -> list[str]:
         """Create a stable group. The first member leads, and each assignment is the name of its member."""
         ids = [self.join_new_member(name, **fields) for name in names]
-        self.advance_ms(self.settings.initial_rebalance_delay_ms)
+        self.advance_ms(self.configs.initial_rebalance_delay_ms)
         while self.response_of(names[0]) is None:
-            self.advance_ms(self.settings.initial_rebalance_delay_ms)
+            self.advance_ms(self.configs.initial_rebalance_delay_ms)
         generation = self.response_of(names[0]).generation_id
         assignments = {id_: name.encode() for id_, name in zip(ids, names, strict=True)}
         for name, id_ in zip(names[1:], ids[1:], strict=True):

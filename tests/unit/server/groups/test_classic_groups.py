@@ -5,10 +5,10 @@ import pytest
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages.join_group import JoinGroupResponse, JoinGroupResponseMember
 from kcli_protocol.messages.sync_group import SyncGroupResponse
-from kcli_server.groups.group_settings import GroupSettings
+from kcli_server.groups.group_configs import GroupConfig
 from tests.unit.server.groups.classic_group_simulation import RANGE, ClassicGroupSimulation
 
-QUICK = GroupSettings(initial_rebalance_delay_ms=0)
+QUICK = GroupConfig(initial_rebalance_delay_ms=0)
 TWO = (("range", b"r"), ("sticky", b"s"))
 STICKY_FIRST = (("sticky", b"s"), ("range", b"r"))
 
@@ -285,7 +285,7 @@ def test_heartbeat_and_sync_group_reject_a_wrong_generation_or_protocol() -> Non
 
 
 def test_the_maximum_group_size_is_enforced() -> None:
-    sim = ClassicGroupSimulation(GroupSettings(initial_rebalance_delay_ms=0, max_size=2))
+    sim = ClassicGroupSimulation(GroupConfig(initial_rebalance_delay_ms=0, max_size=2))
     a, _ = sim.start_stable_group("a", "b")
     assert code(sim.join("c")) is ErrorCode.GROUP_MAX_SIZE_REACHED
     assert sim.heartbeat(a, 1) is ErrorCode.NONE
@@ -294,7 +294,7 @@ def test_the_maximum_group_size_is_enforced() -> None:
 def test_a_group_shrinks_to_a_lowered_size_limit() -> None:
     sim = ClassicGroupSimulation(QUICK)
     ids = sim.start_stable_group("a", "b", "c")
-    sim.settings = GroupSettings(initial_rebalance_delay_ms=0, max_size=2)
+    sim.configs = GroupConfig(initial_rebalance_delay_ms=0, max_size=2)
     sim.restart()
     assert state(sim) == "PreparingRebalance"
     assert [sim.join(name, id_) is None for name, id_ in zip("abc", ids, strict=True)] == [True, True, False]

@@ -5,7 +5,7 @@ from hypothesis import strategies as st
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_server.groups.classic.classic_group import ClassicGroup, ClassicGroupState
-from kcli_server.groups.group_settings import GroupSettings
+from kcli_server.groups.group_configs import GroupConfig
 from tests.support.thorough import tries
 from tests.unit.server.groups.classic_group_simulation import ClassicGroupSimulation
 
@@ -26,7 +26,7 @@ class ClassicClients:
     """Three clients of one group, with the member id and generation that each of them knows."""
 
     def __init__(self) -> None:
-        self.sim = ClassicGroupSimulation(GroupSettings(initial_rebalance_delay_ms=500))
+        self.sim = ClassicGroupSimulation(GroupConfig(initial_rebalance_delay_ms=500))
         self.ids = dict.fromkeys(NAMES, "")
         self.generations = dict.fromkeys(NAMES, -1)
         self.instances: dict[str, str | None] = dict.fromkeys(NAMES)

@@ -4,19 +4,19 @@ from collections.abc import Iterable
 from typing import Any
 from uuid import UUID
 
+from kcli_server.groups.group_configs import GroupConfig
 from kcli_server.groups.group_coordinator_shard import DELETE_TOPIC_OFFSETS, EXPIRE_OFFSETS, GroupCoordinatorShard
-from kcli_server.groups.group_settings import GroupSettings
 from kcli_server.groups.incremental_sweep import MAX_VISITED
 from kcli_server.groups.offset_store import StoredOffset, offset_record
 from kcli_server.model.coordination import Decision, Now
 
-SETTINGS = GroupSettings()
+CONFIGS = GroupConfig()
 GROUPS = 2 * MAX_VISITED
-OLD = Now(0, SETTINGS.retention_ms + 1)
+OLD = Now(0, CONFIGS.retention_ms + 1)
 
 
 def shard_with_many_groups(topics: Iterable[str]) -> GroupCoordinatorShard:
-    core = GroupCoordinatorShard(SETTINGS)
+    core = GroupCoordinatorShard(CONFIGS)
     for number in range(GROUPS):
         for topic in topics:
             core.replay(offset_record(f"g{number}", topic, 0, StoredOffset(1, 0, "", 0)), number, -1)

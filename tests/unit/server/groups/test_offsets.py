@@ -17,11 +17,11 @@ from kcli_protocol.messages.txn_offset_commit import (
     TxnOffsetCommitRequestPartition,
     TxnOffsetCommitRequestTopic,
 )
-from kcli_server.groups.group_settings import GroupSettings
+from kcli_server.groups.group_configs import GroupConfig
 from kcli_server.model.coordination import Entry
 from tests.unit.server.groups.classic_group_simulation import ClassicGroupSimulation
 
-QUICK = GroupSettings(initial_rebalance_delay_ms=0)
+QUICK = GroupConfig(initial_rebalance_delay_ms=0)
 DAY_MS = 86_400_000
 WEEK_MS = 7 * DAY_MS
 OLD_TOPIC, NEW_TOPIC = UUID(int=1001), UUID(int=1002)
@@ -106,7 +106,7 @@ def test_a_commit_keeps_a_session_alive() -> None:
 
 
 def test_commit_metadata_has_a_size_limit() -> None:
-    sim = ClassicGroupSimulation(GroupSettings(metadata_max_bytes=10))
+    sim = ClassicGroupSimulation(GroupConfig(metadata_max_bytes=10))
     assert sim.commit(5, metadata="x" * 11) is ErrorCode.OFFSET_METADATA_TOO_LARGE
     assert sim.commit(5, metadata="x" * 10) is ErrorCode.NONE
 

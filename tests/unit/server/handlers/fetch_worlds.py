@@ -7,7 +7,7 @@ from kcli_protocol.ids import BrokerEpoch, NodeId
 from kcli_protocol.messages.fetch import PartitionData
 from kcli_server.log.partition_log import AppendOrigin
 from kcli_server.metadata import metadata_records as r
-from kcli_server.model.settings.broker_replication import RACK_AWARE_SELECTOR
+from kcli_server.model.configs.broker_replication import RACK_AWARE_SELECTOR
 from kcli_server.replication.partition_follower import Position
 from tests.support.data_plane import LISTENER, DataPlane
 from tests.unit.server.handlers.worlds import plane

@@ -33,9 +33,9 @@ from kcli_server.handlers.describe_topic_partitions import SORTED_AT_ONCE
 from kcli_server.handlers.metadata import PORTION
 from kcli_server.log.partition_log import AppendOrigin
 from kcli_server.metadata.metadata_records import ConfigRecord, FeatureLevelRecord
+from kcli_server.model.configs import definition
+from kcli_server.model.configs.definition import ResourceType
 from kcli_server.model.features import CORDONED_SINCE, SUPPORTED
-from kcli_server.model.settings import definition
-from kcli_server.model.settings.definition import ResourceType
 from tests.support.data_plane import DataPlane
 from tests.unit.server.handlers.worlds import memory, plane
 
@@ -67,7 +67,7 @@ async def test_describe_log_dirs_reports_only_the_requested_partitions() -> None
 
 async def test_describe_log_dirs_omits_the_metadata_log() -> None:
     p = plane(a=1)
-    p.logs.open_metadata_log(p.partition("a").log.settings)
+    p.logs.open_metadata_log(p.partition("a").log.configs)
     (result,) = (await p.ask(DescribeLogDirsRequest(None), 5)).results
     assert [topic.name for topic in result.topics] == ["a"]
 

@@ -13,7 +13,7 @@ from kcli_server.authorization.request_authorizer import RequestAuthorizer
 from kcli_server.handlers.fetch import PARTITIONS_A_TURN, handle
 from kcli_server.log.partition_log import AppendOrigin
 from kcli_server.metadata.metadata_records import RemoveAccessControlEntryRecord, RemoveTopicRecord
-from kcli_server.model.settings.broker_replication import LEADER_SELECTOR
+from kcli_server.model.configs.broker_replication import LEADER_SELECTOR
 from tests.support.data_plane import topic_id
 from tests.support.fetch_requests import append, bases, fetch, only_partition, partitions_of, request, want
 from tests.support.thorough import seeds

@@ -15,7 +15,7 @@ from tests.support.damage import with_linked_lz4_blocks
 from tests.support.logs import NOW, new_disk, open_log
 
 LARGEST, BOUND_MS = 1000, 50
-SETTINGS: dict[str, Any] = {
+CONFIGS: dict[str, Any] = {
     "max_message_bytes": LARGEST,
     "message_timestamp_before_max_ms": BOUND_MS,
     "message_timestamp_after_max_ms": BOUND_MS,
@@ -74,7 +74,7 @@ EXAMPLES: dict[Rule, Callable[[], bytes | bytearray]] = {
 
 def leader() -> PartitionLog:
     """Return a log that holds one batch of the test producer."""
-    log = open_log(new_disk(), **SETTINGS)
+    log = open_log(new_disk(), **CONFIGS)
     log.append(good(0), 0, NOW)
     return log
 

@@ -17,7 +17,7 @@ from kcli_server.ports import ProcessJob
 from tests.sim.disk import MemoryDisk
 from tests.support.logs import ABORT, COMMIT, FOLDER, NOW, idempotent, marker, new_disk, open_log, reopened
 
-SETTINGS: dict[str, Any] = {
+CONFIGS: dict[str, Any] = {
     "cleanup_policy": frozenset({"compact"}),
     "segment_bytes": 250,
     "index_interval_bytes": 0,
@@ -31,7 +31,7 @@ def put(*pairs: tuple[str, str | None], at: int = NOW, **options: Any) -> bytear
 
 
 def filled(disk: MemoryDisk, *batches: bytearray, **overrides: Any) -> PartitionLog:
-    log = open_log(disk, **{**SETTINGS, **overrides})
+    log = open_log(disk, **{**CONFIGS, **overrides})
     for data in batches:
         origin = AppendOrigin.COORDINATOR if batch.header(data).is_control else AppendOrigin.CLIENT
         log.append(data, 0, NOW, origin=origin)
@@ -182,7 +182,7 @@ def test_compaction_is_due_by_dirty_ratio_or_max_compaction_lag() -> None:
     assert dirty_ratio.dirty_share(log, 2, NOW) == (0.5, False)
     assert dirty_ratio.dirty_share(log, 2, NOW + 5001) == (0.5, True)
     assert dirty_ratio.dirty_share(log, 4, NOW + 5001) == (0.0, False)
-    log.settings = open_log(new_disk()).settings
+    log.configs = open_log(new_disk()).configs
     assert dirty_ratio.dirty_share(log, 0, NOW) == (0.0, False)
 
 
@@ -246,7 +246,7 @@ def test_compaction_keeps_a_producers_last_batch_as_an_empty_batch(clean: bool) 
     for name in disk.list(FOLDER):
         if name.endswith(".snapshot"):
             disk.remove(f"{FOLDER}/{name}")
-    again = reopened(log, disk, clean=clean, **SETTINGS)
+    again = reopened(log, disk, clean=clean, **CONFIGS)
     again.append(idempotent(7, 2, key=b"a"), 0, NOW)
 
 
@@ -256,9 +256,9 @@ def test_a_compacted_log_is_recovered_unchanged() -> None:
     compacted(log)
     expected = found(log)
     indexes = [list(segment.offsets.positions) for segment in log.segments]
-    again = reopened(log, disk, clean=True, **SETTINGS)
+    again = reopened(log, disk, clean=True, **CONFIGS)
     assert (found(again), [list(segment.offsets.positions) for segment in again.segments]) == (expected, indexes)
-    assert found(reopened(log, disk, clean=False, **SETTINGS)) == expected
+    assert found(reopened(log, disk, clean=False, **CONFIGS)) == expected
 
 
 def test_segment_files_replaced_by_compaction_are_deleted_after_a_delay() -> None:
@@ -323,7 +323,7 @@ def test_an_aborted_record_supersedes_nothing_if_its_marker_is_after_the_compact
 @pytest.mark.parametrize("seed", range(40))
 def test_the_latest_committed_record_of_every_key_survives_rounds_between_transactions(seed: int) -> None:
     rng = Random(seed)
-    log = open_log(new_disk(), **SETTINGS)
+    log = open_log(new_disk(), **CONFIGS)
     open_transactions: dict[int, list[tuple[int, str]]] = {}
     sequences = Counter[int]()
     committed: list[tuple[int, str]] = []

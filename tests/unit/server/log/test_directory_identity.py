@@ -3,7 +3,7 @@
 import pytest
 
 from kcli_server.log.meta_properties import NotFormatted, parse
-from tests.support.log_dirs import EIO, ID_ONE, ID_TWO, ONE, SETTINGS, TWO, Node, formatted, refusal
+from tests.support.log_dirs import CONFIGS, EIO, ID_ONE, ID_TWO, ONE, TWO, Node, formatted, refusal
 
 
 def test_an_unformatted_node_says_how_to_format_it() -> None:
@@ -46,7 +46,7 @@ def test_a_metadata_log_in_another_directory_is_not_replaced_by_an_empty_one() -
     node = Node()
     dirs = node.made()
     dirs.claim(1)
-    dirs.open_metadata_log(SETTINGS)
+    dirs.open_metadata_log(CONFIGS)
     dirs.close()
     assert refusal(lambda: node.made(TWO).claim(1)) == (
         "The metadata log is in /one, and this node looks for it in /two: set metadata.log.dir=/one, or move"

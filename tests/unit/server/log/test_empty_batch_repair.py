@@ -6,11 +6,11 @@ from kcli_protocol.records import batch, build, compression
 from kcli_protocol.records.batch import Record
 from kcli_server.log import empty_batch_repair
 from kcli_server.log.log_manager import LogManager
-from kcli_server.model.log_settings import LogSettings
+from kcli_server.model.log_configs import LogConfig
 from tests.support.log_dirs import ONE, TOPIC, Node
 from tests.support.logs import NOW
 
-COMPACTED = LogSettings(cleanup_policy=frozenset({"compact"}), index_interval_bytes=0)
+COMPACTED = LogConfig(cleanup_policy=frozenset({"compact"}), index_interval_bytes=0)
 SEGMENT = f"{ONE}/orders-0/00000000000000000000.log"
 
 
@@ -22,7 +22,7 @@ def compressed_empty_batch(offset: int, codec: int) -> bytes:
     return build.assemble(batch.header(full_batch(offset, codec))._replace(count=0), compression.compress(codec, b""))
 
 
-def start(node: Node, config: LogSettings = COMPACTED) -> LogManager:
+def start(node: Node, config: LogConfig = COMPACTED) -> LogManager:
     manager = node.made()
     manager.claim(1)
     manager.load(lambda topic: config)
@@ -42,9 +42,9 @@ def stopped_node(batches: list[bytes], *, is_from_old_version: bool = True) -> N
     return node
 
 
-@pytest.mark.parametrize("config", [COMPACTED, LogSettings()], ids=["still compacted", "no longer compacted"])
+@pytest.mark.parametrize("config", [COMPACTED, LogConfig()], ids=["still compacted", "no longer compacted"])
 @pytest.mark.parametrize("codec", [batch.GZIP, batch.SNAPPY, batch.LZ4, batch.ZSTD])
-def test_empty_batches_become_bare_headers_and_all_offsets_stay_readable(codec: int, config: LogSettings) -> None:
+def test_empty_batches_become_bare_headers_and_all_offsets_stay_readable(codec: int, config: LogConfig) -> None:
     batches = [compressed_empty_batch(0, codec), full_batch(1, codec), compressed_empty_batch(2, codec), full_batch(3)]
     log = start(stopped_node(batches), config).get("orders", 0)
     assert [bytes(log.read(offset, 1, log.leo).data) for offset in range(4)] == [

@@ -11,7 +11,7 @@ from kcli_server.log.log_manager import LogManager, LogSize
 from kcli_server.log.partition_log import PartitionLog, StorageFailed
 from tests.sim.disk import MemoryDisk
 from tests.sim.inodes import Temper
-from tests.support.log_dirs import EIO, ID_ONE, ONE, SETTINGS, TOPIC, TWO, Node
+from tests.support.log_dirs import CONFIGS, EIO, ID_ONE, ONE, TOPIC, TWO, Node
 from tests.support.logs import NOW, content, records
 
 COUNT = 5
@@ -20,14 +20,14 @@ COUNT = 5
 def moving(node: Node) -> tuple[LogManager, PartitionLog, PartitionLog]:
     """Create a durable log in the first directory, and a complete but unsynced future log in the second."""
     dirs = node.started()
-    log = dirs.create_log("t", 0, TOPIC, SETTINGS, ID_ONE)
+    log = dirs.create_log("t", 0, TOPIC, CONFIGS, ID_ONE)
     for _ in range(COUNT):
         log.append(records(2), 0, NOW)
     log.advance_log_start(3)
     log.hw = 8
     log.flush()
     dirs.checkpoint()
-    copy = dirs.future_logs.create("t", 0, TOPIC, SETTINGS, dirs.dirs[1])
+    copy = dirs.future_logs.create("t", 0, TOPIC, CONFIGS, dirs.dirs[1])
     copied(log, copy)
     return dirs, log, copy
 
@@ -70,7 +70,7 @@ def test_caught_up_future_log_replaces_the_current_log() -> None:
     assert (list(dirs), list(dirs.future_logs)) == ([swapped], [])
     assert names(node.disk) == ["/one/t-0-delete", "/two/t-0"]
     swapped.append(records(1), 1, NOW)
-    node.clock.ms += SETTINGS.file_delete_delay_ms
+    node.clock.ms += CONFIGS.file_delete_delay_ms
     dirs.tick()
     assert names(node.disk) == ["/two/t-0"]
 
@@ -110,7 +110,7 @@ def test_discarded_future_log_leaves_no_files(end: str) -> None:
         dirs.delete_log("t", 0)
     dirs.tick()
     assert (dirs.future_logs.get("t", 0), copy.failed) == (None, True)
-    node.clock.ms += SETTINGS.file_delete_delay_ms
+    node.clock.ms += CONFIGS.file_delete_delay_ms
     dirs.tick()
     assert names(node.disk) == (["/one/t-0"] if end == "discard" else [])
     assert log.failed == (end == "delete")

@@ -7,7 +7,7 @@ from kcli_protocol.records import batch, build
 from kcli_protocol.records.batch import GZIP, LZ4, NONE, SNAPPY, ZSTD, Record
 from kcli_server.log.batch_examination import ExamineBatch
 from kcli_server.log.batch_validator import MAX_BYTES, MAX_RECORDS, BatchValidator
-from kcli_server.model.log_settings import LogSettings
+from kcli_server.model.log_configs import LogConfig
 from tests.support.damage import damaged
 from tests.support.logs import NOW, new_disk, open_log
 
@@ -45,7 +45,7 @@ def test_a_worker_process_finds_the_malformed_record_of_a_large_batch(count, val
 
 def as_stored(data, **configs):
     """Validate a batch, running the worker-process step if needed, and return the stored header."""
-    validator = BatchValidator(LogSettings(**configs))
+    validator = BatchValidator(LogConfig(**configs))
     result = validator.validate_client_batch(data, NOW, zstd=True, examined=None)
     if isinstance(result, ExamineBatch):
         (examined,) = result.steps(new_disk())

@@ -136,7 +136,7 @@ def test_a_missing_index_is_built_in_a_worker_process(
         overwrite(disk, name, b"\xff" * 12, len(before) - 12)
     workers, point = RecordingWorkers(disk), log.recovery_point
     checkpoint = log_loader.LogCheckpoint(point, clean=True)
-    run_to_end(log_loader.load_in_steps(log.files, FOLDER, log.settings, checkpoint, NOW, workers))
+    run_to_end(log_loader.load_in_steps(log.files, FOLDER, log.configs, checkpoint, NOW, workers))
     assert workers.jobs == [RebuildIndexes((SegmentLocation.of(FOLDER, log.segments[1]),))]
     assert disk.read(name) == before
 
@@ -151,7 +151,7 @@ def test_the_indexes_of_many_segments_are_built_by_one_process() -> None:
         disk.remove(name) if name.endswith(".index") else cut(disk, name, 1)
     workers, point = RecordingWorkers(disk), log.recovery_point
     checkpoint = log_loader.LogCheckpoint(point, clean=True)
-    run_to_end(log_loader.load_in_steps(log.files, FOLDER, log.settings, checkpoint, NOW, workers))
+    run_to_end(log_loader.load_in_steps(log.files, FOLDER, log.configs, checkpoint, NOW, workers))
     assert len(workers.jobs) == 1
     assert {name: disk.read(name) for name in before if not name.endswith("txnindex")} == {
         name: data for name, data in before.items() if not name.endswith("txnindex")
@@ -269,7 +269,7 @@ def test_missing_or_corrupt_producer_snapshot_is_rebuilt_from_the_log(damage: st
 def test_corrupt_segment_after_the_only_producer_snapshot_is_truncated() -> None:
     disk = new_disk()
     log = filled(disk, 7)
-    log.settings = replace(log.settings, retention_bytes=0)
+    log.configs = replace(log.configs, retention_bytes=0)
     log.tick(0, NOW, 6)
     log.append(idempotent(8, 5), 2, NOW)
     assert [segment.base for segment in log.segments] == [6]

@@ -31,10 +31,10 @@ class ManualOwner(NoOwner):
         job.finish()
 
 
-def cut(disk: MemoryDisk, at: int = 4, **settings: Any) -> tuple[PartitionLog, ManualOwner]:
+def cut(disk: MemoryDisk, at: int = 4, **configs: Any) -> tuple[PartitionLog, ManualOwner]:
     """Create a flushed log of ten batches in four segments, and start truncating it at offset `at`."""
     owner = ManualOwner()
-    log = open_log(disk, segment_bytes=270, owner=owner, **settings)
+    log = open_log(disk, segment_bytes=270, owner=owner, **configs)
     for epoch in range(10):
         log.append(idempotent(7, 0, epoch=epoch), epoch, NOW)
     log.flush()

@@ -10,16 +10,16 @@ from kcli_server.log import offset_index
 from kcli_server.log.log_loader import LogCheckpoint
 from kcli_server.log.partition_log import PartitionLog
 from kcli_server.metrics import compaction
-from kcli_server.model.log_settings import LogSettings
+from kcli_server.model.log_configs import LogConfig
 from tests.sim.inodes import Temper
-from tests.support.log_dirs import ONE, SETTINGS, TOPIC, Node
+from tests.support.log_dirs import CONFIGS, ONE, TOPIC, Node
 from tests.support.logs import NOW, new_disk, open_log, records
 
 
 def test_a_log_with_nothing_left_to_sync_is_not_ticked() -> None:
     node = Node(ONE)
     dirs = node.started()
-    log = dirs.create_log("t", 0, TOPIC, LogSettings(segment_bytes=90))
+    log = dirs.create_log("t", 0, TOPIC, LogConfig(segment_bytes=90))
     for _ in range(3):
         log.append(records(1), 0, NOW)
     assert log.recovery_point == 0
@@ -33,9 +33,9 @@ def test_a_log_with_nothing_left_to_sync_is_not_ticked() -> None:
 def test_a_log_whose_flush_ms_is_set_later_is_flushed_in_time() -> None:
     node = Node(ONE)
     dirs = node.started()
-    log = dirs.create_log("t", 0, TOPIC, SETTINGS)
+    log = dirs.create_log("t", 0, TOPIC, CONFIGS)
     dirs.tick()
-    log.settings = LogSettings(flush_ms=1_000)
+    log.configs = LogConfig(flush_ms=1_000)
     log.append(records(1), 0, NOW)
     node.clock.ms = 999
     dirs.tick()
@@ -48,7 +48,7 @@ def test_a_log_whose_flush_ms_is_set_later_is_flushed_in_time() -> None:
 def test_next_cleaner_checkpoint_has_the_offset_that_compaction_reached() -> None:
     node = Node(ONE)
     dirs = node.started()
-    log = dirs.create_log("t", 0, TOPIC, SETTINGS)
+    log = dirs.create_log("t", 0, TOPIC, CONFIGS)
     log.append(records(7), 0, NOW)
     node.clock.ms = 5_000
     dirs.tick()
@@ -64,8 +64,8 @@ def test_next_cleaner_checkpoint_has_the_offset_that_compaction_reached() -> Non
 def test_all_dirty_logs_are_compacted_one_after_the_other() -> None:
     node = Node(ONE)
     dirs = node.started()
-    settings = LogSettings(segment_bytes=90, cleanup_policy=frozenset({"compact"}))
-    logs = [dirs.create_log("t", partition, TOPIC, settings) for partition in range(20)]
+    config = LogConfig(segment_bytes=90, cleanup_policy=frozenset({"compact"}))
+    logs = [dirs.create_log("t", partition, TOPIC, config) for partition in range(20)]
     for log in logs:
         for _ in range(3):
             log.append(bytearray(build.build([Record(0, NOW, b"key", b"value")])), 0, NOW)
@@ -78,24 +78,24 @@ def test_all_dirty_logs_are_compacted_one_after_the_other() -> None:
 def test_a_log_that_becomes_compacted_is_checked_at_once() -> None:
     node = Node(ONE)
     dirs = node.started()
-    log = dirs.create_log("t", 0, TOPIC, LogSettings(segment_bytes=90))
+    log = dirs.create_log("t", 0, TOPIC, LogConfig(segment_bytes=90))
     for _ in range(3):
         log.append(bytearray(build.build([Record(0, NOW, b"key", b"value")])), 0, NOW)
     log.hw = log.leo
     dirs.sync()
-    dirs.reconfigure(log, LogSettings(segment_bytes=90, cleanup_policy=frozenset({"compact"})))
+    dirs.reconfigure(log, LogConfig(segment_bytes=90, cleanup_policy=frozenset({"compact"})))
     dirs.sync()
     assert dirs.dir_of(log).cleaned_to(log) == 2
 
 
 def test_a_log_that_becomes_compacted_before_it_is_synced_is_checked_after_the_sync() -> None:
     dirs = Node(ONE).started()
-    log = dirs.create_log("t", 0, TOPIC, LogSettings(segment_bytes=90))
+    log = dirs.create_log("t", 0, TOPIC, LogConfig(segment_bytes=90))
     dirs.sync()
     for _ in range(3):
         log.append(bytearray(build.build([Record(0, NOW, b"key", b"value")])), 0, NOW)
     log.hw = log.leo
-    dirs.reconfigure(log, LogSettings(segment_bytes=90, cleanup_policy=frozenset({"compact"})))
+    dirs.reconfigure(log, LogConfig(segment_bytes=90, cleanup_policy=frozenset({"compact"})))
     dirs.cleaner.tick(dirs.compaction)
     assert dirs.dir_of(log).cleaned_to(log) == 0
     dirs.sync()
@@ -107,8 +107,8 @@ def test_uncleanable_log_is_reported_and_its_recreated_topic_is_compacted() -> N
     dirs = node.started()
 
     def damaged_log(damage: bytes) -> PartitionLog:
-        settings = LogSettings(segment_bytes=90, cleanup_policy=frozenset({"compact"}))
-        log = dirs.create_log("t", 0, TOPIC, settings)
+        config = LogConfig(segment_bytes=90, cleanup_policy=frozenset({"compact"}))
+        log = dirs.create_log("t", 0, TOPIC, config)
         for _ in range(3):
             log.append(bytearray(build.build([Record(0, NOW, b"key", b"value")])), 0, NOW)
         first = log.segments[0].file()
@@ -132,7 +132,7 @@ def test_uncleanable_log_is_reported_and_its_recreated_topic_is_compacted() -> N
 def test_syncs_that_a_writer_waits_for_are_counted() -> None:
     """flush.messages=1: Apache Kafka counts each of them in LogFlushRateAndTimeMs."""
     dirs = Node(ONE).started()
-    log = dirs.create_log("t", 0, TOPIC, LogSettings(flush_messages=1))
+    log = dirs.create_log("t", 0, TOPIC, LogConfig(flush_messages=1))
     before = dirs.syncs
     for _ in range(3):
         log.append(records(1), 0, NOW)
@@ -170,7 +170,7 @@ def test_crash_never_loses_only_the_first_segment_after_a_full_truncation() -> N
 def test_a_new_log_gets_empty_indexes_without_a_sync() -> None:
     node = Node(ONE)
     dirs = node.started()
-    log = dirs.create_log("t", 0, TOPIC, SETTINGS)
+    log = dirs.create_log("t", 0, TOPIC, CONFIGS)
     log.epochs.assign(0, 0)
     dirs.sync()
     assert {name: node.disk.read(f"{log.path}/{name}") for name in node.disk.list(log.path) if "meta" not in name} == {
@@ -186,7 +186,7 @@ def test_a_new_log_gets_empty_indexes_without_a_sync() -> None:
 def test_index_and_epoch_files_are_kept_up_to_date_while_appending(rolls: bool) -> None:
     node = Node(ONE)
     dirs = node.started()
-    log = dirs.create_log("t", 0, TOPIC, LogSettings(index_interval_bytes=0))
+    log = dirs.create_log("t", 0, TOPIC, LogConfig(index_interval_bytes=0))
     log.append(records(1), 0, NOW)
     if rolls:
         log.roll(NOW)

@@ -36,8 +36,8 @@ from kcli_server.metadata.controller.controller_result import ControllerResult
 from kcli_server.metadata.delta import Delta
 from kcli_server.metadata.image import Image
 from kcli_server.metadata.metadata_records import ClientQuotaRecord, NoOpRecord, QuotaEntity, Record
+from kcli_server.model.configs.definition import ResourceType
 from kcli_server.model.features import SUPPORTED
-from kcli_server.model.settings.definition import ResourceType
 
 CLUSTER = "8oKgTfwXTvOPGWGdX6gbcQ"
 EPOCH = 1
@@ -51,7 +51,7 @@ class RandomController:
 
     def __init__(self, seed: int, *, elr: bool = True) -> None:
         self.rng = Random(seed)
-        self.static_settings: dict[str, str] = {}
+        self.static_configs: dict[str, str] = {}
         self.image = Image()
         self.batches: list[tuple[int, tuple[Record, ...]]] = []
         self.deltas: list[Delta] = []
@@ -96,7 +96,7 @@ class RandomController:
         )
         return brokers.register_broker(
             self.image,
-            self.static_settings,
+            self.static_configs,
             request,
             cluster_id=CLUSTER,
             new_epoch=BrokerEpoch(self.image.offset + 1),
@@ -107,7 +107,7 @@ class RandomController:
         """Register brokers and unfence them."""
         for broker in ids:
             self.append(self.register_broker(broker, rack=rack, dirs=dirs).records)
-            self.append(brokers.unfence_broker(self.image, self.static_settings, NodeId(broker)).records)
+            self.append(brokers.unfence_broker(self.image, self.static_configs, NodeId(broker)).records)
 
     def random_broker(self) -> NodeId:
         return NodeId(self.rng.choice([*self.image.brokers, 0]))
@@ -124,7 +124,7 @@ class RandomController:
             offline_log_dirs=broker.directories[:1] if broker is not None and self.rng.random() < 0.1 else (),
             cordoned_log_dirs=self.rng.choice([None, (), () if broker is None else broker.directories[:1]]),
         )
-        return brokers.broker_heartbeat(self.image, self.static_settings, request)
+        return brokers.broker_heartbeat(self.image, self.static_configs, request)
 
     def random_topic(self) -> str:
         return self.rng.choice([*self.image.topics, "absent"])
@@ -137,7 +137,7 @@ class RandomController:
             configs=[CreatableTopicConfig("min.insync.replicas", self.rng.choice("123"))][: self.rng.randrange(2)],
         )
         return topics.create_topics(
-            self.image, self.static_settings, CreateTopicsRequest([new_topic]), self.random_topic_id, self.rng.randrange
+            self.image, self.static_configs, CreateTopicsRequest([new_topic]), self.random_topic_id, self.rng.randrange
         )
 
     def random_topic_id(self) -> TopicId:
@@ -152,7 +152,7 @@ class RandomController:
 
     def elect_leaders(self) -> ControllerResult[object]:
         return elect_leaders.elect_leaders(
-            self.image, self.static_settings, ElectLeadersRequest(self.rng.randrange(2), None)
+            self.image, self.static_configs, ElectLeadersRequest(self.rng.randrange(2), None)
         )
 
     def reassign_partition(self) -> ControllerResult[object]:
@@ -167,7 +167,7 @@ class RandomController:
         request = alter_partition_reassignments.AlterPartitionReassignmentsRequest(
             topics=[alter_partition_reassignments.ReassignableTopic(topic.name, [partition])]
         )
-        return reassignments.alter_reassignments(self.image, self.static_settings, request)
+        return reassignments.alter_reassignments(self.image, self.static_configs, request)
 
     def change_isr(self) -> ControllerResult[object]:
         """Propose a random ISR as the leader of a partition."""
@@ -185,7 +185,7 @@ class RandomController:
             self.image.brokers[partition.leader].epoch,
             [alter_partition.RequestTopicData(topic.topic_id, [partition_data])],
         )
-        return isr.alter_isr(self.image, self.static_settings, request)
+        return isr.alter_isr(self.image, self.static_configs, request)
 
     def alter_config(self) -> ControllerResult[object]:
         kind, name, key, value = self.rng.choice(
@@ -201,7 +201,7 @@ class RandomController:
         )
         config = AlterableConfig(key, self.rng.choice([0, 0, 1]), value)
         request = IncrementalAlterConfigsRequest([AlterConfigsResource(kind, name, [config])])
-        return configs.alter_configs_incrementally(self.image, self.static_settings, request)
+        return configs.alter_configs_incrementally(self.image, self.static_configs, request)
 
     def allocate_producer_ids(self) -> ControllerResult[object]:
         broker = self.random_broker()
@@ -209,18 +209,16 @@ class RandomController:
         return producer_ids.allocate_producer_ids(self.image, AllocateProducerIdsRequest(broker, epoch))
 
     def fence_broker(self) -> ControllerResult[object]:
-        return brokers.fence_broker(self.image, self.static_settings, self.random_broker())
+        return brokers.fence_broker(self.image, self.static_configs, self.random_broker())
 
     def unfence_broker(self) -> ControllerResult[object]:
-        return brokers.unfence_broker(self.image, self.static_settings, self.random_broker())
+        return brokers.unfence_broker(self.image, self.static_configs, self.random_broker())
 
     def unregister_broker(self) -> ControllerResult[object]:
         """Unregister a broker rarely; otherwise there would never be many brokers."""
         if self.rng.random() < 0.8:
             return ControllerResult((NoOpRecord(),), None)
-        return brokers.unregister_broker(
-            self.image, self.static_settings, UnregisterBrokerRequest(self.random_broker())
-        )
+        return brokers.unregister_broker(self.image, self.static_configs, UnregisterBrokerRequest(self.random_broker()))
 
     def alter_quota(self) -> ControllerResult[object]:
         entity = (QuotaEntity("user", self.rng.choice(["ann", None])),)

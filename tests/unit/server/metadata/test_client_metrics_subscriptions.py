@@ -15,7 +15,7 @@ from kcli_server.metadata.client_metrics_subscriptions import (
 )
 from kcli_server.metadata.image import Image
 from kcli_server.metadata.metadata_records import ConfigRecord
-from kcli_server.model.settings.definition import ResourceType
+from kcli_server.model.configs.definition import ResourceType
 from tests.unit.server.metadata.random_controller import RandomController
 
 FIVES = UUID("11111111-2222-3333-4444-555555555555")

@@ -6,11 +6,11 @@ from kcli_protocol.ids import ZERO_UUID, TopicId
 from kcli_server.metadata import config_descriptions
 from kcli_server.metadata import metadata_records as r
 from kcli_server.metadata.config_descriptions import DescribedConfig
+from kcli_server.metadata.configs_lookup import broker_configs
 from kcli_server.metadata.delta import apply_records
 from kcli_server.metadata.image import Image
-from kcli_server.metadata.settings_lookup import broker_settings
-from kcli_server.model.settings.definition import ResourceType, Type
-from kcli_server.model.settings.effective import BrokerSettings, Source
+from kcli_server.model.configs.definition import ResourceType, Type
+from kcli_server.model.configs.effective import BrokerConfig, Source
 
 HERE = Path(__file__).parent
 STATIC = {
@@ -43,7 +43,7 @@ NAMES = {
 }
 
 
-def describe_topic(metadata: Image, broker: BrokerSettings, name: str) -> list[DescribedConfig]:
+def describe_topic(metadata: Image, broker: BrokerConfig, name: str) -> list[DescribedConfig]:
     defaults = config_descriptions.describe_topic_defaults(broker)
     return config_descriptions.with_overrides(defaults, metadata.config(ResourceType.TOPIC, name))
 
@@ -75,13 +75,13 @@ def entry_named(entries: list[DescribedConfig], name: str) -> DescribedConfig:
 
 def test_a_topic_is_described_as_by_kafka() -> None:
     metadata = image()
-    assert format_entries(describe_topic(metadata, broker_settings(metadata, STATIC, 1), "orders")) == recorded("topic")
+    assert format_entries(describe_topic(metadata, broker_configs(metadata, STATIC, 1), "orders")) == recorded("topic")
 
 
 def test_a_broker_is_described_as_by_kafka() -> None:
     threads = "log.cleaner.threads"
     metadata = image((ResourceType.BROKER, "", threads, "2"), (ResourceType.BROKER, "1", threads, "2"))
-    assert format_entries(config_descriptions.describe_broker(broker_settings(metadata, STATIC, 1))) == recorded(
+    assert format_entries(config_descriptions.describe_broker(broker_configs(metadata, STATIC, 1))) == recorded(
         "broker"
     )
 
@@ -91,7 +91,7 @@ def test_a_group_is_described_as_by_kafka() -> None:
         (ResourceType.GROUP, "g1", "consumer.session.timeout.ms", "46000"),
         (ResourceType.GROUP, "g1", "share.auto.offset.reset", "earliest"),
     )
-    assert format_entries(config_descriptions.describe_group(metadata, BrokerSettings(), "g1")) == recorded("group")
+    assert format_entries(config_descriptions.describe_group(metadata, BrokerConfig(), "g1")) == recorded("group")
 
 
 def test_topic_configs_override_broker_configs() -> None:
@@ -100,7 +100,7 @@ def test_topic_configs_override_broker_configs() -> None:
         (ResourceType.TOPIC, "orders", "cleanup.policy", "compact,delete"),
         (ResourceType.TOPIC, "orders", "retention.ms", "60000"),
     )
-    entries = describe_topic(metadata, BrokerSettings(), "orders")
+    entries = describe_topic(metadata, BrokerConfig(), "orders")
     assert [format_entry(entry) for entry in entries if entry.source is Source.TOPIC] == [
         "cleanup.policy=compact,delete sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:cleanup.policy=compact,delete, "
         "DEFAULT_CONFIG:log.cleanup.policy=delete}",
@@ -109,9 +109,9 @@ def test_topic_configs_override_broker_configs() -> None:
 
 
 def test_synonyms_are_listed_only_if_the_broker_config_with_the_same_unit_is_set() -> None:
-    hours = describe_topic(image(), BrokerSettings({"log.retention.hours": "1"}), "orders")
+    hours = describe_topic(image(), BrokerConfig({"log.retention.hours": "1"}), "orders")
     assert format_entry(entry_named(hours, "retention.ms")) == "retention.ms=3600000 sensitive=false synonyms={}"
-    exact = describe_topic(image(), BrokerSettings({"log.retention.hours": "1", "log.retention.ms": "5"}), "orders")
+    exact = describe_topic(image(), BrokerConfig({"log.retention.hours": "1", "log.retention.ms": "5"}), "orders")
     assert format_entry(entry_named(exact, "retention.ms")) == (
         "retention.ms=5 sensitive=false synonyms={STATIC_BROKER_CONFIG:log.retention.ms=5, "
         "STATIC_BROKER_CONFIG:log.retention.hours=1, DEFAULT_CONFIG:log.retention.hours=168}"
@@ -120,14 +120,14 @@ def test_synonyms_are_listed_only_if_the_broker_config_with_the_same_unit_is_set
 
 def test_cluster_defaults_show_only_values_that_were_set() -> None:
     metadata = image((ResourceType.BROKER, "", "background.threads", "12"))
-    assert format_entries(config_descriptions.describe_cluster_defaults(broker_settings(metadata, STATIC))) == [
+    assert format_entries(config_descriptions.describe_cluster_defaults(broker_configs(metadata, STATIC))) == [
         "background.threads=12 sensitive=false synonyms={DYNAMIC_DEFAULT_BROKER_CONFIG:background.threads=12}",
         "min.insync.replicas=1 sensitive=false synonyms={DYNAMIC_DEFAULT_BROKER_CONFIG:min.insync.replicas=1}",
     ]
 
 
 def test_passwords_are_never_shown() -> None:
-    entries = config_descriptions.describe_broker(BrokerSettings({"ssl.key.password": "hush", "my.own.token": "hush"}))
+    entries = config_descriptions.describe_broker(BrokerConfig({"ssl.key.password": "hush", "my.own.token": "hush"}))
     assert "hush" not in repr(entries)
     assert format_entry(entry_named(entries, "ssl.key.password")) == (
         "ssl.key.password=null sensitive=true synonyms={STATIC_BROKER_CONFIG:ssl.key.password=None}"
@@ -140,11 +140,11 @@ def test_cluster_wide_passwords_are_not_shown() -> None:
     metadata = image(
         (ResourceType.BROKER, "", "my.own.token", "hush"), (ResourceType.BROKER, "", "ssl.key.password", "hush")
     )
-    assert "hush" not in repr(config_descriptions.describe_cluster_defaults(broker_settings(metadata, {})))
+    assert "hush" not in repr(config_descriptions.describe_cluster_defaults(broker_configs(metadata, {})))
 
 
 def test_configs_that_need_a_restart_are_read_only() -> None:
-    entries = config_descriptions.describe_broker(BrokerSettings())
+    entries = config_descriptions.describe_broker(BrokerConfig())
     assert [entry_named(entries, name).read_only for name in ("node.id", "log.cleaner.threads", "listeners")] == [
         True,
         False,
@@ -155,7 +155,7 @@ def test_configs_that_need_a_restart_are_read_only() -> None:
 def test_dynamic_only_throttle_rate_is_described_once_set() -> None:
     name = "leader.replication.throttled.rate"
     metadata = image((ResourceType.BROKER, "1", name, "100"))
-    entry = entry_named(config_descriptions.describe_broker(broker_settings(metadata, {}, 1)), name)
+    entry = entry_named(config_descriptions.describe_broker(broker_configs(metadata, {}, 1)), name)
     assert format_entry(entry) == f"{name}=100 sensitive=false synonyms={{DYNAMIC_BROKER_CONFIG:{name}=100}}"
     assert (entry.read_only, entry.type) == (False, Type.LONG)
 
@@ -170,7 +170,7 @@ def test_client_metrics_show_set_values_and_defaults() -> None:
 
 
 def test_entries_have_a_type_and_documentation() -> None:
-    entry = entry_named(describe_topic(image(), BrokerSettings(), "orders"), "retention.bytes")
+    entry = entry_named(describe_topic(image(), BrokerConfig(), "orders"), "retention.bytes")
     assert (entry.type, entry.documentation) == (
         Type.LONG,
         "The size of a partition above which old segments are deleted; -1: no limit.",
@@ -178,7 +178,7 @@ def test_entries_have_a_type_and_documentation() -> None:
 
 
 def test_only_requested_configs_are_returned() -> None:
-    entries = describe_topic(image(), BrokerSettings(), "orders")
+    entries = describe_topic(image(), BrokerConfig(), "orders")
     assert [
         config.name for config in config_descriptions.select_configs(entries, ["retention.ms", "no.such", "flush.ms"])
     ] == [

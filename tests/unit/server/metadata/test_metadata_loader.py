@@ -14,7 +14,7 @@ from tests.unit.server.metadata.kafka_files import LOGS, load
 BEGIN, END, ABORT = r.BeginTransactionRecord("t"), r.EndTransactionRecord(), r.AbortTransactionRecord("no")
 
 
-def setting(value: str, name: str = "a") -> r.ConfigRecord:
+def config(value: str, name: str = "a") -> r.ConfigRecord:
     return r.ConfigRecord(4, "", name, value)
 
 
@@ -25,7 +25,7 @@ def load_batch(loader: MetadataLoader, base: int, *records: r.Record) -> list[tu
 
 def test_each_batch_publishes_one_image() -> None:
     loader = MetadataLoader()
-    assert load_batch(loader, 0, setting("1"), setting("2")) == [(1, {"a": "2"})]
+    assert load_batch(loader, 0, config("1"), config("2")) == [(1, {"a": "2"})]
     assert load_batch(loader, 2, r.NoOpRecord()) == [(2, {"a": "2"})]
     assert loader.image.offset == 2
 
@@ -37,25 +37,25 @@ def test_control_records_advance_the_offset() -> None:
 
 def test_a_transaction_is_published_as_a_whole_at_its_end() -> None:
     loader = MetadataLoader()
-    assert load_batch(loader, 0, BEGIN, setting("1")) == []
-    assert load_batch(loader, 2, setting("2", "b")) == []
+    assert load_batch(loader, 0, BEGIN, config("1")) == []
+    assert load_batch(loader, 2, config("2", "b")) == []
     assert loader.image == Image()
-    assert load_batch(loader, 3, setting("3"), END) == [(4, {"a": "3", "b": "2"})]
+    assert load_batch(loader, 3, config("3"), END) == [(4, {"a": "3", "b": "2"})]
 
 
 def test_a_transaction_in_one_batch_publishes_one_image() -> None:
-    assert load_batch(MetadataLoader(), 0, BEGIN, setting("1"), END) == [(2, {"a": "1"})]
+    assert load_batch(MetadataLoader(), 0, BEGIN, config("1"), END) == [(2, {"a": "1"})]
 
 
 def test_an_aborted_transaction_only_advances_the_offset() -> None:
     loader = MetadataLoader()
-    assert load_batch(loader, 0, BEGIN, setting("1")) == []
-    assert load_batch(loader, 2, ABORT, setting("2", "b")) == [(3, {"b": "2"})]
+    assert load_batch(loader, 0, BEGIN, config("1")) == []
+    assert load_batch(loader, 2, ABORT, config("2", "b")) == [(3, {"b": "2"})]
 
 
 def test_records_before_a_transaction_are_published_separately() -> None:
     loader = MetadataLoader()
-    assert load_batch(loader, 0, setting("1"), BEGIN, setting("2")) == [(0, {"a": "1"})]
+    assert load_batch(loader, 0, config("1"), BEGIN, config("2")) == [(0, {"a": "1"})]
     assert load_batch(loader, 3, ABORT) == [(3, {"a": "1"})]
 
 
@@ -70,7 +70,7 @@ def test_the_delta_of_a_snapshot_is_relative_to_the_previous_image() -> None:
     topic_id = TopicId(UUID(int=503))
     loader = MetadataLoader()
     first: list[r.Record] = [r.TopicRecord("old", old), r.PartitionRecord(0, old), r.TopicRecord("kept", topic_id)]
-    loader.load_batch(0, 1, 1, [*first, r.PartitionRecord(0, topic_id), setting("1")])
+    loader.load_batch(0, 1, 1, [*first, r.PartitionRecord(0, topic_id), config("1")])
     was = loader.image.topics["old"]
     loading = loader.load_snapshot(
         [
@@ -99,9 +99,9 @@ def test_the_delta_of_a_snapshot_is_relative_to_the_previous_image() -> None:
 
 def test_a_snapshot_discards_an_open_transaction() -> None:
     loader = MetadataLoader()
-    loader.load_batch(0, 1, 1, [BEGIN, setting("1")])
+    loader.load_batch(0, 1, 1, [BEGIN, config("1")])
     loader.install_snapshot(run_to_end(loader.load_snapshot([], 5, 1, 1)))
-    assert load_batch(loader, 6, setting("2")) == [(6, {"a": "2"})]
+    assert load_batch(loader, 6, config("2")) == [(6, {"a": "2"})]
 
 
 @pytest.mark.parametrize("path", LOGS, ids=lambda path: path.name)

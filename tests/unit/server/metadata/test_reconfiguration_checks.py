@@ -9,9 +9,9 @@ from kcli_protocol.errors import Rejected
 from kcli_server import config
 from kcli_server.config import NodeConfig
 from kcli_server.metadata import reconfiguration_checks
+from kcli_server.metadata.configs_lookup import broker_configs
 from kcli_server.metadata.metadata_records import ConfigRecord
-from kcli_server.metadata.settings_lookup import broker_settings
-from kcli_server.model.settings.definition import ResourceType
+from kcli_server.model.configs.definition import ResourceType
 from tests.unit.server.metadata.random_controller import RandomController
 
 FILE = """
@@ -71,7 +71,7 @@ def test_broker_ignores_stored_configs_that_it_would_have_rejected(node: NodeCon
     controller = RandomController(0)
     for name, value in (("log.segment.bytes", "5"), ("log.retention.hours", "1"), ("log.retention.ms", "60000")):
         controller.append((ConfigRecord(ResourceType.BROKER, "", name, value),))
-    assert broker_settings(controller.image, node.static, 1).cluster == {
+    assert broker_configs(controller.image, node.static, 1).cluster == {
         "log.retention.ms": "60000",
         "min.insync.replicas": "1",
     }

@@ -7,7 +7,7 @@ from kcli_server.metadata import bootstrap, snapshot_records
 from kcli_server.metadata import metadata_records as r
 from kcli_server.metadata.loader import MetadataLoader
 from kcli_server.metadata.record_format import encode
-from kcli_server.model.settings.definition import ResourceType
+from kcli_server.model.configs.definition import ResourceType
 from tests.unit.server.metadata.kafka_files import BOOTSTRAP, LOGS, SNAPSHOT, load, records, values
 
 

@@ -111,13 +111,13 @@ async def turns() -> None:
 
 def opened(disk: MemoryDisk) -> tuple[MetadataQuorum, Peers]:
     """Start node 1 of three; return its quorum, and the recorder of its requests to the other nodes."""
-    settings = config.load(PROPERTIES, "server.properties")
+    configs = config.load(PROPERTIES, "server.properties")
     clock, rng = SimClock(), SimRng(Random(1))
     disk.make_dirs("/data")
     disk.sync_dir("/")
     meta = meta_properties.MetaProperties(CLUSTER, NodeId(1), DirectoryId(UUID(int=1000)))
     disk.replace(f"/data/{meta_properties.FILE}", meta_properties.format(meta, 0).encode())
-    logs = LogManager(disk, clock, rng, settings.log_dirs, metadata_dir=settings.metadata_log_dir)
+    logs = LogManager(disk, clock, rng, configs.log_dirs, metadata_dir=configs.metadata_log_dir)
     cluster_id, peers = logs.claim(1), list[Peers]()
 
     def connect(network: Network, cluster_id: str, node_id: int, timeout_ms: int, heard: OnEvent) -> RaftPeers:
@@ -126,7 +126,7 @@ def opened(disk: MemoryDisk) -> tuple[MetadataQuorum, Peers]:
 
     network = MemoryNetwork(Random(1)).host("one")
     quorum = metadata_log_loader.open_quorum(
-        settings, cluster_id, logs, disk, network, clock, rng, Silent(), connect
+        configs, cluster_id, logs, disk, network, clock, rng, Silent(), connect
     ).quorum
     quorum.start()
     return quorum, peers[0]

@@ -10,13 +10,13 @@ from kcli_server.raft.effects import Effect, Respond, Send
 from kcli_server.raft.election_state import ElectionState
 from kcli_server.raft.events import Flushed, RequestReceived, ResponseReceived, Started, Ticked
 from kcli_server.raft.log_view import NOTHING, LogView
+from kcli_server.raft.raft_configs import RaftConfig
 from kcli_server.raft.raft_node import RaftNode
-from kcli_server.raft.raft_settings import RaftSettings
 from kcli_server.raft.rpc import FetchRequest, OffsetAndEpoch, Request, Response, VoteRequest, VoteResponse
 from kcli_server.raft.voters import Endpoint, RaftPeer, ReplicaKey, Voter, VoterHistory, VoterSet
 
-SETTINGS = RaftSettings()
-ELECTION_MS, FETCH_MS = SETTINGS.election_timeout_ms, SETTINGS.fetch_timeout_ms
+CONFIGS = RaftConfig()
+ELECTION_MS, FETCH_MS = CONFIGS.election_timeout_ms, CONFIGS.fetch_timeout_ms
 NONE = ErrorCode.NONE
 T = TypeVar("T")
 
@@ -76,7 +76,7 @@ def node(
         log or LogView(),
         VoterHistory(VoterSet(voter(n) for n in range(1, voters + 1)), kraft_version),
         jitter=lambda stop: 0,
-        settings=SETTINGS,
+        config=CONFIGS,
         bootstrap=bootstrap,
         endpoints=(endpoint(me),),
     )

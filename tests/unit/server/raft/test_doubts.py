@@ -24,9 +24,9 @@ from kcli_server.raft.rpc import (
 )
 from kcli_server.raft.voters import ReplicaKey, VoterHistory, VoterSet
 from tests.unit.server.raft.nodes import (
+    CONFIGS,
     ELECTION_MS,
     NONE,
-    SETTINGS,
     at,
     elected,
     endpoint,
@@ -81,9 +81,9 @@ def test_voter_with_a_corrupt_log_is_no_candidate_until_it_catches_up() -> None:
 
 def test_truncation_by_a_later_leader_lowers_the_promised_log_end() -> None:
     raft = started(persisted=state(7, leader=2), log=damaged())
-    (request,) = sent(raft.step(Ticked(), SETTINGS.request_timeout_ms), FetchRequest)
+    (request,) = sent(raft.step(Ticked(), CONFIGS.request_timeout_ms), FetchRequest)
     response = FetchResponse(NONE, RaftEpoch(7), NodeId(2), 40, diverging=at(40, 5))
-    effects = raft.step(ResponseReceived(peer(2), request, response), SETTINGS.request_timeout_ms)
+    effects = raft.step(ResponseReceived(peer(2), request, response), CONFIGS.request_timeout_ms)
     assert effects[:2] == (Promise(at(40, 5), lowered=True), Truncate(40))
 
 
@@ -108,7 +108,7 @@ def configured(*voters: int, log: LogView, elected_by: tuple[int, ...], persiste
     names = tuple(control.VoterId(node_id) for node_id in elected_by)
     history.add(0, control.LeaderChange(elected_by[0], names, names))
     return RaftNode(
-        key(1), state(persisted), log, history, jitter=lambda stop: 0, settings=SETTINGS, endpoints=(endpoint(1),)
+        key(1), state(persisted), log, history, jitter=lambda stop: 0, config=CONFIGS, endpoints=(endpoint(1),)
     )
 
 

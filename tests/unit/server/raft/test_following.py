@@ -39,9 +39,9 @@ from kcli_server.raft.rpc import (
 )
 from kcli_server.raft.voters import RaftPeer, VoterSet
 from tests.unit.server.raft.nodes import (
+    CONFIGS,
     FETCH_MS,
     NONE,
-    SETTINGS,
     at,
     key,
     log_of,
@@ -63,7 +63,7 @@ def follower(*lengths: tuple[int, int]) -> RaftNode:
 
 
 def fetch_request(offset: int, last_epoch: int, hw: int = 0, epoch: int = EPOCH) -> FetchRequest:
-    return FetchRequest(RaftEpoch(epoch), key(1), offset, RaftEpoch(last_epoch), hw, SETTINGS.fetch_max_wait_ms)
+    return FetchRequest(RaftEpoch(epoch), key(1), offset, RaftEpoch(last_epoch), hw, CONFIGS.fetch_max_wait_ms)
 
 
 def fetch_response(hw: int = 0, **fields: object) -> FetchResponse:
@@ -140,7 +140,7 @@ def test_a_response_to_a_request_of_an_earlier_epoch_is_ignored() -> None:
 def test_after_a_response_from_an_earlier_epoch_the_fetch_is_repeated() -> None:
     raft = follower((1, 4))
     effects = deliver(raft, fetch_request(4, 1), fetch_response(batches=batches((4, 5, 1)), epoch=RaftEpoch(2)))
-    assert (effects, raft.next_deadline_ms) == ((), 10 + SETTINGS.retry_backoff_ms)
+    assert (effects, raft.next_deadline_ms) == ((), 10 + CONFIGS.retry_backoff_ms)
 
 
 def test_records_that_the_leader_lacks_are_truncated() -> None:
@@ -169,20 +169,20 @@ def test_follower_switches_to_the_leader_given_in_a_fetch_response() -> None:
 def test_fetch_is_retried_after_backoff_on_not_leader_or_follower() -> None:
     raft = follower((1, 4))
     effects = deliver(raft, fetch_request(4, 1), FetchResponse(ErrorCode.NOT_LEADER_OR_FOLLOWER, EPOCH, None))
-    assert (effects, raft.next_deadline_ms) == ((), 10 + SETTINGS.retry_backoff_ms)
-    assert sent(raft.step(Ticked(), 10 + SETTINGS.retry_backoff_ms), FetchRequest) == [fetch_request(4, 1)]
+    assert (effects, raft.next_deadline_ms) == ((), 10 + CONFIGS.retry_backoff_ms)
+    assert sent(raft.step(Ticked(), 10 + CONFIGS.retry_backoff_ms), FetchRequest) == [fetch_request(4, 1)]
 
 
 def test_a_fetch_without_a_response_is_retried_after_backoff() -> None:
     raft = follower((1, 4))
     assert raft.step(RequestFailed(peer(2), fetch_request(4, 1)), 5) == ()
-    assert sent(raft.step(Ticked(), 5 + SETTINGS.retry_backoff_ms), FetchRequest) == [fetch_request(4, 1)]
+    assert sent(raft.step(Ticked(), 5 + CONFIGS.retry_backoff_ms), FetchRequest) == [fetch_request(4, 1)]
 
 
 def test_follower_backs_off_after_an_immediate_empty_fetch_response() -> None:
     raft = follower((1, 4))
     assert deliver(raft, fetch_request(4, 1), fetch_response(), now_ms=0) == ()
-    assert raft.next_deadline_ms == SETTINGS.retry_backoff_ms
+    assert raft.next_deadline_ms == CONFIGS.retry_backoff_ms
 
 
 def test_a_follower_with_an_active_leader_does_not_stand_for_election() -> None:
@@ -221,7 +221,7 @@ def test_observer_tries_bootstrap_servers_if_connecting_to_leader_fails() -> Non
     observer = node(me=9, bootstrap=(seed,), persisted=state(EPOCH, leader=2))
     (first,) = [effect for effect in observer.step(Started(), 0) if isinstance(effect, Send)]
     observer.step(RequestFailed(first.peer, first.request, refused=True), 10)
-    request = [effect for effect in observer.step(Ticked(), 10 + SETTINGS.retry_backoff_ms) if isinstance(effect, Send)]
+    request = [effect for effect in observer.step(Ticked(), 10 + CONFIGS.retry_backoff_ms) if isinstance(effect, Send)]
     assert [effect.peer for effect in request] == [seed]
 
 
@@ -261,7 +261,7 @@ def loading() -> RaftNode:
 def test_fetches_continue_while_a_snapshot_is_loaded() -> None:
     raft, now = loading(), 20
     for _ in range(10):
-        now += SETTINGS.fetch_timeout_ms // LOADING_FETCHES
+        now += CONFIGS.fetch_timeout_ms // LOADING_FETCHES
         assert sent(raft.step(Ticked(), now), FetchRequest) == [fetch_request(4, 1)]
         assert deliver(raft, fetch_request(4, 1), fetch_response(60, snapshot=at(50, 2)), now) == ()
     assert raft.step(SnapshotLoaded(at(50, 2)), now) == (InstallSnapshot(at(50, 2)),)
@@ -269,7 +269,7 @@ def test_fetches_continue_while_a_snapshot_is_loaded() -> None:
 
 def test_a_snapshot_is_not_installed_if_the_log_advanced_while_it_was_loaded() -> None:
     raft = loading()
-    raft.step(Ticked(), 20 + SETTINGS.fetch_timeout_ms // LOADING_FETCHES)
+    raft.step(Ticked(), 20 + CONFIGS.fetch_timeout_ms // LOADING_FETCHES)
     deliver(raft, fetch_request(4, 1), fetch_response(60, batches=batches((4, 5, 1))), 1000)
     assert raft.step(SnapshotLoaded(at(50, 2)), 1001) == ()
     assert raft.log.last == at(5, 1)
@@ -287,7 +287,7 @@ def test_follower_resumes_fetching_if_the_snapshot_is_gone(bad: FetchSnapshotRes
     raft = follower((1, 4))
     deliver(raft, fetch_request(4, 1), fetch_response(60, snapshot=at(50, 2)))
     assert raft.step(ResponseReceived(peer(2), snapshot_request(0), bad), 20) == ()
-    assert sent(raft.step(Ticked(), 20 + SETTINGS.retry_backoff_ms), FetchRequest) == [fetch_request(4, 1)]
+    assert sent(raft.step(Ticked(), 20 + CONFIGS.retry_backoff_ms), FetchRequest) == [fetch_request(4, 1)]
 
 
 @pytest.mark.parametrize("bad", [piece(0, b"", 5), piece(0, b"abcdef", 5)])
@@ -295,7 +295,7 @@ def test_an_empty_or_oversized_snapshot_part_is_fetched_again(bad: FetchSnapshot
     raft = follower((1, 4))
     deliver(raft, fetch_request(4, 1), fetch_response(60, snapshot=at(50, 2)))
     assert raft.step(ResponseReceived(peer(2), snapshot_request(0), bad), 20) == ()
-    assert sent(raft.step(Ticked(), 20 + SETTINGS.retry_backoff_ms), FetchSnapshotRequest) == [snapshot_request(0)]
+    assert sent(raft.step(Ticked(), 20 + CONFIGS.retry_backoff_ms), FetchSnapshotRequest) == [snapshot_request(0)]
 
 
 def test_a_snapshot_below_the_high_watermark_is_not_fetched() -> None:

@@ -3,15 +3,15 @@
 from kcli_protocol.ids import NodeId, RaftEpoch
 from kcli_server.raft.leader_state import LeaderState
 from kcli_server.raft.voters import ReplicaKey, Voter, VoterSet
-from tests.unit.server.raft.nodes import SETTINGS, key
+from tests.unit.server.raft.nodes import CONFIGS, key
 
 CONFIGURED = VoterSet(tuple(Voter(ReplicaKey(NodeId(node)), ()) for node in (1, 2, 3)))
 TWIN = key(2)._replace(directory_id=key(9).directory_id)
-SILENCE_MS = SETTINGS.check_quorum_timeout_ms
+SILENCE_MS = CONFIGS.check_quorum_timeout_ms
 
 
 def new_leader_state() -> LeaderState:
-    return LeaderState(key(1), RaftEpoch(1), 0, SETTINGS, 0)
+    return LeaderState(key(1), RaftEpoch(1), 0, CONFIGS, 0)
 
 
 def on_fetch(leader: LeaderState, replica: ReplicaKey, offset: int, now_ms: int) -> int:

@@ -28,9 +28,9 @@ from kcli_server.raft.rpc import (
     ReplicaProgress,
 )
 from tests.unit.server.raft.nodes import (
+    CONFIGS,
     ELECTION_MS,
     NONE,
-    SETTINGS,
     at,
     elected,
     endpoint,
@@ -236,7 +236,7 @@ def test_a_leader_without_fetches_from_a_majority_resigns() -> None:
     raft = elected(voters=5)
     send_fetch(raft, fetch(raft, 2, 0, 0), NOW + 100)
     send_fetch(raft, fetch(raft, 3, 99, 1), NOW + 200)  # even a voter whose log diverges counts as present
-    alone = NOW + 100 + SETTINGS.check_quorum_timeout_ms
+    alone = NOW + 100 + CONFIGS.check_quorum_timeout_ms
     raft.step(Ticked(), alone - 1)
     assert raft.is_leader
     effects = raft.step(Ticked(), alone)
@@ -246,14 +246,14 @@ def test_a_leader_without_fetches_from_a_majority_resigns() -> None:
 
 def test_fetches_of_observers_do_not_prevent_a_resignation() -> None:
     raft = elected()
-    for now_ms in range(NOW, NOW + SETTINGS.check_quorum_timeout_ms + 1, 100):
+    for now_ms in range(NOW, NOW + CONFIGS.check_quorum_timeout_ms + 1, 100):
         send_fetch(raft, fetch(raft, 9, 0, 0), now_ms)
     assert raft.role == "resigned"
 
 
 def test_leader_resends_begin_quorum_epoch_to_silent_voters() -> None:
     raft = elected()
-    later = NOW + SETTINGS.begin_epoch_timeout_ms
+    later = NOW + CONFIGS.begin_epoch_timeout_ms
     send_fetch(raft, fetch(raft, 2, 0, 0), NOW + 10)
     assert [begin.voter for begin in sent(raft.step(Ticked(), later), BeginEpochRequest)] == [key(3)]
 

@@ -20,10 +20,10 @@ from kcli_server.raft.rpc import (
 )
 from kcli_server.raft.voters import RaftPeer, ReplicaKey
 from tests.unit.server.raft.nodes import (
+    CONFIGS,
     ELECTION_MS,
     FETCH_MS,
     NONE,
-    SETTINGS,
     at,
     elected,
     endpoint,
@@ -71,10 +71,10 @@ def test_a_quorum_of_one_leads_the_next_epoch_after_a_restart() -> None:
 
 def test_a_voter_sends_pre_votes_after_the_election_timeout() -> None:
     raft = started()
-    assert raft.next_deadline_ms == SETTINGS.retry_backoff_ms
-    raft.step(Ticked(), SETTINGS.retry_backoff_ms - 1)
+    assert raft.next_deadline_ms == CONFIGS.retry_backoff_ms
+    raft.step(Ticked(), CONFIGS.retry_backoff_ms - 1)
     assert raft.role == "unattached"
-    effects = raft.step(Ticked(), SETTINGS.retry_backoff_ms)
+    effects = raft.step(Ticked(), CONFIGS.retry_backoff_ms)
     assert sent(effects, VoteRequest) == [vote(0, 1, pre=True, voter=2), vote(0, 1, pre=True, voter=3)]
     assert (of(effects, Persist), raft.role, raft.epoch) == ([], "prospective", 0)
 
@@ -114,7 +114,7 @@ def test_vote_request_is_retried_after_a_failed_request() -> None:
     raft = started()
     pre = sent(raft.step(Ticked(), ELECTION_MS), VoteRequest)
     assert raft.step(RequestFailed(peer(2), pre[0]), ELECTION_MS + 1) == ()
-    again = ELECTION_MS + 1 + SETTINGS.retry_backoff_ms
+    again = ELECTION_MS + 1 + CONFIGS.retry_backoff_ms
     assert raft.next_deadline_ms == again
     assert sent(raft.step(Ticked(), again), VoteRequest) == [pre[0]]
 
@@ -216,7 +216,7 @@ def test_a_follower_with_an_active_leader_grants_no_pre_vote() -> None:
     """KIP-996: a returning voter does not disrupt the quorum."""
     raft = started(persisted=state(3, leader=2))
     assert response_to(raft, vote(3, 3, pre=True), 1) == VoteResponse(NONE, RaftEpoch(3), NodeId(2), True, peer(2))
-    request = FetchRequest(RaftEpoch(3), key(1), 0, RaftEpoch(0), 0, SETTINGS.fetch_max_wait_ms)
+    request = FetchRequest(RaftEpoch(3), key(1), 0, RaftEpoch(0), 0, CONFIGS.fetch_max_wait_ms)
     raft.step(ResponseReceived(peer(2), request, FetchResponse(NONE, RaftEpoch(3), NodeId(2), 0)), 2)
     assert response_to(raft, vote(3, 3, pre=True), 3) == VoteResponse(NONE, RaftEpoch(3), NodeId(2), False, peer(2))
 
@@ -280,7 +280,7 @@ def test_successors_stand_for_election_one_after_another() -> None:
         end = EndEpochRequest(RaftEpoch(2), NodeId(1), (key(2), key(3), key(5)))
         assert response_to(raft, end, 100) == EndEpochResponse(NONE, RaftEpoch(2), NodeId(1), peer(1))
         waits.append(next(t for t in range(100, 300) if role_at(raft, t) != "follower"))
-    assert waits == [100, 100 + 2 * SETTINGS.retry_backoff_ms, 100 + 8 * SETTINGS.retry_backoff_ms]
+    assert waits == [100, 100 + 2 * CONFIGS.retry_backoff_ms, 100 + 8 * CONFIGS.retry_backoff_ms]
 
 
 def role_at(quorum: RaftNode, now_ms: int) -> str:

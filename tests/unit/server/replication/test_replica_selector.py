@@ -3,7 +3,7 @@
 import pytest
 
 from kcli_protocol.ids import LeaderEpoch, NodeId
-from kcli_server.model.settings.broker_replication import LEADER_SELECTOR, RACK_AWARE_SELECTOR
+from kcli_server.model.configs.broker_replication import LEADER_SELECTOR, RACK_AWARE_SELECTOR
 from kcli_server.replication.partition_leader import PartitionLeader
 from kcli_server.replication.replica_selector import SELECTORS, Readable
 

@@ -18,7 +18,7 @@ OLD = chain("node", "localhost", "node")
 
 
 @pytest.mark.parametrize(
-    ("new", "settings", "complaint"),
+    ("new", "configs", "complaint"),
     [
         (chain("node", "node", "localhost"), {}, None),
         (chain("Node", "localhost", "node", "also"), {}, None),
@@ -38,10 +38,10 @@ OLD = chain("node", "localhost", "node")
         (chain("other", "other"), {"ssl.allow.san.changes": "true"}, "DistinguishedName"),
     ],
 )
-def test_a_new_certificate_must_have_the_old_names(new: str, settings: dict[str, str], complaint: str | None) -> None:
+def test_a_new_certificate_must_have_the_old_names(new: str, configs: dict[str, str], complaint: str | None) -> None:
     if complaint is None:
-        certificate_renewal.check(OLD, new, settings)
+        certificate_renewal.check(OLD, new, configs)
     else:
         with pytest.raises(SecurityError) as refused:
-            certificate_renewal.check(OLD, new, settings)
+            certificate_renewal.check(OLD, new, configs)
         assert complaint in refused.value.message

@@ -79,8 +79,8 @@ def test_inter_broker_authentication_uses_mechanism_prefixed_configs() -> None:
         f"{BEARER}.sasl.jaas.config": 'OAuthBearerLoginModule required clientId="node" clientSecret="secret";',
     }
     credentials = node_credentials(configs, CLIENTS, "sasl.mechanism.inter.broker.protocol")
-    assert credentials.settings["sasl.login.callback.handler.class"] == f"{KAFKAS}LoginCallbackHandler"
-    assert credentials.settings["sasl.oauthbearer.token.endpoint.url"] == "http://login"
+    assert credentials.configs["sasl.login.callback.handler.class"] == f"{KAFKAS}LoginCallbackHandler"
+    assert credentials.configs["sasl.oauthbearer.token.endpoint.url"] == "http://login"
 
 
 def test_a_node_without_credentials_for_other_nodes_does_not_start() -> None:

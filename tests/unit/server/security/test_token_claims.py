@@ -18,23 +18,23 @@ listener.name.clients.oauthbearer.sasl.server.callback.handler.class={HANDLER}
 """
 
 
-def node_with(tmp_path: Path, metadata_version: str, *settings: str) -> OneNode:
+def node_with(tmp_path: Path, metadata_version: str, *configs: str) -> OneNode:
     keys = tmp_path / "keys.json"
     keys.write_text(key_set({"ec": {}}))
     lines = [
-        f"listener.name.clients.sasl.oauthbearer.{line}\n" for line in (f"jwks.endpoint.url={keys.as_uri()}", *settings)
+        f"listener.name.clients.sasl.oauthbearer.{line}\n" for line in (f"jwks.endpoint.url={keys.as_uri()}", *configs)
     ]
     return OneNode(properties=LISTENER + "".join(lines), metadata_version=LEVELS[metadata_version])
 
 
 @pytest.mark.parametrize(
-    ("setting", "missing"), [("expected.audience=kafka", "issuer"), ("expected.issuer=x", "audience")]
+    ("config", "missing"), [("expected.audience=kafka", "issuer"), ("expected.issuer=x", "audience")]
 )
 async def test_node_does_not_start_without_expected_token_audience_and_issuer(
-    tmp_path: Path, setting: str, missing: str
+    tmp_path: Path, config: str, missing: str
 ) -> None:
     with pytest.raises(CannotStart, match=f'CLIENTS: .* requires "sasl.oauthbearer.expected.{missing}"'):
-        await node_with(tmp_path, "4.4-IV2", setting).start()
+        await node_with(tmp_path, "4.4-IV2", config).start()
 
 
 async def test_allow_unverified_issuer_waives_the_issuer_check(

@@ -9,7 +9,7 @@ from kcli_server.model.coordination import Now
 from kcli_server.shares.share_coordinator_shard import (
     UPKEEP,
     DeleteBefore,
-    ShareCoordinatorSettings,
+    ShareCoordinatorConfig,
     ShareCoordinatorShard,
     SharePartitionKey,
     StateWrite,
@@ -24,13 +24,13 @@ NOW = Now(0, 1_000_000)
 class ShardWithLog:
     """A shard and the log that it writes and loads."""
 
-    def __init__(self, **settings):
-        self.log, self.settings = [], ShareCoordinatorSettings(**settings)
+    def __init__(self, **configs):
+        self.log, self.configs = [], ShareCoordinatorConfig(**configs)
         self.restart()
 
     def restart(self, since=0):
         self.shard = ShareCoordinatorShard(
-            self.settings, lambda topic_id, partition: topic_id == TOPIC and partition < 2
+            self.configs, lambda topic_id, partition: topic_id == TOPIC and partition < 2
         )
         for offset, entry in enumerate(self.log[since:], since):
             self.shard.replay(entry, offset, -1)
@@ -159,7 +159,7 @@ def test_idle_share_partition_does_not_block_deleting_old_state_records():
     coordinator.initialize()
     for offset in range(10):
         coordinator.write(offset)
-    later = Now(0, NOW.timestamp_ms + coordinator.settings.upkeep_ms)
+    later = Now(0, NOW.timestamp_ms + coordinator.configs.upkeep_ms)
     coordinator.apply(coordinator.shard.on_timer(UPKEEP, later))
     decision = coordinator.shard.on_timer(UPKEEP, later)
     assert next(effect.offset for effect in decision.effects if isinstance(effect, DeleteBefore)) >= 12

@@ -8,8 +8,8 @@ import pytest
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages.share_group_heartbeat import ShareGroupHeartbeatRequest
 from kcli_server.groups.consumer.consumer_group_heartbeat import HeartbeatCaller
+from kcli_server.groups.group_configs import GroupConfig, ShareConfig
 from kcli_server.groups.group_coordinator_shard import GroupCoordinatorShard
-from kcli_server.groups.group_settings import GroupSettings, ShareSettings
 from kcli_server.groups.share.share_group_heartbeat import SESSION
 from kcli_server.model.coordination import Now, Timer
 
@@ -19,11 +19,11 @@ CALLER = HeartbeatCaller("me", "/here", "")
 class ShareGroupSimulation:
     """The group `g` and the log of its coordinator. Share partition states are initialized on request."""
 
-    def __init__(self, topics, **settings):
+    def __init__(self, topics, **configs):
         self.topics, self.log, self.now_ms = {}, [], 0
         for name, partitions in topics.items():
             self.set_partition_count(name, partitions)
-        self.settings = GroupSettings(share=ShareSettings(**settings))
+        self.configs = GroupConfig(share=ShareConfig(**configs))
         self.restart()
 
     def set_partition_count(self, name, partitions):
@@ -31,7 +31,7 @@ class ShareGroupSimulation:
         self.topics[name] = SimpleNamespace(topic_id=topic_id, partitions=dict.fromkeys(range(partitions)))
 
     def restart(self):
-        self.shard = GroupCoordinatorShard(self.settings, lambda: self.topics)
+        self.shard = GroupCoordinatorShard(self.configs, lambda: self.topics)
         for offset, entry in enumerate(self.log):
             self.shard.replay(entry, offset, -1)
         self.apply(self.shard.on_loaded(self.now))

@@ -1,11 +1,11 @@
 """Transactions of each kind of client, as scripts (see transaction_script.py)."""
 
-from kcli_server.txn.transaction_state_manager import TransactionSettings
+from kcli_server.txn.transaction_state_manager import TransactionConfig
 from tests.unit.server.txn.transaction_script import TransactionScript
 
 
-def run_script(text: str, *, level: int = 2, settings: TransactionSettings | None = None) -> None:
-    TransactionScript(level, settings).run(text)
+def run_script(text: str, *, level: int = 2, config: TransactionConfig | None = None) -> None:
+    TransactionScript(level, config).run(text)
 
 
 def test_a_transaction_is_committed() -> None:
@@ -290,7 +290,7 @@ def test_an_unused_transactional_id_expires() -> None:
         t                           -> unknown
         init t                      -> 1002/0
     """,
-        settings=TransactionSettings(expiration_ms=100),
+        config=TransactionConfig(expiration_ms=100),
     )
 
 

@@ -203,4 +203,4 @@ class TransactionMachine(RuleBasedStateMachine):
 
 
 TestTransactions = TransactionMachine.TestCase
-TestTransactions.settings = settings(max_examples=tries(20, thorough=60), stateful_step_count=40, deadline=None)
+TestTransactions.configs = settings(max_examples=tries(20, thorough=60), stateful_step_count=40, deadline=None)

@@ -16,21 +16,21 @@ from kcli_server.model.coordination import Decision, Entry, Now, Producer
 from kcli_server.txn import add_partitions, end_transaction, init_producer_id
 from kcli_server.txn.transaction_coordinator_shard import EXPIRED, OVERDUE, TransactionCoordinatorShard
 from kcli_server.txn.transaction_metadata import TV2, TopicPartition
-from kcli_server.txn.transaction_state_manager import SendMarkers, TransactionSettings
+from kcli_server.txn.transaction_state_manager import SendMarkers, TransactionConfig
 
 TIMERS = {"overdue": OVERDUE, "expired": EXPIRED}
 
 
 class TransactionScript:
-    def __init__(self, level: int = 2, settings: TransactionSettings | None = None) -> None:
-        self.level, self.settings = level, settings or TransactionSettings()
+    def __init__(self, level: int = 2, config: TransactionConfig | None = None) -> None:
+        self.level, self.configs = level, config or TransactionConfig()
         self.log: list[Entry] = []
         self.now_ms, self.next_id = 0, 1000
         self.sent: dict[str, SendMarkers] = {}
         self.shard = self._create_shard()
 
     def _create_shard(self, *elsewhere: str) -> TransactionCoordinatorShard:
-        return TransactionCoordinatorShard(self.settings, lambda: self.level, lambda id_: id_ not in elsewhere)
+        return TransactionCoordinatorShard(self.configs, lambda: self.level, lambda id_: id_ not in elsewhere)
 
     @property
     def now(self) -> Now:

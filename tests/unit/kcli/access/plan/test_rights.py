@@ -76,7 +76,7 @@ ALLOW, DENY = acl("ALLOW"), acl("DENY")
 
 
 @pytest.mark.parametrize(
-    ("acls", "settings", "allowed", "unknown"),
+    ("acls", "configs", "allowed", "unknown"),
     [
         # Kafka's brokers report that these configs are set, but not their values.
         ([ALLOW], {SUPER_USERS: None, ALLOW_IF_NO_ACL: None}, True, ()),
@@ -97,9 +97,9 @@ ALLOW, DENY = acl("ALLOW"), acl("DENY")
     ],
 )
 def test_acl_verdict_is_unknown_if_authorizer_configs_are_hidden(
-    acls: list[Acl], settings: dict[str, str | None] | None, allowed: bool | None, unknown: tuple[str, ...]
+    acls: list[Acl], configs: dict[str, str | None] | None, allowed: bool | None, unknown: tuple[str, ...]
 ) -> None:
-    verdict = rights.check_access(acls, QUESTION, rights.authorizer_settings(settings))
+    verdict = rights.check_access(acls, QUESTION, rights.authorizer_configs(configs))
     assert (verdict.allowed, verdict.unknown) == (allowed, unknown)
 
 

@@ -8,6 +8,8 @@ from kcli.client.model import (
     ZERO_ID,
     Broker,
     Cluster,
+    ConfigChange,
+    ConfigEntry,
     ConfigResource,
     CreatedTopic,
     NewTopic,
@@ -16,8 +18,6 @@ from kcli.client.model import (
     QuorumNode,
     QuorumReplica,
     Reassignment,
-    Setting,
-    SettingChange,
     Synonym,
     Topic,
     TopicListing,
@@ -226,13 +226,13 @@ def test_describe_configs_returns_sources_synonyms_and_errors() -> None:
             [ConfigResource("topic", "a"), ConfigResource("topic", "b")], ["x"], synonyms=True
         )
     assert described[ConfigResource("topic", "a")] == (
-        Setting(
+        ConfigEntry(
             "retention.ms",
             "5",
             "DYNAMIC_TOPIC_CONFIG",
             synonyms=(Synonym("log.retention.ms", "5", "STATIC_BROKER_CONFIG"),),
         ),
-        Setting("secret", None, "DEFAULT_CONFIG", sensitive=True),
+        ConfigEntry("secret", None, "DEFAULT_CONFIG", sensitive=True),
     )
     assert isinstance(described[ConfigResource("topic", "b")], Refused)
     request = broker.asked[1][2]
@@ -249,7 +249,7 @@ def test_describe_configs_returns_only_the_requested_defaults() -> None:
     )
     with ScriptedBroker({"DescribeConfigs": response}) as broker, admin(broker) as kafka:
         (described,) = kafka.describe_configs([ConfigResource("topic", "t")], defaults=["b"]).values()
-    assert described == (Setting("b", "1", "DEFAULT_CONFIG"), Setting("c", "1", "DYNAMIC_TOPIC_CONFIG"))
+    assert described == (ConfigEntry("b", "1", "DEFAULT_CONFIG"), ConfigEntry("c", "1", "DYNAMIC_TOPIC_CONFIG"))
 
 
 def test_incremental_alter_configs_sends_set_and_delete() -> None:
@@ -257,7 +257,7 @@ def test_incremental_alter_configs_sends_set_and_delete() -> None:
         responses=(altering.AlterConfigsResourceResponse(resource_type=4, resource_name="1"),)
     )
     with ScriptedBroker({"IncrementalAlterConfigs": response}) as broker, admin(broker) as kafka:
-        changes = {ConfigResource("broker", "1"): [SettingChange("a", "1"), SettingChange("b", None, "delete")]}
+        changes = {ConfigResource("broker", "1"): [ConfigChange("a", "1"), ConfigChange("b", None, "delete")]}
         assert kafka.incremental_alter_configs(changes, validate_only=True) == {ConfigResource("broker", "1"): None}
     (resource,) = broker.asked[1][2].resources
     assert [(c.name, c.config_operation, c.value) for c in resource.configs] == [("a", 0, "1"), ("b", 1, None)]

@@ -51,15 +51,15 @@ def test_a_cluster_with_an_old_metadata_version_gets_advice_on_how_to_raise_it()
 
 
 @pytest.mark.parametrize(
-    ("setting", "advice"),
+    ("config", "advice"),
     [
         ("remote.copy.lag.ms", "Apache Kafka 4.4 or newer is needed for this config."),
         ("errors.deadletterqueue.topic.name", None),  # it is new, but a config of groups
     ],
 )
-def test_unknown_config_error_advises_the_required_kafka_version(setting: str, advice: str | None) -> None:
-    message = f"Unknown topic config name: {setting}"
+def test_unknown_config_error_advises_the_required_kafka_version(config: str, advice: str | None) -> None:
+    message = f"Unknown topic config name: {config}"
     row = CreatableTopicResult("t", error_code=ErrorCode.INVALID_CONFIG, error_message=message)
     with ScriptedBroker({"CreateTopics": CreateTopicsResponse(topics=[row])}) as broker, admin(broker) as kafka:
-        (refused,) = kafka.create_topics([NewTopic("t", configs={setting: "1"})])
+        (refused,) = kafka.create_topics([NewTopic("t", configs={config: "1"})])
     assert refused.advice == advice

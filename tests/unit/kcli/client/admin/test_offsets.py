@@ -147,7 +147,7 @@ def test_a_silent_broker_holds_up_only_its_own_partitions() -> None:
         ScriptedBroker({"ListOffsets": offsets_response(row(0, offset=5))}) as well,
         ScriptedBroker({"ListOffsets": SILENCE}) as mute,
         ScriptedBroker({"Metadata": lambda _: led_by(well, mute)}) as first,
-        admin(first, settings={"request.timeout.ms": "1000"}) as kafka,
+        admin(first, configs={"request.timeout.ms": "1000"}) as kafka,
     ):
         offsets = kafka.list_offsets({TopicPartition("t", 0): -1, TopicPartition("t", 1): -1})
     assert codes_of(offsets) == {("t", 0): LogPosition(5, -1, 7), ("t", 1): 13}

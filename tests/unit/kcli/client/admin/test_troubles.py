@@ -55,7 +55,7 @@ def test_next_bootstrap_address_is_tried_after_a_refused_connection() -> None:
 @pytest.mark.parametrize("mute", ["ApiVersions", "Metadata"])
 def test_a_silent_broker_is_given_up_after_the_request_time_out(mute: str) -> None:
     responses = {"Metadata": listed()} | {mute: SILENCE}
-    with ScriptedBroker(responses) as broker, admin(broker, settings=SOON) as kafka:
+    with ScriptedBroker(responses) as broker, admin(broker, configs=SOON) as kafka:
         complaint = f"did not answer {mute} within 1 s"
         with pytest.raises(Unreachable, match=complaint):
             kafka.list_topics()
@@ -66,7 +66,7 @@ def test_next_bootstrap_address_is_tried_when_a_broker_is_silent() -> None:
     with (
         ScriptedBroker({"Metadata": SILENCE}) as mute,
         ScriptedBroker({"Metadata": listed("a")}) as alive,
-        admin(mute, alive, settings=SOON) as kafka,
+        admin(mute, alive, configs=SOON) as kafka,
     ):
         assert [topic.name for topic in kafka.list_topics()] == ["a"]
 
@@ -99,10 +99,10 @@ def test_create_topics_that_had_no_effect_is_retried_after_a_disconnect() -> Non
 
 def test_create_topics_timeout_suggests_doctor_quorum() -> None:
     """Brokers forward the request, and wait for a controller as long as its timeout allows."""
-    settings = {"request.timeout.ms": "100", "default.api.timeout.ms": "200"}
+    configs = {"request.timeout.ms": "100", "default.api.timeout.ms": "200"}
     with (
         ScriptedBroker({"CreateTopics": SILENCE, "Metadata": listed()}) as broker,
-        admin_client.connect(Connection((broker.address,), settings)) as kafka,
+        admin_client.connect(Connection((broker.address,), configs)) as kafka,
         pytest.raises(Unreachable) as unanswered,
     ):
         kafka.create_topics([NewTopic("a", 1)])
@@ -123,7 +123,7 @@ def test_admin_change_reconnects_if_the_broker_closed_the_connection() -> None:
 def test_long_idle_connection_is_replaced_before_the_next_request(asked: dict[str, str], idle_s: float) -> None:
     """A firewall that has dropped the connection discards the request silently."""
     time = Hasty()
-    with ScriptedBroker({"Metadata": listed("a")}) as broker, admin(broker, settings=asked, time=time) as kafka:
+    with ScriptedBroker({"Metadata": listed("a")}) as broker, admin(broker, configs=asked, time=time) as kafka:
         kafka.list_topics()
         time.slept.append(idle_s)
         kafka.list_topics()
@@ -147,7 +147,7 @@ def test_silent_bootstrap_address_is_skipped_before_the_request_timeout() -> Non
     with (
         ScriptedBroker({"ApiVersions": SILENCE}) as mute,
         ScriptedBroker({"Metadata": listed("a")}) as alive,
-        admin(mute, alive, settings={"request.timeout.ms": "600000"}) as kafka,
+        admin(mute, alive, configs={"request.timeout.ms": "600000"}) as kafka,
     ):
         assert [topic.name for topic in kafka.list_topics()] == ["a"]
 
@@ -158,7 +158,7 @@ def test_long_wait_for_api_versions_prints_a_hint_about_the_address(
     monkeypatch.setattr(parallel, "SILENCE_S", 0.01)
     with (
         ScriptedBroker({"ApiVersions": SILENCE}) as mute,
-        admin(mute, settings=SOON) as kafka,
+        admin(mute, configs=SOON) as kafka,
         pytest.raises(Unreachable),
     ):
         kafka.list_topics()

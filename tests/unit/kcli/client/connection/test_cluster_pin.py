@@ -93,7 +93,7 @@ def test_clients_of_one_connection_share_the_pinned_cluster_id():
         with KafkaAdmin(connection) as kafka:
             assert kafka.cluster_id() == "c"
         replace(cluster)
-        with Network(connection._replace(settings={"acks": "1"})) as network, pytest.raises(ClusterChanged):
+        with Network(connection._replace(configs={"acks": "1"})) as network, pytest.raises(ClusterChanged):
             network.start()
 
 

@@ -104,4 +104,4 @@ def test_any_corrupted_contexts_file_can_be_repaired(data: st.DataObject) -> Non
     except ValueError:
         salvaged, _ = contexts.read_damaged(bytes(text))
         assert salvaged.current is None or salvaged.current in salvaged.named
-        assert all({*settings} <= {*contexts.KEYS} for settings in salvaged.named.values())
+        assert all({*configs} <= {*contexts.KEYS} for configs in salvaged.named.values())

@@ -19,11 +19,11 @@ sasl.password=a"b\\\\c d
 
 def test_librdkafka_sasl_username_and_password_become_a_jaas_config(tmp_path: Path) -> None:
     (tmp_path / "client.properties").write_text(CONFLUENT)
-    settings = target.connection(None, str(tmp_path / "client.properties")).settings
-    assert settings["sasl.mechanism"] == "PLAIN"
-    assert jaas.options(settings["sasl.jaas.config"]) == {"username": "KEY", "password": 'a"b\\c d'}
-    assert sasl.principal(settings) == "User:KEY"
-    assert not [name for name in settings if name in ("sasl.mechanisms", "sasl.username", "sasl.password")]
+    configs = target.connection(None, str(tmp_path / "client.properties")).configs
+    assert configs["sasl.mechanism"] == "PLAIN"
+    assert jaas.options(configs["sasl.jaas.config"]) == {"username": "KEY", "password": 'a"b\\c d'}
+    assert sasl.principal(configs) == "User:KEY"
+    assert not [name for name in configs if name in ("sasl.mechanisms", "sasl.username", "sasl.password")]
 
 
 def test_librdkafka_certificate_locations_become_kafka_ssl_configs(tmp_path: Path) -> None:
@@ -34,7 +34,7 @@ def test_librdkafka_certificate_locations_become_kafka_ssl_configs(tmp_path: Pat
         f"ssl.certificate.location={tmp_path}/service.cert",
         f"ssl.key.location={tmp_path}/service.key",
     ]
-    assert target.connection("h:1", None, pairs).settings == {
+    assert target.connection("h:1", None, pairs).configs == {
         "ssl.truststore.location": f"{tmp_path}/ca.pem",
         "ssl.keystore.certificate.chain": "-- service.cert --",
         "ssl.keystore.key": "-- service.key --",
@@ -49,4 +49,4 @@ def test_sasl_password_without_sasl_username_is_reported() -> None:
 def test_librdkafka_credentials_do_not_override_sasl_jaas_config() -> None:
     """The librdkafka configs are rejected as unknown: two sets of credentials may belong to two clusters."""
     pairs = ["sasl.jaas.config=x required username=a password=b;", "sasl.username=c", "sasl.password=d"]
-    assert target.connection("h:1", None, pairs).settings["sasl.username"] == "c"
+    assert target.connection("h:1", None, pairs).configs["sasl.username"] == "c"

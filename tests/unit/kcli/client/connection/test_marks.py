@@ -6,7 +6,7 @@ import pytest
 
 from kcli.client.connection import contexts
 from kcli.client.connection.marks import PROTECTED, READ_ONLY, Mark, applicable_mark, stored_marks
-from kcli.client.connection.registry_settings import RegistryIdentity
+from kcli.client.connection.registry_configs import RegistryIdentity
 
 ADDRESS, OTHER_ADDRESS = ("kafka-1", 9092), ("10.0.0.1", 9092)
 PROD = Mark(READ_ONLY, "prod", "id-1", (ADDRESS,))

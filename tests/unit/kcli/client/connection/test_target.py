@@ -35,7 +35,7 @@ class Home:
     ) -> tuple[str, str]:
         """Return the bootstrap address and the sasl.jaas.config ("nobody" if unset) that these options resolve to."""
         connection = target.connection(bootstrap, config, typed, context)
-        return connection.named, connection.settings.get("sasl.jaas.config", "nobody")
+        return connection.named, connection.configs.get("sasl.jaas.config", "nobody")
 
 
 @pytest.fixture
@@ -90,14 +90,14 @@ def test_credentials_file_needs_an_explicit_context_to_override_its_own(home: Ho
 def test_explicit_credentials_replace_all_credentials_of_the_context(home: Home) -> None:
     home.file("prod.properties", f"{CREDENTIALS}prod\nssl.keystore.location=/prod.pem\nclient.id=p\n")
     connection = target.connection(None, home.file("other", f"{CREDENTIALS}other"), (), "prod")
-    assert connection.settings == {"security.protocol": "SASL_SSL", "sasl.jaas.config": "other", "client.id": "p"}
+    assert connection.configs == {"security.protocol": "SASL_SSL", "sasl.jaas.config": "other", "client.id": "p"}
 
 
 def test_relative_store_path_is_resolved_next_to_the_contexts_config_file(home: Home) -> None:
     store = home.file("trust.pem", "")
     home.file("prod.properties", "ssl.truststore.location=trust.pem\nssl.keystore.location=elsewhere.pem\n")
     connection = target.connection(None, None, (), "prod")
-    assert connection.settings == {"ssl.truststore.location": store, "ssl.keystore.location": "elsewhere.pem"}
+    assert connection.configs == {"ssl.truststore.location": store, "ssl.keystore.location": "elsewhere.pem"}
 
 
 def test_config_file_without_credentials_keeps_the_contexts_credentials(home: Home) -> None:
@@ -136,7 +136,7 @@ def test_context_can_take_bootstrap_servers_from_its_config_file(home: Home) -> 
 
 def test_property_values_are_stripped_of_surrounding_whitespace(home: Home) -> None:
     connection = target.connection("a:1", home.file("a", "group.id=orders \n"), ["client.id= me\t"])
-    assert connection.settings == {"group.id": "orders", "client.id": "me"}
+    assert connection.configs == {"group.id": "orders", "client.id": "me"}
 
 
 def test_env_config_provider_resolves_passwords_and_addresses(home: Home) -> None:
@@ -188,8 +188,8 @@ def test_schema_registry_credentials_are_not_sent_to_another_registry(home: Home
     file = home.file("prod.properties", f"{url}=https://a,https://b\n{user}=ann:secret\n")
 
     def registry(bootstrap: str | None, config: str | None, *typed: str) -> tuple[str | None, str | None]:
-        settings = target.connection(bootstrap, config, typed).settings
-        return settings.get(url), settings.get(user)
+        configs = target.connection(bootstrap, config, typed).configs
+        return configs.get(url), configs.get(user)
 
     assert registry(None, None) == ("https://a,https://b", "ann:secret")
     assert registry(None, None, f"{url}=https://b/") == ("https://b/", "ann:secret")

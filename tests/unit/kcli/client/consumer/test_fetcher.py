@@ -71,8 +71,8 @@ def test_tiny_max_partition_fetch_bytes_loses_no_records() -> None:
 
 
 def test_throttled_fetches_cause_no_timeouts_or_notices() -> None:
-    settings = {"request.timeout.ms": "50", "fetch.max.wait.ms": "0", "fetch.max.bytes": "1"}
-    with LogCluster({"t": 1}, throttle_ms=60) as cluster, reader(cluster, settings, Unhurried) as consumer:
+    configs = {"request.timeout.ms": "50", "fetch.max.wait.ms": "0", "fetch.max.bytes": "1"}
+    with LogCluster({"t": 1}, throttle_ms=60) as cluster, reader(cluster, configs, Unhurried) as consumer:
         values = filled(cluster)
         consumer.fetcher.assign({T0: EARLIEST})
         assert consumer.until(T0, 50) == values
@@ -80,8 +80,8 @@ def test_throttled_fetches_cause_no_timeouts_or_notices() -> None:
 
 
 def test_no_partition_starves_when_a_response_fits_only_one_batch() -> None:
-    settings = {"max.partition.fetch.bytes": "1", "fetch.max.bytes": "1"}
-    with LogCluster({"t": 3}) as cluster, reader(cluster, settings) as consumer:
+    configs = {"max.partition.fetch.bytes": "1", "fetch.max.bytes": "1"}
+    with LogCluster({"t": 3}) as cluster, reader(cluster, configs) as consumer:
         filled(cluster)
         partitions = [TopicPartition(*partition) for partition in cluster.logs]
         consumer.fetcher.assign(dict.fromkeys(partitions, 0))

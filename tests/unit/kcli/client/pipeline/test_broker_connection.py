@@ -309,17 +309,17 @@ class TlsFront:
 
 
 def test_produce_and_fetch_over_tls(identity: tuple[Path, Path]) -> None:
-    settings = {"security.protocol": "SSL", "ssl.truststore.location": str(identity[1]), "ssl.truststore.type": "PEM"}
+    configs = {"security.protocol": "SSL", "ssl.truststore.location": str(identity[1]), "ssl.truststore.type": "PEM"}
     with LogCluster({"t": 1}) as cluster:
         front = TlsFront(cluster.nodes[0].address, *identity)
         cluster.nodes[0].address, cluster.advertised = front.address, [front.address]
         large = [b"x" * 300_000] * 3
         try:
-            sender = Sender(cluster, settings)
+            sender = Sender(cluster, configs)
             with sender.network:
                 sender.producer.send_chunk("t", RecordChunk(VALUES + large))
                 sender.producer.flush()
-            consumer = Consumer(cluster, settings)
+            consumer = Consumer(cluster, configs)
             with consumer.network:
                 consumer.fetcher.assign({T0: 0})
                 assert consumer.until(T0, 403) == VALUES + large

@@ -33,9 +33,9 @@ def network(*clusters: LogCluster, notices: list[str]) -> Network:
 @pytest.mark.slow
 def test_sasl_session_expiry_neither_loses_nor_reorders_records(acks: str) -> None:
     """KIP-368: after the end of the session a broker closes the connection at the next request."""
-    settings = LOGIN | {"acks": acks, "linger.ms": "0", "enable.idempotence": "false"}
+    configs = LOGIN | {"acks": acks, "linger.ms": "0", "enable.idempotence": "false"}
     with LogCluster({"t": 1}, session_ms=300, slack_s=6) as cluster:
-        sender = Sender(cluster, settings)
+        sender = Sender(cluster, configs)
         with sender.network:
             sent = 0
             while cluster.nodes[0].connections < 5:
@@ -192,8 +192,8 @@ def test_client_rebootstraps_when_the_cluster_has_moved() -> None:
 
 
 def test_produce_requests_respect_max_request_size() -> None:
-    settings = {"max_request_size": "1000", "batch_size": "400", "linger_ms": "60000"}
-    with LogCluster({"t": 8}) as cluster, sender(cluster, **settings) as producer:
+    configs = {"max_request_size": "1000", "batch_size": "400", "linger_ms": "60000"}
+    with LogCluster({"t": 8}) as cluster, sender(cluster, **configs) as producer:
         for index, value in enumerate(VALUES):
             producer.producer.send("t", None, value, partition=index % 8)
         producer.producer.flush()

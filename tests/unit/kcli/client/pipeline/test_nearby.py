@@ -12,12 +12,12 @@ LEADER, NEAR = 0, 1
 
 
 @contextmanager
-def nearby(settings: Mapping[str, str] | None = None) -> Iterator[tuple[LogCluster, Reader]]:
+def nearby(configs: Mapping[str, str] | None = None) -> Iterator[tuple[LogCluster, Reader]]:
     """Yield a cluster and a consumer whose rack holds a follower replica of the partition."""
     with LogCluster({"t": 1}, nodes=2) as cluster:
         cluster.near[T0] = NEAR
         with reader(
-            cluster, {"client.rack": "here", "max.partition.fetch.bytes": "1"} | dict(settings or {})
+            cluster, {"client.rack": "here", "max.partition.fetch.bytes": "1"} | dict(configs or {})
         ) as consumer:
             consumer.until_known()
             consumer.fetcher.assign({T0: 0})

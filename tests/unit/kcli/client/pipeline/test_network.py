@@ -34,8 +34,8 @@ def test_stale_metadata_causes_no_busy_polling_while_throttled() -> None:
     """KIP-219: a throttled client must wait without using CPU."""
     throttled = metadata.MetadataResponse(throttle_time_ms=1_000, brokers=(BROKER,))
     with ScriptedBroker({"Metadata": throttled}) as broker:
-        settings = {"metadata.max.age.ms": "50"}
-        with Network(Connection((broker.address,), settings)) as network:
+        configs = {"metadata.max.age.ms": "50"}
+        with Network(Connection((broker.address,), configs)) as network:
             network.start()
             network.keep_metadata_of([])
             while not network.throttled:

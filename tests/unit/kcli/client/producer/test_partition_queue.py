@@ -10,7 +10,7 @@ from kcli.client.pipeline.decoding import own_records
 from kcli.client.producer.partition_queue import IN_THE_LOG, MAX_EPOCH, BufferUse, PartitionQueue, QueuedBatch
 from kcli.client.producer.produce_request import NO_RESPONSE
 from kcli_protocol.errors import ErrorCode
-from tests.support.partition_queues import AGAIN, FAILED, ID, INVALID_RECORD, SETTINGS, add, outbox
+from tests.support.partition_queues import AGAIN, CONFIGS, FAILED, ID, INVALID_RECORD, add, outbox
 
 
 def taken(queue: PartitionQueue, now_ms: float = 0, linger_ms: float = 0) -> list[QueuedBatch]:
@@ -42,7 +42,7 @@ def test_first_batch_of_a_producer_is_sent_alone() -> None:
 
 
 def test_open_batch_is_sent_after_linger_ms() -> None:
-    queue = outbox(settings=SETTINGS._replace(linger_ms=50))
+    queue = outbox(config=CONFIGS._replace(linger_ms=50))
     queue.open_batch(100, 1000).add(None, b"a", (), 1000)
     assert taken(queue, linger_ms=50, now_ms=149) == []
     assert 150 in list(queue.wake_times())
@@ -50,7 +50,7 @@ def test_open_batch_is_sent_after_linger_ms() -> None:
 
 
 def test_flush_does_not_wait_for_linger_ms() -> None:
-    queue = outbox(settings=SETTINGS._replace(linger_ms=50))
+    queue = outbox(config=CONFIGS._replace(linger_ms=50))
     queue.open_batch(100, 1000).add(None, b"a", (), 1000)
     assert queue.next_batches(100, 1, linger_ms=0)
 
@@ -88,7 +88,7 @@ def test_a_retry_waits_longer_each_time() -> None:
 
 
 def test_batch_fails_when_retries_are_exhausted() -> None:
-    queue = outbox(1, settings=SETTINGS._replace(retries=2))
+    queue = outbox(1, config=CONFIGS._replace(retries=2))
     outcomes = []
     for now in (0, 1000, 2000):
         (batch,) = taken(queue, now)
@@ -98,7 +98,7 @@ def test_batch_fails_when_retries_are_exhausted() -> None:
 
 
 def test_out_of_order_error_behind_a_failed_batch_uses_no_retry() -> None:
-    queue = outbox(1, 1, settings=SETTINGS._replace(retries=3))
+    queue = outbox(1, 1, config=CONFIGS._replace(retries=3))
     for now in (0, 1000, 2000, 3000):
         first, second = taken(queue, now)
         assert queue.on_error(first, ErrorCode.NOT_ENOUGH_REPLICAS, now) is (AGAIN if now < 3000 else FAILED)
@@ -139,7 +139,7 @@ def test_a_batch_in_doubt_keeps_its_sequence_behind_a_rejected_batch() -> None:
 def test_nothing_new_is_sent_behind_a_batch_in_doubt() -> None:
     """Brokers remember five batches of a producer; a repeated batch must be among them."""
     queue = outbox(1, 1, 1)
-    queue._settings = SETTINGS._replace(in_flight=2)
+    queue._configs = CONFIGS._replace(in_flight=2)
     first, second = taken(queue)
     queue.on_error(first, ErrorCode.REQUEST_TIMED_OUT, 0)
     queue.on_delivered([second])
@@ -241,7 +241,7 @@ def test_sequence_numbers_wrap() -> None:
 
 
 def test_batches_expire_unless_they_are_in_flight() -> None:
-    queue = outbox(1, 1, settings=SETTINGS._replace(delivery_ms=100, in_flight=1))
+    queue = outbox(1, 1, config=CONFIGS._replace(delivery_ms=100, in_flight=1))
     (first,) = taken(queue)
     assert queue.remove_expired(99) == []
     (expired,) = queue.remove_expired(100)
@@ -252,7 +252,7 @@ def test_batches_expire_unless_they_are_in_flight() -> None:
 
 
 def test_batches_have_no_sequence_numbers_without_idempotence() -> None:
-    queue = outbox(1, 1, settings=SETTINGS._replace(idempotence=False))
+    queue = outbox(1, 1, config=CONFIGS._replace(idempotence=False))
     assert [batch.number for batch in taken(queue)] == [(-1, -1, -1)] * 2
     assert not queue.needs_producer_id
 
@@ -268,7 +268,7 @@ def test_the_bytes_of_undelivered_batches_are_counted() -> None:
 
 def test_batches_have_their_full_size_after_compression() -> None:
     """A batch may take more records if the last batches compressed well, within a limit."""
-    queue = outbox(settings=SETTINGS._replace(codec=4, batch_size=1000))
+    queue = outbox(config=CONFIGS._replace(codec=4, batch_size=1000))
     rooms = [queue.target_size]
     for value in (b"a" * 300, random.Random(0).randbytes(2000), b"a" * 2_000_000):
         add(queue, [value])

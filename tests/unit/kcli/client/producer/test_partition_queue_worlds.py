@@ -11,7 +11,7 @@ from kcli.client.producer.partition_queue import IN_THE_LOG, QueuedBatch
 from kcli.client.producer.produce_request import NO_RESPONSE
 from kcli_protocol.errors import ErrorCode
 from tests.support.partition_log import PartitionLog
-from tests.support.partition_queues import FAILED, ID, INVALID_RECORD, SETTINGS, add, outbox
+from tests.support.partition_queues import CONFIGS, FAILED, ID, INVALID_RECORD, add, outbox
 from tests.support.thorough import seeds
 
 
@@ -21,8 +21,8 @@ class World:
     def __init__(self, seed: int, *, forgetful: bool) -> None:
         self.rng = random.Random(seed)
         self.log = PartitionLog()
-        settings = SETTINGS._replace(delivery_ms=10**9, batch_size=200, in_flight=self.rng.randint(1, 5))
-        self.box = outbox(settings=settings, known=False)
+        configs = CONFIGS._replace(delivery_ms=10**9, batch_size=200, in_flight=self.rng.randint(1, 5))
+        self.box = outbox(config=configs, known=False)
         self.forgetful = forgetful
         self.trouble = self.rng.choice([0.0, 0.1, 0.5])
         self.now = 0.0

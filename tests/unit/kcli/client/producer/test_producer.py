@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from kcli.client.pipeline.client_settings import ROUND_ROBIN, ProducerSettings
+from kcli.client.pipeline.client_configs import ROUND_ROBIN, ProducerConfig
 from kcli.client.pipeline.encoding import RecordChunk
 from kcli.client.pipeline.network import FOREVER_MS, Network
 from kcli.client.producer.partitioner import partition_for_key
@@ -29,9 +29,9 @@ INVALID_RECORD, NOT_ENOUGH_REPLICAS = 87, 19
 NO_TIMERS = {"connections.max.idle.ms": "-1", "metadata.max.age.ms": "3600000"}
 
 
-def sent(cluster: LogCluster, network: Callable[..., Network] = Network, **settings: str) -> Sender:
+def sent(cluster: LogCluster, network: Callable[..., Network] = Network, **configs: str) -> Sender:
     """Send VALUES to `t`, and wait for the responses."""
-    with sender(cluster, network, **settings) as producer:
+    with sender(cluster, network, **configs) as producer:
         producer.producer.send_chunk("t", RecordChunk(VALUES))
         producer.producer.flush()
         assert not producer.producer.has_pending
@@ -101,9 +101,9 @@ def test_produce_is_retried_after_request_timeout_of_a_silent_broker() -> None:
 @pytest.mark.parametrize("partitions", [1, 3])
 def test_throttling_delays_records_but_causes_no_failures(acks: str, partitions: int) -> None:
     """The broker reads nothing for longer than the request timeout, and there are no retries."""
-    settings = {"request_timeout_ms": "50", "retries": "1", "max_in_flight_requests_per_connection": "1"}
+    configs = {"request_timeout_ms": "50", "retries": "1", "max_in_flight_requests_per_connection": "1"}
     with LogCluster({"t": partitions}, throttle_ms=60) as cluster:
-        producer = sent(cluster, Unhurried, acks=acks, batch_size="1000", **settings)
+        producer = sent(cluster, Unhurried, acks=acks, batch_size="1000", **configs)
         until(lambda: len(cluster.values()) >= len(VALUES), 10, "the records")
         assert sorted(cluster.values(), key=VALUES.index) == VALUES  # type: ignore[arg-type]
     assert (producer.delivered, producer.failed, producer.notices) == (400, [], [])
@@ -111,9 +111,9 @@ def test_throttling_delays_records_but_causes_no_failures(acks: str, partitions:
 
 def test_throttling_blocks_the_sender_so_that_records_do_not_expire() -> None:
     """The buffer has room for all records, but they would wait there longer than delivery.timeout.ms."""
-    settings = {"delivery_timeout_ms": "400", "request_timeout_ms": "100", "linger_ms": "0"}
+    configs = {"delivery_timeout_ms": "400", "request_timeout_ms": "100", "linger_ms": "0"}
     with LogCluster({"t": 1}, throttle_ms=40) as cluster:
-        producer = sent(cluster, Unhurried, max_in_flight_requests_per_connection="1", **settings)
+        producer = sent(cluster, Unhurried, max_in_flight_requests_per_connection="1", **configs)
         assert cluster.values() == VALUES
     assert (producer.delivered, producer.failed) == (400, [])
 
@@ -157,9 +157,9 @@ def test_reduce_backlog_drains_the_buffer_unless_the_broker_stalls(
 
 def test_reduce_backlog_does_not_wait_for_batches_within_max_in_flight() -> None:
     """The broker does not respond while its lock is held. Each reading of the clock takes a millisecond."""
-    settings, ticks = {"batch.size": "10000", "acks": "1", "max.in.flight.requests.per.connection": "100"}, count()
+    configs, ticks = {"batch.size": "10000", "acks": "1", "max.in.flight.requests.per.connection": "100"}, count()
     with LogCluster({"t": 1}) as cluster:
-        sender = Sender(cluster, settings, partial(Network, clock=lambda: next(ticks) / 1000))
+        sender = Sender(cluster, configs, partial(Network, clock=lambda: next(ticks) / 1000))
         sender.producer.partitions("t")
         with cluster.lock, sender.network:
             sender.producer.send_chunk("t", RecordChunk([b"x" * 10_000] * 100))
@@ -331,9 +331,9 @@ def test_unkeyed_batches_alternate_between_partitions() -> None:
 
 
 def test_round_robin_partitioner_ignores_keys() -> None:
-    settings = {"partitioner.class": "org.apache.kafka.clients.producer.RoundRobinPartitioner"}
+    configs = {"partitioner.class": "org.apache.kafka.clients.producer.RoundRobinPartitioner"}
     with LogCluster({"t": 3}) as cluster:
-        sender = Sender(cluster, settings)
+        sender = Sender(cluster, configs)
         with sender.network:
             sender.producer.send_chunk("t", RecordChunk(VALUES[:7]))
             for value in VALUES[7:9]:
@@ -378,8 +378,8 @@ def test_an_invalid_topic_is_reported_at_once() -> None:
 
 
 def test_a_batch_without_a_response_expires() -> None:
-    settings = {"delivery_timeout_ms": "300", "linger_ms": "0", "request_timeout_ms": "100"}
-    with LogCluster({"t": 1}, troubles=[DROP] * 100_000) as cluster, sender(cluster, **settings) as producer:
+    configs = {"delivery_timeout_ms": "300", "linger_ms": "0", "request_timeout_ms": "100"}
+    with LogCluster({"t": 1}, troubles=[DROP] * 100_000) as cluster, sender(cluster, **configs) as producer:
         producer.producer.send("t", None, b"v")
         producer.producer.flush()
     assert len(producer.reasons) == 1
@@ -389,10 +389,10 @@ def test_a_batch_without_a_response_expires() -> None:
 
 def test_batches_for_a_leader_that_is_gone_expire() -> None:
     """The batch that is still open for records expires too."""
-    settings = {"delivery_timeout_ms": "300", "linger_ms": "0", "request_timeout_ms": "100"}
+    configs = {"delivery_timeout_ms": "300", "linger_ms": "0", "request_timeout_ms": "100"}
     with LogCluster({"s": 1, "t": 1}, nodes=2) as cluster:
         cluster.advertised[1] = HOST, free_port()
-        with sender(cluster, **settings) as producer:
+        with sender(cluster, **configs) as producer:
             for value in VALUES:
                 producer.producer.send("t", None, value)
             producer.producer.flush()
@@ -403,8 +403,8 @@ def test_batches_for_a_leader_that_is_gone_expire() -> None:
 def test_flush_returns_if_the_last_batch_expires_just_before_it_waits() -> None:
     skipped_s = 0.0
     with LogCluster({"t": 1}) as cluster:
-        settings = NO_TIMERS | {"linger.ms": "0", "retry.backoff.ms": "600000", "retry.backoff.max.ms": "600000"}
-        producer = Sender(cluster, settings, partial(Network, clock=lambda: time.monotonic() + skipped_s))
+        configs = NO_TIMERS | {"linger.ms": "0", "retry.backoff.ms": "600000", "retry.backoff.max.ms": "600000"}
+        producer = Sender(cluster, configs, partial(Network, clock=lambda: time.monotonic() + skipped_s))
         with producer.network:
             producer.producer.send("t", None, b"first")
             producer.producer.flush()
@@ -422,8 +422,8 @@ def test_a_batch_that_becomes_due_just_before_a_wait_is_sent(linger_ms: int) -> 
     """The clock moves by 10 ms at every reading, sometimes between sending and waiting."""
     jumps = count()
     with LogCluster({"t": 1}) as cluster:
-        settings = NO_TIMERS | {"linger.ms": str(linger_ms)}
-        sender = Sender(cluster, settings, partial(Network, clock=lambda: next(jumps) / 100))
+        configs = NO_TIMERS | {"linger.ms": str(linger_ms)}
+        sender = Sender(cluster, configs, partial(Network, clock=lambda: next(jumps) / 100))
         with sender.network:
             sender.producer.send("t", None, b"v")
             while sender.producer.has_pending:
@@ -432,19 +432,19 @@ def test_a_batch_that_becomes_due_just_before_a_wait_is_sent(linger_ms: int) -> 
 
 
 def test_full_buffer_fails_a_send_after_max_block_ms() -> None:
-    settings = {"buffer_memory": "1000", "max_block_ms": "50", "request_timeout_ms": "100", "linger_ms": "0"}
+    configs = {"buffer_memory": "1000", "max_block_ms": "50", "request_timeout_ms": "100", "linger_ms": "0"}
     with (
         LogCluster({"t": 1}, troubles=[DROP] * 1000) as cluster,
-        sender(cluster, **settings) as producer,
+        sender(cluster, **configs) as producer,
         pytest.raises(Failure, match="Failed to allocate 200 bytes within the configured max blocking time 50 ms"),
     ):
         producer.producer.send_chunk("t", RecordChunk(VALUES))
 
 
 def test_records_that_share_a_large_header_are_encoded_only_as_the_buffer_has_room() -> None:
-    settings = {"buffer_memory": "200000", "max_block_ms": "50", "request_timeout_ms": "100", "linger_ms": "0"}
+    configs = {"buffer_memory": "200000", "max_block_ms": "50", "request_timeout_ms": "100", "linger_ms": "0"}
     chunk = RecordChunk(VALUES, headers=[[("h", bytes(100_000))]] * len(VALUES))
-    with LogCluster({"t": 1}, troubles=[STALL] * 1000) as cluster, sender(cluster, **settings) as producer:
+    with LogCluster({"t": 1}, troubles=[STALL] * 1000) as cluster, sender(cluster, **configs) as producer:
         producer.producer.partitions("t")
         tracemalloc.start()
         try:
@@ -502,7 +502,7 @@ def test_records_without_a_key_prefer_leaders_in_the_clients_rack(rack: str, par
 
 def test_a_rack_aware_partitioner_needs_a_rack() -> None:
     with pytest.raises(Failure, match=r"client\.rack must be provided if partitioner\.rack\.aware is enabled"):
-        ProducerSettings.of({"partitioner.rack.aware": "true"})
+        ProducerConfig.of({"partitioner.rack.aware": "true"})
 
 
 def test_consistent_partitioner_sends_unkeyed_records_to_one_partition() -> None:
@@ -513,4 +513,4 @@ def test_consistent_partitioner_sends_unkeyed_records_to_one_partition() -> None
 
 def test_partitioner_and_partitioner_class_cannot_both_be_set() -> None:
     with pytest.raises(Failure, match="cannot be set together"):
-        ProducerSettings.of({"partitioner": "random", "partitioner.class": ROUND_ROBIN})
+        ProducerConfig.of({"partitioner": "random", "partitioner.class": ROUND_ROBIN})

@@ -50,9 +50,9 @@ def test_admin_client_rebootstraps_after_reaching_the_wrong_broker() -> None:
         assert cluster.nodes[0].connections == 3  # twice as a bootstrap server, then as broker 0
 
 
-@pytest.mark.parametrize("settings", [{cluster_check.SETTING: "false"}, {"metadata.recovery.strategy": "none"}])
-def test_cluster_check_can_be_disabled(settings: dict[str, str]) -> None:
-    with LogCluster({}, nodes=2, checks_clients=True) as cluster, admin(cluster.nodes[0], settings=settings) as kafka:
+@pytest.mark.parametrize("configs", [{cluster_check.CONFIG: "false"}, {"metadata.recovery.strategy": "none"}])
+def test_cluster_check_can_be_disabled(configs: dict[str, str]) -> None:
+    with LogCluster({}, nodes=2, checks_clients=True) as cluster, admin(cluster.nodes[0], configs=configs) as kafka:
         cluster.advertised[0] = cluster.nodes[1].address
         assert kafka.api_versions(0)
     assert named_brokers(cluster.nodes[1]) == []
@@ -67,4 +67,4 @@ def test_cluster_check_is_skipped_without_api_versions_v5() -> None:
 
 def test_non_boolean_cluster_check_config_is_rejected() -> None:
     with pytest.raises(Setup, match="Expected value to be either true or false"):
-        cluster_check.is_enabled({cluster_check.SETTING: "no"})
+        cluster_check.is_enabled({cluster_check.CONFIG: "no"})

@@ -24,7 +24,7 @@ from tests.support.login_frames import DONE, VERSIONS, WELCOME, broker, plain
 
 
 @pytest.mark.parametrize(
-    ("settings", "complaint"),
+    ("configs", "complaint"),
     [
         ({"security.protocol": "TLS"}, "security.protocol: TLS is not one of PLAINTEXT, SSL"),
         ({"security.protocol": "SASL_PLAINTEXT"}, "sasl.mechanism is not set"),
@@ -53,9 +53,9 @@ from tests.support.login_frames import DONE, VERSIONS, WELCOME, broker, plain
         (plain() | {"sasl.login.class": "x.Login"}, "sasl.login.class is not supported"),
     ],
 )
-def test_invalid_security_configs_are_rejected_before_connecting(settings: dict[str, str], complaint: str) -> None:
+def test_invalid_security_configs_are_rejected_before_connecting(configs: dict[str, str], complaint: str) -> None:
     with pytest.raises(Setup) as refused:
-        connect(("localhost", 1), settings, 5)
+        connect(("localhost", 1), configs, 5)
     assert complaint in refused.value.message
 
 
@@ -63,25 +63,25 @@ def test_invalid_security_configs_are_rejected_before_connecting(settings: dict[
     "connect", [sockets.open_session, open_connection, lambda *args: BlockingConnection(*args, 5, Ports())]
 )
 def test_client_id_too_long_for_a_request_header_is_rejected(connect: Callable[..., object]) -> None:
-    settings = plain() | {"client.id": 40_000 * "x"}
+    configs = plain() | {"client.id": 40_000 * "x"}
     with broker(VERSIONS) as (port, _), pytest.raises(Setup, match=r"client\.id has 40000 characters"):
-        connect(("127.0.0.1", port), settings, 5)
+        connect(("127.0.0.1", port), configs, 5)
 
 
 @pytest.mark.parametrize(("asked", "expected"), [("7000", 7000), ("-1", None)])
 def test_socket_buffer_sizes_follow_send_and_receive_buffer_bytes(asked: str, expected: int | None) -> None:
     """Linux reports twice the requested size, and has a minimum."""
-    settings = {"send.buffer.bytes": asked, "receive.buffer.bytes": asked}
+    configs = {"send.buffer.bytes": asked, "receive.buffer.bytes": asked}
     options = [socket.SO_SNDBUF, socket.SO_RCVBUF]
-    with broker() as (port, _), connect(("localhost", port), settings, 5) as opened:
+    with broker() as (port, _), connect(("localhost", port), configs, 5) as opened:
         sizes = [opened.getsockopt(socket.SOL_SOCKET, option) for option in options]
     with broker() as (port, _), connect(("localhost", port), {}, 5) as opened:
         usual = [opened.getsockopt(socket.SOL_SOCKET, option) for option in options]
     assert sizes == (usual if expected is None else [2 * expected] * 2)
 
 
-def connect(address: tuple[str, int], settings: Mapping[str, str], timeout_s: float) -> socket.socket:
-    return sockets.open_session(address, settings, timeout_s).socket
+def connect(address: tuple[str, int], configs: Mapping[str, str], timeout_s: float) -> socket.socket:
+    return sockets.open_session(address, configs, timeout_s).socket
 
 
 def test_sasl_plain_sends_username_and_password() -> None:
@@ -209,10 +209,10 @@ def identity(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, Path]:
 
 def test_sasl_ssl_authenticates_over_tls(identity: tuple[Path, Path]) -> None:
     key, certificate = identity
-    settings = plain() | {"security.protocol": "SASL_SSL", "ssl.truststore.location": str(certificate)}
+    configs = plain() | {"security.protocol": "SASL_SSL", "ssl.truststore.location": str(certificate)}
     with (
         broker(VERSIONS, WELCOME, DONE, key=key, certificate=certificate) as (port, got),
-        connect(("localhost", port), settings, 5) as opened,
+        connect(("localhost", port), configs, 5) as opened,
     ):
         assert isinstance(opened, ssl.SSLSocket)
     assert len(got) == 3
@@ -220,9 +220,9 @@ def test_sasl_ssl_authenticates_over_tls(identity: tuple[Path, Path]) -> None:
 
 def test_truststore_certificates_can_be_inline_in_the_config(identity: tuple[Path, Path]) -> None:
     key, certificate = identity
-    settings = plain() | {"security.protocol": "SASL_SSL", "ssl.truststore.certificates": certificate.read_text()}
+    configs = plain() | {"security.protocol": "SASL_SSL", "ssl.truststore.certificates": certificate.read_text()}
     with broker(VERSIONS, WELCOME, DONE, key=key, certificate=certificate) as (port, _):
-        connect(("localhost", port), settings, 5).close()
+        connect(("localhost", port), configs, 5).close()
 
 
 @pytest.mark.parametrize(
@@ -239,13 +239,13 @@ def test_broker_certificate_must_be_trusted_and_match_the_hostname(
     host: str, trust: bool, check: Mapping[str, str], fails: bool, identity: tuple[Path, Path]
 ) -> None:
     key, certificate = identity
-    settings = {"security.protocol": "SSL", **check} | ({"ssl.truststore.location": str(certificate)} if trust else {})
+    configs = {"security.protocol": "SSL", **check} | ({"ssl.truststore.location": str(certificate)} if trust else {})
     with broker(b"", key=key, certificate=certificate) as (port, _):
         if fails:
             with pytest.raises(Setup, match=rf"TLS with {host}:\d+ failed: "):
-                connect((host, port), settings, 5)
+                connect((host, port), configs, 5)
         else:
-            connect((host, port), settings, 5).close()
+            connect((host, port), configs, 5).close()
 
 
 @pytest.mark.parametrize(
@@ -256,10 +256,10 @@ def test_tls_version_follows_ssl_protocol_configs(
     asked: dict[str, str], version: str, identity: tuple[Path, Path]
 ) -> None:
     key, certificate = identity
-    settings = {"security.protocol": "SSL", "ssl.truststore.location": str(certificate)} | asked
+    configs = {"security.protocol": "SSL", "ssl.truststore.location": str(certificate)} | asked
     with (
         broker(key=key, certificate=certificate) as (port, _),
-        connect(("localhost", port), settings, 5) as opened,
+        connect(("localhost", port), configs, 5) as opened,
     ):
         assert isinstance(opened, ssl.SSLSocket)
         assert opened.version() == version
@@ -267,9 +267,9 @@ def test_tls_version_follows_ssl_protocol_configs(
 
 def test_jaas_config_values_accept_any_quoting_style() -> None:
     for text in ('username="user" password="pen\\"cil"', "password='pen\"cil' username=user"):
-        settings = plain() | {"sasl.jaas.config": f"x required {text};"}
+        configs = plain() | {"sasl.jaas.config": f"x required {text};"}
         with broker(VERSIONS, WELCOME, DONE) as (port, got):
-            connect(("localhost", port), settings, 5).close()
+            connect(("localhost", port), configs, 5).close()
         assert got[2].endswith(b'\0user\0pen"cil')
 
 
@@ -291,10 +291,10 @@ def test_client_presents_its_certificate_for_mutual_tls(identity: tuple[Path, Pa
 def test_missing_client_certificate_is_reported_as_certificate_required(identity: tuple[Path, Path]) -> None:
     """With TLS 1.3 the rejection comes after the handshake, when the connection seems to work."""
     key, certificate = identity
-    settings = {"security.protocol": "SSL", "ssl.truststore.location": str(certificate)}
+    configs = {"security.protocol": "SSL", "ssl.truststore.location": str(certificate)}
     with (
         broker(b"hello", key=key, certificate=certificate, clients=certificate) as (port, _),
-        connect(("localhost", port), settings, 5) as opened,
+        connect(("localhost", port), configs, 5) as opened,
         pytest.raises(ssl.SSLError) as refused,
     ):
         opened.recv(1)

@@ -15,7 +15,7 @@ import jsonschema
 import pytest
 
 from kcli.client.model import Broker, Cluster
-from kcli.cluster import membership, node_settings
+from kcli.cluster import membership, node_configs
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.nodes import port_allocator
 from tests.support.broker import RunningKcli
@@ -49,8 +49,8 @@ class User:
 
     def create(self, brokers: int = 1) -> None:
         """Create a cluster as `up` does, for tests that need one that is down."""
-        addresses = node_settings.NodeAddresses(port=self.port)
-        nodes = node_settings.plan_nodes(brokers, None, addresses, port_allocator("localhost"))
+        addresses = node_configs.NodeAddresses(port=self.port)
+        nodes = node_configs.plan_nodes(brokers, None, addresses, port_allocator("localhost"))
         cluster = LocalCluster(str(self.default))
         with cluster.locked():
             membership.create_cluster(cluster, nodes, {})
@@ -230,8 +230,8 @@ def test_missing_server_properties_are_reported(user: User) -> None:
 
 def test_configs_and_ports_can_be_changed_only_while_the_cluster_is_down(user: User) -> None:
     user.up("--config", "log.retention.hours=1")
-    settings = user.default / "node-0" / "server.properties"
-    assert "log.retention.hours=1\n" in settings.read_text()
+    configs = user.default / "node-0" / "server.properties"
+    assert "log.retention.hours=1\n" in configs.read_text()
     user.topic(user.port, "t")
     out, err, code = user("up", "--config", "log.retention.hours=2")
     assert (out, code) == ("", 1)
@@ -245,7 +245,7 @@ def test_configs_and_ports_can_be_changed_only_while_the_cluster_is_down(user: U
     addresses = ("--port", str(port), "--host", "0.0.0.0", "--advertised-host", "127.0.0.1")
     out, err, code = user("up", *addresses, "--config", "log.retention.hours=2")
     assert (err, code) == ("", 0)
-    assert "log.retention.hours=2\n" in settings.read_text()
+    assert "log.retention.hours=2\n" in configs.read_text()
     assert f"brokers  127.0.0.1:{port}\n" in out
     assert user.topics(port) == ["t"]
 
@@ -296,9 +296,9 @@ def test_brokers_are_added_and_removed(user: User) -> None:
         out, err, code = user("add", "--rack", "b", "--port", "0")
         assert (err, code) == ("", 0)
         assert out.startswith("Node 1 is up: localhost:")
-        settings = (user.default / "node-1" / "server.properties").read_text()
-        assert "log.retention.hours=1\n" in settings
-        assert "broker.rack=b\n" in settings
+        configs = (user.default / "node-1" / "server.properties").read_text()
+        assert "log.retention.hours=1\n" in configs
+        assert "broker.rack=b\n" in configs
         user.topic(user.port, "t", "--replica-assignment", "0,1")
         assert user("remove", "1")[1].splitlines() == [
             "Node 1: still holding replicas of 1 partition.",
@@ -337,8 +337,8 @@ def test_the_failure_of_a_node_that_cannot_start_shows_the_reason(user: User) ->
 def test_cluster_up_fails_as_soon_as_one_node_exits(user: User) -> None:
     port = 20_000 + user.port % 10_000
     with socket.create_server(("127.0.0.1", port + 1)):
-        settings = f"metrics.listener=127.0.0.1:{port}"
-        _, err, code = user("up", "--port", "0", "--brokers", "2", "--config", settings)
+        configs = f"metrics.listener=127.0.0.1:{port}"
+        _, err, code = user("up", "--port", "0", "--brokers", "2", "--config", configs)
     assert (err.splitlines()[0], code) == ("Node 1 ended during startup.", 1)
     assert f"Cannot listen on metrics.listener=127.0.0.1:{port + 1}: " in err
     user("kill", "0")

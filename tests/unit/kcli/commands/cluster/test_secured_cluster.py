@@ -23,8 +23,8 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
 
 
 def run(folder: Path, user: str, tool: str, *words: str, stdin: bytes = b"") -> tuple[int, bytes, bytes]:
-    settings = (folder / "node-0" / "server.properties").read_text()
-    port = settings.partition("SASL_SSL\\://localhost\\:")[2] or settings.partition("SASL_SSL://localhost:")[2]
+    configs = (folder / "node-0" / "server.properties").read_text()
+    port = configs.partition("SASL_SSL\\://localhost\\:")[2] or configs.partition("SASL_SSL://localhost:")[2]
     bootstrap = f"localhost:{port.partition(',')[0].split()[0]}"
     credentials = ["--command-config", str(folder / f"{user}.properties")] if user else []
     result = kcli(tool, "--bootstrap-server", bootstrap, *credentials, *words, stdin=stdin)

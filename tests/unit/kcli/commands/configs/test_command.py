@@ -82,13 +82,13 @@ def test_a_password_may_be_in_a_file(script: Script, tmp_path: Path) -> None:
     ],
 )
 def test_add_config_values_are_parsed_as_by_kafkas_tool(text: str, expected: dict[str, str]) -> None:
-    assert plan.parse_settings(text) == expected
+    assert plan.parse_configs(text) == expected
 
 
 @pytest.mark.parametrize("text", ["a", "a,=b", "a==", "a=[b,c,d=e", "k=[[1, 2], [3, 4]]"])
 def test_malformed_add_config_value_is_an_error(text: str) -> None:
     with pytest.raises(Setup, match="Invalid entity config"):
-        plan.parse_settings(text)
+        plan.parse_configs(text)
 
 
 def test_entity_names_and_types_are_paired_in_order() -> None:

@@ -6,7 +6,7 @@ import random
 import pytest
 
 from kcli.client.consumer.truncation import LogPosition
-from kcli.client.model import NewTopic, Partition, Setting, Topic, TopicPartition
+from kcli.client.model import ConfigEntry, NewTopic, Partition, Topic, TopicPartition
 from kcli.client.pipeline.decoding import FetchedBatch, own_records
 from kcli.commands.copy import journal, plan, schema_ids
 from kcli.commands.copy.comparison import compare
@@ -146,19 +146,19 @@ def test_copy_onto_itself_is_detected_by_topic_id() -> None:
 
 def test_target_topic_fits_the_broker_count_and_keeps_source_retention() -> None:
     own = {"min.insync.replicas": "2", "segment.ms": "5", "message.timestamp.type": "LogAppendTime"}
-    settings = [Setting(name, value, "DYNAMIC_TOPIC_CONFIG") for name, value in own.items()]
-    settings.append(Setting("retention.ms", "-1", "STATIC_BROKER_CONFIG"))
+    configs = [ConfigEntry(name, value, "DYNAMIC_TOPIC_CONFIG") for name, value in own.items()]
+    configs.append(ConfigEntry("retention.ms", "-1", "STATIC_BROKER_CONFIG"))
     source = Topic("a", "1", (Partition(0, 1, (1, 2, 3), (1, 2, 3)),))
     expected = NewTopic("b", 1, 1, configs={"min.insync.replicas": "1", "segment.ms": "5"})
-    assert plan.new_topic("b", source, settings, brokers=1) == expected
+    assert plan.new_topic("b", source, configs, brokers=1) == expected
     defaults = {"retention.ms": "1000", "message.timestamp.type": "LogAppendTime"}
-    assert plan.needed_overrides(settings, defaults) == {"retention.ms": "-1", "message.timestamp.type": "CreateTime"}
+    assert plan.needed_overrides(configs, defaults) == {"retention.ms": "-1", "message.timestamp.type": "CreateTime"}
 
 
 @pytest.mark.parametrize(("source_ms", "expected"), [("86400000", "86400000"), ("60000", None)])
 def test_a_new_topic_accepts_the_timestamps_that_the_source_accepts(source_ms: str, expected: str | None) -> None:
     defaults = {plan.AFTER_MAX: "3600000", plan.BEFORE_MAX: "3600000"}
-    overrides = plan.needed_overrides([Setting(plan.AFTER_MAX, source_ms, "DYNAMIC_TOPIC_CONFIG")], defaults)
+    overrides = plan.needed_overrides([ConfigEntry(plan.AFTER_MAX, source_ms, "DYNAMIC_TOPIC_CONFIG")], defaults)
     assert (overrides.get(plan.AFTER_MAX), overrides[plan.BEFORE_MAX]) == (expected, plan.NO_LIMIT)
 
 

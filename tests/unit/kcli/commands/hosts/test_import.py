@@ -10,7 +10,7 @@ import pytest
 from kcli.commands.hosts.plan import import_properties
 from kcli.errors import Failure
 from kcli.files import documents, yaml_edits
-from kcli.server_files import unknown_node_settings
+from kcli.server_files import unknown_node_configs
 from kcli_protocol.properties import parse
 from tests.support import datadriven
 
@@ -20,7 +20,7 @@ CLUSTER_ID = "8oKgTfwXTvOPGWGdX6gbcQ"
 def import_files(*files: import_properties.File) -> str:
     try:
         document, notes = import_properties.describe_nodes(
-            files, CLUSTER_ID, lambda name: not unknown_node_settings({name: ""}), is_new=True
+            files, CLUSTER_ID, lambda name: not unknown_node_configs({name: ""}), is_new=True
         )
     except Failure as failure:
         return "\n".join(failure.lines)

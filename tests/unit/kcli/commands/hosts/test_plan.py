@@ -184,7 +184,7 @@ def state_with(cluster: HostsCluster, host: Host, words: list[str]) -> HostState
     """Return the host state that the words of a `look` line describe."""
     old = dict(word.split("=", 1) for word in words if "=" in word)
     first = host.members[0]
-    before = host._replace(members=(first._replace(settings={**first.settings, **old}), *host.members[1:]))
+    before = host._replace(members=(first._replace(configs={**first.configs, **old}), *host.members[1:]))
     state = state_after_up(cluster, before, systemd="systemd" in words)
     for word in words:
         kind, _, value = word.partition(":")

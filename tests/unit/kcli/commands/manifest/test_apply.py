@@ -69,7 +69,7 @@ def freeze(place, other):
 
 
 def has_throttles(place):
-    return any("throttle" in name for settings in place.world.settings.values() for name in settings)
+    return any("throttle" in name for configs in place.world.configs.values() for name in configs)
 
 
 def when_creating_acls(place, lines):
@@ -135,7 +135,7 @@ def test_undo_reverts_a_concurrently_set_planned_value_but_no_other_config(place
     after_the_plan(place, "set orders segment.ms=2000 flush.ms=7")
     assert "topic-settings" in [change["step"] for change in place.data(*APPLY)["made"]]
     assert place.manifest(*UNDO)[2] == 0
-    assert place.world.settings["orders"] == {"segment.ms": "1000", "flush.ms": "7"}
+    assert place.world.configs["orders"] == {"segment.ms": "1000", "flush.ms": "7"}
 
 
 def test_apply_warns_if_an_acknowledged_change_is_not_visible_yet(place):
@@ -210,7 +210,7 @@ def test_undo_reads_cleanup_policies_that_an_earlier_release_recorded_in_another
     (entry,) = place.home.glob("kcli-kafka/journal/manifest/*.json")
     entry.write_text(entry.read_text().replace("compact,delete", "delete,compact"))
     place.manifest(*UNDO)
-    assert "cleanup.policy" not in place.world.settings["orders"]
+    assert "cleanup.policy" not in place.world.configs["orders"]
 
 
 def test_undo_leaves_another_topic_of_the_same_name_alone(place):

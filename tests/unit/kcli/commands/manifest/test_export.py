@@ -11,11 +11,11 @@ from kcli.client.model.acls import OPERATIONS, Acl, AclEntry, ResourcePattern
 from kcli.commands.manifest import render
 from kcli.commands.manifest.plan.document import document_of
 from kcli.manifests.cluster_state import read_state
+from kcli.manifests.configs_catalog import catalog
 from kcli.manifests.kinds.quotas import ENTITY_TYPES, parse_entity
 from kcli.manifests.model import Severity
 from kcli.manifests.notation import acl_sentences
 from kcli.manifests.plan import diff
-from kcli.manifests.settings_catalog import catalog
 from tests.support.manifest_texts import SCHEMA, read
 from tests.support.thorough import tries
 from tests.support.world import World
@@ -41,7 +41,7 @@ TOPIC_NAMES = st.sampled_from(["no", "null", "1.10", "007", "1e3", "1_000", "-",
 NUMBERS = st.integers(1, 2**63 - 1) | st.builds(
     int.__mul__, st.integers(1, 999), st.sampled_from([1000, 60_000, 1 << 20])
 )
-SETTINGS = st.fixed_dictionaries(
+CONFIGS = st.fixed_dictionaries(
     {},
     optional={
         "retention.ms": (NUMBERS | st.just(-1)).map(str),
@@ -81,7 +81,7 @@ def clusters(draw):
         st.dictionaries(TOPIC_NAMES, st.lists(st.integers(2, 3), min_size=1, max_size=2))
     ).items():
         world.add(name, [Partition(index, 1, (1, 2, 3)[:factor], (1,)) for index, factor in enumerate(factors)])
-        world.settings[name] = draw(SETTINGS)
+        world.configs[name] = draw(CONFIGS)
     world.acls = draw(st.sets(ACLS, max_size=6))
     world.quotas = draw(st.dictionaries(ENTITIES, RATES, max_size=3))
     credentials = st.dictionaries(st.sampled_from(["SCRAM-SHA-256", "SCRAM-SHA-512"]), st.sampled_from([4096, 8192]))

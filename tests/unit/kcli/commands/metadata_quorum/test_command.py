@@ -109,7 +109,7 @@ def test_client_configs_before_and_after_the_subcommand_are_merged(home: Path) -
     (home / "client").write_text("a=file\nb=file\n")
     line = "--command-config client --command-property a=before describe --status --command-property c=behind"
     assert cli.run(["metadata-quorum", *line.split()], obj=opened) == 0
-    assert seen[0].settings == {"a": "before", "b": "file", "c": "behind"}
+    assert seen[0].configs == {"a": "before", "b": "file", "c": "behind"}
 
 
 @pytest.mark.parametrize(

@@ -22,8 +22,8 @@ THROTTLES = "leader.replication.throttled.rate"
 CORDON_OF_3 = {"3": {"cordoned.log.dirs": "*"}}
 
 
-def set_settings(world: World) -> dict[str, dict[str, str]]:
-    return {resource: settings for resource, settings in world.settings.items() if settings}
+def set_configs(world: World) -> dict[str, dict[str, str]]:
+    return {resource: configs for resource, configs in world.configs.items() if configs}
 
 
 @pytest.fixture
@@ -120,12 +120,12 @@ def test_apply_can_be_resumed_after_a_signal(name: str, code: int, script: Scrip
     script(f"steps never\nat 4 signal {name}")
     data, ended = run_json("apply plan.json --throttle 9 --batch-size 2 --interval 1", script.world, tmp_path)
     assert (ended, data["outcome"], data["left"]) == (code, "interrupted", ORDERS)
-    assert {script.world.settings[broker][THROTTLES] for broker in "1234"} == {"9"}
+    assert {script.world.configs[broker][THROTTLES] for broker in "1234"} == {"9"}
     script("steps 2")
     entry = data["journal"]
     data, ended = run_json(f"apply {entry} --interval 1", script.world, tmp_path)
     assert (ended, data["outcome"], data["journal"], data["throttle"]) == (0, "done", entry, 9)
-    assert set_settings(script.world) == CORDON_OF_3
+    assert set_configs(script.world) == CORDON_OF_3
     run_json("rollback --interval 1", script.world, tmp_path)
     assert [partition.replicas for partition in script.world.topics["orders"].partitions] == [(3, 2), (2, 3), (3, 1)]
 
@@ -148,7 +148,7 @@ def test_apply_without_throttle_leaves_existing_throttles_unchanged(script: Scri
     _, err, _ = run(["reassign", "apply", "plan.json", "--interval", "1"], script.world, tmp_path)
     assert "Throttles are set on broker 1 and topic orders, and no reassignment is in progress." in err
     standing = {"1": {THROTTLES: "5"}, "orders": {"follower.replication.throttled.replicas": "0:4"}}
-    assert set_settings(script.world) == CORDON_OF_3 | standing
+    assert set_configs(script.world) == CORDON_OF_3 | standing
 
 
 def test_partitions_move_in_the_order_of_the_plan(world: World, tmp_path: Path) -> None:
@@ -160,45 +160,45 @@ def test_partitions_move_in_the_order_of_the_plan(world: World, tmp_path: Path) 
     assert [partition["partition"] for partition in recorded] == [2, 0, 1]
 
 
-def settings_at(polls: int, world: World, name: str) -> dict[str, str]:
+def configs_at(polls: int, world: World, name: str) -> dict[str, str]:
     """Return a dict that receives the configs of a broker or topic after `polls` more polls of the reassignments."""
-    settings = dict[str, str]()
-    world.later(polls, lambda: settings.update(world.settings[name]))
-    return settings
+    configs = dict[str, str]()
+    world.later(polls, lambda: configs.update(world.configs[name]))
+    return configs
 
 
 def test_only_the_moving_partitions_are_throttled(world: World, tmp_path: Path) -> None:
     run_json("drain 3 --plan-file plan.json", world, tmp_path)
-    first, second = settings_at(3, world, "orders"), settings_at(6, world, "orders")
+    first, second = configs_at(3, world, "orders"), configs_at(6, world, "orders")
     run_json("apply plan.json --throttle 9 --batch-size 1 --interval 1", world, tmp_path)
     assert ({*first.values()}, {*second.values()}) == ({"0:2,0:3", "0:1"}, {"1:2,1:3", "1:4"})
 
 
 def test_an_automatic_throttle_is_set_and_cleared(world: World, tmp_path: Path) -> None:
     run_json("drain 3 --plan-file plan.json", world, tmp_path)
-    settings = settings_at(3, world, "4")
+    configs = configs_at(3, world, "4")
     data, code = run_json("apply plan.json --throttle auto --interval 1", world, tmp_path)
-    assert (code, settings[THROTTLES], data["throttle"]) == (0, "10000000", 10_000_000)
-    assert set_settings(world) == CORDON_OF_3
+    assert (code, configs[THROTTLES], data["throttle"]) == (0, "10000000", 10_000_000)
+    assert set_configs(world) == CORDON_OF_3
 
 
 @pytest.mark.parametrize("option", ["", "--throttle=9", "--throttle=auto"])
 def test_running_apply_adopts_the_rate_of_the_throttle_command(option: str, world: World, tmp_path: Path) -> None:
     run_json("drain 3 --plan-file plan.json", world, tmp_path)
     world.later(3, lambda: run_json("throttle 5000", world, tmp_path))
-    of_broker, of_topic = settings_at(10, world, "4"), settings_at(10, world, "orders")
+    of_broker, of_topic = configs_at(10, world, "4"), configs_at(10, world, "orders")
     _, err, code = run(f"reassign apply plan.json --batch-size 1 --interval 1 {option}".split(), world, tmp_path)
     assert (code, err.count("The throttle was set to 5.0 kB/s by another command")) == (0, 1)
     assert (of_broker[THROTTLES], of_topic["follower.replication.throttled.replicas"]) == ("5000", "2:4")
-    assert set_settings(world) == CORDON_OF_3
+    assert set_configs(world) == CORDON_OF_3
 
 
 def test_throttle_changes_the_rate_of_the_moves_in_progress(script: Script, tmp_path: Path) -> None:
     script("steps never\nmove orders 0 +4 -3")
     data, code = run_json("throttle 80MB", script.world, tmp_path)
     assert (code, data) == (0, {"action": "throttle", "throttle": 80_000_000, "brokers": [2, 3, 4], "partitions": 1})
-    assert {script.world.settings[broker][THROTTLES] for broker in "234"} == {"80000000"}
-    assert script.world.settings["orders"]["follower.replication.throttled.replicas"] == "0:4"
+    assert {script.world.configs[broker][THROTTLES] for broker in "234"} == {"80000000"}
+    assert script.world.configs["orders"]["follower.replication.throttled.replicas"] == "0:4"
 
 
 @pytest.mark.parametrize(
@@ -214,7 +214,7 @@ def test_throttle_command_rejects_impossible_requests_without_changes(
     rate: str, message: str, world: World, tmp_path: Path
 ) -> None:
     _, err, code = run(["reassign", "throttle", rate], world, tmp_path)
-    assert (code, err.startswith(message), any(world.settings.values())) == (1, True, False)
+    assert (code, err.startswith(message), any(world.configs.values())) == (1, True, False)
 
 
 def test_abort_on_stops_a_run_if_other_partitions_become_under_replicated(script: Script, tmp_path: Path) -> None:
@@ -225,7 +225,7 @@ def test_abort_on_stops_a_run_if_other_partitions_become_under_replicated(script
     )
     assert (code, data["outcome"], data["underReplicated"]) == (1, "stopped", AUDIT)
     assert script.world.moves == {}
-    assert not any(THROTTLES in settings for settings in script.world.settings.values())
+    assert not any(THROTTLES in configs for configs in script.world.configs.values())
 
 
 def test_apply_continues_after_the_cluster_was_briefly_unreachable(script: Script, tmp_path: Path) -> None:
@@ -306,7 +306,7 @@ def test_rejected_reassignment_is_not_recorded_in_the_journal(script: Script, tm
     _, err, code = run(["reassign", "apply", "plan.json", "--throttle", "9", "--interval", "1"], script.world, tmp_path)
     assert (code, "Cluster authorization failed." in err) == (1, True)
     assert run_json("history", script.world, tmp_path)[0]["entries"] == []
-    assert not any(THROTTLES in settings for settings in script.world.settings.values())
+    assert not any(THROTTLES in configs for configs in script.world.configs.values())
 
 
 def test_apply_also_moves_replicas_between_log_directories(script: Script, tmp_path: Path) -> None:
@@ -337,7 +337,7 @@ def test_the_drain_of_a_disk_is_throttled_while_it_runs(throttle, rate, script, 
     script("dirs 2 /a /b\nsettle")
     run_json("drain 2:/a --plan-file plan.json", script.world, tmp_path)
     rates = []
-    script.world.later(3, lambda: rates.append(script.world.settings["2"].get(DIRECTORY_RATE)))
+    script.world.later(3, lambda: rates.append(script.world.configs["2"].get(DIRECTORY_RATE)))
     data, code = run_json(f"apply plan.json --throttle {throttle} --interval 1", script.world, tmp_path)
     assert (code, data["bytes"], rates) == (0, 3000, [rate])
-    assert set_settings(script.world) == {"2": {"cordoned.log.dirs": "/a"}}
+    assert set_configs(script.world) == {"2": {"cordoned.log.dirs": "/a"}}

@@ -43,18 +43,18 @@ def test_balance_does_not_refill_a_drained_broker_until_the_drain_is_ended(has_c
     if not has_cordons:
         script("refuse 31 incremental_alter_configs")
     reassign("drain 3 --yes --interval 1")
-    assert bool(script.world.settings.get("3")) == has_cordons
+    assert bool(script.world.configs.get("3")) == has_cordons
     assert 3 not in planned_brokers(reassign("balance"))
 
     assert reassign("drain 3 --end --yes") == {"action": "end-drain", "brokers": [3]}
-    assert not script.world.settings.get("3")
+    assert not script.world.configs.get("3")
     assert 3 in planned_brokers(reassign("balance"))
 
 
 def test_drain_end_is_a_dry_run_without_execute(script, reassign):
     reassign("drain 3 --yes --interval 1")
     reassign("drain 3 --end")
-    assert script.world.settings["3"] == {"cordoned.log.dirs": "*"}
+    assert script.world.configs["3"] == {"cordoned.log.dirs": "*"}
 
 
 def test_drain_end_rejects_a_broker_that_was_not_drained(script):

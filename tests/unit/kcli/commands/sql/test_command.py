@@ -23,8 +23,8 @@ def kcli(node, *args):
 
 def write(node, topic, records, partitions=1):
     """Create a topic and produce `records` (keyword arguments of `produce`) in batches of ten."""
-    settings = ("--partitions", str(partitions), "--config", "retention.ms=-1")
-    assert kcli(node, "topics", "--create", "--topic", topic, *settings) == 0
+    configs = ("--partitions", str(partitions), "--config", "retention.ms=-1")
+    assert kcli(node, "topics", "--create", "--topic", topic, *configs) == 0
     producer = Producer({"bootstrap.servers": node.bootstrap, "batch.num.messages": 10, "enable.idempotence": True})
     for record in records:
         producer.produce(topic, **record)

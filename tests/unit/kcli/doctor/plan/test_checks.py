@@ -239,7 +239,7 @@ def test_unread_records_past_their_retention_are_reported() -> None:
         (UnreadPartition("t", 0, 5, 0, 9, is_old=True, since_ms=NOW - 2 * DAY),),
     )
     topic_configs = {"t": {"cleanup.policy": "delete", "retention.ms": str(DAY)}}
-    assert findings("retention", groups=(late,), topic_settings=topic_configs)[0] == (
+    assert findings("retention", groups=(late,), topic_configs=topic_configs)[0] == (
         "critical: Records in 't' that group 'g' has not consumed are past their retention and may be deleted at any "
         "time."
     )

@@ -9,10 +9,10 @@ import pytest
 from kcli.client.model import (
     Broker,
     Cluster,
+    ConfigEntry,
     Partition,
     Quorum,
     QuorumReplica,
-    Setting,
     Topic,
     TopicDescription,
     TopicPartition,
@@ -35,7 +35,7 @@ from kcli.doctor.plan.capacity import HOUR_MS, measure_disk_space
 NOW, GB = 1_700_000_000_000, 10**9
 BROKERS = (1, 2, 3)
 SPOKEN = {0: (0, 13), 1: (4, 18), 3: (0, 13)}
-SETTINGS = {
+CONFIGS = {
     "offsets.topic.replication.factor": "3",
     "auto.leader.rebalance.enable": "true",
     "min.insync.replicas": "2",
@@ -88,9 +88,9 @@ def snapshot(seen_ms: int, earlier: EarlierSnapshots = EarlierSnapshots()) -> Sn
         controller_clock=ClockReading(1, now_ms + 1_500, now_ms, now_ms + 20),
         broker_clocks=tuple(ClockReading(node, now_ms + 900, now_ms - 3_000, now_ms) for node in BROKERS),
         topics=(topic("orders", 12), topic("just-made", 3), topic("__consumer_offsets", 50)),
-        topic_settings={"orders": EFFECTIVE, "just-made": EFFECTIVE},
-        broker_settings={
-            node: {name: Setting(name, value, "") for name, value in SETTINGS.items()} for node in BROKERS
+        topic_configs={"orders": EFFECTIVE, "just-made": EFFECTIVE},
+        broker_configs={
+            node: {name: ConfigEntry(name, value, "") for name, value in CONFIGS.items()} for node in BROKERS
         },
         directories=dict.fromkeys(BROKERS, (directory,)),
         groups=(

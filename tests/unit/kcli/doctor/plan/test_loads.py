@@ -16,7 +16,7 @@ WEEK = {"cleanup.policy": "delete", "retention.ms": "604800000", "retention.byte
 
 
 def cluster(
-    partitions: Sequence[tuple[tuple[int, ...], int, int]], racks: str = "---", settings: Mapping[str, str] = WEEK
+    partitions: Sequence[tuple[tuple[int, ...], int, int]], racks: str = "---", configs: Mapping[str, str] = WEEK
 ) -> Snapshot:
     """Return a snapshot with one topic, given each partition's replicas, size and write rate.
 
@@ -39,7 +39,7 @@ def cluster(
         0,
         cluster=Cluster("c", 1, tuple(brokers)),
         topics=(TopicDescription(Topic("orders", "", described), (), 1, {}),),
-        topic_settings={"orders": settings},
+        topic_configs={"orders": configs},
         directories={broker.id: (directory(broker.id),) for broker in brokers},
         rates={TopicPartition("orders", index): rate for index, (_, _, rate) in enumerate(partitions)},
     )
@@ -73,7 +73,7 @@ def test_skew_is_not_reported_if_it_is_small_or_no_plan_helps() -> None:
 
 
 @pytest.mark.parametrize(
-    ("settings", "expected"),
+    ("configs", "expected"),
     [
         ({}, ["At full retention, broker 2 needs 1.2 TB but has 1.0 TB."]),
         ({"retention.bytes": str(500 * GB)}, []),
@@ -86,10 +86,8 @@ def test_skew_is_not_reported_if_it_is_small_or_no_plan_helps() -> None:
         ({"retention.ms": "-1"}, []),
     ],
 )
-def test_capacity_check_projects_partition_size_at_full_retention(
-    settings: dict[str, str], expected: list[str]
-) -> None:
-    assert messages(cluster([((2,), 100 * GB, 2 * MB)], settings=WEEK | settings), "capacity") == expected
+def test_capacity_check_projects_partition_size_at_full_retention(configs: dict[str, str], expected: list[str]) -> None:
+    assert messages(cluster([((2,), 100 * GB, 2 * MB)], configs=WEEK | configs), "capacity") == expected
 
 
 def test_capacity_uses_a_short_traffic_sample_only_if_explicitly_requested() -> None:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcli.client.model import ConfigResource, Reassignment, Setting, TopicPartition
+from kcli.client.model import ConfigEntry, ConfigResource, Reassignment, TopicPartition
 from kcli.client.model.moves import LeftoverThrottles, TargetReplicas
 from kcli.errors import Refused
 from kcli.reassignments.plan import throttles
@@ -70,12 +70,12 @@ def test_throttled_replica_list_too_long_for_a_config_becomes_a_wildcard() -> No
 
 def test_only_explicitly_set_configs_count_as_leftover_throttles() -> None:
     rate = "leader.replication.throttled.rate"
-    settings: dict[ConfigResource, tuple[Setting, ...] | Refused] = {
-        ConfigResource("broker", "1"): (Setting(rate, "5", "DYNAMIC_BROKER_CONFIG"),),
-        ConfigResource("broker", "2"): (Setting(rate, "9223372036854775807", "DEFAULT_CONFIG"),),
+    configs: dict[ConfigResource, tuple[ConfigEntry, ...] | Refused] = {
+        ConfigResource("broker", "1"): (ConfigEntry(rate, "5", "DYNAMIC_BROKER_CONFIG"),),
+        ConfigResource("broker", "2"): (ConfigEntry(rate, "9223372036854775807", "DEFAULT_CONFIG"),),
         ConfigResource("broker", "3"): Refused(29),
-        ConfigResource("topic", "a"): (Setting(LEADERS, "0:1", "DYNAMIC_TOPIC_CONFIG"),),
-        ConfigResource("topic", "b"): (Setting(FOLLOWERS, "", "DYNAMIC_TOPIC_CONFIG"),),
-        ConfigResource("topic", "c"): (Setting("retention.ms", "5", "DYNAMIC_TOPIC_CONFIG"),),
+        ConfigResource("topic", "a"): (ConfigEntry(LEADERS, "0:1", "DYNAMIC_TOPIC_CONFIG"),),
+        ConfigResource("topic", "b"): (ConfigEntry(FOLLOWERS, "", "DYNAMIC_TOPIC_CONFIG"),),
+        ConfigResource("topic", "c"): (ConfigEntry("retention.ms", "5", "DYNAMIC_TOPIC_CONFIG"),),
     }
-    assert throttles.find_leftover(settings) == LeftoverThrottles((1,), ("a",))
+    assert throttles.find_leftover(configs) == LeftoverThrottles((1,), ("a",))

@@ -52,7 +52,7 @@ def basic(user_info):
 
 
 @pytest.mark.parametrize(
-    ("settings", "authorization"),
+    ("configs", "authorization"),
     [
         ({"sasl.jaas.config": 'M required username="broker" password="p";'}, None),
         ({URL: "https://ann:p%40ss@registry"}, basic("ann:p@ss")),
@@ -68,13 +68,13 @@ def basic(user_info):
         ({"bearer.auth.credentials.source": "STATIC_TOKEN", "bearer.auth.token": "t"}, "Bearer t"),
     ],
 )
-def test_authorization_header_is_built_from_confluent_client_configs(settings, authorization):
-    credentials = RegistryLogin({URL: "https://registry/"} | settings)
+def test_authorization_header_is_built_from_confluent_client_configs(configs, authorization):
+    credentials = RegistryLogin({URL: "https://registry/"} | configs)
     assert (credentials.urls, credentials.headers().get("Authorization")) == (("https://registry",), authorization)
 
 
 @pytest.mark.parametrize(
-    ("settings", "message"),
+    ("configs", "message"),
     [
         ({URL: "registry:8081"}, "Invalid url in schema.registry.url: registry:8081"),
         ({URL: "ftp://ann:secret@registry"}, "Invalid url in schema.registry.url: ftp://registry"),
@@ -86,9 +86,9 @@ def test_authorization_header_is_built_from_confluent_client_configs(settings, a
         ({"schema.registry.proxy.host": "proxy"}, "schema.registry.proxy.host needs a port"),
     ],
 )
-def test_invalid_registry_client_configs_are_rejected(settings, message):
+def test_invalid_registry_client_configs_are_rejected(configs, message):
     with pytest.raises(Setup) as error:
-        RegistryLogin({URL: "http://registry"} | settings)
+        RegistryLogin({URL: "http://registry"} | configs)
     assert error.value.message == message
 
 
@@ -117,8 +117,8 @@ def test_next_registry_instance_is_tried_after_a_retriable_http_status(status):
 
 def test_registry_requests_go_through_the_configured_proxy():
     with serving() as (url, direct), serving(STRING) as (proxy, requests):
-        settings = {"schema.registry.proxy.host": "127.0.0.1", "schema.registry.proxy.port": proxy.rpartition(":")[2]}
-        assert RegistryClient({URL: url} | settings).schema_by_id(1).text == '"string"'
+        configs = {"schema.registry.proxy.host": "127.0.0.1", "schema.registry.proxy.port": proxy.rpartition(":")[2]}
+        assert RegistryClient({URL: url} | configs).schema_by_id(1).text == '"string"'
     assert (requests, direct) == ([(f"{url}/schemas/ids/1", None)], [])
 
 

@@ -20,8 +20,8 @@ from kcli_schemas import InvalidSchema
 ID = "123e4567-e89b-12d3-a456-426614174000"
 
 
-def logical(underlying, name, /, **settings):
-    return {"type": underlying, "logicalType": name, **settings}
+def logical(underlying, name, /, **configs):
+    return {"type": underlying, "logicalType": name, **configs}
 
 
 def record(name, /, **fields):

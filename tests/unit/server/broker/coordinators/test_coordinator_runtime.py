@@ -13,15 +13,15 @@ import pytest
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import NodeId, TopicId
 from kcli_server.broker.coordinators.coordinator_runtime import (
+    CoordinatorConfig,
     CoordinatorRuntime,
-    CoordinatorSettings,
     CoordinatorShard,
     ShardState,
 )
 from kcli_server.broker.coordinators.coordinator_shard import StagedDecision
 from kcli_server.metadata.image import Topic
 from kcli_server.model.coordination import Cancel, Decision, Entry, Now, Producer, Respond, Timer
-from kcli_server.model.log_settings import LogSettings
+from kcli_server.model.log_configs import LogConfig
 from tests.sim.loop import simulate
 from tests.support.broker_partition import World, registered
 from tests.support.logs import FixedClock
@@ -61,12 +61,12 @@ class Sum:
 class Life(World):
     """A partition that this broker leads, and its shard."""
 
-    def __init__(self, *, followers: bool = False, settings: LogSettings | None = None, min_isr: int = 1) -> None:
-        super().__init__(settings)
+    def __init__(self, *, followers: bool = False, config: LogConfig | None = None, min_isr: int = 1) -> None:
+        super().__init__(config)
         self.isr = (1, 2) if followers else (1,)
         self.min_isr = min_isr
         self.effects: list[Any] = []
-        limits = CoordinatorSettings(load_bytes=100, commit_timeout_ms=5000)
+        limits = CoordinatorConfig(load_bytes=100, commit_timeout_ms=5000)
         self.shards: CoordinatorRuntime[Sum] = CoordinatorRuntime(
             "a", lambda _: Sum(), self.clock, limits, 1, lambda _, effect: self.effects.append(effect)
         )
@@ -195,7 +195,7 @@ async def test_append_below_min_isr_fails_and_leaves_state_unchanged() -> None:
 
 def test_oversized_coordinator_record_gives_unknown_server_error(caplog: pytest.LogCaptureFixture) -> None:
     async def main() -> None:
-        shard = await Life(settings=LogSettings(max_message_bytes=200)).lead()
+        shard = await Life(config=LogConfig(max_message_bytes=200)).lead()
         large = Decision((Entry(b"number", b"0" * 300),), 0)
         assert await refused(shard.decide(lambda core, _: large)) is ErrorCode.UNKNOWN_SERVER_ERROR
 
@@ -331,7 +331,7 @@ async def test_a_log_write_failure_closes_the_coordinator_shard() -> None:
 def test_adding_partitions_does_not_remap_coordinator_keys() -> None:
     """If keys were remapped, the coordinator's state would be lost, as in Apache Kafka after a restart."""
     shards: CoordinatorRuntime[Sum] = CoordinatorRuntime(
-        "a", lambda _: Sum(), FixedClock(), CoordinatorSettings(100, 5000), 50
+        "a", lambda _: Sum(), FixedClock(), CoordinatorConfig(100, 5000), 50
     )
     places = [shards.partition_for("a-group")]
     for number, count in ((1, 3), (1, 7), (2, 7)):
@@ -343,7 +343,7 @@ def test_adding_partitions_does_not_remap_coordinator_keys() -> None:
 
 
 async def test_coordinator_log_rolls_early_so_appends_do_not_wait_for_sync() -> None:
-    life = Life(settings=LogSettings(cleanup_policy=frozenset({"compact"}), segment_bytes=64 * 200))
+    life = Life(config=LogConfig(cleanup_policy=frozenset({"compact"}), segment_bytes=64 * 200))
     shard, log = await life.lead(), life.partition.log
     for _ in range(400):
         await shard.decide(lambda core, _: core.add(1))

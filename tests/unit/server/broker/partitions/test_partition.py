@@ -9,7 +9,7 @@ import pytest
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_server.broker.partitions.purgatory import DelayedFetch, ReplicationWait
 from kcli_server.log.partition_log import AppendOrigin
-from kcli_server.model.log_settings import LogSettings
+from kcli_server.model.log_configs import LogConfig
 from kcli_server.replication.partition_leader import ProposeIsr
 from tests.support.broker_partition import TWO, US, World, registered
 
@@ -248,10 +248,10 @@ async def test_delete_records_is_limited_to_the_high_watermark() -> None:
 
 
 async def test_delete_records_on_a_compacted_topic_is_a_policy_violation() -> None:
-    p = World(LogSettings(cleanup_policy=frozenset({"compact"}))).become()
+    p = World(LogConfig(cleanup_policy=frozenset({"compact"}))).become()
     assert code(lambda: p.delete_records(-1)) == ErrorCode.POLICY_VIOLATION
 
 
 async def test_records_of_a_topic_with_an_empty_cleanup_policy_are_deleted_on_request() -> None:
-    p = World(LogSettings(cleanup_policy=frozenset())).become()
+    p = World(LogConfig(cleanup_policy=frozenset())).become()
     assert p.delete_records(-1) == 0

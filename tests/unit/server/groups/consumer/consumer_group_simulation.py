@@ -17,8 +17,8 @@ from kcli_server.groups.consumer.consumer_group import ConsumerGroup
 from kcli_server.groups.consumer.consumer_group_heartbeat import HeartbeatCaller
 from kcli_server.groups.consumer.consumer_group_member import partitions_by_topic
 from kcli_server.groups.consumer.consumer_group_update import ResolveRegexes
+from kcli_server.groups.group_configs import GroupConfig
 from kcli_server.groups.group_coordinator_shard import GroupCoordinatorShard
-from kcli_server.groups.group_settings import GroupSettings
 from kcli_server.model.coordination import Decision
 from tests.unit.server.groups.classic_group_simulation import ClassicGroupSimulation
 
@@ -50,13 +50,13 @@ class Client:
 
 
 class ConsumerGroupSimulation(ClassicGroupSimulation):
-    def __init__(self, settings: GroupSettings | None = None, **topics: int) -> None:
+    def __init__(self, config: GroupConfig | None = None, **topics: int) -> None:
         self.topics: dict[str, Topic] = {}
         for name, count in topics.items():
             self.topics[name] = Topic(topic_id(name), dict.fromkeys(range(count)))
         self.clients: dict[str, Client] = {}
         self.hidden_topics = set[str]()  # topics that clients may not describe
-        super().__init__(settings)
+        super().__init__(config)
 
     def apply(self, decision: Decision[R]) -> R:
         response = super().apply(decision)
@@ -70,7 +70,7 @@ class ConsumerGroupSimulation(ClassicGroupSimulation):
         return response
 
     def create_shard(self) -> GroupCoordinatorShard:
-        return GroupCoordinatorShard(self.settings, lambda: self.topics)
+        return GroupCoordinatorShard(self.configs, lambda: self.topics)
 
     @property
     def group(self) -> ConsumerGroup:

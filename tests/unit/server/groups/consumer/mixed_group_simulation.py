@@ -7,7 +7,7 @@ from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import TopicIdPartition
 from kcli_protocol.messages.join_group import JoinGroupResponse
 from kcli_protocol.messages.sync_group import SyncGroupResponse
-from kcli_server.groups.group_settings import GroupSettings
+from kcli_server.groups.group_configs import GroupConfig
 from tests.unit.server.groups.consumer.consumer_group_simulation import ConsumerGroupSimulation
 
 MUST_REJOIN = (ErrorCode.REBALANCE_IN_PROGRESS, ErrorCode.ILLEGAL_GENERATION)
@@ -37,9 +37,9 @@ class MixedGroupSimulation(ConsumerGroupSimulation):
     `classics` has the classic clients by name, and `step` performs a classic client's next action.
     """
 
-    def __init__(self, settings: GroupSettings | None = None, **topics: int) -> None:
+    def __init__(self, config: GroupConfig | None = None, **topics: int) -> None:
         self.classics: dict[str, ClassicClient] = {}
-        super().__init__(settings, **topics)
+        super().__init__(config, **topics)
 
     def restart(self) -> None:
         for client in self.classics.values():

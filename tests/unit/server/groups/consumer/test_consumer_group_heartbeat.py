@@ -6,7 +6,7 @@ import pytest
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages.consumer_group_heartbeat import Assignment, ConsumerGroupHeartbeatResponse, TopicPartitions
-from kcli_server.groups.group_settings import ConsumerSettings, GroupSettings
+from kcli_server.groups.group_configs import ConsumerConfig, GroupConfig
 from kcli_server.model.coordination import Now
 from tests.unit.server.groups.consumer.consumer_group_simulation import ConsumerGroupSimulation, topic_id
 from tests.unit.server.groups.consumer.mixed_group_simulation import ClassicClient, MixedGroupSimulation
@@ -19,8 +19,8 @@ def assignment_of(*partitions: int) -> Assignment:
     return Assignment([TopicPartitions(T, list(partitions))] if partitions else [])
 
 
-def settings(max_size: int = 10, assignment_ms: int = 1_000) -> GroupSettings:
-    return GroupSettings(consumer=ConsumerSettings(max_size, assignment_ms=assignment_ms))
+def configs(max_size: int = 10, assignment_ms: int = 1_000) -> GroupConfig:
+    return GroupConfig(consumer=ConsumerConfig(max_size, assignment_ms=assignment_ms))
 
 
 def test_first_member_is_assigned_all_partitions_in_the_first_epoch() -> None:
@@ -155,7 +155,7 @@ def test_heartbeat_for_an_unknown_group_or_member_is_rejected() -> None:
 
 
 def test_a_full_group_rejects_new_members() -> None:
-    sim = ConsumerGroupSimulation(settings(max_size=1), t=1)
+    sim = ConsumerGroupSimulation(configs(max_size=1), t=1)
     sim.add_client("a")
     assert sim.heartbeat_error("b", 0, **JOIN) is ErrorCode.GROUP_MAX_SIZE_REACHED
     assert sim.heartbeat_error("a", 0, **JOIN) is ErrorCode.NONE
@@ -177,7 +177,7 @@ def test_a_clock_that_is_set_back_does_not_shorten_the_heartbeat_interval() -> N
 
 def test_the_assignment_interval_limits_new_assignments() -> None:
     """KIP-1263: when the interval is over, the coordinator computes the next assignment without a request."""
-    sim = ConsumerGroupSimulation(settings(assignment_ms=5_000), t=2)
+    sim = ConsumerGroupSimulation(configs(assignment_ms=5_000), t=2)
     sim.add_client("a")
     sim.add_client("b")
     assert sim.group.state_name == "Assigning"
@@ -286,7 +286,7 @@ def test_regex_subscription_tracks_new_topics_and_regex_changes() -> None:
 
 
 def test_unsubscribed_partitions_are_revoked_at_once() -> None:
-    sim = ConsumerGroupSimulation(settings(assignment_ms=60_000), t=1, u=1)
+    sim = ConsumerGroupSimulation(configs(assignment_ms=60_000), t=1, u=1)
     sim.add_client("a", topics=("t", "u"))
     sim.clients["a"].topics = ("u",)
     sim.run_rounds(2)

@@ -6,7 +6,7 @@ import pytest
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages.offset_fetch import OffsetFetchRequestGroup
-from kcli_server.groups.group_settings import ConsumerSettings, GroupSettings
+from kcli_server.groups.group_configs import ConsumerConfig, GroupConfig
 from tests.unit.server.groups.consumer.consumer_group_simulation import ConsumerGroupSimulation
 
 JOIN: dict[str, Any] = {"rebalance_timeout_ms": 60_000, "subscribed_topic_names": ["t"], "topic_partitions": []}
@@ -57,7 +57,7 @@ def test_members_fetch_offsets_with_their_current_epoch(member_id: str | None, e
 
 
 def test_empty_group_converts_between_classic_and_consumer_protocols() -> None:
-    sim = ConsumerGroupSimulation(GroupSettings(consumer=ConsumerSettings(upgrades=False, downgrades=False)), t=1)
+    sim = ConsumerGroupSimulation(GroupConfig(consumer=ConsumerConfig(upgrades=False, downgrades=False)), t=1)
     (member,) = sim.start_stable_group("c")
     with pytest.raises(
         Rejected, match=r"Cannot upgrade classic group g to .* because online upgrade is disabled\."

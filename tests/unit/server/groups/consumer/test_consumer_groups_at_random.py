@@ -7,7 +7,7 @@ import pytest
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import TopicIdPartition
-from kcli_server.groups.group_settings import ConsumerSettings, GroupSettings
+from kcli_server.groups.group_configs import ConsumerConfig, GroupConfig
 from tests.support.thorough import seeds
 from tests.unit.server.groups.consumer.consumer_group_simulation import Client, ConsumerGroupSimulation, poll_or_reset
 
@@ -100,8 +100,8 @@ EVENTS = {
 @pytest.mark.parametrize("seed", seeds(15, thorough=150))
 def test_random_events_never_give_a_partition_two_owners(seed: int) -> None:
     rng = Random(seed)
-    settings = GroupSettings(consumer=ConsumerSettings(assignment_ms=rng.choice([0, 1_000, 5_000])))
-    sim = ConsumerGroupSimulation(settings, t=rng.randrange(1, 6), u=rng.randrange(1, 6))
+    config = GroupConfig(consumer=ConsumerConfig(assignment_ms=rng.choice([0, 1_000, 5_000])))
+    sim = ConsumerGroupSimulation(config, t=rng.randrange(1, 6), u=rng.randrange(1, 6))
     for number in range(STEPS):
         (event,) = rng.choices(list(EVENTS), list(EVENTS.values()))
         event(sim, rng)

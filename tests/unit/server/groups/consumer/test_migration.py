@@ -10,7 +10,7 @@ import pytest
 from kcli_protocol import consumer_protocol as embedded
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages.leave_group import LeaveGroupRequest, MemberIdentity, MemberResponse
-from kcli_server.groups.group_settings import ConsumerSettings, GroupSettings
+from kcli_server.groups.group_configs import ConsumerConfig, GroupConfig
 from tests.support.thorough import seeds
 from tests.unit.server.groups.consumer.consumer_group_simulation import Client, poll_or_reset
 from tests.unit.server.groups.consumer.mixed_group_simulation import ClassicClient, MixedGroupSimulation
@@ -114,7 +114,7 @@ def test_a_classic_member_that_does_not_rejoin_in_time_is_removed() -> None:
 
 def test_upgraded_group_with_only_classic_members_gets_added_partitions() -> None:
     """Downgrades are disabled here, and classic members do not look for new partitions themselves."""
-    sim = MixedGroupSimulation(GroupSettings(consumer=ConsumerSettings(downgrades=False)), t=2)
+    sim = MixedGroupSimulation(GroupConfig(consumer=ConsumerConfig(downgrades=False)), t=2)
     add_classic_clients(sim, "a")
     run_rounds(sim)
     sim.clients["x"] = Client("x")
@@ -197,7 +197,7 @@ EVENTS = {add_member: 6, remove_member: 4, fail_over: 3, lose_an_append: 4, wait
 def test_random_protocol_migrations_never_give_a_partition_two_readers(seed: int) -> None:
     rng = Random(seed)
     sim = MixedGroupSimulation(
-        GroupSettings(consumer=ConsumerSettings(assignment_ms=rng.choice([0, 1_000]))), t=rng.randrange(1, 7)
+        GroupConfig(consumer=ConsumerConfig(assignment_ms=rng.choice([0, 1_000]))), t=rng.randrange(1, 7)
     )
     for number in range(STEPS):
         (event,) = rng.choices(list(EVENTS), list(EVENTS.values()))

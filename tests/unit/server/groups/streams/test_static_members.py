@@ -2,10 +2,10 @@
 
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.streams_group_heartbeat import Endpoint
-from kcli_server.groups.group_settings import GroupSettings, StreamsSettings
+from kcli_server.groups.group_configs import GroupConfig, StreamsConfig
 from tests.unit.server.groups.streams.streams_group_simulation import WORD_COUNT, StreamsGroupSimulation, task_fields
 
-AT_ONCE = GroupSettings(streams=StreamsSettings(initial_delay_ms=0, assignment_ms=0, max_size=2))
+AT_ONCE = GroupConfig(streams=StreamsConfig(initial_delay_ms=0, assignment_ms=0, max_size=2))
 JOIN = {"topology": WORD_COUNT, "rebalance_timeout_ms": 60_000, **task_fields(frozenset())}
 
 

@@ -12,13 +12,13 @@ from kcli_protocol.messages.offset_commit import (
 )
 from kcli_protocol.messages.offset_fetch import OffsetFetchRequestGroup
 from kcli_protocol.messages.streams_group_heartbeat import Endpoint, TaskIds
-from kcli_server.groups.group_settings import GroupSettings, StreamsSettings
+from kcli_server.groups.group_configs import GroupConfig, StreamsConfig
 from kcli_server.groups.streams.configured_topology import StreamsGroupStatus
 from kcli_server.groups.streams.streams_group_heartbeat import StreamsHeartbeatResult
 from tests.unit.server.groups.streams.streams_group_simulation import WORD_COUNT, StreamsGroupSimulation, StreamsThread
 
-AT_ONCE = GroupSettings(streams=StreamsSettings(initial_delay_ms=0, assignment_ms=0))
-STANDBYS = GroupSettings(streams=StreamsSettings(initial_delay_ms=0, assignment_ms=0, standbys=1))
+AT_ONCE = GroupConfig(streams=StreamsConfig(initial_delay_ms=0, assignment_ms=0))
+STANDBYS = GroupConfig(streams=StreamsConfig(initial_delay_ms=0, assignment_ms=0, standbys=1))
 NO_TASKS = {"active_tasks": [], "standby_tasks": [], "warmup_tasks": []}
 
 
@@ -312,6 +312,6 @@ def test_changed_standby_replica_config_causes_a_new_assignment() -> None:
     sim.add_thread("a")
     sim.add_thread("b")
     sim.run_thread_rounds()
-    sim.shard.settings_by_type["streams"] = lambda group_id: STANDBYS.streams
+    sim.shard.configs_by_type["streams"] = lambda group_id: STANDBYS.streams
     sim.run_thread_rounds()
     assert sim.running_tasks() == {"a": "a0_0 s1_0", "b": "a1_0"}

@@ -6,7 +6,7 @@ from random import Random
 import pytest
 
 from kcli_protocol.errors import ErrorCode, Rejected
-from kcli_server.groups.group_settings import GroupSettings, StreamsSettings
+from kcli_server.groups.group_configs import GroupConfig, StreamsConfig
 from kcli_server.groups.streams.tasks import Role
 from tests.support.thorough import seeds
 from tests.unit.server.groups.streams.streams_group_simulation import StreamsGroupSimulation, StreamsThread
@@ -91,7 +91,7 @@ def test_no_task_runs_twice_and_finally_all_tasks_run(seed: int) -> None:
     rng = Random(seed)
     delays = {"initial_delay_ms": rng.choice([0, 3_000]), "assignment_ms": rng.choice([0, 1_000])}
     sim = StreamsGroupSimulation(
-        GroupSettings(streams=StreamsSettings(**delays, standbys=rng.randrange(3))), lines=rng.randrange(1, 7)
+        GroupConfig(streams=StreamsConfig(**delays, standbys=rng.randrange(3))), lines=rng.randrange(1, 7)
     )
     poll_or_reset(sim, sim.threads.setdefault("m0", StreamsThread("m0", "p0")))
     for number in range(STEPS):

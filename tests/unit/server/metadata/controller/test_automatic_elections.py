@@ -7,7 +7,7 @@ from kcli_server.metadata.controller.elect_leaders import elect_preferred_leader
 from kcli_server.metadata.delta import apply_records
 from kcli_server.metadata.image import RECOVERING
 from kcli_server.metadata.metadata_records import ConfigRecord
-from kcli_server.model.settings.definition import ResourceType
+from kcli_server.model.configs.definition import ResourceType
 from tests.unit.server.metadata.controller.partition_images import ONE, TWO, ZERO, changed, image, partition
 
 UNCLEAN = "unclean.leader.election.enable"

@@ -34,7 +34,7 @@ def register(controller: RandomController, registration: BrokerRegistrationReque
     epoch = BrokerEpoch(controller.image.offset + 1)
     decision = brokers.register_broker(
         controller.image,
-        controller.static_settings,
+        controller.static_configs,
         registration,
         cluster_id=CLUSTER,
         new_epoch=epoch,
@@ -60,7 +60,7 @@ def single() -> RandomController:
 def beat(controller: RandomController, broker: NodeId = ZERO, **wants: object) -> BrokerHeartbeatResponse:
     fields: dict[str, object] = {"current_metadata_offset": controller.image.offset, **wants}
     heartbeat_request = BrokerHeartbeatRequest(broker, controller.image.brokers[broker].epoch, **fields)  # type: ignore[arg-type]
-    decision = brokers.broker_heartbeat(controller.image, controller.static_settings, heartbeat_request)
+    decision = brokers.broker_heartbeat(controller.image, controller.static_configs, heartbeat_request)
     controller.append(decision.records)
     return decision.response
 
@@ -358,7 +358,7 @@ def test_broker_restart_applied_in_portions_equals_restart_at_once(
     register(restarted_at_once, registration)
     for piece in brokers.prepare_restart(
         restarted_in_portions.image,
-        restarted_in_portions.static_settings,
+        restarted_in_portions.static_configs,
         registration,
         cluster_id=CLUSTER,
         session_alive=False,
@@ -373,7 +373,7 @@ def test_broker_restart_applied_in_portions_equals_restart_at_once(
         epoch = controller.image.brokers[ZERO].epoch
         heartbeat = BrokerHeartbeatRequest(ZERO, epoch, current_metadata_offset=controller.image.offset)
         for piece in (
-            brokers.prepare_unfencing(controller.image, controller.static_settings, heartbeat)
+            brokers.prepare_unfencing(controller.image, controller.static_configs, heartbeat)
             if controller is restarted_in_portions
             else ()
         ):

@@ -7,8 +7,8 @@ from kcli_server.metadata import metadata_records as records
 from kcli_server.metadata.controller.cluster_reset import RECORDS_PER_DECISION, reset_cluster
 from kcli_server.metadata.delta import apply_records
 from kcli_server.metadata.image import Image
+from kcli_server.model.configs.definition import ResourceType
 from kcli_server.model.features import ELR_VERSION, LEVELS, METADATA_VERSION
-from kcli_server.model.settings.definition import ResourceType
 
 NODE = records.UserScramCredentialRecord("node", 2, b"salt", b"stored", b"server", 4096)
 ADMIN = replace(NODE, name="admin")

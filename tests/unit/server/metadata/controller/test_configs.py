@@ -15,7 +15,7 @@ from kcli_protocol.messages.incremental_alter_configs import (
 from kcli_server.metadata import metadata_records as r
 from kcli_server.metadata.controller import configs
 from kcli_server.metadata.controller.configs import MAX_VALUE_BYTES, Operation
-from kcli_server.model.settings.definition import ResourceType
+from kcli_server.model.configs.definition import ResourceType
 from tests.unit.server.metadata.random_controller import RandomController
 
 TOPIC, BROKER, GROUP, METRICS = (
@@ -44,7 +44,7 @@ def alter(
     controller: RandomController, *entries: AlterConfigsResource, dry: bool = False
 ) -> Sequence[AlterConfigsResourceResponse]:
     decision = configs.alter_configs_incrementally(
-        controller.image, controller.static_settings, IncrementalAlterConfigsRequest(entries, dry)
+        controller.image, controller.static_configs, IncrementalAlterConfigsRequest(entries, dry)
     )
     controller.append(decision.records)
     return decision.response.responses
@@ -55,7 +55,7 @@ def replace(
 ) -> legacy.AlterConfigsResourceResponse:
     entries = [legacy.AlterableConfig(key.replace("_", "."), value) for key, value in values.items()]
     request = legacy.AlterConfigsRequest([legacy.AlterConfigsResource(kind, name, entries)])
-    decision = configs.replace_configs(controller.image, controller.static_settings, request)
+    decision = configs.replace_configs(controller.image, controller.static_configs, request)
     controller.append(decision.records)
     (response,) = decision.response.responses
     return response
@@ -77,7 +77,7 @@ def test_incremental_alter_configs_sets_and_deletes_single_configs(controller: R
 
 
 def test_compaction_lags_of_a_topic_are_checked_against_the_broker_defaults(controller: RandomController) -> None:
-    controller.static_settings = {**controller.static_settings, "log.cleaner.max.compaction.lag.ms": "3600000"}
+    controller.static_configs = {**controller.static_configs, "log.cleaner.max.compaction.lag.ms": "3600000"}
     (response,) = alter(controller, resource(TOPIC, "a", ("min.compaction.lag.ms", SET, "7200000")))
     message = "conflict topic config setting min.compaction.lag.ms (7200000) > max.compaction.lag.ms (3600000)"
     assert (response.error_code, response.error_message) == (ErrorCode.INVALID_CONFIG, message)
@@ -110,7 +110,7 @@ def test_append_and_subtract_change_a_list_config(controller: RandomController) 
 
 
 def test_config_append_starts_from_the_brokers_static_value(controller: RandomController) -> None:
-    controller.static_settings["log.cleanup.policy"] = "compact"
+    controller.static_configs["log.cleanup.policy"] = "compact"
     alter(controller, resource(BROKER, "", ("log.cleanup.policy", APPEND, "delete")))
     assert controller.image.config(BROKER, "")["log.cleanup.policy"] == "compact,delete"
 

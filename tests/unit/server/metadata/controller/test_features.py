@@ -11,7 +11,7 @@ from kcli_server.metadata import metadata_records as r
 from kcli_server.metadata.controller import features
 from kcli_server.metadata.controller.controller_result import ControllerResult
 from kcli_server.metadata.controller.features import QuorumVersions, Upgrade
-from kcli_server.model.settings.definition import ResourceType
+from kcli_server.model.configs.definition import ResourceType
 from tests.unit.server.metadata.random_controller import RandomController
 
 UP, DOWN, UNSAFE = Upgrade.UPGRADE, Upgrade.SAFE_DOWNGRADE, Upgrade.UNSAFE_DOWNGRADE
@@ -25,7 +25,7 @@ def update(controller: RandomController, *updates: tuple[str, int, int], dry: bo
         validate_only=dry,
     )
     decision = features.update_features(
-        controller.image, controller.static_settings, request, node_id=NodeId(0), quorum=STATIC
+        controller.image, controller.static_configs, request, node_id=NodeId(0), quorum=STATIC
     )
     controller.append(decision.records)
     return decision.response
@@ -69,7 +69,7 @@ def test_update_features_with_validate_only_changes_nothing() -> None:
 def test_enabling_eligible_leader_replicas_sets_min_insync_replicas_for_the_cluster() -> None:
     controller = RandomController(0, elr=False)
     controller.add_brokers(1)
-    controller.static_settings["min.insync.replicas"] = "2"
+    controller.static_configs["min.insync.replicas"] = "2"
     controller.append((r.ConfigRecord(ResourceType.BROKER, "1", "min.insync.replicas", "3"),))
     update(controller, (ELR, 1, UP))
     assert controller.batches[-1][1] == (

@@ -13,7 +13,7 @@ from kcli_protocol.messages.assign_replicas_to_dirs import (
     RequestPartitionData,
     RequestTopicData,
 )
-from kcli_server.metadata import settings_lookup
+from kcli_server.metadata import configs_lookup
 from kcli_server.metadata.controller import leader_election
 from kcli_server.metadata.controller.replica_directories import assign_directories
 from kcli_server.metadata.delta import apply_records
@@ -22,7 +22,7 @@ from kcli_server.metadata.metadata_records import PartitionChangeRecord, Partiti
 from tests.unit.server.metadata.controller.partition_images import ONE, TOPIC, ZERO, after, changed, directory, image
 from tests.unit.server.metadata.controller.partition_images import partition as made
 
-STATIC: settings_lookup.StaticSettings = {}
+STATIC: configs_lookup.StaticConfigs = {}
 REPLACED = DirectoryId(UUID(int=999))  # a disk that the broker no longer has
 
 

@@ -18,7 +18,7 @@ from kcli_protocol.messages.delete_topics import DeletableTopicResult, DeleteTop
 from kcli_server.metadata import metadata_records as r
 from kcli_server.metadata.controller import topics
 from kcli_server.metadata.controller.topics import MAX_PARTITIONS_A_REQUEST
-from kcli_server.model.settings.definition import ResourceType
+from kcli_server.model.configs.definition import ResourceType
 from tests.unit.server.metadata.random_controller import RandomController
 
 ABSENT = UUID(int=777)
@@ -50,7 +50,7 @@ def create(
     controller: RandomController, *creatable: CreatableTopic, validate_only: bool = False
 ) -> Sequence[CreatableTopicResult]:
     request = CreateTopicsRequest(creatable, validate_only=validate_only)
-    decision = topics.create_topics(controller.image, controller.static_settings, request, ids(), lambda stop: 0)
+    decision = topics.create_topics(controller.image, controller.static_configs, request, ids(), lambda stop: 0)
     controller.append(decision.records)
     return decision.response.topics
 
@@ -108,7 +108,7 @@ def test_validate_only_writes_nothing_and_returns_the_same_response(controller: 
 
 
 def test_partition_count_and_replication_factor_default_to_broker_configs(controller: RandomController) -> None:
-    controller.static_settings |= {"num.partitions": "3", "default.replication.factor": "2"}
+    controller.static_configs |= {"num.partitions": "3", "default.replication.factor": "2"}
     (result,) = create(controller, wanted("first", -1, -1))
     assert (result.num_partitions, result.replication_factor) == (3, 2)
 

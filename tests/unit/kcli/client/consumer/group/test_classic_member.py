@@ -19,30 +19,30 @@ from kcli.client.consumer.group.effects import (
     StopReading,
     SyncGroup,
 )
+from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.consumer.group.group_requests import JoinResult, MemberEpoch
-from kcli.client.consumer.group.group_settings import GroupSettings
 from kcli.client.consumer.group.member_metadata import MemberSubscription, encode_assignment, encode_subscription
 from kcli.client.model import TopicPartition
 from kcli.errors import Failure
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
-SETTINGS = GroupSettings("g", reset="earliest")
+CONFIGS = GroupConfig("g", reset="earliest")
 T0, T1 = TopicPartition("t", 0), TopicPartition("t", 1)
 ME = MemberEpoch("me", 1)
 NODE = 7
 
 
-def joining(settings: GroupSettings = SETTINGS) -> ClassicMember:
+def joining(config: GroupConfig = CONFIGS) -> ClassicMember:
     """Return a member whose first JoinGroup is in flight."""
-    member = ClassicMember(settings, ["t"])
+    member = ClassicMember(config, ["t"])
     assert member.on_time(0) == [FindCoordinator()]
     assert member.on_coordinator(0, 0, NODE) == [JoinGroup("", ("t",))]
     return member
 
 
-def stable(settings: GroupSettings = SETTINGS, *held: tuple[str, int]) -> ClassicMember:
+def stable(config: GroupConfig = CONFIGS, *held: tuple[str, int]) -> ClassicMember:
     """Return a stable member that reads its partitions from offset 10; the time is 0."""
-    member, partitions = joining(settings), held or (T0,)
+    member, partitions = joining(config), held or (T0,)
     assert member.on_joined(0, JoinResult(0, ME, False, ())) == [SyncGroup(ME, {})]
     assert member.on_synced(0, 0, encode_assignment(partitions)) == [FetchOffsets(tuple(partitions))]
     assert member.on_committed_offsets(0, 0, dict.fromkeys(partitions, 10)) == [
@@ -73,14 +73,14 @@ def test_group_leader_assigns_partitions_after_fetching_metadata() -> None:
 
 @pytest.mark.parametrize(("reset", "start"), [("earliest", EARLIEST), ("latest", LATEST)])
 def test_partition_without_committed_offset_follows_auto_offset_reset(reset: str, start: int) -> None:
-    member = joining(SETTINGS._replace(reset=reset))
+    member = joining(CONFIGS._replace(reset=reset))
     member.on_joined(0, JoinResult(0, ME, False, ()))
     member.on_synced(0, 0, encode_assignment([T0, T1]))
     assert member.on_committed_offsets(0, 0, {T0: 5, T1: -1}) == [StartReading({T0: 5, T1: start})]
 
 
 def test_missing_committed_offset_fails_with_auto_offset_reset_none() -> None:
-    member = joining(SETTINGS._replace(reset="none"))
+    member = joining(CONFIGS._replace(reset="none"))
     member.on_joined(0, JoinResult(0, ME, False, ()))
     member.on_synced(0, 0, encode_assignment([T0]))
     (effect,) = member.on_committed_offsets(0, 0, {T0: -1})
@@ -143,7 +143,7 @@ def test_rebalance_waits_for_in_flight_commit_then_commits_newer_offsets() -> No
 
 
 def test_without_auto_commit_nothing_is_ever_committed() -> None:
-    member = stable(SETTINGS._replace(auto_commit=False))
+    member = stable(CONFIGS._replace(auto_commit=False))
     member.mark_read({T0: 12})
     assert member.on_heartbeat(3000, 27) == [StopReading(frozenset({T0})), JoinGroup("me", ("t",))]
 
@@ -222,7 +222,7 @@ def test_leave_group_is_sent_even_if_final_commit_gets_unknown_member_id() -> No
 
 
 def test_a_static_member_commits_and_does_not_leave() -> None:
-    member = stable(SETTINGS._replace(instance="i"))
+    member = stable(CONFIGS._replace(instance="i"))
     member.mark_read({T0: 12})
     assert member.leave(10) == [CommitOffsets(ME, {T0: 12})]
     assert member.on_commit(11, {T0: 0}, {T0: 12}) == []
@@ -236,7 +236,7 @@ def test_member_that_never_joined_sends_no_leave_group() -> None:
 
 
 def test_commit_error_for_deleted_topic_does_not_block_the_rebalance() -> None:
-    member = stable(SETTINGS, T0, T1)
+    member = stable(CONFIGS, T0, T1)
     member.mark_read({T0: 12, T1: 12})
     member.on_heartbeat(3000, 27)
     assert member.on_commit(3001, {T0: 0, T1: 3}, {T0: 12, T1: 12})[0] == StopReading(frozenset({T0, T1}))
@@ -273,7 +273,7 @@ def test_revocation_waits_while_a_record_is_being_processed() -> None:
 
 def test_initial_position_is_committed_without_records() -> None:
     """Without this commit the next member would start at the latest offset, and miss the records before it."""
-    member = joining(SETTINGS._replace(reset="latest"))
+    member = joining(CONFIGS._replace(reset="latest"))
     member.on_joined(0, JoinResult(0, ME, False, ()))
     member.on_synced(0, 0, encode_assignment([T0]))
     assert member.on_committed_offsets(0, 0, {T0: -1}) == [StartReading({T0: LATEST})]
@@ -299,7 +299,7 @@ def test_unstable_offset_commit_is_retried_and_reported_once() -> None:
 
 
 def test_long_unavailable_coordinator_is_reported_once_with_its_reason() -> None:
-    member = ClassicMember(SETTINGS, ["t"])
+    member = ClassicMember(CONFIGS, ["t"])
     effects, now = list[Effect](), 0.0
     while now < 10_000:
         assert member.on_time(now) == [FindCoordinator()]

@@ -12,12 +12,12 @@ from kcli.client.consumer.group.effects import (
     StartReading,
     StopReading,
 )
+from kcli.client.consumer.group.group_configs import CONSUMER, GroupConfig
 from kcli.client.consumer.group.group_requests import MemberEpoch
-from kcli.client.consumer.group.group_settings import CONSUMER, GroupSettings
 from kcli.client.model import TopicPartition
 from kcli_protocol.special_timestamps import EARLIEST
 
-SETTINGS = GroupSettings("g", reset="earliest", protocol=CONSUMER)
+CONFIGS = GroupConfig("g", reset="earliest", protocol=CONSUMER)
 T0, T1, T2 = (TopicPartition("t", number) for number in range(3))
 NODE, BEAT_MS = 7, 3000
 NO_PARTITIONS = frozenset[tuple[str, int]]()
@@ -31,9 +31,9 @@ def report(epoch: int, *owned: tuple[str, int]) -> ConsumerHeartbeat:
     return ConsumerHeartbeat(at(epoch), ("t",), frozenset(owned))
 
 
-def joined(settings: GroupSettings = SETTINGS, *held: tuple[str, int]) -> ConsumerProtocolMember:
+def joined(config: GroupConfig = CONFIGS, *held: tuple[str, int]) -> ConsumerProtocolMember:
     """Return a member that reads `held` from offset 10 and has acknowledged that assignment; the time is 0."""
-    member, partitions = ConsumerProtocolMember(settings, ["t"], "me"), frozenset(held or (T0, T1))
+    member, partitions = ConsumerProtocolMember(config, ["t"], "me"), frozenset(held or (T0, T1))
     assert member.on_time(0) == [FindCoordinator()]
     assert member.on_coordinator(0, 0, NODE) == [report(0)]
     restore = FetchOffsets(tuple(sorted(partitions)))
@@ -45,7 +45,7 @@ def joined(settings: GroupSettings = SETTINGS, *held: tuple[str, int]) -> Consum
 
 
 def test_partition_without_committed_offset_follows_auto_offset_reset() -> None:
-    member = ConsumerProtocolMember(SETTINGS, ["t"], "me")
+    member = ConsumerProtocolMember(CONFIGS, ["t"], "me")
     member.on_time(0)
     member.on_coordinator(0, 0, NODE)
     member.on_consumer_heartbeat(0, 0, None, 1, BEAT_MS, frozenset({T0, T1}))
@@ -72,14 +72,14 @@ def test_a_revoked_partition_is_committed_and_released_while_the_others_are_cons
 
 
 def test_a_new_partition_is_added_without_stopping_the_others() -> None:
-    member = joined(SETTINGS, T0)
+    member = joined(CONFIGS, T0)
     member.on_time(BEAT_MS)
     assert member.on_consumer_heartbeat(BEAT_MS, 0, None, 2, BEAT_MS, frozenset({T0, T1})) == [FetchOffsets((T1,))]
     assert member.on_committed_offsets(BEAT_MS, 0, {T1: 4}) == [StartReading({T1: 4}), report(2, T0, T1)]
 
 
 def test_offsets_fetched_for_an_already_revoked_partition_are_ignored() -> None:
-    member = joined(SETTINGS, T0)
+    member = joined(CONFIGS, T0)
     member.on_time(BEAT_MS)
     member.on_consumer_heartbeat(BEAT_MS, 0, None, 2, BEAT_MS, frozenset({T0, T1}))
     member.on_time(2 * BEAT_MS)
@@ -91,7 +91,7 @@ def test_unresolved_assignment_triggers_an_early_heartbeat() -> None:
     member = joined()
     member.on_time(BEAT_MS)
     member.on_consumer_heartbeat(BEAT_MS, 0, None, 2, BEAT_MS, None)
-    assert member.next_ms == BEAT_MS + SETTINGS.backoff_ms
+    assert member.next_ms == BEAT_MS + CONFIGS.backoff_ms
 
 
 def test_fenced_member_rejoins_with_the_same_member_id() -> None:
@@ -117,7 +117,7 @@ def test_commit_is_retried_with_new_epoch_after_stale_member_epoch() -> None:
 
 def test_leaving_member_commits_then_sends_leave_heartbeat() -> None:
     for instance, epoch in ((None, -1), ("i", -2)):
-        member = joined(SETTINGS._replace(instance=instance))
+        member = joined(CONFIGS._replace(instance=instance))
         member.mark_read({T0: 12})
         assert member.leave(5) == [CommitOffsets(at(1), {T0: 12})]
         assert member.on_commit(6, {T0: 0}, {T0: 12}) == [ConsumerHeartbeat(at(epoch), (), NO_PARTITIONS)]
@@ -126,7 +126,7 @@ def test_leaving_member_commits_then_sends_leave_heartbeat() -> None:
 
 
 def test_member_that_never_joined_leaves_without_a_request() -> None:
-    member = ConsumerProtocolMember(SETTINGS, ["t"], "me")
+    member = ConsumerProtocolMember(CONFIGS, ["t"], "me")
     assert member.leave(0) == []
     assert member.has_left
 

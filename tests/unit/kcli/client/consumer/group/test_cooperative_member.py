@@ -14,12 +14,12 @@ from kcli.client.consumer.group.effects import (
     StopReading,
     SyncGroup,
 )
+from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.consumer.group.group_requests import JoinResult, MemberEpoch
-from kcli.client.consumer.group.group_settings import GroupSettings
 from kcli.client.consumer.group.member_metadata import COOPERATIVE, encode_assignment
 from kcli.client.model import TopicPartition
 
-SETTINGS = GroupSettings("g", reset="earliest", assignors=(COOPERATIVE,))
+CONFIGS = GroupConfig("g", reset="earliest", assignors=(COOPERATIVE,))
 T0, T1, T2 = (TopicPartition("t", number) for number in range(3))
 
 
@@ -34,7 +34,7 @@ def joined(member: CooperativeMember, generation: int) -> None:
 
 def stable() -> CooperativeMember:
     """Return a member of generation 1 that reads T0 and T1."""
-    member = CooperativeMember(SETTINGS, ["t"])
+    member = CooperativeMember(CONFIGS, ["t"])
     assert member.on_time(0) == [FindCoordinator()]
     assert member.on_coordinator(0, 0, 7) == [JoinGroup("", ("t",))]
     joined(member, 1)

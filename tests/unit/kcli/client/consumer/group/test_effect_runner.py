@@ -6,15 +6,15 @@ from kcli.client.connection import Connection
 from kcli.client.consumer.group.classic_member import ClassicMember
 from kcli.client.consumer.group.effect_runner import CoordinatorRequests
 from kcli.client.consumer.group.effects import ConsumerHeartbeat, Heartbeat, JoinGroup, SyncGroup
+from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.consumer.group.group_requests import MemberEpoch
-from kcli.client.consumer.group.group_settings import GroupSettings
 from kcli.client.pipeline.network import Network
 from kcli_protocol.messages.consumer_group_heartbeat import ConsumerGroupHeartbeatRequest, TopicPartitions
 from kcli_protocol.messages.heartbeat import HeartbeatRequest
 from kcli_protocol.messages.metadata import MetadataResponse, MetadataResponseTopic
 from kcli_protocol.messages.sync_group import SyncGroupRequest, SyncGroupRequestAssignment
 
-SETTINGS = GroupSettings("g", instance="i", rack="here", remote_assignor="uniform")
+CONFIGS = GroupConfig("g", instance="i", rack="here", remote_assignor="uniform")
 ME = MemberEpoch("me", 5)
 
 
@@ -22,7 +22,7 @@ def message(request: JoinGroup | SyncGroup | Heartbeat | ConsumerHeartbeat) -> o
     with Network(Connection((("h", 1),), {})) as network:
         network.topology.update(MetadataResponse(topics=[MetadataResponseTopic(0, "t", UUID(int=5))]), whole=True)
         pump = CoordinatorRequests(
-            network, SETTINGS, ClassicMember(SETTINGS, ["t"]), lambda event: None, lambda offsets, error: None
+            network, CONFIGS, ClassicMember(CONFIGS, ["t"]), lambda event: None, lambda offsets, error: None
         )
         return pump._message(request)
 

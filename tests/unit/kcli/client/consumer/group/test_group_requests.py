@@ -3,8 +3,8 @@
 import pytest
 
 from kcli.client.consumer.group import group_requests
+from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.consumer.group.group_requests import JoinResult, MemberEpoch
-from kcli.client.consumer.group.group_settings import GroupSettings
 from kcli.client.model import TopicPartition
 from kcli_protocol.messages.join_group import (
     JoinGroupRequest,
@@ -29,7 +29,7 @@ from kcli_protocol.messages.offset_fetch import (
     OffsetFetchResponseTopic,
 )
 
-SETTINGS = GroupSettings("g", instance="i", stable=True)
+CONFIGS = GroupConfig("g", instance="i", stable=True)
 ME = MemberEpoch("me", 5)
 OFFSETS = {TopicPartition("b", 1): 7, TopicPartition("a", 0): 9, TopicPartition("b", 0): 3}
 
@@ -37,8 +37,8 @@ OFFSETS = {TopicPartition("b", 1): 7, TopicPartition("a", 0): 9, TopicPartition(
 def test_join_group_and_leave_group_requests_have_the_member_fields() -> None:
     protocols = [JoinGroupRequestProtocol("range", b"abc"), JoinGroupRequestProtocol("roundrobin", b"abc")]
     expected = JoinGroupRequest("g", 45_000, 300_000, "me", "i", "consumer", protocols)
-    assert group_requests.join_request(SETTINGS, "me", dict.fromkeys(("range", "roundrobin"), b"abc")) == expected
-    assert group_requests.leave_request(SETTINGS, ME) == LeaveGroupRequest("g", "me", [MemberIdentity("me")])
+    assert group_requests.join_request(CONFIGS, "me", dict.fromkeys(("range", "roundrobin"), b"abc")) == expected
+    assert group_requests.leave_request(CONFIGS, ME) == LeaveGroupRequest("g", "me", [MemberIdentity("me")])
 
 
 @pytest.mark.parametrize(("leader", "skip"), [("me", False), ("you", False), ("me", True)])
@@ -51,14 +51,14 @@ def test_group_leader_assigns_unless_skip_assignment_is_set(leader: str, skip: b
 
 def test_offset_fetch_and_offset_commit_group_partitions_by_topic() -> None:
     topics = [OffsetFetchRequestTopic("a", (0,)), OffsetFetchRequestTopic("b", (0, 1))]
-    assert group_requests.offset_fetch_request(SETTINGS, list(OFFSETS)) == OffsetFetchRequest(
+    assert group_requests.offset_fetch_request(CONFIGS, list(OFFSETS)) == OffsetFetchRequest(
         "g", topics, require_stable=True
     )
     single, both = [
         [OffsetCommitRequestPartition(*entry) for entry in entries] for entries in ([(0, 9)], [(0, 3), (1, 7)])
     ]
     commit_topics = [OffsetCommitRequestTopic("a", partitions=single), OffsetCommitRequestTopic("b", partitions=both)]
-    assert group_requests.offset_commit_request(SETTINGS, ME, OFFSETS) == OffsetCommitRequest(
+    assert group_requests.offset_commit_request(CONFIGS, ME, OFFSETS) == OffsetCommitRequest(
         "g", 5, "me", "i", -1, commit_topics
     )
     response_topics = [OffsetCommitResponseTopic("a", partitions=(OffsetCommitResponsePartition(0, 27),))]

@@ -5,13 +5,13 @@ from uuid import UUID
 
 from kcli.client.consumer.shares import share_requests
 from kcli.client.consumer.shares.acquired_records import ACCEPT, GAP, RENEW, Acknowledgement
+from kcli.client.consumer.shares.share_configs import ShareConfig
 from kcli.client.consumer.shares.share_session import ShareAcknowledge, ShareFetch
-from kcli.client.consumer.shares.share_settings import ShareSettings
 from kcli_protocol.messages import share_acknowledge as acknowledging
 from kcli_protocol.messages import share_fetch as fetching
 from kcli_protocol.messages import share_group_heartbeat as beating
 
-SETTINGS = ShareSettings("g", records=7, max_wait_ms=3, min_bytes=2, max_bytes=99, strict=True, rack="r")
+CONFIGS = ShareConfig("g", records=7, max_wait_ms=3, min_bytes=2, max_bytes=99, strict=True, rack="r")
 A, B = UUID(int=1), UUID(int=2)
 MARKS = {
     (B, 1): (Acknowledgement(4, 6, ACCEPT), Acknowledgement(7, 7, GAP)),
@@ -47,7 +47,7 @@ def test_share_fetch_request_has_limits_partitions_and_acknowledgements() -> Non
         topics=[fetching.FetchTopic(A, [first, fetching.FetchPartition(3, [])]), fetching.FetchTopic(B, [second])],
         forgotten_topics_data=[fetching.ForgottenTopic(B, (9,))],
     )
-    assert share_requests.fetch_request(SETTINGS, "me", ShareFetch(5, ((A, 3),), ((B, 9),), MARKS)) == expected
+    assert share_requests.fetch_request(CONFIGS, "me", ShareFetch(5, ((A, 3),), ((B, 9),), MARKS)) == expected
 
 
 def test_share_acknowledge_request_is_built_and_partition_errors_are_read() -> None:
@@ -59,7 +59,7 @@ def test_share_acknowledge_request_is_built_and_partition_errors_are_read() -> N
         is_renew_ack=True,
         topics=[acknowledging.AcknowledgeTopic(A, [first]), acknowledging.AcknowledgeTopic(B, [second])],
     )
-    assert share_requests.acknowledge_request(SETTINGS, "me", ShareAcknowledge(6, MARKS, renewal=True)) == expected
+    assert share_requests.acknowledge_request(CONFIGS, "me", ShareAcknowledge(6, MARKS, renewal=True)) == expected
     partitions = (acknowledging.PartitionData(0), acknowledging.PartitionData(1, 121, "late"))
     response = acknowledging.ShareAcknowledgeResponse(
         responses=(acknowledging.ShareAcknowledgeTopicResponse(A, partitions),)

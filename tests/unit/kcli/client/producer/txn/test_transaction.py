@@ -3,7 +3,7 @@
 import pytest
 
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.producer.txn.transaction import (
     AddPartitions,
     EndTransaction,
@@ -15,14 +15,14 @@ from kcli.client.producer.txn.transaction import (
 )
 from kcli.errors import Failure, Refused
 
-SETTINGS = ProducerSettings(transactional_id="x")
+CONFIGS = ProducerConfig(transactional_id="x")
 T0, T1 = TopicPartition("t", 0), TopicPartition("t", 1)
 ME, NEXT = ProducerEpoch(7, 3), ProducerEpoch(7, 4)
 NODE, OTHER = 1, 2
 
 
 def ready(*, implicit: bool) -> Transaction:
-    transaction = Transaction(SETTINGS)
+    transaction = Transaction(CONFIGS)
     assert transaction.on_time(0) == [FindCoordinator("x")]
     assert transaction.on_coordinator(0, 0, NODE) == [InitProducerId(ProducerEpoch())]
     assert transaction.on_producer_id(0, 0, ME, implicit=implicit) == []
@@ -197,7 +197,7 @@ def test_invalid_producer_id_mapping_on_abort_triggers_init_producer_id() -> Non
 
 
 def test_invalid_transaction_timeout_is_fatal() -> None:
-    transaction = Transaction(SETTINGS)
+    transaction = Transaction(CONFIGS)
     transaction.on_time(0)
     transaction.on_coordinator(0, 0, NODE)
     assert transaction.on_producer_id(0, 50, ProducerEpoch(), implicit=True) == []

@@ -17,7 +17,7 @@ from kcli.client.connection import Connection
 from kcli.client.connection.properties import parse_addresses
 from kcli.client.model import ConfigResource, NewTopic, TopicPartition
 from kcli.client.model.groups import CommittedOffset
-from kcli.cluster import guard, membership, node_settings
+from kcli.cluster import guard, membership, node_configs
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.offline import pending_snapshot
@@ -102,13 +102,13 @@ def topic(source: Broker, request: pytest.FixtureRequest) -> str:
 
 
 def write(bootstrap: str, topic: str, count: int, partition: int = 0, size: int = 10) -> None:
-    settings = {"enable.idempotence": True, "batch.num.messages": 5, "retry.backoff.ms": 10}
-    produce(bootstrap, topic, [bytes(size)] * count, partition=partition, config=settings)
+    configs = {"enable.idempotence": True, "batch.num.messages": 5, "retry.backoff.ms": 10}
+    produce(bootstrap, topic, [bytes(size)] * count, partition=partition, config=configs)
 
 
 def stopped_clone(cluster: LocalCluster, source: Broker, *topics: str) -> None:
     """Create a clone as kcli cluster up --from does, but without the cost of starting a node."""
-    nodes = node_settings.plan_nodes(1, None, node_settings.NodeAddresses(port=0), local.port_allocator("localhost"))
+    nodes = node_configs.plan_nodes(1, None, node_configs.NodeAddresses(port=0), local.port_allocator("localhost"))
     with cluster.locked(), click.Context(clone.pull):
         membership.create_cluster(cluster, nodes, {})
         clone.fill(cluster, Request(Origin(bootstrap=source.bootstrap), topics))
@@ -160,9 +160,9 @@ def test_local_records_are_neither_overwritten_nor_mixed(kcli: Kcli, source: Bro
     write(source.bootstrap, topic, 5)
     with admin_of(bootstrap) as admin:
         *copied, own = clones.stored_records(admin, TopicPartition(topic, 0))
-        settings = admin.describe_configs([ConfigResource("topic", topic)], ["retention.ms"])
+        configs = admin.describe_configs([ConfigResource("topic", topic)], ["retention.ms"])
     assert own.head.producer_id > 10**15 > copied[0].head.producer_id
-    assert [setting.value for (setting,) in settings.values()] == ["-1"]
+    assert [config.value for (config,) in configs.values()] == ["-1"]
     kcli("down")
 
     refused = kcli("pull")
@@ -335,7 +335,7 @@ def test_a_cluster_whose_creation_was_killed_is_removed_only_if_no_node_has_run(
         (tmp_path / name).parent.mkdir(parents=True)
         (tmp_path / name).touch()
     cluster.remove_unfinished()
-    assert cluster.missing_settings_file() == f"{tmp_path}/node-0/server.properties"
+    assert cluster.missing_configs_file() == f"{tmp_path}/node-0/server.properties"
     shutil.rmtree(tmp_path / "node-1" / "data")
     cluster.remove_unfinished()
     assert list(tmp_path.iterdir()) == []
@@ -349,7 +349,7 @@ def test_node_exits_if_its_launcher_is_killed_before_recording_it(source: Broker
 
 def test_partly_distributed_snapshot_is_installed_on_all_nodes(tmp_path: Path) -> None:
     cluster = LocalCluster(str(tmp_path))
-    nodes = node_settings.plan_nodes(2, None, node_settings.NodeAddresses(port=0), local.port_allocator("localhost"))
+    nodes = node_configs.plan_nodes(2, None, node_configs.NodeAddresses(port=0), local.port_allocator("localhost"))
     membership.create_cluster(cluster, nodes, {})
     name = f"{7:020}-{2:010}.checkpoint"
     (tmp_path / "pending-snapshot").mkdir()

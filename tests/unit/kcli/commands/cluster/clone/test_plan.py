@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcli.client.model import ZERO_ID, Partition, Setting, Topic, TopicPartition
+from kcli.client.model import ZERO_ID, ConfigEntry, Partition, Topic, TopicPartition
 from kcli.commands.cluster.clone import plan
 from kcli.commands.cluster.clone.plan import ClonedPartition, ClonedTopic, Conflict
 from kcli.records.ranges.offset_range import OffsetRange
@@ -56,14 +56,14 @@ def test_pull_continues_a_topic_only_if_its_ids_are_unchanged(
 
 def test_clone_copies_topic_configs_but_disables_retention_and_compaction() -> None:
     source = [
-        Setting("cleanup.policy", "compact,delete", "DYNAMIC_TOPIC_CONFIG"),
-        Setting("max.message.bytes", "8000000", "STATIC_BROKER_CONFIG"),
-        Setting("compression.type", "producer", "DEFAULT_CONFIG"),
-        Setting("min.insync.replicas", "2", "DYNAMIC_TOPIC_CONFIG"),
-        Setting("retention.ms", "1000", "DYNAMIC_TOPIC_CONFIG"),
+        ConfigEntry("cleanup.policy", "compact,delete", "DYNAMIC_TOPIC_CONFIG"),
+        ConfigEntry("max.message.bytes", "8000000", "STATIC_BROKER_CONFIG"),
+        ConfigEntry("compression.type", "producer", "DEFAULT_CONFIG"),
+        ConfigEntry("min.insync.replicas", "2", "DYNAMIC_TOPIC_CONFIG"),
+        ConfigEntry("retention.ms", "1000", "DYNAMIC_TOPIC_CONFIG"),
     ]
     expected = {"cleanup.policy": "compact,delete", "max.message.bytes": "8000000"}
-    assert plan.local_settings(source) == expected | plan.NO_RETENTION | plan.NO_COMPACTION
+    assert plan.local_configs(source) == expected | plan.NO_RETENTION | plan.NO_COMPACTION
 
 
 def test_size_limit_keeps_newest_offsets_of_new_and_oldest_of_known_partitions() -> None:

@@ -1,0 +1,103 @@
+"""Forms that change the configs of topics and brokers, and log levels."""
+
+import re
+
+from kcli.client.connection.properties import SECRET
+from kcli.errors import Usage
+from kcli.monitor.forms.command import (
+    MIN_BARE_NUMBER,
+    SECRET_FILE,
+    Fields,
+    FormCommand,
+    Words,
+    byte_count,
+    choice,
+    duration_text,
+    milliseconds,
+    number,
+    option,
+    previewed,
+    rate_text,
+    text,
+    topic_name,
+)
+from kcli.text.units import format_size
+
+NAME = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_.$-]*")
+RETENTION_MS = ("retention.ms", "log.retention.ms")
+NO_LIMIT = (1 << 63) - 1
+
+
+def config_value(name: str, value: str) -> str:
+    """Convert an entered config value to the broker's format: durations and sizes with units become plain numbers."""
+    if name.endswith(".ms"):
+        return str(milliseconds(value, MIN_BARE_NUMBER))
+    return str(byte_count(value)) if name.endswith((".bytes", "_byte_rate")) else value
+
+
+def config_meaning(name: str, value: str) -> Words:
+    """Return a sentence that explains a duration or size config in readable units; nothing for other configs."""
+    if name in RETENTION_MS:
+        if int(value) < 0:
+            return ("Records are not deleted because of their age.",)
+        return (f"Records are deleted after {duration_text(int(value))}.",)
+    for ending, as_text in ((".ms", duration_text), (".bytes", format_size), ("_byte_rate", rate_text)):
+        if name.endswith(ending) and 0 <= int(value) < NO_LIMIT:
+            return (f"{name} will be {as_text(int(value))}.",)
+    return ()
+
+
+def config_name(fields: Fields) -> str:
+    name = text(fields, "setting", "Choose a config")
+    if not NAME.fullmatch(name):
+        raise Usage(f"'{name}' is not a config name")
+    return name
+
+
+def alter_config(entity: Words, fields: Fields) -> FormCommand:
+    """The command that sets the field `config` to `value`, or deletes it if `reset` is set."""
+    name = config_name(fields)
+    words = ("configs", "--alter", *entity)
+    if fields.get("reset"):
+        return previewed((*words, "--delete-config", name), f"Reset {name}?", confirmed=("--yes",))
+    if SECRET.search(name):  # a typed @FILE would make kcli read a file of the monitor's machine
+        command = previewed((*words, "--add-config", f"{name}={SECRET_FILE}"), f"Change {name}?", can_undo=False)
+        return command._replace(secret=fields.get("value", ""))
+    value = config_value(name, text(fields, "value", "Enter a value"))
+    if "[" in value or "]" in value:
+        raise Usage("Enter the value without brackets; separate the items of a list by commas")
+    assignment = f"{name}=[{value}]" if "," in value or "=" in value else f"{name}={value}"
+    meaning = config_meaning(name, value)
+    return previewed((*words, "--add-config", assignment), f"Change {name}?", confirmed=("--yes",), meaning=meaning)
+
+
+def _topic_config(fields: Fields) -> FormCommand:
+    return alter_config(option("--topic", topic_name(fields)), fields)
+
+
+def _broker_config(fields: Fields) -> FormCommand:
+    scopes = {"broker": option("--broker", _broker(fields)), "cluster": ("--broker-defaults",)}
+    return alter_config(choice(fields, "scope", scopes, "Choose whether it is for this broker or for all"), fields)
+
+
+def _log_level(fields: Fields) -> FormCommand:
+    return alter_config(option("--broker-logger", _broker(fields)), fields)
+
+
+def _broker(fields: Fields) -> str:
+    return number(fields, "broker", "Choose a broker")
+
+
+def _copy_configs(fields: Fields) -> FormCommand:
+    topics = topic_name(fields), topic_name(fields, "to")
+    if any(topic.startswith("-") for topic in topics):
+        raise Usage("Configs cannot be copied from or to a topic whose name begins with '-'")
+    return previewed(("configs", "copy", *topics), f"Change the configs of {topics[1]}?", confirmed=("--yes",))
+
+
+FORMS = {
+    "topic-setting": _topic_config,
+    "broker-setting": _broker_config,
+    "log-level": _log_level,
+    "copy-settings": _copy_configs,
+}

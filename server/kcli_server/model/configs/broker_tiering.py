@@ -1,0 +1,73 @@
+"""The broker configs of tiered storage, which have no effect here.
+
+Source: KIP-405.
+"""
+
+from kcli_server.model.configs.declare import CLUSTER, INTERNAL, LOW, NO_RULE, boolean, double, integer, long, text
+from kcli_server.model.configs.definition import LONG_MAX, Table, table
+from kcli_server.model.configs.validators import AT_LEAST_0, AT_LEAST_1, NonEmpty, Range
+
+TIERING: Table = table(
+    (
+        boolean("follower.fetch.last.tiered.offset.enable", False, NO_RULE,
+             "Whether a new follower starts after the segments in remote storage.", CLUSTER),
+        long("log.remote.copy.lag.bytes", -1, Range(-1),
+             "The size of newer segments after which a segment is copied to remote storage.", CLUSTER),
+        long("log.remote.copy.lag.ms", 0, Range(-1),
+             "The age at which a segment is copied to remote storage.", CLUSTER),
+        integer("remote.fetch.max.wait.ms", 500, AT_LEAST_1,
+             "The maximum time that a fetch waits for remote storage.", CLUSTER),
+        long("remote.list.offsets.request.timeout.ms", 30_000, AT_LEAST_1,
+             "The maximum time that a request for offsets waits for remote storage.", CLUSTER),
+        long("remote.log.index.file.cache.total.size.bytes", 1_073_741_824, AT_LEAST_1,
+             "Disk space for cached indexes of remote segments.", LOW, CLUSTER),
+        long("remote.log.index.file.cache.ttl.ms", 900_000, Range(-1),
+             "How long an unused index of a remote segment is cached; -1: no limit.", LOW, INTERNAL),
+        integer("remote.log.manager.copier.thread.pool.size", 10, AT_LEAST_1,
+             "Threads that copy segments to remote storage.", CLUSTER),
+        long("remote.log.manager.copy.max.bytes.per.second", LONG_MAX, AT_LEAST_1,
+             "The maximum number of bytes per second that are copied to remote storage.", CLUSTER),
+        integer("remote.log.manager.copy.quota.window.num", 11, AT_LEAST_1,
+             "Number of time windows for measuring the remote storage quota."),
+        integer("remote.log.manager.copy.quota.window.size.seconds", 1, AT_LEAST_1,
+             "The length of each quota window."),
+        integer("remote.log.manager.expiration.thread.pool.size", 10, AT_LEAST_1,
+             "Threads that delete expired segments from remote storage.", CLUSTER),
+        long("remote.log.manager.fetch.max.bytes.per.second", LONG_MAX, AT_LEAST_1,
+             "The maximum number of bytes per second that are read from remote storage.", CLUSTER),
+        integer("remote.log.manager.fetch.quota.window.num", 11, AT_LEAST_1,
+             "Number of time windows for measuring the remote storage quota."),
+        integer("remote.log.manager.fetch.quota.window.size.seconds", 1, AT_LEAST_1,
+             "The length of each quota window."),
+        integer("remote.log.manager.follower.thread.pool.size", 2, AT_LEAST_1,
+             "Threads for the tasks of followers.", CLUSTER),
+        long("remote.log.manager.task.interval.ms", 30_000, AT_LEAST_1,
+             "How often the tasks of remote storage run.", LOW),
+        long("remote.log.manager.task.retry.backoff.max.ms", 30_000, AT_LEAST_1,
+             "The maximum backoff before a failed task of remote storage runs again.", LOW, INTERNAL),
+        long("remote.log.manager.task.retry.backoff.ms", 500, AT_LEAST_1,
+             "The initial backoff before a failed task of remote storage runs again.", LOW, INTERNAL),
+        double("remote.log.manager.task.retry.jitter", 0.2, Range(0, 0.5),
+             "The jitter of the backoff of remote storage tasks.", LOW, INTERNAL),
+        integer("remote.log.manager.thread.pool.size", 2, AT_LEAST_1,
+             "Threads that schedule the tasks of remote storage."),
+        integer("remote.log.metadata.custom.metadata.max.bytes", 128, AT_LEAST_0,
+             "The maximum number of bytes of metadata that a storage plugin may add to a segment.", LOW),
+        text("remote.log.metadata.manager.class.name",
+             "org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager", NonEmpty(),
+             "Java class that stores the metadata of remote segments."),
+        text("remote.log.metadata.manager.class.path", None, NO_RULE, "Class path of the remote storage plugin."),
+        text("remote.log.metadata.manager.impl.prefix", "rlmm.config.", NonEmpty(),
+             "Prefix of the configs that are passed to the remote storage plugin."),
+        text("remote.log.metadata.manager.listener.name", None, NonEmpty(),
+             "The listener that the remote log metadata manager connects to."),
+        integer("remote.log.reader.max.pending.tasks", 100, AT_LEAST_1,
+             "The maximum number of reads of remote storage that may wait."),
+        integer("remote.log.reader.threads", 10, AT_LEAST_1, "Threads that read remote storage.", CLUSTER),
+        text("remote.log.storage.manager.class.name", None, NonEmpty(), "Java class that stores remote segments."),
+        text("remote.log.storage.manager.class.path", None, NO_RULE, "Class path of the remote storage plugin."),
+        text("remote.log.storage.manager.impl.prefix", "rsm.config.", NonEmpty(),
+             "Prefix of the configs that are passed to the remote storage plugin."),
+        boolean("remote.log.storage.system.enable", False, NO_RULE, "Whether remote storage is enabled."),
+    )
+)  # fmt: skip
